@@ -28,6 +28,8 @@ export interface RedisBenchmark {
   readonly cluster?: boolean;
 }
 
+/** The flags with which redis-server has a write on disk before it answers. */
+export const DURABLE = ["--appendonly", "yes", "--appendfsync", "always"];
 export const KEY_SPACE = 100_000;
 export const VALUE_BYTES = 64;
 /** With `--cluster`, redis-benchmark puts a hash tag into its keys, another for each node: so many times the keys. */
@@ -115,9 +117,9 @@ export class RedisServer {
     return server;
   }
 
-  async stop(): Promise<void> {
+  async stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     const closed = new Promise((resolve) => this.#child.once("close", resolve));
-    this.#child.kill("SIGTERM");
+    this.#child.kill(signal);
     await closed;
     rmSync(this.#directory, { recursive: true, force: true });
   }

@@ -34,7 +34,7 @@ export function medianOf(runs: readonly LoadFigures[]): LoadFigures {
   };
 }
 
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+export const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 export const perSecond = ({ rps, p50Ms, p99Ms }: LoadFigures): string =>
   `${whole.format(rps)}/s, p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`;
@@ -43,20 +43,19 @@ export const latency = ({ meanMs, p50Ms, p99Ms }: LoadFigures): string =>
   `mean ${meanMs.toFixed(2)} ms, p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`;
 
 export function markdownTable(rows: readonly Row[]): string {
-  const lines = rows.map(({ what, ours, theirs, ratio, bound, kept, command }) =>
-    [
-      what,
-      ours,
-      theirs,
-      ratio?.toFixed(2) ?? "",
-      bound === "" ? "" : `${bound}: ${kept ? "kept" : "MISSED"}`,
-      `\`${command}\``,
-    ].join(" | "),
-  );
-  const head = ["measured", "MinikeyDB", "compared with", "ratio", "bound", "command"].join(" | ");
-  return [`| ${head} |`, "| --- | --- | --- | --- | --- | --- |", ...lines.map((line) => `| ${line} |`)].join(
-    "\n",
-  );
+  const lines = rows.map(({ what, ours, theirs, ratio, bound, kept, command }) => [
+    what,
+    ours,
+    theirs,
+    ratio?.toFixed(2) ?? "",
+    bound === "" ? "" : `${bound}: ${kept ? "kept" : "MISSED"}`,
+    `\`${command}\``,
+  ]);
+  return tableOf(["measured", "MinikeyDB", "compared with", "ratio", "bound", "command"], lines);
+}
+
+export function tableOf(head: readonly string[], lines: readonly (readonly string[])[]): string {
+  return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
 /** What the figures were measured on and with; `etcd` is the program. */
