@@ -54,9 +54,9 @@ const SEVERAL_COMMANDS: readonly Mutant[] = [
   {
     name: "staged-without-versions",
     mistake: "What a transaction has read is not compared again when it is committed.",
-    file: "src/node/requests/transaction-runner.ts",
-    text: "const parts = partsOf(tries.keys, versions, writes, this.#requests.currentRoute(route));",
-    replacement: "const parts = partsOf(tries.keys, new Map(), writes, this.#requests.currentRoute(route));",
+    file: "src/node/requests/transaction-parts.ts",
+    text: "checks.push({ key, version: draft.versionOf(key) });",
+    replacement: "checks.push({ key, version: ANY_VERSION });",
     attack: TRANSFERS,
   },
   {
@@ -64,8 +64,8 @@ const SEVERAL_COMMANDS: readonly Mutant[] = [
     mistake:
       "A command in a transaction sees keys as they were before it, not as the one before has left them.",
     file: "src/commands/staged-view.ts",
-    text: "if (written !== undefined || this.#written.has(key)) return written;",
-    replacement: "if (written !== undefined && !this.#read.has(key)) return written;",
+    text: "if (known !== undefined || this.#entries.has(key)) return known;",
+    replacement: "if (known !== undefined && known.version !== NO_VERSION) return known;",
     attack: TRANSFERS,
   },
 ];
@@ -74,7 +74,7 @@ const TRANSACTIONS: readonly Mutant[] = [
   {
     name: "commit-before-all-prepared",
     mistake: "A transaction is committed when the first partition has voted yes.",
-    file: "src/node/requests/transaction-runner.ts",
+    file: "src/node/requests/transaction-commits.ts",
     text: 'if (votes.every((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);',
     replacement: 'if (votes.some((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);',
     attack: MANY,
@@ -82,9 +82,9 @@ const TRANSACTIONS: readonly Mutant[] = [
   {
     name: "moved-without-expiry",
     mistake: "A value that is renamed or copied into another partition loses its expiry on the way.",
-    file: "src/node/requests/transaction-parts.ts",
-    text: 'return { action: "put", key, type, expiresAtMs, value:',
-    replacement: 'return { action: "put", key, type, expiresAtMs: expiresAtMs * 0, value:',
+    file: "src/commands/draft.ts",
+    text: "this.#written.set(to, { ...entry, version: NO_VERSION });",
+    replacement: "this.#written.set(to, { ...entry, expiresAtMs: 0, version: NO_VERSION });",
     attack: MANY,
   },
   {
@@ -100,8 +100,8 @@ const TRANSACTIONS: readonly Mutant[] = [
     mistake:
       "A partition votes yes when the keys are free, also when they have changed since they were read.",
     file: "src/node/partition/node-commands.ts",
-    text: `      if (version !== -1 && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";\n`,
-    replacement: "",
+    text: "if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version)",
+    replacement: "if (version < ANY_VERSION && (view.get(key)?.version ?? 0) !== version)",
     attack: MANY,
   },
   {
@@ -181,7 +181,7 @@ const RECOVERY: readonly Mutant[] = [
     name: "silence-is-no",
     mistake:
       "Who finishes an abandoned transaction takes a partition that does not answer for one that votes no.",
-    file: "src/node/requests/transaction-runner.ts",
+    file: "src/node/requests/transaction-commits.ts",
     text: "    if (votes.includes(undefined)) return false;\n",
     replacement: "",
     attack: FAR,
@@ -189,7 +189,7 @@ const RECOVERY: readonly Mutant[] = [
   {
     name: "silence-is-refusal",
     mistake: "A coordinator that cannot find out how the partitions voted says that nothing was done.",
-    file: "src/node/requests/transaction-runner.ts",
+    file: "src/node/requests/transaction-commits.ts",
     text: `    if (!votes.includes("ABORTED")) throw unknownOutcome();\n`,
     replacement: "",
     attack: FAR,
@@ -197,7 +197,7 @@ const RECOVERY: readonly Mutant[] = [
   {
     name: "forgotten-before-all-know",
     mistake: "A commit is forgotten when all participants were told, also when not all have confirmed it.",
-    file: "src/node/requests/transaction-runner.ts",
+    file: "src/node/requests/transaction-commits.ts",
     text: "if (isTold) this.#forgetSoon(id, parts);",
     replacement: "this.#forgetSoon(id, parts);",
     attack: FAR,
@@ -206,7 +206,7 @@ const RECOVERY: readonly Mutant[] = [
     name: "finished-before-all-know",
     mistake:
       "Who finishes an abandoned transaction forgets its commit when all were told, also when not all have confirmed it.",
-    file: "src/node/requests/transaction-runner.ts",
+    file: "src/node/requests/transaction-commits.ts",
     text: "    if (!isTold || !isCommitted) return isTold;\n",
     replacement: "    if (!isCommitted) return isTold;\n",
     attack: BLACKOUT,

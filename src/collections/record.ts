@@ -59,6 +59,9 @@ export function rootsOf(record: NodeBytes): readonly NodeBytes[] {
   return roots;
 }
 
+/** Whether the record is less than the whole collection. */
+export const hasPages = (record: NodeBytes): boolean => !isLeaf(record);
+
 export function recordOf(roots: readonly NodeBytes[]): NodeBytes {
   if (roots.length === 1) return roots[0];
   const sizeBytes = roots.reduce((sum, { start, end }) => sum + SIZE_BYTES + end - start, 1);

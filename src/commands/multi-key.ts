@@ -85,9 +85,9 @@ function checkCopy(args: Args): void {
 }
 
 function runCopy(view: KeyValueView, args: Args): Reply {
-  const to = args.key(2);
+  const [from, to] = [args.key(1), args.key(2)];
   const replace = parseCopyReplaces(args);
-  const entry = wholeEntry(view, view.get(args.key(1)));
+  const entry = wholeEntry(view, from, view.get(from));
   if (entry === undefined || (!replace && view.has(to))) return 0;
   view.set(to, entry.type, entry.bytes, entry.start, entry.end, entry.expiresAtMs);
   return 1;

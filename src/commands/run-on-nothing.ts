@@ -31,13 +31,13 @@ class EmptyView implements KeyValueView {
   readonly get = (): undefined => undefined;
   readonly has = (): boolean => false;
   readonly collections: Collections = {
-    pages: {
+    pagesOf: () => ({
       read: refuseToWrite,
       newPage: refuseToWrite,
       write: refuseToWrite,
       drop: refuseToWrite,
       dropTree: refuseToWrite,
-    },
+    }),
     put: refuseToWrite,
     rename: refuseToWrite,
   };

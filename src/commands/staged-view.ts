@@ -1,39 +1,26 @@
 /**
  * A view on which any command can be carried out without anything being changed: it sees its own writes, and holds them
- * back. Whoever gave it the entries then makes all of the writes, or none when an entry has changed meanwhile.
+ * back. Whoever made it then applies all of them, or none.
  *
- * The entries may be at hand, as in a partition, or have to be fetched from several. For these the source throws
- * `EntryMissing`, which goes through every command to whoever runs it; once the entry is there, all begins anew. So what
- * runs here must come to the same end each time: it gets the same time, and sees nothing but the view.
+ * Below it is a partition, or a draft of changes to several (draft.ts). What a draft does not have at hand goes through every
+ * command as an exception, to whoever runs it; once it is there, all begins anew. So what runs here must come to the same end
+ * each time: it gets the same time, and sees nothing but the view.
  */
 import type { Pages } from "../collections/editable-tree.js";
 import { isEmpty, type NodeBytes } from "../collections/node.js";
-import { buildRecord, itemsOfWhole } from "../collections/record.js";
+import { buildRecord, hasPages, itemsOfWhole } from "../collections/record.js";
 import { assert } from "../core/assert.js";
 import type { Bytes, Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
 import { wholeEntry } from "./collections/whole-entry.js";
 import type { Reply } from "./reply.js";
-import type { Collections, Entry, KeyValueView, Mutation } from "./types.js";
+import type { Collections, Entry, KeyValueView } from "./types.js";
 
-/** Not a `MinikeyError`: no command may take it for an outcome. */
-export class EntryMissing extends Error {
-  readonly key: Key;
+/** What a staged view reads from, and writes to in the end. */
+export type StagingBase = Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections">;
 
-  constructor(key: Key) {
-    super("the entry is not at hand");
-    this.key = key;
-  }
-}
-
-/** Where the entries are. */
-export interface EntrySource {
-  /** Undefined when there is no such key. */
-  get(key: Key): Entry | undefined;
-  /** Of a partition's own data, which has its collections' pages. Elsewhere each collection comes as a whole. */
-  readonly collections?: Collections;
-}
+export type StagingTerms = Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts">;
 
 /**
  * What may be held back, in values: it waits in memory, and goes into the log in one piece. As much as one command may
@@ -41,8 +28,8 @@ export interface EntrySource {
  */
 const WRITTEN_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Writes get their version when they are made. */
-const NO_VERSION = 0;
+/** Writes get their version when a partition makes them. Until then they have one that nobody can have watched. */
+export const NO_VERSION = -1;
 
 /** Thrown through all commands, too. */
 class GivenUp extends Error {
@@ -59,32 +46,25 @@ export class StagedView implements KeyValueView {
   readonly valueBytesMax: number;
   readonly scripts: KeyValueView["scripts"];
   readonly collections: Collections;
-  readonly #source: EntrySource;
-  readonly #pages: StagedPages;
-  /** What was done, in its order, for `writeTo`. */
-  readonly #steps: ((view: KeyValueView) => void)[] = [];
-  /** What the source has said. */
-  readonly #read = new Map<Key, Entry | undefined>();
-  /** Undefined for a key that is deleted. */
-  readonly #written = new Map<Key, Entry | undefined>();
-  readonly #writtenBytesMax: number;
-  #writtenBytes = 0;
+  readonly #base: StagingBase;
+  /** By the pages that they are above. */
+  readonly #pages = new Map<Pages, StagedPages>();
+  /** What was done to keys, in its order. */
+  readonly #steps: (() => void)[] = [];
+  /** Of all keys that were read or written, as they are now; undefined for one that is not there. */
+  readonly #entries = new Map<Key, Entry | undefined>();
+  readonly #written = { sizeBytes: 0 };
 
-  constructor(terms: Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts">, source: EntrySource) {
-    const pages = new StagedPages(source.collections?.pages, (step) => {
-      this.#steps.push(({ collections }) => collections !== undefined && step(collections.pages));
-    });
-    this.#pages = pages;
-    this.collections = {
-      pages,
-      put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
-      rename: (from, to) => this.#rename(from, to),
-    };
+  constructor(terms: StagingTerms, base: StagingBase) {
     this.nowMs = terms.nowMs;
     this.scripts = terms.scripts;
     this.valueBytesMax = terms.valueBytesMax;
-    this.#writtenBytesMax = Math.max(WRITTEN_BYTES_MAX, 2 * terms.valueBytesMax);
-    this.#source = source;
+    this.#base = base;
+    this.collections = {
+      pagesOf: (key) => this.#pagesOf(key),
+      put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
+      rename: (from, to) => this.#rename(from, to),
+    };
   }
 
   /** The reply to `command`, which is carried out here. */
@@ -93,8 +73,9 @@ export class StagedView implements KeyValueView {
       return command(this);
     } catch (error) {
       if (!(error instanceof GivenUp)) throw error;
-      this.#written.clear();
+      this.#pages.clear();
       this.#steps.length = 0;
+      this.#written.sizeBytes = 0;
       return error.reply;
     }
   }
@@ -106,43 +87,29 @@ export class StagedView implements KeyValueView {
 
   // --- What came of it ---
 
-  /** What all rests on: each key that was read, and the version that it had, 0 for none. */
-  get versions(): ReadonlyMap<Key, number> {
-    const versions = new Map<Key, number>();
-    for (const [key, entry] of this.#read) versions.set(key, entry?.version ?? 0);
-    return versions;
+  /** All that were read or written. */
+  get touchedKeys(): Iterable<Key> {
+    return this.#entries.keys();
   }
 
-  /** One for a key, a collection as a whole. Throws `VALUE_TOO_LARGE` when it is too much by that. */
-  get writes(): readonly Mutation[] {
-    const writes: Mutation[] = [];
-    let sizeBytes = 0;
-    for (const [key, entry] of this.#written) {
-      if (entry === undefined) writes.push({ kind: "delete", key });
-      else {
-        const { type, bytes, start, end, expiresAtMs } = wholeEntry(this, entry);
-        sizeBytes += end - start;
-        if (sizeBytes > this.#writtenBytesMax) throw tooMuchWritten(this.#writtenBytesMax);
-        writes.push({ kind: "put", key, type, bytes, start, end, expiresAtMs });
-      }
-    }
-    return writes;
+  /** About what is held back. */
+  get writtenBytes(): number {
+    return this.#written.sizeBytes;
   }
 
-  /** Does in the view that the entries are from what was done here. */
-  writeTo(view: KeyValueView): void {
-    for (const step of this.#steps) step(view);
+  /** Makes the writes in what is below, which has not changed meanwhile. */
+  apply(): void {
+    for (const pages of this.#pages.values()) pages.apply();
+    for (const step of this.#steps) step();
   }
 
   // --- As commands see it ---
 
   get(key: Key): Entry | undefined {
-    const written = this.#written.get(key);
-    if (written !== undefined || this.#written.has(key)) return written;
-    const known = this.#read.get(key);
-    if (known !== undefined || this.#read.has(key)) return known;
-    const entry = this.#withPages(this.#source.get(key));
-    this.#read.set(key, entry);
+    const known = this.#entries.get(key);
+    if (known !== undefined || this.#entries.has(key)) return known;
+    const entry = this.#base.get(key);
+    this.#entries.set(key, entry);
     return entry;
   }
 
@@ -153,15 +120,11 @@ export class StagedView implements KeyValueView {
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
     if (isCollection(type)) {
       this.delete(key);
-      this.#putRecord(
-        key,
-        type,
-        buildRecord(type, itemsOfWhole({ bytes, start, end }), this.#pages),
-        expiresAtMs,
-      );
+      const record = buildRecord(type, itemsOfWhole({ bytes, start, end }), this.#pagesOf(key));
+      this.#putRecord(key, type, record, expiresAtMs);
     } else {
       this.#write(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
-      this.#steps.push((view) => view.set(key, type, bytes, start, end, expiresAtMs));
+      this.#steps.push(() => this.#base.set(key, type, bytes, start, end, expiresAtMs));
     }
     return NO_VERSION;
   }
@@ -170,54 +133,59 @@ export class StagedView implements KeyValueView {
     const entry = this.get(key);
     if (entry === undefined) return NO_VERSION;
     this.#write(key, { ...entry, expiresAtMs, version: NO_VERSION });
-    this.#steps.push((view) => view.setExpiry(key, expiresAtMs));
+    this.#steps.push(() => this.#base.setExpiry(key, expiresAtMs));
     return NO_VERSION;
   }
 
   delete(key: Key): boolean {
     if (!this.has(key)) return false;
-    this.#written.set(key, undefined);
-    this.#steps.push((view) => view.delete(key));
+    this.#entries.set(key, undefined);
+    this.#steps.push(() => this.#base.delete(key));
     return true;
   }
 
   #write(key: Key, entry: Entry): void {
-    this.#writtenBytes += entry.end - entry.start;
-    if (this.#writtenBytes + this.#pages.writtenBytes > this.#writtenBytesMax) {
-      this.giveUp(tooMuchWritten(this.#writtenBytesMax));
-    }
-    this.#written.set(key, entry);
+    this.#written.sizeBytes += entry.end - entry.start;
+    const bytesMax = Math.max(WRITTEN_BYTES_MAX, 2 * this.valueBytesMax);
+    if (this.#written.sizeBytes > bytesMax) this.giveUp(tooMuchWritten(bytesMax));
+    this.#entries.set(key, entry);
   }
 
   // --- Collections ---
 
-  /** As a partition has it: with what does not fit into a record in pages. */
-  #withPages(entry: Entry | undefined): Entry | undefined {
-    if (entry === undefined || !isCollection(entry.type) || this.#source.collections !== undefined)
-      return entry;
-    const { type, expiresAtMs, version } = entry;
-    const { writtenBytes } = this.#pages;
-    const { bytes, start, end } = buildRecord(entry.type, itemsOfWhole(entry), this.#pages);
-    // That was there.
-    this.#pages.writtenBytes = writtenBytes;
-    return { type, bytes, start, end, expiresAtMs, version };
+  get #baseCollections(): Collections {
+    const { collections } = this.#base;
+    assert(collections !== undefined, "transactions are refused where there are no collections");
+    return collections;
+  }
+
+  #pagesOf(key: Key): StagedPages {
+    const below = this.#baseCollections.pagesOf(key);
+    let pages = this.#pages.get(below);
+    if (pages === undefined) this.#pages.set(below, (pages = new StagedPages(below, this.#written)));
+    return pages;
   }
 
   #putRecord(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void {
     // The record may be a node that grows.
     const { bytes, start, end } = record;
-    const kept = { bytes, start, end };
-    if (isEmpty(record)) this.#written.set(key, undefined);
-    else this.#write(key, { type, ...kept, expiresAtMs, version: NO_VERSION });
-    this.#steps.push(({ collections }) => collections?.put(key, type, kept, expiresAtMs));
+    if (isEmpty(record)) this.#entries.set(key, undefined);
+    else this.#write(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
+    this.#steps.push(() => this.#baseCollections.put(key, type, { bytes, start, end }, expiresAtMs));
   }
 
   #rename(from: Key, to: Key): void {
     const entry = this.get(from);
     if (entry === undefined) return;
-    this.#written.set(from, undefined);
-    this.#written.set(to, entry);
-    this.#steps.push(({ collections }) => collections?.rename(from, to));
+    if (isCollection(entry.type) && hasPages(entry) && this.#pagesOf(from) !== this.#pagesOf(to)) {
+      const { type, bytes, start, end, expiresAtMs } = wholeEntry(this, from, entry);
+      this.delete(from);
+      this.set(to, type, bytes, start, end, expiresAtMs);
+      return;
+    }
+    this.#entries.set(from, undefined);
+    this.#write(to, { ...entry, version: NO_VERSION });
+    this.#steps.push(() => this.#baseCollections.rename(from, to));
   }
 
   // --- What there is not ---
@@ -240,44 +208,49 @@ export class StagedView implements KeyValueView {
   }
 }
 
-/** Pages that are held back: above those of a partition, or by themselves. */
+/** Pages that are held back. One that is replaced before the end is never written, and does not count. */
 class StagedPages implements Pages {
-  writtenBytes = 0;
-  readonly #below: Pages | undefined;
-  readonly #hold: (step: (pages: Pages) => void) => void;
+  readonly #below: Pages;
+  readonly #total: { sizeBytes: number };
   readonly #written = new Map<number, NodeBytes>();
-  #made = 0;
+  readonly #dropped: number[] = [];
+  readonly #droppedTrees: number[] = [];
 
-  constructor(below: Pages | undefined, hold: (step: (pages: Pages) => void) => void) {
+  /** `total`: of all that the view holds back. */
+  constructor(below: Pages, total: { sizeBytes: number }) {
     this.#below = below;
-    this.#hold = hold;
+    this.#total = total;
   }
 
   /** The same number on every replica: each carries out the same. */
   newPage(): number {
-    this.#made += 1;
-    return this.#below?.newPage() ?? this.#made;
+    return this.#below.newPage();
   }
 
   read(page: number): NodeBytes {
-    const node = this.#written.get(page) ?? this.#below?.read(page);
-    assert(node !== undefined, "page % is missing", page);
-    return node;
+    return this.#written.get(page) ?? this.#below.read(page);
   }
 
   write(page: number, { bytes, start, end }: NodeBytes): void {
-    const node = { bytes, start, end };
-    this.writtenBytes += end - start;
-    this.#written.set(page, node);
-    if (this.#below !== undefined) this.#hold((pages) => pages.write(page, node));
+    this.#total.sizeBytes += end - start;
+    this.#written.set(page, { bytes, start, end });
   }
 
   drop(page: number): void {
-    if (this.#below !== undefined) this.#hold((pages) => pages.drop(page));
+    const own = this.#written.get(page);
+    if (own === undefined) this.#dropped.push(page);
+    else this.#total.sizeBytes -= own.end - own.start;
+    this.#written.delete(page);
   }
 
   dropTree(page: number): void {
-    if (this.#below !== undefined) this.#hold((pages) => pages.dropTree(page));
+    this.#droppedTrees.push(page);
+  }
+
+  apply(): void {
+    for (const [page, node] of this.#written) this.#below.write(page, node);
+    for (const page of this.#dropped) this.#below.drop(page);
+    for (const page of this.#droppedTrees) this.#below.dropTree(page);
   }
 }
 

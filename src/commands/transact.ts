@@ -228,7 +228,7 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
       if (view instanceof StagedView) return runAll(view, args, lookup);
       const staged = new StagedView(view, view);
       const reply = staged.run((own) => runAll(own, args, lookup));
-      staged.writeTo(view);
+      staged.apply();
       return reply;
     },
   });

@@ -74,9 +74,10 @@ export interface KeyValueView {
 
 /** What commands on collections need beside the keys. */
 export interface Collections {
-  readonly pages: Pages;
+  /** Where the pages of the key's collection are, or would be. Keys of one partition may share them. */
+  pagesOf(key: Key): Pages;
   /**
-   * Stores a record that was made with `pages`, from the one that is there or from none: a value that is replaced by
+   * Stores a record that was made with its pages, from the one that is there or from none: a value that is replaced by
    * another is to be deleted before. Without items the key is gone.
    */
   put(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void;
@@ -351,16 +352,3 @@ export interface QueryPlan {
   /** Gets one result a path, in order; undefined: none of its keys exists. May throw `MinikeyError`. */
   answer(results: readonly (Resolved | undefined)[], paths: AskedPaths): Reply;
 }
-
-/** One change to one key. A put keeps its `bytes`, as `KeyValueView.set` does. */
-export type Mutation =
-  | {
-      readonly kind: "put";
-      readonly key: Key;
-      readonly type: ValueType;
-      readonly bytes: Bytes;
-      readonly start: number;
-      readonly end: number;
-      readonly expiresAtMs: number;
-    }
-  | { readonly kind: "delete"; readonly key: Key };

@@ -30,7 +30,7 @@ import { Args, type CommandSpec, type EventualRule, type KeyValueView, type Valu
 function runKvGet(view: KeyValueView, args: Args): Reply {
   const entry = view.get(args.key(1));
   if (entry === undefined) return null;
-  const { type, version, expiresAtMs, bytes, start, end } = wholeEntry(view, entry);
+  const { type, version, expiresAtMs, bytes, start, end } = wholeEntry(view, args.key(1), entry);
   return [type, version, expiresAtMs, new Slice(bytes, start, end)];
 }
 

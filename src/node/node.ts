@@ -279,7 +279,7 @@ export class MinikeyNode implements Database {
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.#abandoned = new AbandonedTransactions({
-      ...{ clock, logger, groups: this.#groups, runner: this.#coordinator.transactions },
+      ...{ clock, logger, groups: this.#groups, commits: this.#coordinator.transactions.commits },
       isConnected: (node) => node === this.#self || transport.isUp(node),
     });
     this.backups = new Backups({

@@ -6,9 +6,10 @@
 
 import { ByteWriter } from "../../src/codec/byte-writer.js";
 import { isEmpty, type NodeBytes } from "../../src/collections/node.js";
+import { writePatch } from "../../src/collections/page-patch.js";
 import { buildRecord, itemsOfWhole } from "../../src/collections/record.js";
 import { checkCommand, DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
-import { wholeEntry } from "../../src/commands/collections/whole-entry.js";
+import { Draft, type StagedWrite } from "../../src/commands/draft.js";
 import { decodeCommand, encodeCommand } from "../../src/commands/encoding.js";
 import { fanOut } from "../../src/commands/fan-out.js";
 import { lookIn, lookupsOf, resolveAll } from "../../src/commands/look.js";
@@ -26,7 +27,7 @@ import {
   type KeyValueView,
   type ValueType,
 } from "../../src/commands/types.js";
-import { allocOwnBytes, type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../src/core/bytes.js";
+import { allocOwnBytes, type Bytes, EMPTY_BYTES, type Key } from "../../src/core/bytes.js";
 import { MinikeyError } from "../../src/core/errors.js";
 import { type KeyspaceId, keyspaceId, type NodeId, nodeId } from "../../src/core/ids.js";
 import { isCollection } from "../../src/core/value-types.js";
@@ -62,8 +63,9 @@ export class MemoryView implements KeyValueView {
   readonly #entries = new Map<Key, Entry>();
   readonly valueBytesMax: number;
   nowMs = 0;
+  readonly pages = new MemoryPages();
   readonly collections: Collections = {
-    pages: new MemoryPages(),
+    pagesOf: () => this.pages,
     put: (key, type, record, expiresAtMs) => {
       if (isEmpty(record)) this.#remove(key);
       else this.#put(key, type, record, expiresAtMs);
@@ -98,7 +100,7 @@ export class MemoryView implements KeyValueView {
 
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
     if (!isCollection(type)) return this.#put(key, type, { bytes, start, end }, expiresAtMs);
-    const record = buildRecord(type, itemsOfWhole({ bytes, start, end }), this.collections.pages);
+    const record = buildRecord(type, itemsOfWhole({ bytes, start, end }), this.pages);
     return this.#put(key, type, record, expiresAtMs);
   }
 
@@ -107,6 +109,19 @@ export class MemoryView implements KeyValueView {
     this.#version += 1;
     this.#entries.set(key, { type, bytes, start, end, expiresAtMs, version: this.#version });
     return this.#version;
+  }
+
+  /** A transaction's write. */
+  make(write: StagedWrite): void {
+    const { key } = write;
+    if (write.action === "delete") this.delete(key);
+    else if (write.action === "put")
+      this.set(key, write.type, write.value, 0, write.value.length, write.expiresAtMs);
+    else {
+      this.#put(key, write.type, writePatch(write.patch, this.pages), write.expiresAtMs);
+      for (const page of write.patch.dropped) this.pages.drop(page);
+      for (const page of write.patch.droppedTrees) this.pages.dropTree(page);
+    }
   }
 
   setExpiry(key: Key, expiresAtMs: number): number {
@@ -349,18 +364,15 @@ export class MemoryDatabase implements Database {
 
   #runTransaction(spec: CommandSpec, args: Args, views: readonly MemoryView[]): Reply {
     const viewOf = (key: Key): MemoryView => views[this.#partitionOf(slotOfKey(key))];
-    const get = (key: Key): Entry | undefined => wholeEntry(viewOf(key), viewOf(key).get(key));
+    const draft = new Draft({
+      entry: (key) => viewOf(key).get(key),
+      page: (key, page) => viewOf(key).pages.read(page),
+    });
     const [{ nowMs, valueBytesMax }] = views;
-    const staged = new StagedView({ nowMs, valueBytesMax, scripts: this.scripts }, { get });
+    const staged = new StagedView({ nowMs, valueBytesMax, scripts: this.scripts }, draft);
     const reply = staged.run((view) => runCommand(spec, view, args));
-    for (const write of staged.writes) {
-      const view = viewOf(write.key);
-      if (write.kind === "delete") view.delete(write.key);
-      else {
-        const value = copyBytes(write.bytes, write.start, write.end);
-        view.set(write.key, write.type, value, 0, value.length, write.expiresAtMs);
-      }
-    }
+    staged.apply();
+    for (const key of staged.touchedKeys) if (draft.isWritten(key)) viewOf(key).make(draft.writeOf(key));
     return reply;
   }
 

@@ -42,12 +42,12 @@ export function readTree(
   type: Exclude<CollectionType, "zset">,
 ): Tree | undefined {
   const entry = entryOf(view, key, type);
-  return entry && itemTree(type, entry, collectionsOf(view).pages);
+  return entry && itemTree(type, entry, collectionsOf(view).pagesOf(key));
 }
 
 export function readSortedSet(view: KeyValueView, key: Key): SortedSet | undefined {
   const entry = entryOf(view, key, "zset");
-  return entry && SortedSet.read(rootsOf(entry), collectionsOf(view).pages);
+  return entry && SortedSet.read(rootsOf(entry), collectionsOf(view).pagesOf(key));
 }
 
 /**
@@ -62,7 +62,7 @@ export class TreeEdit {
 
   constructor(view: KeyValueView, key: Key, type: Exclude<CollectionType, "zset">) {
     const entry = entryOf(view, key, type);
-    const { pages } = collectionsOf(view);
+    const pages = collectionsOf(view).pagesOf(key);
     this.before = entry && itemTree(type, entry, pages);
     this.tree = new EditableTree(SHAPES[type], entry ?? EMPTY_ROOT, pages);
     this.#save = (root) => collectionsOf(view).put(key, type, root, entry?.expiresAtMs ?? 0);
@@ -83,7 +83,7 @@ export class SortedSetEdit {
     const entry = entryOf(view, key, "zset");
     this.set = new EditableSortedSet(
       entry === undefined ? [EMPTY_ROOT] : rootsOf(entry),
-      collectionsOf(view).pages,
+      collectionsOf(view).pagesOf(key),
     );
     this.#save = (record) => collectionsOf(view).put(key, "zset", record, entry?.expiresAtMs ?? 0);
   }

@@ -7,11 +7,12 @@ import { itemsOf } from "../../collections/items.js";
 import { isLeaf, type Span } from "../../collections/node.js";
 import { itemTree, rootsOf, wholeOf } from "../../collections/record.js";
 import { estimateBytes } from "../../collections/size.js";
+import type { PageReader } from "../../collections/tree.js";
 import { parseInt64 } from "../../core/int64.js";
 import { type CollectionType, isCollection } from "../../core/value-types.js";
 import type { Reply } from "../reply.js";
 import { command, ONE_KEY } from "../spec.js";
-import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "../types.js";
+import type { Args, CommandSpec, Entry, KeyValueView } from "../types.js";
 
 /** Up to here Redis keeps a text beside its header. */
 const EMBEDDED_BYTES_MAX = 44;
@@ -40,7 +41,7 @@ const isNumber = ({ bytes, start, end }: Span): boolean => parseInt64(bytes, sta
 
 const isShort = ({ start, end }: Span): boolean => end - start <= LISTPACK_TEXT_BYTES_MAX;
 
-function encodingOf(type: CollectionType, entry: Entry, { pages }: Collections): string {
+function encodingOf(type: CollectionType, entry: Entry, pages: PageReader): string {
   if (type === "stream") return LARGE.stream;
   const { size } = itemTree(type, entry, pages);
   const bytes = estimateBytes(type, entry, pages);
@@ -62,7 +63,8 @@ function runSize(view: KeyValueView, args: Args): Reply {
   const { type, start, end } = entry;
   const { collections } = view;
   if (!isCollection(type) || collections === undefined) return [end - start, textEncoding(type, entry)];
-  return [estimateBytes(type, entry, collections.pages), encodingOf(type, entry, collections)];
+  const pages = collections.pagesOf(args.key(1));
+  return [estimateBytes(type, entry, pages), encodingOf(type, entry, pages)];
 }
 
 export const SIZE_COMMAND: CommandSpec = command({

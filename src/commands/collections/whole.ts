@@ -41,7 +41,7 @@ function runItems(view: KeyValueView, args: Args): Reply {
   if (!isCollection(type) || view.collections === undefined) {
     return [type, version, expiresAtMs, new Slice(entry.bytes, entry.start, entry.end), 0];
   }
-  const { pages } = view.collections;
+  const pages = view.collections.pagesOf(args.key(1));
   const { leaf, next } = partAt(type, entry, pages, numberArg(args, 2), numberArg(args, 3));
   return [type, version, expiresAtMs, new Slice(leaf.bytes, leaf.start, leaf.end), next];
 }
@@ -83,7 +83,7 @@ function checkBefore(view: KeyValueView, args: Args, type: CollectionType, after
   const entry = view.get(args.key(1));
   const { collections } = view;
   const isThere = entry?.type === type && collections !== undefined;
-  const size = isThere ? itemTree(type, entry, collections.pages).size : 0;
+  const size = isThere ? itemTree(type, entry, collections.pagesOf(args.key(1))).size : 0;
   if (size >= after) return;
   throw new MinikeyError(
     "BAD_REQUEST",

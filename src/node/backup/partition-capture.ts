@@ -10,7 +10,10 @@
 
 import { type BackedUpRecord, isFirstRecord, writeBackupRecord } from "../../codec/backup-records.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
+import { type NodeBytes, spanOf } from "../../collections/node.js";
+import { FIRST_NEW_PAGE, writePatch } from "../../collections/page-patch.js";
 import type { PageReader } from "../../collections/tree.js";
+import type { StagedWrite } from "../../commands/draft.js";
 import type { Entry } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -45,6 +48,8 @@ export class PartitionCapture {
   readonly #pieces = new Pieces(() => this.#next());
   /** Of collections, which the snapshot has the roots of: they lie in the store, and are kept there until the end. */
   readonly #pages: PageReader;
+  /** Those that the prepared transactions add. */
+  readonly #patched = new Map<number, NodeBytes>();
   readonly #releasePages: () => void;
   readonly #snapshot = new HeldSnapshot();
   /** Collections that are too large for one piece, and so have been begun alone. */
@@ -65,7 +70,9 @@ export class PartitionCapture {
     this.#images = images;
     view.before = images;
     this.#releasePages = view.pages.keep();
-    this.#pages = { read: (page) => view.pages.find(page) ?? throwLost("a keyspace was emptied") };
+    this.#pages = {
+      read: (page) => this.#patched.get(page) ?? view.pages.find(page) ?? throwLost("a keyspace was emptied"),
+    };
     this.ready = store
       .snapshot()
       .finally(() => {
@@ -92,21 +99,22 @@ export class PartitionCapture {
       if (!committed.has(id)) continue;
       for (const write of writes) {
         version += 1;
-        this.#images.entries.set(
-          write.key,
-          write.action === "delete"
-            ? undefined
-            : {
-                type: write.type,
-                bytes: write.value,
-                start: 0,
-                end: write.value.length,
-                expiresAtMs: write.expiresAtMs,
-                version,
-              },
-        );
+        this.#images.entries.set(write.key, this.#entryAfter(write, version));
       }
     }
+  }
+
+  #entryAfter(write: StagedWrite, version: number): Entry | undefined {
+    if (write.action === "delete") return undefined;
+    const { type, expiresAtMs } = write;
+    const { bytes, start, end } =
+      write.action === "put"
+        ? spanOf(write.value)
+        : writePatch(write.patch, {
+            newPage: () => FIRST_NEW_PAGE + this.#patched.size,
+            write: (page, node) => this.#patched.set(page, node),
+          });
+    return { type, bytes, start, end, expiresAtMs, version };
   }
 
   /** Piece `number`, from 0 on; the last one that was read can be had again. */

@@ -15,12 +15,11 @@
  *          [version, type, expires at, depth, kind, elements]   the path ends early (MissingPart)
  * ```
  * `revision` counts the partition's writes. A key has been as it is since its version; one that does not exist
- * has been absent since `absent since` or longer. Of a large collection the value is its record, without its pages;
- * `KV.WHOLE` gives all of it.
+ * has been absent since `absent since` or longer. Of a large collection the value is its record, without its pages
+ * (pages-command.ts).
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
-import { wholeEntry } from "../../commands/collections/whole-entry.js";
 import { malformedAnswer } from "../../commands/errors.js";
 import { type EntryLookup, findAll } from "../../commands/look-all.js";
 import { type Reply, Slice } from "../../commands/reply.js";
@@ -32,6 +31,7 @@ import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Found, JsonKind } from "../../document/found.js";
 import { makeArgs } from "./node-commands.js";
+import { KV_PAGES } from "./pages-command.js";
 import { StoreView } from "./store-view.js";
 
 const NOT_KNOWN = 0;
@@ -68,7 +68,7 @@ function checkFields(args: Args): void {
   for (let i = 2; i < args.count; i += 2) placeAt(args, i);
 }
 
-function runFields(view: StoreView, args: Args, isWhole: boolean): Reply {
+function runFields(view: StoreView, args: Args): Reply {
   const replies: Reply[] = [view.revision];
   const entries = new Map<Key, Entry | undefined>();
   const lookups: EntryLookup[] = [];
@@ -85,7 +85,7 @@ function runFields(view: StoreView, args: Args, isWhole: boolean): Reply {
     const { known, path } = placeAt(args, i + 1);
     if (entry.version !== known) {
       asked.push(replies.length);
-      lookups.push({ entry: isWhole ? wholeEntry(view, entry) : entry, path });
+      lookups.push({ entry, path });
     }
     replies.push([entry.version]);
   }
@@ -140,27 +140,23 @@ function lookedOf(version: number, fields: readonly Reply[], keeps: boolean): Lo
   return { ...common, found: { kind: "value", start: 0, end: copy.length }, bytes: copy };
 }
 
-const fieldCommand = (name: string, opcode: number, isWhole: boolean): CommandSpec =>
-  command({
-    name,
-    opcode,
-    arity: -3,
-    keys: KEY_VALUE_PAIRS,
-    routing: "single",
-    access: "read",
-    group: "minikey",
-    summary: "Get fields of values with what tells whether they have changed",
-    internal: true,
-    check: checkFields,
-    run(view, args) {
-      assert(view instanceof StoreView, "a node's partitions are read through their stores");
-      return runFields(view, args, isWhole);
-    },
-  });
-
-export const KV_FIELD = fieldCommand("KV.FIELD", 221, false);
-export const KV_WHOLE = fieldCommand("KV.WHOLE", 226, true);
+export const KV_FIELD: CommandSpec = command({
+  name: "KV.FIELD",
+  opcode: 221,
+  arity: -3,
+  keys: KEY_VALUE_PAIRS,
+  routing: "single",
+  access: "read",
+  group: "minikey",
+  summary: "Get fields of values with what tells whether they have changed",
+  internal: true,
+  check: checkFields,
+  run(view, args) {
+    assert(view instanceof StoreView, "a node's partitions are read through their stores");
+    return runFields(view, args);
+  },
+});
 
 /** A read by its number, as other nodes ask for it. */
 export const readSpecOf = (opcode: number): CommandSpec | undefined =>
-  [KV_FIELD, KV_WHOLE].find((spec) => spec.opcode === opcode) ?? COMMANDS.byOpcode(opcode);
+  [KV_FIELD, KV_PAGES].find((spec) => spec.opcode === opcode) ?? COMMANDS.byOpcode(opcode);

@@ -6,7 +6,7 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { checkPassedOn } from "../../commands/check.js";
-import { wholeEntry } from "../../commands/collections/whole-entry.js";
+import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
@@ -17,14 +17,9 @@ import { type GroupId, groupId } from "../../core/ids.js";
 import { retainReply } from "./retain-reply.js";
 import { Sessions } from "./sessions.js";
 import type { Split } from "./split.js";
+import { applyWrite, decodeWrite, encodeWrite } from "./staged-writes.js";
 import { StoreView } from "./store-view.js";
-import {
-  decodeWrite,
-  encodeWrite,
-  type StagedWrite,
-  type TransactionId,
-  Transactions,
-} from "./transactions.js";
+import type { TransactionId, Transactions } from "./transactions.js";
 
 /** What they may read and change: the replicated state of one partition. */
 export interface PartitionState {
@@ -176,10 +171,14 @@ function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
   if (part.holder !== undefined) writer.latin1(part.holder);
 }
 
-/** `TXN.PREPARE id part`; valid as long as nothing else is written to `writer`. */
-export function prepareArgs(id: TransactionId, part: PreparePart, writer: ByteWriter): Args {
+/** `TXN.PREPARE id part`, or `TXN.APPLY`; valid as long as nothing else is written to `writer`. */
+export function prepareArgs(
+  id: TransactionId,
+  part: PreparePart,
+  writer: ByteWriter,
+  { name } = TXN_PREPARE,
+): Args {
   writer.clear();
-  const { name } = TXN_PREPARE;
   const idAt = name.length;
   const partAt = idAt + id.length;
   writer.reserve(partAt);
@@ -236,19 +235,47 @@ export const TXN_PREPARE: NodeCommandSpec = {
     const { holder } = part;
     // Somebody has ended it, and the keys may have changed since.
     if (holder !== undefined && transactions.prepared(holder) === undefined) return "CONFLICT";
+    const obstacle = obstacleTo(part, state);
+    if (obstacle !== undefined) return obstacle;
     const locked = part.checks.map((check) => check.key);
-    if (locked.some((key) => ![undefined, holder].includes(transactions.holderOf(key)))) return "LOCKED";
-    for (const { key, version } of part.checks) {
-      if (version !== -1 && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
-    }
     if (holder !== undefined) transactions.abort(holder);
     transactions.prepare({ id, participants: part.participants, locked, writes: part.writes });
     if (!part.wantsValues) return "PREPARED";
-    return ["PREPARED", ...locked.map((key) => entryReply(wholeEntry(view, view.get(key))))];
+    return ["PREPARED", ...locked.map((key) => entryReply(view.get(key)))];
   },
 };
 
-/** As `KV.GET` answers, with memory of its own. */
+function obstacleTo(
+  { checks, holder }: PreparePart,
+  { transactions, view }: PartitionState,
+): Vote | undefined {
+  if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
+  for (const { key, version } of checks) {
+    if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
+  }
+  return undefined;
+}
+
+/**
+ * `TXN.APPLY id part`: a transaction that has no other partition, in one step and without locks. The reply is the partition's
+ * revision after it, or the vote against it. From version 7 of the log on.
+ */
+export const TXN_APPLY: NodeCommandSpec = {
+  name: "TXN.APPLY",
+  opcode: 207,
+  arity: 3,
+  keys: NO_KEYS,
+  ignoresLocks: true,
+  apply(state, args): Reply {
+    const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
+    const obstacle = obstacleTo(part, state);
+    if (obstacle !== undefined) return obstacle;
+    for (const write of part.writes) applyWrite(state.view, write);
+    return state.view.revision;
+  },
+};
+
+/** As `KV.GET` answers, with memory of its own; but of a collection its record alone. */
 function entryReply(entry: Entry | undefined): Reply {
   if (entry === undefined) return null;
   const value = retainReply(new Slice(entry.bytes, entry.start, entry.end));
@@ -263,15 +290,10 @@ export const TXN_COMMIT: NodeCommandSpec = {
   keys: NO_KEYS,
   ignoresLocks: true,
   apply(state, args) {
-    for (const write of state.transactions.commit(args.key(1))) applyWrite(state, write);
+    for (const write of state.transactions.commit(args.key(1))) applyWrite(state.view, write);
     return OK;
   },
 };
-
-function applyWrite(state: PartitionState, write: StagedWrite): void {
-  if (write.action === "delete") state.view.delete(write.key);
-  else state.view.set(write.key, write.type, write.value, 0, write.value.length, write.expiresAtMs);
-}
 
 /** `TXN.ABORT id`: releases the keys. */
 export const TXN_ABORT: NodeCommandSpec = {
@@ -325,6 +347,7 @@ export const NODE_COMMANDS: readonly NodeCommandSpec[] = [
   PURGE,
   ONCE,
   TXN_PREPARE,
+  TXN_APPLY,
   TXN_COMMIT,
   TXN_ABORT,
   TXN_VOTE,

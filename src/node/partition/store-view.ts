@@ -9,6 +9,7 @@
  * So is the revision that a replica opens with, of everything before.
  */
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
+import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
 import type { Collections, Entry, KeyRange, KeyValueView } from "../../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
@@ -77,7 +78,7 @@ export class StoreView implements KeyValueView {
     this.valueBytesMax = valueBytesMax;
     this.pages = new StorePages(store);
     this.collections = {
-      pages: this.pages,
+      pagesOf: () => this.pages,
       put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
       rename: (from, to) => this.#rename(from, to),
     };
@@ -146,6 +147,15 @@ export class StoreView implements KeyValueView {
     // What it takes, nearly all of it in pages.
     this.writtenBytes += end - start;
     return this.#put(key, type, record.bytes, record.start, record.end, expiresAtMs);
+  }
+
+  /** Changes a large collection that is as it was when the patch was made, whether or not its time has come since. */
+  patch(key: Key, type: CollectionType, patch: PagePatch, expiresAtMs: number): void {
+    const { bytes, start, end } = writePatch(patch, this.pages);
+    for (const page of patch.pages) this.writtenBytes += page.length;
+    for (const page of patch.dropped) this.pages.drop(page);
+    for (const page of patch.droppedTrees) this.pages.dropTree(page);
+    this.#put(key, type, bytes, start, end, expiresAtMs);
   }
 
   #put(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {

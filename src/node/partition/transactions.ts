@@ -18,23 +18,14 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
+import type { StagedWrite } from "../../commands/draft.js";
 import { keyArguments } from "../../commands/key-positions.js";
 import type { Args, CommandSpec, KeyPositions } from "../../commands/types.js";
-import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
+import type { Key } from "../../core/bytes.js";
 import { type GroupId, groupId, type NodeId } from "../../core/ids.js";
-import { typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
+import { decodeWrite, encodeWrite } from "./staged-writes.js";
 
 export type TransactionId = string;
-
-export type StagedWrite =
-  | { readonly action: "delete"; readonly key: Key }
-  | {
-      readonly action: "put";
-      readonly key: Key;
-      readonly type: ValueType;
-      readonly expiresAtMs: number;
-      readonly value: Bytes;
-    };
 
 /** What decides whether a command meets a lock: the keys that it names. */
 export interface LockingCommand {
@@ -236,26 +227,4 @@ export class Transactions {
       this.#fences.set(name, reader.u48());
     }
   }
-}
-
-/** What is deleted; a value's type has its own number behind it. */
-const DELETE = 0;
-
-export function encodeWrite(write: StagedWrite, writer: ByteWriter): void {
-  writer.u8(write.action === "delete" ? DELETE : 1 + typeNumber(write.type));
-  writer.latin1(write.key);
-  if (write.action === "delete") return;
-  writer.f64(write.expiresAtMs);
-  writer.blob(write.value);
-}
-
-export function decodeWrite(reader: ByteReader): StagedWrite {
-  const action = reader.u8();
-  const key = reader.latin1();
-  if (action === DELETE) return { action: "delete", key };
-  const type = typeOfNumber(action - 1);
-  if (type === undefined) throw reader.error(`a value of type ${action - 1}`);
-  const expiresAtMs = reader.f64();
-  const value = copyBytes(reader.blob());
-  return { action: "put", key, type, expiresAtMs, value };
 }

@@ -15,6 +15,9 @@
  * | wide write | yes | yes | | | | yes | |
  * | alone | | | | | | | |
  *
+ * A script may read and write any keys, declared or not. So it starts beside other scripts alone, which keep their order among
+ * themselves (transaction-place.ts).
+ *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
  * until the writes before it are committed, which keeps up nobody else. What is sent later cannot change what it shows
  * or writes, as long as that is about other slots. A write waits for the slots writes before it all the same: others are
@@ -38,6 +41,7 @@ export type CommandKind =
   | "query"
   | "wide-read"
   | "wide-write"
+  | "script"
   | "alone";
 
 /** Commands whose slots are known, and taken while they are under way. */
@@ -74,6 +78,7 @@ export class ContextOrder {
   readonly #takenSlots = new Map<number, number>();
   /** The same of the slots writes alone. */
   readonly #writtenSlots = new Map<number, number>();
+  #scripts = 0;
   #isAlone = false;
   /** Those before `#head` have started, and nothing is kept of them. */
   #waiting: (DeferredCommand | undefined)[] = [];
@@ -192,7 +197,7 @@ export class ContextOrder {
 
   /** Whether the command may be under way beside those that are. */
   #commutes(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
-    if (this.#isAlone) return false;
+    if (this.#isAlone || (this.#scripts > 0 && kind !== "script")) return false;
     const wide = this.#wideReads + this.#wideWrites;
     switch (kind) {
       case "read":
@@ -208,6 +213,7 @@ export class ContextOrder {
         return this.#wideReads === 0 && !this.hasTakenSlots;
       case "wide-read":
         return this.#reads + this.#writes + this.#slotsWrites + this.#wideWrites === 0;
+      case "script":
       case "alone":
         return this.#reads + this.#writes + wide === 0 && !this.hasTakenSlots;
     }
@@ -225,6 +231,7 @@ export class ContextOrder {
     else if (kind === "slots-write") this.#slotsWrites += change;
     else if (kind === "wide-read") this.#wideReads += change;
     else if (kind === "wide-write") this.#wideWrites += change;
+    else if (kind === "script") this.#scripts += change;
     else this.#isAlone = change === 1;
   }
 

@@ -18,6 +18,12 @@ export class TransactionPlace {
     this.#passOver();
   }
 
+  /** The last one before it that is not over. */
+  get previous(): TransactionPlace | undefined {
+    this.#passOver();
+    return this.#previous;
+  }
+
   /** Whether it may be tried now, in that company or, without one, by itself. */
   mayBeTried(company?: Company): boolean {
     this.#passOver();

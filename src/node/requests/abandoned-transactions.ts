@@ -12,7 +12,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { coordinatorOf, type TransactionId, type Transactions } from "../partition/transactions.js";
 import type { Groups } from "../replication/groups.js";
-import type { TransactionRunner } from "./transaction-runner.js";
+import type { TransactionCommits } from "./transaction-commits.js";
 
 /** Open for so long, a transaction's coordinator is taken for gone. */
 const ABANDONED_AFTER_MS = 4_000;
@@ -31,7 +31,7 @@ interface Open {
 
 export interface AbandonedParts {
   readonly groups: Groups;
-  readonly runner: TransactionRunner;
+  readonly commits: TransactionCommits;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isConnected: (node: NodeId) => boolean;
@@ -76,7 +76,7 @@ export class AbandonedTransactions {
   #see(id: TransactionId, nowMs: number): Open {
     const known = this.#open.get(id);
     if (known !== undefined) return known;
-    const isOwn = this.#parts.runner.isOfEarlierLife(id);
+    const isOwn = this.#parts.commits.isOfEarlierLife(id);
     const isLost = isOwn || !this.#parts.isConnected(nodeId(coordinatorOf(id).name));
     const open = { seenMs: nowMs, isOwn, isLost, triedMs: Number.NEGATIVE_INFINITY };
     this.#open.set(id, open);
@@ -89,10 +89,10 @@ export class AbandonedTransactions {
   }
 
   #finish(id: TransactionId, participants: readonly GroupId[], open: Open): void {
-    const { runner, clock, logger } = this.#parts;
+    const { commits, clock, logger } = this.#parts;
     open.triedMs = Number.POSITIVE_INFINITY;
     this.#finishing += 1;
-    runner
+    commits
       .finish(id, participants)
       .catch((error: unknown) => {
         logger.warn("an abandoned transaction could not be finished yet", { id, error: String(error) });

@@ -22,6 +22,7 @@ export class CommandKinds {
 
   /** `partition`: that of all its keys, −1 when there are several or none. */
   kindOf(spec: CommandSpec, partition: number, route: Route, order: ContextOrder): CommandKind {
+    if (spec.isStaged) return "script";
     const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
     if (spec.routing === "transaction" && partition === -1 && route.eventual === undefined)
       return "slots-write";

@@ -47,6 +47,7 @@ export class CommandStarter {
     if (route.eventual !== undefined) this.#parts.eventual.start(command);
     else if (kind === "slots-read" || kind === "query") this.#startSlotsRead(command, kind);
     else if (kind === "slots-write") this.#startSlotsWrite(command);
+    else if (kind === "script") this.#startScript(command);
     else if (this.#takeovers.isUnderWay(route)) this.#startAfterTakeover(command);
     else if (spec.routing === "query") this.#coordinator.query(spec, args, route, sink, context);
     else if (partition === -1) this.#startWide(command);
@@ -147,10 +148,32 @@ export class CommandStarter {
    * It comes after all that was written before it, and for those who read the same partitions after what they read. What
    * follows need not wait, unless it is about the same slots: then until the transaction is committed.
    */
-  #startSlotsWrite({ spec, args, route, context, sink }: PlacedCommand): void {
+  #startSlotsWrite(command: PlacedCommand): void {
+    const { spec, args, route, context } = command;
     const order = (context.order ??= new ContextOrder());
     const slots = slotsTakenBy(spec, args);
     order.takeSlots("slots-write", slots);
+    const transact = this.#placeTransaction(command, order, () => order.finishSlots("slots-write", slots));
+    this.#takeovers.whenOver(route, () => {
+      const { keyspace, partitionOf } = this.#parts.router.current(route);
+      const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
+      this.#requests.afterCommands(context, order, groups, transact);
+    });
+  }
+
+  /** All that came before it is answered, but for other scripts. */
+  #startScript(command: PlacedCommand): void {
+    const order = (command.context.order ??= new ContextOrder());
+    const transact = this.#placeTransaction(command, order, () => order.finish("script"));
+    this.#takeovers.whenOver(command.route, transact);
+  }
+
+  /** Gives it its place among the transactions of its context; returns what begins it. `finish`: nothing need wait any more. */
+  #placeTransaction(
+    { spec, args, route, sink }: PlacedCommand,
+    order: ContextOrder,
+    finish: () => void,
+  ): () => void {
     const kept = copyArgs(args);
     const keptBytes = kept.bytesUsed;
     order.keep(keptBytes);
@@ -160,19 +183,13 @@ export class CommandStarter {
       if (isOver) return;
       isOver = true;
       place.end();
-      order.finishSlots("slots-write", slots);
+      finish();
     };
     const onReply = (reply: Reply) => {
       order.letGo(keptBytes);
       sink.onReply(reply);
       goOn();
     };
-    this.#takeovers.whenOver(route, () => {
-      const { keyspace, partitionOf } = this.#parts.router.current(route);
-      const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
-      this.#requests.afterCommands(context, order, groups, () => {
-        this.#coordinator.transact(spec, kept, route, place, onReply, goOn);
-      });
-    });
+    return () => this.#coordinator.transact(spec, kept, route, place, onReply, goOn);
   }
 }

@@ -200,7 +200,7 @@ export class Coordinator {
   async #readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
     this.#inSteps += 1;
     try {
-      return await this.transactions.readLocked(keys, route);
+      return await this.transactions.commits.readLocked(keys, route);
     } finally {
       this.#inSteps -= 1;
     }
@@ -220,7 +220,7 @@ export class Coordinator {
       readTogether: (keys) => this.#reads.read(keys, route),
       place,
       onCommitted,
-      mayHold: spec.needs !== undefined,
+      isKnownToAll: spec.needs !== undefined,
       findsKeys: spec.isStaged,
     });
   }

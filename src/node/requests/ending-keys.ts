@@ -1,6 +1,6 @@
 /**
  * Keys of this node's transactions. In `Requests` those that are committed, until their partitions have confirmed it:
- * what this node's replicas show of them may be older than what its clients were told. In `TransactionRunner` all that
+ * what this node's replicas show of them may be older than what its clients were told. In `TransactionCommits` all that
  * are under way.
  */
 import type { Key } from "../../core/bytes.js";

@@ -10,10 +10,9 @@
  * it to each of its commands to try again: together with others only while nothing is known to be in its way.
  */
 import { MinikeyError } from "../../core/errors.js";
-import type { BatchLevel } from "../partition/batch.js";
-import type { TransactionId } from "../partition/transactions.js";
 import type { Company, TransactionPlace } from "../protocol/transaction-place.js";
-import { joinParts, type Part, sizeOf } from "./transaction-parts.js";
+import type { Commit } from "./transaction-commits.js";
+import { joinParts, sizeOf } from "./transaction-parts.js";
 
 /**
  * What became of one try. `committed`: and not yet known to all, unless the level asks for it. An error: it was refused
@@ -22,15 +21,8 @@ import { joinParts, type Part, sizeOf } from "./transaction-parts.js";
 export type Outcome = "committed" | "not committed" | "not tried" | MinikeyError;
 
 /** One try to commit. */
-export interface Try {
-  readonly parts: readonly Part[];
-  readonly level: BatchLevel;
-  readonly deadlineMs: number;
-  /** Told when all partitions have voted yes: whoever acts from now on, acts after the transaction. */
-  readonly onCommitted: () => void;
+export interface Try extends Commit {
   readonly place: TransactionPlace;
-  /** Holds the keys for it. */
-  readonly holder?: TransactionId | undefined;
 }
 
 interface Waiting extends Try {
@@ -42,7 +34,7 @@ export interface SharedTransactionsHost {
   /** Has `flush` called at the end of this turn. */
   wake(transactions: SharedTransactions): void;
   /** Rejects when it cannot be known, and with what refused it when trying again would not help. */
-  commit(one: Omit<Try, "place">): Promise<Outcome>;
+  commit(one: Commit): Promise<Outcome>;
 }
 
 /** A transaction takes no more commands from so many bytes on. */

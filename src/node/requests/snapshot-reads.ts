@@ -27,21 +27,19 @@
  * Keys that several partitions write all the time are read under a lock after a few rounds.
  */
 
-import { isLeaf } from "../../collections/node.js";
 import { lookupsOf, resolveAll } from "../../commands/look.js";
 import { lookAmong } from "../../commands/look-all.js";
 import type { Reply } from "../../commands/reply.js";
-import type { AskedPaths, CommandSpec, Entry, Looked, Lookup, Resolved } from "../../commands/types.js";
+import type { AskedPaths, Entry, Looked, Lookup, Resolved } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
-import { isCollection } from "../../core/value-types.js";
 import type { PathCandidates } from "../../document/path-candidates.js";
 import type { PathList } from "../../document/path-list.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Route } from "../cluster/router.js";
-import { answerAt, fieldArgs, KV_FIELD, KV_WHOLE, revisionOf } from "../partition/field-command.js";
+import { answerAt, fieldArgs, KV_FIELD, revisionOf } from "../partition/field-command.js";
 import type { ReplySink } from "../protocol/database.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
@@ -108,32 +106,23 @@ export class SnapshotReads {
     const asked: AskedPaths = { candidatesAt: (i) => paths[i] };
     const onLooked: LookSink["onLooked"] = (results) =>
       sink.onResolved(results instanceof MinikeyError ? results : resolveAll(paths, results), asked);
-    const how = { spec: KV_FIELD, keeps: false };
-    new SnapshotRead(lookupsOf(paths), route, how, { onLooked }, this.#host).start();
+    new SnapshotRead(lookupsOf(paths), route, false, { onLooked }, this.#host).start();
   }
 
-  /** Whole values, in memory of their own, whatever the route says of reads. Rejects with `MinikeyError`. */
+  /** Values, and records of collections, in memory of their own, whatever the route says of reads. Rejects with `MinikeyError`. */
   async read(keys: readonly Key[], route: Route): Promise<Entries> {
-    const entries = await this.#readBy(KV_FIELD, keys, route);
-    return [...entries.values()].some(isInPages) ? await this.#readBy(KV_WHOLE, keys, route) : entries;
-  }
-
-  async #readBy(spec: CommandSpec, keys: readonly Key[], route: Route): Promise<Entries> {
+    if (keys.length === 0) return new Map();
     return await new Promise((resolve, reject) => {
       const lookups = keys.map((key) => ({ key, path: [] }));
       const onLooked: LookSink["onLooked"] = (results) => {
         if (results instanceof MinikeyError) reject(results);
         else resolve(entriesOf(keys, results));
       };
-      const how = { spec, keeps: true };
       const linearizable: Route = { ...route, guarantee: "linearizable" };
-      new SnapshotRead(lookups, linearizable, how, { onLooked }, this.#host).start();
+      new SnapshotRead(lookups, linearizable, true, { onLooked }, this.#host).start();
     });
   }
 }
-
-/** Whether this is but the record of a collection. */
-const isInPages = (entry: Entry): boolean => isCollection(entry.type) && !isLeaf(entry);
 
 /** One partition's lookups, and what it answered last. */
 interface Part extends ReplySink {
@@ -150,7 +139,6 @@ interface Part extends ReplySink {
 class SnapshotRead {
   readonly #lookups: readonly Lookup[];
   #route: Route;
-  readonly #spec: CommandSpec;
   readonly #keeps: boolean;
   readonly #host: SnapshotHost;
   #parts: Part[] = [];
@@ -164,15 +152,8 @@ class SnapshotRead {
   #changed: Part | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  /** `spec`: asks each partition. `keeps`: the results get memory of their own. */
-  constructor(
-    lookups: readonly Lookup[],
-    route: Route,
-    { spec, keeps }: { readonly spec: CommandSpec; readonly keeps: boolean },
-    sink: LookSink,
-    host: SnapshotHost,
-  ) {
-    this.#spec = spec;
+  /** `keeps`: the results get memory of their own. */
+  constructor(lookups: readonly Lookup[], route: Route, keeps: boolean, sink: LookSink, host: SnapshotHost) {
     this.#lookups = lookups;
     this.#route = host.requests.currentRoute(route);
     this.#sink = sink;
@@ -219,7 +200,7 @@ class SnapshotRead {
     this.#open = parts.length;
     for (const part of parts) {
       const args = fieldArgs(this.#lookups, part.positions, this.#results);
-      requests.read(part.group, this.#spec, args, this.#route.guarantee, part, undefined);
+      requests.read(part.group, KV_FIELD, args, this.#route.guarantee, part, undefined);
     }
   }
 

@@ -1,9 +1,8 @@
 /** What a transaction writes, and what must still hold, cut up by partition. */
-import type { Mutation } from "../../commands/types.js";
-import { copyBytes, type Key } from "../../core/bytes.js";
+import { ANY_VERSION, type Draft, type StagedWrite } from "../../commands/draft.js";
+import type { Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Route } from "../cluster/router.js";
-import type { StagedWrite } from "../partition/transactions.js";
 import { groupOfKey } from "./local-reads.js";
 
 export interface Part {
@@ -12,33 +11,27 @@ export interface Part {
   readonly writes: StagedWrite[];
 }
 
-const ANY_VERSION = -1;
-
-export function partsOf(
-  keys: readonly Key[],
-  versions: ReadonlyMap<Key, number>,
-  writes: readonly Mutation[],
-  route: Route,
-): Part[] {
-  const parts = new Map<GroupId, Part>();
-  const partOf = (key: Key): Part => {
-    const group = groupOfKey(key, route);
-    let part = parts.get(group);
-    if (part === undefined) {
-      part = { group, checks: [], writes: [] };
-      parts.set(group, part);
-    }
-    return part;
-  };
-  for (const key of keys) partOf(key).checks.push({ key, version: versions.get(key) ?? ANY_VERSION });
-  for (const write of writes) partOf(write.key).writes.push(stage(write));
-  return [...parts.values()];
+/** What a draft has of these keys, each of which is named once. */
+export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route): Part[] {
+  return cutUp(keys, route, (key, { checks, writes }) => {
+    checks.push({ key, version: draft.versionOf(key) });
+    if (draft.isWritten(key)) writes.push(draft.writeOf(key));
+  });
 }
 
-function stage(write: Mutation): StagedWrite {
-  if (write.kind === "delete") return { action: "delete", key: write.key };
-  const { key, type, expiresAtMs } = write;
-  return { action: "put", key, type, expiresAtMs, value: copyBytes(write.bytes, write.start, write.end) };
+/** Of a transaction that only locks its keys. */
+export const lockingParts = (keys: Iterable<Key>, route: Route): Part[] =>
+  cutUp(keys, route, (key, { checks }) => checks.push({ key, version: ANY_VERSION }));
+
+function cutUp(keys: Iterable<Key>, route: Route, add: (key: Key, part: Part) => void): Part[] {
+  const parts = new Map<GroupId, Part>();
+  for (const key of keys) {
+    const group = groupOfKey(key, route);
+    let part = parts.get(group);
+    if (part === undefined) parts.set(group, (part = { group, checks: [], writes: [] }));
+    add(key, part);
+  }
+  return [...parts.values()];
 }
 
 /** The parts of all these transactions as those of one, their writes one after the other. */
@@ -49,8 +42,8 @@ export function joinParts(transactions: readonly (readonly Part[])[]): readonly 
     const part = joined.get(group);
     if (part === undefined) joined.set(group, { group, checks: [...checks], writes: [...writes] });
     else {
-      part.checks.push(...checks);
-      part.writes.push(...writes);
+      for (const check of checks) part.checks.push(check);
+      for (const write of writes) part.writes.push(write);
     }
   }
   return [...joined.values()];

@@ -1,16 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ByteWriter } from "../../../src/codec/byte-writer.js";
-import { wholeEntry } from "../../../src/commands/collections/whole-entry.js";
+import { ANY_VERSION, Draft, type DraftSource, NotAtHand } from "../../../src/commands/draft.js";
 import { runCommand } from "../../../src/commands/run.js";
-import { EntryMissing, StagedView } from "../../../src/commands/staged-view.js";
+import { StagedView } from "../../../src/commands/staged-view.js";
 import { COMMANDS } from "../../../src/commands/table.js";
 import type { Args, CommandSpec, Entry, KeyValueView } from "../../../src/commands/types.js";
-import { allocBytes, type Bytes, concatBytes, latin1ToBytes } from "../../../src/core/bytes.js";
+import { allocBytes, latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { argsOf, plain } from "../../support/commands.js";
 import { MemoryView } from "../../support/memory-database.js";
-import type { MemoryPages } from "../../support/memory-pages.js";
 
 const specOf = (args: Args): CommandSpec => COMMANDS.lookup(args.bytes, args.start(0), args.end(0))!;
 const TERMS = { nowMs: 1_000, valueBytesMax: 1_000 };
@@ -20,17 +18,31 @@ function entry(text: string, expiresAtMs = 0): Entry {
   return { type: "string", bytes, start: 2, end: 2 + text.length, expiresAtMs, version: 1 };
 }
 
-/** The writes as `key=value@expiry`, `-key`, and the reply. */
+/** A view on these entries, which have no pages. */
+function stagedOn(entry: DraftSource["entry"]) {
+  const draft = new Draft({ entry, page: () => assert.fail("there are no pages") });
+  const view = new StagedView(TERMS, draft);
+  /** Once all has run: as `key=value@expiry` and `-key`. */
+  const writes = (): string[] => {
+    view.apply();
+    const written = [...view.touchedKeys]
+      .filter((key) => draft.isWritten(key))
+      .map((key) => draft.writeOf(key));
+    return written.map((write) =>
+      write.action === "put"
+        ? `${write.key}=${write.value.latin1Slice()}@${write.expiresAtMs}`
+        : `-${write.key}`,
+    );
+  };
+  return { draft, view, writes };
+}
+
+/** The writes, and the reply. */
 function decide(words: readonly string[], entries: Readonly<Record<string, Entry>>): unknown[] {
   const args = argsOf(...words);
-  const view = new StagedView(TERMS, { get: (key) => entries[key] });
+  const { view, writes } = stagedOn((key) => entries[key]);
   const reply = view.run((own) => runCommand(specOf(args), own, args));
-  const shown = view.writes.map((write) =>
-    write.kind === "delete"
-      ? `-${write.key}`
-      : `${write.key}=${write.bytes.latin1Slice(write.start, write.end)}@${write.expiresAtMs}`,
-  );
-  return [...shown, plain(reply)];
+  return [...writes().sort(), plain(reply)];
 }
 
 describe("a command on a staged view", () => {
@@ -41,18 +53,6 @@ describe("a command on a staged view", () => {
   it("sets all pairs or none when one exists", () => {
     assert.deepEqual(decide(["MSETNX", "a", "1", "b", "2"], {}), ["a=1@0", "b=2@0", 1]);
     assert.deepEqual(decide(["MSETNX", "a", "1", "b", "2"], { b: entry("x") }), [0]);
-  });
-
-  it("moves no more between collections than may be written at once, each as a whole", () => {
-    const itemsOf = (count: number): Entry => {
-      const item = new ByteWriter();
-      item.blob(allocBytes(1024 * 1024), 0, 1024 * 1024);
-      const bytes = concatBytes([allocBytes(1), ...Array<Bytes>(count).fill(item.toBytes())]);
-      return { type: "list", bytes, start: 0, end: bytes.length, expiresAtMs: 0, version: 1 };
-    };
-    const move = (count: number) => decide(["LMOVE", "a", "b", "LEFT", "RIGHT"], { a: itemsOf(count) });
-    assert.equal(move(20).length, 3);
-    assert.throws(() => move(70), { code: "VALUE_TOO_LARGE", message: /more than 64 MiB at once/ });
   });
 
   it("renames with the value and its expiry", () => {
@@ -76,22 +76,19 @@ describe("a command on a staged view", () => {
   });
 });
 
-/** The replies to these lines on a view, and the view. */
-function runLines(
-  entries: Readonly<Record<string, Entry>>,
-  ...lines: readonly string[]
-): { readonly view: StagedView; readonly replies: readonly unknown[] } {
-  const view = new StagedView(TERMS, { get: (key) => entries[key] });
+/** The replies to these lines on a view. */
+function runLines(entries: Readonly<Record<string, Entry>>, ...lines: readonly string[]) {
+  const staged = stagedOn((key) => entries[key]);
   const replies = lines.map((line) => {
     const args = argsOf(...line.split(" "));
-    return plain(view.run((own) => runCommand(specOf(args), own, args)));
+    return plain(staged.view.run((own) => runCommand(specOf(args), own, args)));
   });
-  return { view, replies };
+  return { ...staged, replies };
 }
 
 describe("a staged view", () => {
   it("shows commands what those before them have written, and makes one write a key", () => {
-    const { view, replies } = runLines(
+    const { writes, replies } = runLines(
       { a: entry("1"), b: entry("x", 5_000) },
       ...[
         "INCR a",
@@ -107,49 +104,37 @@ describe("a staged view", () => {
       ],
     );
     assert.deepEqual(replies, [2, 3, "3", 1, 1, "+OK", -1, "+OK", null, "3"]);
-    assert.deepEqual(
-      view.writes.map((write) => [write.kind, write.key]),
-      [
-        ["delete", "a"],
-        ["put", "b"],
-        ["put", "c"],
-      ],
-    );
+    assert.deepEqual(writes(), ["-a", "b=y@0", "c=3@0"]);
   });
 
   it("tells which versions all rests on: of what was read, not of what was only written", () => {
-    const { view } = runLines({ a: { ...entry("1"), version: 7 } }, "GET a", "SET b 1", "GET b", "EXISTS c");
+    const { draft } = runLines({ a: { ...entry("1"), version: 7 } }, "GET a", "SET b 1", "GET b", "EXISTS c");
     assert.deepEqual(
-      [...view.versions],
-      [
-        ["a", 7],
-        ["c", 0],
-      ],
+      ["a", "b", "c"].map((key) => draft.versionOf(key)),
+      [7, ANY_VERSION, 0],
     );
   });
 
   it("has a missing entry go through every command", () => {
-    const view = new StagedView(TERMS, {
-      get(key) {
-        throw new EntryMissing(key);
-      },
+    const { view } = stagedOn((key) => {
+      throw new NotAtHand(key);
     });
     const args = argsOf("RENAME", "a", "b");
     assert.throws(
       () => view.run((own) => runCommand(specOf(args), own, args)),
-      (error) => error instanceof EntryMissing && error.key === "a",
+      (error) => error instanceof NotAtHand && error.key === "a",
     );
   });
 
   it("holds back 64 MiB at most: then nothing is written", () => {
     const bytes = allocBytes(1024 * 1024);
-    const view = new StagedView(TERMS, { get: () => undefined });
+    const { view, writes } = stagedOn(() => undefined);
     const reply = view.run((own) => {
       for (let i = 0; i <= 64; i += 1) own.set(`k${i}`, "string", bytes, 0, bytes.length, 0);
       return 1;
     });
     assert.ok(reply instanceof MinikeyError && reply.code === "VALUE_TOO_LARGE");
-    assert.deepEqual(view.writes, []);
+    assert.deepEqual(writes(), []);
   });
 });
 
@@ -183,25 +168,19 @@ describe("collections on a staged view", () => {
     }
     assert.equal(run(partition, "HLEN", "a"), 500);
     assert.equal(run(partition, "HGET", "b", "field-0"), "value 0");
-    staged.writeTo(partition);
+    staged.apply();
     for (const key of ["a", "b", "c", "d"]) {
       assert.deepEqual(run(partition, "HGETALL", key), run(direct, "HGETALL", key), key);
     }
-    const [pages, expected] = [partition, direct].map((view) => view.collections.pages as MemoryPages);
-    assert.deepEqual(pages.numbers(), expected.numbers());
+    assert.deepEqual(partition.pages.numbers(), direct.pages.numbers());
   });
 
-  it("come from elsewhere as a whole, and go there so", () => {
+  it("count towards what is held back as they are in the end, however often a page was made anew", () => {
     const partition = new MemoryView();
-    run(partition, "HSET", "a", ...fields(0, 500));
-    const staged = new StagedView(TERMS, { get: (key) => wholeEntry(partition, partition.get(key)) });
-    assert.equal(run(staged, "HSET", "a", ...fields(499, 501)), 1);
-    assert.equal(run(staged, "HGET", "a", "field-7"), "value 7");
-    const [write, ...others] = staged.writes;
-    assert.ok(write.kind === "put" && others.length === 0);
-    const other = new MemoryView();
-    other.set("a", write.type, write.bytes, write.start, write.end, 0);
-    assert.equal(run(other, "HLEN", "a"), 501);
-    assert.equal(run(other, "HGET", "a", "field-500"), "value 500");
+    run(partition, "HSET", "a", ...fields(0, 5_000));
+    const staged = new StagedView(partition, partition);
+    for (let i = 0; i < 1_000; i += 1) run(staged, "HSET", "a", "field-7", `${i}`);
+    const { start, end } = staged.get("a")!;
+    assert.ok(staged.writtenBytes < 1_000 * (end - start) + 3 * 1024, `${staged.writtenBytes} bytes`);
   });
 });

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RefusedWrites } from "../../../sim/checks/refused-writes.js";
 import { TransactionSafety } from "../../../sim/checks/transaction-safety.js";
+import type { StagedWrite } from "../../../src/commands/draft.js";
 import { utf8ToBytes } from "../../../src/core/bytes.js";
 import { groupId, nodeId } from "../../../src/core/ids.js";
-import { type StagedWrite, Transactions } from "../../../src/node/partition/transactions.js";
+import { Transactions } from "../../../src/node/partition/transactions.js";
 import type { GroupReplica } from "../../../src/node/replication/group-replica.js";
 
 const NODE = nodeId("n1");

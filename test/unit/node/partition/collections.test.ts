@@ -6,11 +6,10 @@ import { spanOf } from "../../../../src/collections/node.js";
 import { itemTree } from "../../../../src/collections/record.js";
 import { Slice } from "../../../../src/commands/reply.js";
 import { runCommand } from "../../../../src/commands/run.js";
-import type { CommandSpec } from "../../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { PartitionCapture } from "../../../../src/node/backup/partition-capture.js";
-import { answerAt, fieldArgs, KV_FIELD, KV_WHOLE } from "../../../../src/node/partition/field-command.js";
+import { answerAt, fieldArgs, KV_FIELD } from "../../../../src/node/partition/field-command.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { encodeCopiedKeys } from "../../../../src/node/partition/split-commands.js";
 import type { StoreView } from "../../../../src/node/partition/store-view.js";
@@ -81,18 +80,13 @@ test("what is written to a collection whose time has come begins anew, and leave
   assert.equal(fieldOf(machine.view, "h", "a"), "1");
 });
 
-test("whoever asks for fields gets no large collection, and a transaction all of it", async () => {
+test("whoever asks for fields gets no large collection", async () => {
   const machine = await newMachine();
   fill(machine, "h", 3000);
   const args = fieldArgs([{ key: "h", path: [] }], [0], []);
-  const sizeOf = (spec: CommandSpec): number => {
-    machine.view.nowMs = 0;
-    const { looked } = answerAt(runCommand(spec, machine.view, args), 0, undefined, false);
-    assert(looked?.type === "hash" && looked.found.kind === "value");
-    return looked.found.end - looked.found.start;
-  };
-  assert(sizeOf(KV_FIELD) < 2_000);
-  assert(sizeOf(KV_WHOLE) > 3000 * 15);
+  const { looked } = answerAt(runCommand(KV_FIELD, machine.view, args), 0, undefined, false);
+  assert(looked?.type === "hash" && looked.found.kind === "value");
+  assert(looked.found.end - looked.found.start < 2_000);
 });
 
 test("copies of a large collection count as what one batch may write", async () => {

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
+import type { StagedWrite } from "../../../../src/commands/draft.js";
 import { OK } from "../../../../src/commands/reply.js";
 import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { groupId } from "../../../../src/core/ids.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
-import type { StagedWrite } from "../../../../src/node/partition/transactions.js";
 import { recordsOf, type TestRecord } from "../../../support/records.js";
 import {
   apply,
@@ -79,6 +79,21 @@ class Partition {
     return this.machine.transactions.blocks(spec, args);
   }
 }
+
+test("a transaction of one partition is carried out in one step, unless a key has changed or is held", async () => {
+  const partition = await Partition.with(["SET", "a", "old"]);
+  const write = (checks: PartSpec["checks"]) =>
+    partition.do("TXN.APPLY", "", partOf({ checks, writes: [put("a", "new")] }));
+  partition.prepare("t", { checks: { held: -1 } });
+  assert.deepEqual(
+    [write({ a: 2 }), write({ a: 1, b: 1 }), write({ a: 1, held: 0 })],
+    ["CONFLICT", "CONFLICT", "LOCKED"],
+  );
+  assert.equal(partition.get("a"), "old");
+  assert.equal(write({ a: 1, b: 0 }), 2, "the revision after it");
+  assert.equal(partition.get("a"), "new");
+  assert.equal(partition.isBlocked("SET", "a", "x"), false);
+});
 
 test("a part is carried out when it is committed, and not before", async () => {
   const partition = await Partition.with(["SET", "a", "old"], ["SET", "b", "old"]);

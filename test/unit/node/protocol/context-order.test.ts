@@ -53,6 +53,7 @@ const COMMUTE: Readonly<Record<CommandKind, readonly CommandKind[]>> = {
   query: ["read", "write", "slots-read", "slots-write", "query", "wide-read"],
   "wide-write": ["read", "write", "wide-write"],
   "wide-read": ["slots-read", "query", "wide-read"],
+  script: ["script"],
   alone: [],
 };
 const KINDS = Object.keys(COMMUTE) as CommandKind[];

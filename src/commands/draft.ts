@@ -1,0 +1,154 @@
+/**
+ * Changes to keys of any partitions that are not committed yet: what staged views (staged-view.ts) are applied to on the node
+ * that was asked. Several may be, one after the other, and each sees what those before it have written.
+ *
+ * For each key it tells the version that all rests on, and the one write that makes the key what it is here. Of a large
+ * collection it reads and writes only the pages that commands have touched.
+ */
+import { isEmpty, type NodeBytes } from "../collections/node.js";
+import { DraftPages, type PagePatch } from "../collections/page-patch.js";
+import { hasPages, wholeOf } from "../collections/record.js";
+import { assert } from "../core/assert.js";
+import { type Bytes, copyBytes, type Key } from "../core/bytes.js";
+import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
+import { NO_VERSION, type StagingBase } from "./staged-view.js";
+import type { Collections, Entry } from "./types.js";
+
+/** Not a `MinikeyError`: no command may take it for an outcome. */
+export class NotAtHand extends Error {
+  readonly key: Key;
+  /** Of the key's collection; undefined when it is the entry that is missing. */
+  readonly page: number | undefined;
+
+  constructor(key: Key, page?: number) {
+    super("what is read is not at hand");
+    this.key = key;
+    this.page = page;
+  }
+}
+
+/** Where the data is. Both may throw `NotAtHand`; what they give must never change. */
+export interface DraftSource {
+  /** Undefined when there is no such key. */
+  entry(key: Key): Entry | undefined;
+  page(key: Key, page: number): NodeBytes;
+}
+
+/** One change to one key, in memory of its own. */
+export type StagedWrite =
+  | { readonly action: "delete"; readonly key: Key }
+  /** A collection comes as a whole. */
+  | {
+      readonly action: "put";
+      readonly key: Key;
+      readonly type: ValueType;
+      readonly expiresAtMs: number;
+      readonly value: Bytes;
+    }
+  | {
+      readonly action: "patch";
+      readonly key: Key;
+      readonly type: CollectionType;
+      readonly expiresAtMs: number;
+      readonly patch: PagePatch;
+    };
+
+/** Of a key that was only written. */
+export const ANY_VERSION = -1;
+
+export class Draft implements StagingBase {
+  readonly collections: Collections;
+  readonly #source: DraftSource;
+  /** What the source has said. */
+  readonly #read = new Map<Key, Entry | undefined>();
+  /** Undefined for a key that is deleted. */
+  readonly #written = new Map<Key, Entry | undefined>();
+  readonly #pages = new Map<Key, DraftPages>();
+
+  constructor(source: DraftSource) {
+    this.#source = source;
+    this.collections = {
+      pagesOf: (key) => this.#pagesOf(key),
+      put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
+      rename: (from, to) => this.#rename(from, to),
+    };
+  }
+
+  // --- What came of it ---
+
+  /** That the key had when it was read: 0 when it was not there. */
+  versionOf(key: Key): number {
+    return this.#read.has(key) ? (this.#read.get(key)?.version ?? 0) : ANY_VERSION;
+  }
+
+  isWritten(key: Key): boolean {
+    return this.#written.has(key);
+  }
+
+  /** Of a key that `isWritten`. */
+  writeOf(key: Key): StagedWrite {
+    const entry = this.#written.get(key);
+    if (entry === undefined) return { action: "delete", key };
+    const { type, expiresAtMs } = entry;
+    if (!isCollection(type) || !hasPages(entry)) return putOf(key, entry, entry);
+    const pages = this.#pagesOf(key);
+    const before = this.#read.get(key);
+    const patch = before?.type === type ? pages.patch(before, entry) : undefined;
+    if (patch !== undefined) return { action: "patch", key, type, expiresAtMs, patch };
+    return putOf(key, entry, wholeOf(type, entry, pages));
+  }
+
+  // --- As staged views see it ---
+
+  get(key: Key): Entry | undefined {
+    if (this.#written.has(key)) return this.#written.get(key);
+    if (!this.#read.has(key)) this.#read.set(key, this.#source.entry(key));
+    return this.#read.get(key);
+  }
+
+  set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
+    this.#written.set(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
+    return NO_VERSION;
+  }
+
+  setExpiry(key: Key, expiresAtMs: number): number {
+    const entry = this.get(key);
+    if (entry !== undefined) this.#written.set(key, { ...entry, expiresAtMs, version: NO_VERSION });
+    return NO_VERSION;
+  }
+
+  delete(key: Key): boolean {
+    const wasThere = this.get(key) !== undefined;
+    this.#written.set(key, undefined);
+    return wasThere;
+  }
+
+  #pagesOf(key: Key): DraftPages {
+    let pages = this.#pages.get(key);
+    if (pages !== undefined) return pages;
+    pages = new DraftPages({ read: (page) => this.#source.page(key, page) });
+    this.#pages.set(key, pages);
+    return pages;
+  }
+
+  #putRecord(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void {
+    if (isEmpty(record)) this.#written.set(key, undefined);
+    else this.set(key, type, record.bytes, record.start, record.end, expiresAtMs);
+  }
+
+  #rename(from: Key, to: Key): void {
+    const entry = this.get(from);
+    if (entry === undefined) return;
+    assert(!isCollection(entry.type) || !hasPages(entry), "pages belong to their key");
+    this.#written.set(from, undefined);
+    this.#written.set(to, { ...entry, version: NO_VERSION });
+  }
+}
+
+const putOf = (key: Key, { type, expiresAtMs }: Entry, { bytes, start, end }: NodeBytes): StagedWrite => ({
+  action: "put",
+  key,
+  type,
+  expiresAtMs,
+  value: copyBytes(bytes, start, end),
+});

@@ -1,0 +1,59 @@
+/** A transaction from when it is asked for until it is answered: what its queue and its rounds know of it. */
+import type { Reply } from "../../commands/reply.js";
+import type { KeyValueView } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
+import type { Route } from "../cluster/router.js";
+import type { TransactionPlace } from "../protocol/transaction-place.js";
+import type { Entries } from "./snapshot-reads.js";
+
+/** What is carried out as one by the node that was asked. */
+export interface Transaction {
+  /** Those that it will be about, as far as that is known. */
+  readonly keys: readonly Key[];
+  /** It may want others than `keys`, as scripts do. */
+  readonly findsKeys: boolean;
+  /**
+   * Carried out on a view that holds its writes back: again whenever something was not at hand, or has changed since. So it
+   * must come to the same end on the same entries. The last time counts.
+   */
+  readonly run: (view: KeyValueView) => Reply;
+  readonly route: Route;
+  readonly readTogether: (keys: readonly Key[]) => Promise<Entries>;
+  readonly place: TransactionPlace;
+  /** Told when all partitions have voted yes: whoever acts from now on, acts after the transaction. */
+  readonly onCommitted: () => void;
+  /** All nodes know version 7 of the log: its keys may be locked while it runs, and one partition commits it in one step. */
+  readonly isKnownToAll: boolean;
+}
+
+/**
+ * How a round comes by its entries, from the cheapest to the surest. `local`: from this node's replicas, as they are. `read`:
+ * those that are known to be wanted are read first, of one moment. `locked`: they are locked, too.
+ */
+export type ReadMode = "local" | "read" | "locked";
+
+/** The same object for the queued transactions of one connection. */
+export type Sender = object;
+
+/** What two transactions cannot have at the same time, unless they are in one round. */
+export type Claim = Key | Sender;
+
+export interface QueuedTransaction {
+  readonly transaction: Transaction;
+  readonly sender: Sender;
+  /** Those that it is known to want. */
+  keys: ReadonlySet<Key>;
+  mode: ReadMode;
+  /** A round with others has failed, perhaps for the sake of one of these. */
+  isAlone: boolean;
+  /** Of its last run. */
+  reply: Reply;
+}
+
+export const claimsOf = ({ sender, keys }: QueuedTransaction): readonly Claim[] => [sender, ...keys];
+
+export function keysOfAll(members: readonly QueuedTransaction[]): Key[] {
+  const all = new Set<Key>();
+  for (const { keys } of members) for (const key of keys) all.add(key);
+  return [...all];
+}

@@ -1,0 +1,433 @@
+/**
+ * The coordinator's side of committing over partitions (see transactions.ts for the partitions' side).
+ *
+ * A transaction is committed at the moment when the last partition has voted yes in its log. From then on it is
+ * carried out whatever happens to this node: partitions that hold it ask the others and finish it.
+ */
+
+import { ByteWriter } from "../../codec/byte-writer.js";
+import { malformedAnswer } from "../../commands/errors.js";
+import { OK, type Reply, Slice } from "../../commands/reply.js";
+import type { Args, Entry, ValueType } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import type { GroupId, NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Random } from "../../ports/random.js";
+import type { Route } from "../cluster/router.js";
+import type { BatchLevel } from "../partition/batch.js";
+import {
+  makeArgs,
+  type NodeCommandSpec,
+  prepareArgs,
+  TXN_ABORT,
+  TXN_APPLY,
+  TXN_COMMIT,
+  TXN_FORGET,
+  TXN_PREPARE,
+  TXN_VOTE,
+  type Vote,
+} from "../partition/node-commands.js";
+import { retainReply } from "../partition/retain-reply.js";
+import { coordinatorOf, newTransactionId, type TransactionId } from "../partition/transactions.js";
+import { refusalError } from "../protocol/refusal.js";
+import { EndingKeys } from "./ending-keys.js";
+import { gatherAll } from "./gather.js";
+import type { Requests } from "./requests.js";
+import type { Entries } from "./snapshot-reads.js";
+import { groupsOf, keysOf, lockingParts, type Part } from "./transaction-parts.js";
+import { within } from "./within.js";
+
+/** One try to commit. */
+export interface Commit {
+  readonly parts: readonly Part[];
+  readonly level: BatchLevel;
+  readonly deadlineMs: number;
+  /** Told when all partitions have voted yes: whoever acts from now on, acts after the transaction. */
+  readonly onCommitted: () => void;
+  /** Has some of its keys for it. */
+  readonly hold?: Hold | undefined;
+}
+
+/** `committed`: and not yet known to all, unless the level asks for it. */
+export type CommitOutcome = "committed" | "not committed";
+
+/** Keys that are locked for a transaction, and what is in them. */
+export interface Hold {
+  readonly id: TransactionId;
+  readonly parts: readonly Part[];
+  readonly entries: Entries;
+}
+
+/** One try to commit, under its id. */
+interface Attempt extends Commit {
+  readonly id: TransactionId;
+  /** Told when its partitions have heard of the end, or never will. */
+  readonly onOver: () => void;
+}
+
+const PAUSE_MS_MAX = 20;
+/** A commit is forgotten together with others: nobody waits for it, and each round costs a write to the log. */
+const FORGET_AFTER_MS = 50;
+/** The replica on this node is waited for so long to have what was committed. */
+const CATCH_UP_MS = 200;
+
+export class TransactionCommits {
+  readonly #requests: Requests;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #self: NodeId;
+  /** Its first generation: what is of an earlier one was begun before the node was last started. */
+  readonly #firstGeneration: number;
+  /** Grows when a partition has fenced it. Where two lives of a node share one, both are fenced together. */
+  #generation: number;
+  /** Of the next transaction's id. */
+  #nextId: number;
+  readonly #writer = new ByteWriter(1024);
+  /** Keys from when they are prepared until their partitions have heard of the end. */
+  readonly #underWay = new EndingKeys();
+  /** Commits that all participants have confirmed, to be forgotten with the next ones. */
+  #confirmed: { readonly id: TransactionId; readonly parts: readonly Part[] }[] = [];
+
+  constructor(requests: Requests, clock: Clock, random: Random, self: NodeId) {
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#random = random;
+    this.#self = self;
+    this.#generation = Math.max(0, Math.floor(clock.wallMs()));
+    this.#firstGeneration = this.#generation;
+    this.#nextId = random.id48();
+  }
+
+  /** Until no transaction of this node has any of these keys. */
+  async untilFree(keys: readonly Key[], deadlineMs: number): Promise<void> {
+    if (!keys.some((key) => this.#underWay.has(key))) return;
+    const isFree = new Promise<boolean>((resolve) => {
+      this.#underWay.after(keys, () => resolve(true));
+    });
+    const limitMs = Math.max(0, deadlineMs - this.#clock.monotonicMs());
+    if ((await within(this.#clock, limitMs, isFree)) === undefined) throw refusalError("locked");
+  }
+
+  /** Calls `run` then, however long it takes. */
+  whenFree(keys: readonly Key[], run: () => void): void {
+    this.#underWay.after(keys, run);
+  }
+
+  /** Whether all partitions can be asked, and no other transaction holds the keys, as far as this node knows. */
+  isReady(parts: readonly Part[]): boolean {
+    const requests = this.#requests;
+    return parts.every(
+      ({ group, checks }) => requests.isServed(group) && !requests.isHeldHere(group, checks),
+    );
+  }
+
+  /** Entries of one moment, for keys that change too often to be read side by side. */
+  async readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
+    const deadlineMs = this.#clock.monotonicMs() + this.#requests.requestTimeoutMs;
+    const hold = await this.hold(keys, route, deadlineMs);
+    this.release(hold);
+    return hold.entries;
+  }
+
+  /** Where a transaction has taken the keys over, nothing of the hold is left. */
+  release({ id, parts }: Hold): void {
+    this.#send(TXN_ABORT, id, parts);
+  }
+
+  /** Locks the keys, until they are released. Rejects with `MinikeyError`, and has then locked none. */
+  async hold(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Hold> {
+    for (;;) {
+      const id = this.#newId();
+      const parts = lockingParts(keys, this.#requests.currentRoute(route));
+      const answers = await this.#prepare(id, parts, true);
+      if (answers.every((answer) => voteOf(answer) === "PREPARED")) {
+        return { id, parts, entries: entriesOf(parts, answers) };
+      }
+      this.#send(TXN_ABORT, id, parts);
+      const refusal = this.#refusalIn(answers);
+      if (refusal !== undefined) throw refusal;
+      // Nothing was to be written, so nothing is uncertain.
+      if (answers.some((answer) => answer instanceof MinikeyError)) throw refusalError("unreachable");
+      if (this.#clock.monotonicMs() > deadlineMs) throw refusalError("locked");
+      await this.pause();
+    }
+  }
+
+  /** Whether this node has begun the transaction, and was started again since. */
+  isOfEarlierLife(id: TransactionId): boolean {
+    const { name, generation } = coordinatorOf(id);
+    return name === this.#self && generation < this.#firstGeneration;
+  }
+
+  /**
+   * Finishes a transaction whose coordinator may be gone: committed when all voted yes, else aborted. False when
+   * not all partitions could be asked or told: to be tried again.
+   */
+  async finish(id: TransactionId, participants: readonly GroupId[]): Promise<boolean> {
+    const votes = await this.#votes(id, participants);
+    if (votes.includes(undefined)) return false;
+    const isCommitted = votes.includes("COMMITTED") || votes.every((vote) => vote === "PREPARED");
+    const isTold = await this.#tell(isCommitted ? TXN_COMMIT : TXN_ABORT, id, participants);
+    if (!isTold || !isCommitted) return isTold;
+    // Its coordinator may be there after all, and ask.
+    return await this.#tell(TXN_FORGET, id, participants, "majority", "FENCE");
+  }
+
+  /** Rejects when it cannot be known, and with what refused it when trying again would not help. */
+  async commit(one: Commit): Promise<CommitOutcome> {
+    const onOver = this.#underWay.begin(keysOf(one.parts));
+    let outcome: CommitOutcome | undefined;
+    try {
+      outcome = await this.#tryOnce({ ...one, id: this.#newId(), onOver });
+      return outcome;
+    } finally {
+      if (outcome !== "committed") onOver();
+    }
+  }
+
+  /** As `commit`, of one part: a single entry of that partition's log. All nodes must know version 7 of it. */
+  async commitAtOnce({ parts: [part], level, onCommitted }: Commit): Promise<CommitOutcome> {
+    const keys = keysOf([part]);
+    const ends = [this.#underWay.begin(keys), this.#requests.endingKeys.begin(keys)];
+    const onOver = () => ends.forEach((end) => end());
+    const [answer] = await this.#write(TXN_APPLY, [part.group], level, () =>
+      prepareArgs("", { participants: [], ...part, wantsValues: false }, this.#writer, TXN_APPLY),
+    );
+    if (typeof answer !== "number") {
+      onOver();
+      if (answer instanceof MinikeyError) throw answer;
+      if (!isNo(voteOf(answer))) throw malformedAnswer();
+      return "not committed";
+    }
+    this.#afterRevision(part.group, answer, onOver);
+    onCommitted();
+    return "committed";
+  }
+
+  /** The next transaction on the same keys, and stale reads, go by the replica here. `run` may be called twice. */
+  #afterRevision(group: GroupId, revision: number, run: () => void): void {
+    const replica = this.#requests.replica(group);
+    if (replica === undefined || replica.machine.view.revision >= revision) {
+      run();
+      return;
+    }
+    const cancel = this.#clock.after(CATCH_UP_MS, run);
+    replica.awaitReadable(() => {
+      cancel();
+      run();
+    });
+  }
+
+  async #tryOnce(attempt: Attempt): Promise<CommitOutcome> {
+    const { id, parts, hold } = attempt;
+    const answers = await this.#prepare(id, parts, false, hold);
+    const votes = answers.map(voteOf);
+    if (votes.every((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);
+    const refusal = this.#refusalIn(answers);
+    if (refusal !== undefined || votes.some(isNo)) {
+      // It will never be committed: nobody need wait until everyone knows. Behind the part that it undoes in the
+      // order of what this node writes to the partition, so that part cannot come later.
+      this.#send(TXN_ABORT, id, parts);
+      if (refusal !== undefined) throw refusal;
+      return "not committed";
+    }
+    return await this.#settle(attempt);
+  }
+
+  /** All have voted yes: it is committed, whether or not they can be told in time. */
+  async #carryOut({ id, parts, level, deadlineMs, onCommitted, onOver }: Attempt): Promise<CommitOutcome> {
+    const onConfirmed = this.#requests.endingKeys.begin(keysOf(parts));
+    // Who has this in its log has what was prepared, too: the level asked for is the level of this step.
+    const telling = this.#tell(TXN_COMMIT, id, groupsOf(parts), level).then((isTold) => {
+      // Those that could not be told find out by asking the others, who must remember until then.
+      if (isTold) this.#forgetSoon(id, parts);
+      onConfirmed();
+      onOver();
+      return isTold;
+    });
+    onCommitted();
+    // Whoever reads from now on sees it, or meets its locks, which are about to go.
+    if (level !== "all") return "committed";
+    const limitMs = Math.max(0, deadlineMs - this.#clock.monotonicMs());
+    const isTold = await within(this.#clock, limitMs, telling);
+    if (isTold !== true) throw notEverywhere();
+    return "committed";
+  }
+
+  #forgetSoon(id: TransactionId, parts: readonly Part[]): void {
+    this.#confirmed.push({ id, parts });
+    if (this.#confirmed.length > 1) return;
+    this.#clock.after(FORGET_AFTER_MS, () => {
+      const confirmed = this.#confirmed;
+      this.#confirmed = [];
+      for (const each of confirmed) this.#send(TXN_FORGET, each.id, each.parts);
+    });
+  }
+
+  /** Some partition may or may not have voted: it is asked again, and says no unless it has. */
+  async #settle(attempt: Attempt): Promise<CommitOutcome> {
+    const { id, parts } = attempt;
+    const votes = await this.#votes(id, groupsOf(parts));
+    if (votes.every((vote) => vote === "PREPARED" || vote === "COMMITTED")) {
+      return await this.#carryOut(attempt);
+    }
+    if (!votes.includes("ABORTED")) throw unknownOutcome();
+    // The vote of no is for all of this generation.
+    this.#generation += 1;
+    this.#send(TXN_ABORT, id, parts);
+    throw refusalError("unreachable");
+  }
+
+  async #votes(id: TransactionId, groups: readonly GroupId[]): Promise<(Vote | undefined)[]> {
+    return (await this.#ask(TXN_VOTE, id, groups)).map(voteOf);
+  }
+
+  /** What the client is to be told, when some partition has certainly not voted and trying again would not help. */
+  #refusalIn(answers: readonly Reply[]): MinikeyError | undefined {
+    for (const answer of answers) {
+      const vote = voteOf(answer);
+      if (vote === "FENCED") {
+        const [, fence] = answer as readonly Reply[];
+        this.#generation = Math.max(this.#generation, Number(fence) + 1);
+      }
+      if (vote === "FULL") return tooManyOpen();
+      if (answer instanceof MinikeyError && answer.outcome !== "unknown") return answer;
+    }
+    return undefined;
+  }
+
+  async #prepare(
+    id: TransactionId,
+    parts: readonly Part[],
+    wantsValues: boolean,
+    hold?: Hold,
+  ): Promise<Reply[]> {
+    const participants = groupsOf(parts);
+    return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
+      const holder =
+        hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;
+      return prepareArgs(id, { participants, ...parts[i], wantsValues, holder }, this.#writer);
+    });
+  }
+
+  /** True when all have confirmed. */
+  async #tell(
+    command: NodeCommandSpec,
+    id: TransactionId,
+    groups: readonly GroupId[],
+    level: BatchLevel = "majority",
+    ...more: readonly string[]
+  ): Promise<boolean> {
+    const replies = await this.#ask(command, id, groups, level, ...more);
+    return replies.every((reply) => reply === OK);
+  }
+
+  /** As `#tell`, without waiting. */
+  #send(command: NodeCommandSpec, id: TransactionId, parts: readonly Part[]): void {
+    const args = makeArgs([command.name, id]);
+    const sink = { onReply: () => undefined };
+    for (const { group } of parts) this.#requests.writeOwn(group, command, args, "majority", sink);
+  }
+
+  /** The same of all groups. */
+  async #ask(
+    command: NodeCommandSpec,
+    id: TransactionId,
+    groups: readonly GroupId[],
+    level: BatchLevel = "majority",
+    ...more: readonly string[]
+  ): Promise<Reply[]> {
+    const args = makeArgs([command.name, id, ...more]);
+    return await this.#write(command, groups, level, () => args);
+  }
+
+  /** The replies, in the order of the groups. `argsOf`: of group i; needed only until the next is asked for. */
+  async #write(
+    command: NodeCommandSpec,
+    groups: readonly GroupId[],
+    level: BatchLevel,
+    argsOf: (i: number) => Args,
+  ): Promise<Reply[]> {
+    return await new Promise((resolve) => {
+      const finish = gatherAll(groups.length, resolve);
+      groups.forEach((group, i) => {
+        const onReply = (reply: Reply) => finish(i, retainReply(reply));
+        this.#requests.writeOwn(group, command, argsOf(i), level, { onReply });
+      });
+    });
+  }
+
+  /** For a time by chance, so that two who were in each other's way do not meet again. */
+  async pause(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.afterPause(resolve);
+    });
+  }
+
+  afterPause(run: () => void): void {
+    this.#clock.after(1 + this.#random.below(PAUSE_MS_MAX), run);
+  }
+
+  #newId(): TransactionId {
+    // From a random number on: another life of the node may have had this generation.
+    this.#nextId += 1;
+    return newTransactionId(this.#self, this.#generation, this.#nextId);
+  }
+}
+
+function isNo(vote: Vote | undefined): boolean {
+  return vote === "LOCKED" || vote === "CONFLICT" || vote === "FENCED";
+}
+
+function tooManyOpen(): MinikeyError {
+  return new MinikeyError(
+    "OVERLOADED",
+    "too many transactions wait until all of their partitions can be reached",
+  );
+}
+
+export function unknownOutcome(): MinikeyError {
+  return new MinikeyError(
+    "OUTCOME_UNKNOWN",
+    "not all partitions have answered in time: all or none may be done",
+  );
+}
+
+function notEverywhere(): MinikeyError {
+  return new MinikeyError("OUTCOME_UNKNOWN", "all is done, but not all replicas have confirmed it in time");
+}
+
+/** Undefined when the partition gave no vote. */
+function voteOf(answer: Reply): Vote | undefined {
+  const vote = Array.isArray(answer) ? (answer as readonly Reply[])[0] : answer;
+  return typeof vote === "string" ? (vote as Vote) : undefined;
+}
+
+function entriesOf(parts: readonly Part[], answers: readonly Reply[]): Entries {
+  const entries = new Map<Key, Entry>();
+  parts.forEach((part, i) => {
+    const [, ...values] = answers[i] as readonly Reply[];
+    part.checks.forEach(({ key }, at) => {
+      const entry = entryOf(values[at]);
+      if (entry !== undefined) entries.set(key, entry);
+    });
+  });
+  return entries;
+}
+
+/** The reply of `KV.GET` as an entry. */
+function entryOf(reply: Reply): Entry | undefined {
+  if (reply === null) return undefined;
+  if (!Array.isArray(reply)) throw malformedAnswer();
+  const [type, version, expiresAtMs, value] = reply as readonly Reply[];
+  if (!(value instanceof Slice)) throw malformedAnswer();
+  return {
+    type: type as ValueType,
+    version: Number(version),
+    expiresAtMs: Number(expiresAtMs),
+    bytes: value.bytes,
+    start: value.start,
+    end: value.end,
+  };
+}

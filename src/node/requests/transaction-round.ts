@@ -1,0 +1,255 @@
+/**
+ * Transactions that run one after the other on one draft, and are committed together (group commit; docs/adr/0032).
+ *
+ * Those that share a key or a connection are a *chain*: each rests on the ones before it, so a chain is committed whole or not at
+ * all. Nothing is answered before the versions of all that its chain has read were compared.
+ */
+import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
+import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
+import type { Key } from "../../core/bytes.js";
+import type { Clock } from "../../ports/clock.js";
+import { connected, groupedBy } from "./connected.js";
+import { type Claim, claimsOf, keysOfAll, type QueuedTransaction } from "./queued-transaction.js";
+import type { Requests } from "./requests.js";
+import type { Hold, TransactionCommits } from "./transaction-commits.js";
+import { joinParts, type Part, partsOf } from "./transaction-parts.js";
+import { TransactionSource } from "./transaction-source.js";
+import { within } from "./within.js";
+
+export interface RoundHost {
+  readonly requests: Requests;
+  readonly commits: TransactionCommits;
+  readonly clock: Clock;
+}
+
+/** `done`: so many of the first transactions have their replies; the others were left for a later round. */
+export type Verdict = { readonly done: number } | "conflict";
+
+/** Transactions that share their end. */
+export interface Bundle<T> {
+  readonly members: readonly T[];
+  /** Rejects with `MinikeyError`. */
+  readonly verdict: Promise<Verdict>;
+}
+
+/** A round takes no more transactions when it has written so much, or has had the event loop for so long. */
+const ROUND_BYTES = 1024 * 1024;
+const ROUND_MS = 10;
+/** Read for a transaction that may not want them after all. */
+const KEYS_AHEAD_MAX = 10_000;
+/** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
+const LOCKED_READ_MS = 200;
+
+export class TransactionRound<T extends QueuedTransaction> {
+  readonly #host: RoundHost;
+  readonly #members: readonly T[];
+  readonly #source: TransactionSource;
+  readonly #draft: Draft;
+  readonly #terms: StagingTerms;
+  readonly #deadlineMs: number;
+  #writtenBytes = 0;
+  #workMs = 0;
+
+  /** `members`: in their order, at least one, all of one keyspace and level. */
+  constructor(host: RoundHost, members: readonly T[]) {
+    const { requests, clock } = host;
+    const { valueBytesMax, scripts } = requests;
+    const nowMs = requests.nowMs();
+    this.#host = host;
+    this.#members = members;
+    this.#source = new TransactionSource(
+      requests,
+      requests.currentRoute(members[0].transaction.route),
+      nowMs,
+    );
+    this.#draft = new Draft(this.#source);
+    this.#terms = { nowMs, valueBytesMax, scripts };
+    this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
+  }
+
+  // --- On this node's replicas alone ---
+
+  /**
+   * Runs all that can run without waiting, and begins to commit them. Those that are in no bundle are to be tried again.
+   * `isBusy`: another round has the key.
+   */
+  runLocally(isBusy: (key: Key) => boolean): Bundle<T>[] {
+    const ran: T[] = [];
+    const putOff = new Set<Claim>();
+    for (const member of this.#members) {
+      if (this.#isFull) break;
+      const mayRun = putOff.size === 0 || !claimsOf(member).some((claim) => putOff.has(claim));
+      if (mayRun && this.#tryLocally(member, isBusy)) ran.push(member);
+      else for (const claim of claimsOf(member)) putOff.add(claim);
+    }
+    const chains = connected(ran, claimsOf).map((members) => ({ members, parts: this.#partsOf(members) }));
+    return groupedBy(chains, ({ members, parts }) => this.#companyOf(members, parts)).map((together) => {
+      const members = together.flatMap((chain) => chain.members);
+      const parts = joinParts(together.map((chain) => chain.parts));
+      return { members, verdict: hasWrites(parts) ? this.#commit(members, parts) : this.#confirm(members) };
+    });
+  }
+
+  #tryLocally(member: T, isBusy: (key: Key) => boolean): boolean {
+    const view = this.#stage(member);
+    if (view instanceof NotAtHand) {
+      if (!isBusy(view.key)) member.mode = "read";
+      return false;
+    }
+    for (const key of member.keys) if (isBusy(key)) return false;
+    this.#apply(view);
+    return true;
+  }
+
+  /** The same for chains that are committed together: all of one partition, and all of several. Not where one may fail. */
+  #companyOf(members: readonly T[], parts: readonly Part[]): unknown {
+    if (!hasWrites(parts) || !this.#host.commits.isReady(parts)) return members;
+    return parts.length === 1 ? parts[0].group : "several";
+  }
+
+  // --- With what has to be fetched ---
+
+  /** All members are one chain. Rejects with `MinikeyError`. */
+  async runFetching(isLocking: boolean): Promise<Verdict> {
+    const { commits } = this.#host;
+    const keys = keysOfAll(this.#members);
+    await commits.untilFree(keys, this.#deadlineMs);
+    const hold = isLocking ? await commits.hold(keys, this.#source.route, this.#deadlineMs) : undefined;
+    try {
+      this.#source.add(keys, hold?.entries ?? (await this.#members[0].transaction.readTogether(keys)));
+      const ran: T[] = [];
+      for (const member of this.#members) {
+        if (this.#isFull) break;
+        if (!(await this.#tryFetching(member, hold))) return "conflict";
+        ran.push(member);
+      }
+      return await this.#end(ran, new Set(keys), hold);
+    } finally {
+      if (hold !== undefined) commits.release(hold);
+    }
+  }
+
+  /** `first`: the keys that were read at one moment. */
+  async #end(ran: readonly T[], first: ReadonlySet<Key>, hold: Hold | undefined): Promise<Verdict> {
+    const parts = this.#partsOf(ran);
+    if (hasWrites(parts)) return await this.#commit(ran, parts, hold);
+    if (keysOfAll(ran).every((key) => first.has(key))) return { done: ran.length };
+    // A read would wait for the locks.
+    return hold === undefined ? await this.#confirm(ran) : await this.#commit(ran, parts, hold);
+  }
+
+  /** False when something has changed that was read. */
+  async #tryFetching(member: T, hold: Hold | undefined): Promise<boolean> {
+    const { requests } = this.#host;
+    const { route } = this.#source;
+    // After a split the same versions lie in other pages.
+    while (requests.currentRoute(route).keyspace.id === route.keyspace.id) {
+      const view = this.#stage(member);
+      if (!(view instanceof NotAtHand)) {
+        this.#apply(view);
+        return true;
+      }
+      const { key, page } = view;
+      const isFetched =
+        page === undefined ? await this.#fetch(member, key, hold) : await this.#source.fetchPage(key, page);
+      if (!isFetched) break;
+    }
+    return false;
+  }
+
+  async #fetch(member: T, key: Key, hold: Hold | undefined): Promise<boolean> {
+    const { findsKeys, readTogether } = member.transaction;
+    const keys = findsKeys ? this.#lookAhead(member, key) : [key];
+    member.keys = new Set([...member.keys, ...keys]);
+    const reading = readTogether(keys);
+    const entries = await (hold === undefined ? reading : within(this.#host.clock, LOCKED_READ_MS, reading));
+    if (entries !== undefined) this.#source.add(keys, entries);
+    return entries !== undefined;
+  }
+
+  /** Keys that the transaction seems to want, too: those that it asks for when all that are missing count as absent. */
+  #lookAhead({ transaction }: T, first: Key): Key[] {
+    const missing = new Set([first]);
+    const draft = this.#draft;
+    const get: StagingBase["get"] = (key) => {
+      try {
+        return draft.get(key);
+      } catch (error) {
+        if (!(error instanceof NotAtHand) || missing.size === KEYS_AHEAD_MAX) throw error;
+        missing.add(key);
+        return undefined;
+      }
+    };
+    const never = (): never => {
+      throw new Error("what looks ahead is not applied");
+    };
+    const base = { get, collections: draft.collections, set: never, setExpiry: never, delete: never };
+    try {
+      new StagedView(this.#terms, base).run(transaction.run);
+    } catch (error) {
+      if (!(error instanceof NotAtHand)) throw error;
+    }
+    return [...missing];
+  }
+
+  // --- Either way ---
+
+  get #isFull(): boolean {
+    return this.#writtenBytes >= ROUND_BYTES || this.#workMs >= ROUND_MS;
+  }
+
+  /** Runs the transaction, which notes its reply and its keys. Nothing else has changed yet. */
+  #stage(member: T): StagedView | NotAtHand {
+    const { clock } = this.#host;
+    const view = new StagedView(this.#terms, this.#draft);
+    const startMs = clock.monotonicMs();
+    try {
+      member.reply = view.run(member.transaction.run);
+      member.keys = new Set(view.touchedKeys);
+      return view;
+    } catch (error) {
+      if (!(error instanceof NotAtHand)) throw error;
+      member.keys = new Set([...member.keys, ...view.touchedKeys, error.key]);
+      return error;
+    } finally {
+      this.#workMs += clock.monotonicMs() - startMs;
+    }
+  }
+
+  #apply(view: StagedView): void {
+    this.#writtenBytes += view.writtenBytes;
+    view.apply();
+  }
+
+  #partsOf(members: readonly T[]): Part[] {
+    return partsOf(keysOfAll(members), this.#draft, this.#source.route);
+  }
+
+  /** Of transactions that write nothing: whether all that they have read is so at one moment. */
+  async #confirm(members: readonly T[]): Promise<Verdict> {
+    const keys = keysOfAll(members);
+    const entries = await members[0].transaction.readTogether(keys);
+    const isCurrent = (key: Key) =>
+      [ANY_VERSION, entries.get(key)?.version ?? 0].includes(this.#draft.versionOf(key));
+    return keys.every(isCurrent) ? { done: members.length } : "conflict";
+  }
+
+  async #commit(members: readonly T[], parts: readonly Part[], hold?: Hold): Promise<Verdict> {
+    const { commits } = this.#host;
+    const onCommitted = () => {
+      for (const { transaction } of members) transaction.onCommitted();
+    };
+    const commit = {
+      parts,
+      level: this.#source.route.level,
+      deadlineMs: this.#deadlineMs,
+      onCommitted,
+      hold,
+    };
+    const isAtOnce = parts.length === 1 && hold === undefined && members[0].transaction.isKnownToAll;
+    const outcome = await (isAtOnce ? commits.commitAtOnce(commit) : commits.commit(commit));
+    return outcome === "committed" ? { done: members.length } : "conflict";
+  }
+}
+
+const hasWrites = (parts: readonly Part[]): boolean => parts.some(({ writes }) => writes.length > 0);
