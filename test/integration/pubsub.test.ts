@@ -88,10 +88,8 @@ test("a subscriber whose node has died hears again through another, and others h
     const heard: string[] = [];
     steady.on("message", (_channel, text) => heard.push(text));
     await steady.subscribe("c");
-    const moving = new RedisCluster(
-      cluster.nodes.map(({ respPort: port }) => ({ host: "127.0.0.1", port })),
-      { slotsRefreshInterval: 200 },
-    );
+    // Without `slotsRefreshInterval`: when ioredis is disconnected during a refresh, its timer keeps the process alive.
+    const moving = new RedisCluster(cluster.nodes.map(({ respPort: port }) => ({ host: "127.0.0.1", port })));
     ending.push(() => moving.disconnect());
     let last = "";
     moving.on("message", (_channel, text) => {
