@@ -123,7 +123,9 @@ function stateOf({ state }: AppliedState): PartitionState {
   new Sessions().decode(reader);
   const transactions = new Transactions();
   transactions.decode(reader);
-  if (format === SPLIT_STATE_FORMAT) checkSplit(reader);
+  const hasPages = format > SPLIT_STATE_FORMAT;
+  if (hasPages) reader.u48();
+  if (hasPages ? reader.u8() === 1 : format === SPLIT_STATE_FORMAT) checkSplit(reader);
   reader.expectEnd();
   return { revision, configuration, transactions };
 }

@@ -37,6 +37,7 @@ import { isRaftFrame, isSyncFrame } from "../world/network.js";
 import { SimProcess, World } from "../world/world.js";
 import { Submissions } from "./client.js";
 import { EventualKeyspace, type EventualSettings } from "./eventual-keyspace.js";
+import { NodeScripts } from "./node-scripts.js";
 import { isDamage, isDiskFailure, type NodeDisk, openStorage, type StorageKind } from "./node-storage.js";
 import { WallClocks } from "./wall-clocks.js";
 
@@ -424,6 +425,7 @@ export class SimCluster {
         recovery,
         diskEngine,
         memoryEngine,
+        scripts: new NodeScripts(process),
         onFatal,
         onReplica: (replica) => this.#transactions.observe(sim.id, replica),
       },

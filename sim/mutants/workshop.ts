@@ -15,6 +15,7 @@ import type { Attack, Mutant } from "./mutant.js";
 /** Hundreds of times what a life takes: it does not end. */
 const LIFE_LIMIT_MS = 300_000;
 const ERROR_CHARACTERS_MAX = 2_000;
+const LUA = "dist/src/scripts/liblua5.1.wasm";
 
 /** The first promise broken, or undefined. */
 export interface Hunt {
@@ -51,6 +52,8 @@ export class Workshop {
     for (const name of ["src", "sim", "package.json", "tsconfig.base.json"]) {
       cpSync(join(root, name), join(this.#directory, name), { recursive: true });
     }
+    // The build puts it there, and the compiler does not.
+    cpSync(join(root, LUA), join(this.#directory, LUA));
     symlinkSync(join(root, "node_modules"), join(this.#directory, "node_modules"));
     const base = join(this.#directory, "tsconfig.base.json");
     writeFileSync(base, readFileSync(base, "utf8").replace(/("noUnused\w+"): true/g, "$1: false"));

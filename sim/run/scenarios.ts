@@ -20,6 +20,22 @@ const EVENTUAL = ALL_WORKLOADS.filter(
   ({ isEventual, isSpecial }) => isEventual === true && isSpecial !== true,
 );
 const THREE_HOURS_MS = 3 * 3_600_000;
+const MOVES: Partial<SimulationOptions> = {
+  nodes: 5,
+  replicas: 3,
+  faults: [...namesOf(MOVE_FAULTS), "crash", "stop", "pause", "lose-disk", "partition", "delay"],
+};
+const SPLIT_FAULTS = [
+  "crash",
+  "crash-all",
+  "stop",
+  "pause",
+  "lose-disk",
+  "partition",
+  "one-way",
+  "delay",
+  "drain",
+];
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   any: { about: "everything is drawn from the seed", options: {} },
@@ -54,17 +70,13 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   moves: {
     about: "members are drained and taken back, or replaced, while processes die and networks break",
-    options: {
-      nodes: 5,
-      replicas: 3,
-      faults: [...namesOf(MOVE_FAULTS), "crash", "stop", "pause", "lose-disk", "partition", "delay"],
-    },
+    options: MOVES,
   },
   splits: {
     about: "keyspaces get more partitions while processes die, networks break and members are drained",
     options: {
       partitions: 2,
-      faults: ["crash", "crash-all", "stop", "pause", "lose-disk", "partition", "one-way", "delay", "drain"],
+      faults: SPLIT_FAULTS,
       workloads: [
         "splits",
         "registers",
@@ -84,7 +96,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       "backups and restores while processes die, networks break, partitions move and keyspaces are split",
     options: {
       partitions: 3,
-      faults: ["crash", "crash-all", "stop", "pause", "lose-disk", "partition", "one-way", "delay", "drain"],
+      faults: SPLIT_FAULTS,
       workloads: ["backups", "transactions", "registers", "splits"],
     },
   },
@@ -111,6 +123,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   transfers: {
     about: "MULTI and WATCH over several partitions, under faults",
     options: { partitions: 4, durationMs: 3_000, workloads: ["transfers"], clients: "nodes" },
+  },
+  scripts: {
+    about: "work queues of Lua scripts over several partitions and large collections, under all faults",
+    options: { partitions: 4, durationMs: 4_000, workloads: ["scripts"] },
+  },
+  "scripts-moves": {
+    about: "the same on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, partitions: 4, durationMs: 6_000, workloads: ["scripts"] },
+  },
+  "scripts-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { partitions: 2, durationMs: 6_000, faults: SPLIT_FAULTS, workloads: ["scripts", "splits"] },
   },
   transactions: {
     about: "commands over several partitions",

@@ -9,9 +9,11 @@ import { asViolation, Violation } from "../checks/violation.js";
 import { SimClient } from "../cluster/client.js";
 import { SimCluster } from "../cluster/cluster.js";
 import type { EventualKeyspace } from "../cluster/eventual-keyspace.js";
+import { loadLua } from "../cluster/node-scripts.js";
 import { Faults } from "../faults/faults.js";
 import { simulateGroup } from "../group/simulate-group.js";
 import { Library } from "../library/library.js";
+import { RedisConnections } from "../library/redis-connection.js";
 import type { SimLoad, SimWorkload } from "../workloads/workload.js";
 import { describePlan, type Plan, planLife, type SimulationOptions } from "./plan.js";
 
@@ -44,6 +46,7 @@ const EQUAL_LIMIT_MS = 10_000;
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   const { seed, group, only, trace } = options;
   if (group !== undefined) return simulateGroup({ seed, group, only, trace });
+  await loadLua();
   const plan = planLife(options);
   const life = new Life(options, plan);
   // Lives are full of refusals, and where each was made costs more than all the rest of it.
@@ -66,6 +69,8 @@ class Life {
   /** What workloads have found. */
   readonly #found: Violation[] = [];
   #openedLibrary: Library | undefined;
+  #connections: RedisConnections | undefined;
+  #isHealing = false;
   #endMs = Number.POSITIVE_INFINITY;
 
   constructor(options: SimulationOptions, plan: Plan) {
@@ -165,6 +170,8 @@ class Life {
     const overMs = world.nowMs + 1.1 * requestTimeoutMs;
     this.#faults.heal();
     this.#openedLibrary?.heal();
+    this.#connections?.heal();
+    this.#isHealing = true;
     const isHealed = () => this.#cluster.isInPlace && this.#cluster.isReady;
     await this.#until(HEAL_LIMIT_MS, isHealed, "the cluster never healed");
     await this.#until(
@@ -223,6 +230,7 @@ class Life {
           ? this.#library.newClient(levels, wanderlust)
           : new SimClient(cluster, levels, wanderlust),
       programs: () => this.#library.programs,
+      connect: (sim) => this.#redisConnections.open(sim),
       isOver: () => cluster.world.nowMs > this.#endMs || this.#isBroken,
       judge: this.#judge,
       pauseMs: this.#plan.pauseMs,
@@ -240,6 +248,12 @@ class Life {
       this.#found.push(new Violation("the library answers each call in time", message));
     });
     return this.#openedLibrary;
+  }
+
+  get #redisConnections(): RedisConnections {
+    this.#connections ??= new RedisConnections(this.#cluster);
+    if (this.#isHealing) this.#connections.heal();
+    return this.#connections;
   }
 
   get #isBroken(): boolean {

@@ -21,6 +21,7 @@ import { Queries } from "./queries.js";
 import { Registers } from "./registers.js";
 import { Repeats } from "./repeats.js";
 import { EventualScans, Scans } from "./scans.js";
+import { WorkQueues } from "./scripts/work-queues.js";
 import { Splits } from "./splits.js";
 import { Sums } from "./sums.js";
 import { Swaps } from "./swaps.js";
@@ -65,6 +66,8 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
   { name: "messages", isSpecial: true, make: () => new Messages() },
+  { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },
+  { name: "script-order", isSpecial: true, make: () => new WorkQueues("script-order", "on all keys") },
   { name: "eventual-writes", isEventual: true, make: () => new EventualWrites() },
   { name: "eventual-homes", isEventual: true, make: () => new EventualHomes() },
   { name: "eventual-counters", isEventual: true, make: () => new EventualCounters() },

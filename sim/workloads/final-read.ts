@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { History } from "../checks/linearizability.js";
 import { type Answer, isKnown } from "../cluster/client.js";
-import type { Load, LoadClient } from "./workload.js";
+import type { Load, LoadClient, SimLoad } from "./workload.js";
 
 const ANSWER_LIMIT_MS = 30_000;
 
@@ -15,17 +15,19 @@ async function askUntilKnown(
 ): Promise<{ readonly answer: Answer; readonly invokedMs: number }> {
   const { world } = load;
   let result: { answer: Answer; invokedMs: number } | undefined;
+  let last: Answer;
   const ask = () => {
     const invokedMs = world.nowMs;
     client.send(words, (reply) => {
       const answer = understand(reply);
+      last = answer;
       if (isKnown(answer)) result = { answer, invokedMs };
       else ask();
     });
   };
   ask();
   await world.run(ANSWER_LIMIT_MS, () => result !== undefined);
-  assert(result !== undefined, `the healed cluster does not answer ${words.join(" ")}`);
+  assert(result !== undefined, `the healed cluster does not answer ${words.join(" ")}: ${last}`);
   return result;
 }
 
@@ -33,6 +35,20 @@ async function askUntilKnown(
 export async function finalValue(load: Load, client: LoadClient, key: string): Promise<string | null> {
   const { answer } = await askUntilKnown(load, client, ["GET", key], (reply) => reply);
   return answer as string | null;
+}
+
+/** The reply to a command that may be repeated, through a node's RESP server. */
+export async function askHealed(load: SimLoad, words: readonly string[]): Promise<Answer> {
+  const client: LoadClient = {
+    send(command, done) {
+      const connection = load.connect();
+      connection.send(command).then((answer) => {
+        connection.close();
+        done(answer);
+      }, assert.fail);
+    },
+  };
+  return (await askUntilKnown(load, client, words, (reply) => reply)).answer;
 }
 
 /** Reads once more, as the last operation of a history. */

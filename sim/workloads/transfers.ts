@@ -10,7 +10,7 @@ import { makeArgs } from "../../src/node/partition/node-commands.js";
 import { History, type Model } from "../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import { recordFinalRead } from "./final-read.js";
-import { type Load, type LoadClient, repeat, type Workload } from "./workload.js";
+import { type Load, type LoadClient, repeatAsync, type Workload } from "./workload.js";
 
 /** By account, as text; none where nothing was ever moved, or all was taken away. */
 type Balances = Readonly<Record<string, string | null>>;
@@ -90,11 +90,7 @@ export class Transfers implements Workload {
   start(load: Load): void {
     for (let i = 0; i < 3; i += 1) {
       const client = load.newClient();
-      repeat(load, (next) => {
-        this.#act(load, client).then(next, (error: unknown) => {
-          load.expect(false, String(error));
-        });
-      });
+      repeatAsync(load, () => this.#act(load, client));
     }
   }
 

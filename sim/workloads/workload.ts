@@ -6,9 +6,10 @@
 import type { Random } from "../../src/ports/random.js";
 import type { Judge } from "../checks/linearizability.js";
 import type { Answer, ClientLevels } from "../cluster/client.js";
-import type { SimCluster } from "../cluster/cluster.js";
+import type { SimCluster, SimNode } from "../cluster/cluster.js";
 import type { EventualKeyspace } from "../cluster/eventual-keyspace.js";
 import type { Program } from "../library/library.js";
+import type { RedisConnection } from "../library/redis-connection.js";
 
 /** Time and chance, simulated or real. */
 export interface LoadWorld {
@@ -61,6 +62,8 @@ export interface SimLoad extends EventualLoad {
   readonly eventual: EventualKeyspace;
   /** That use the library. */
   programs(): readonly Program[];
+  /** A new connection to the RESP server of that node, or of any. */
+  connect(sim?: SimNode): RedisConnection;
 }
 
 /** Clients that do one kind of thing, and what must hold of all that they were told. */
@@ -84,4 +87,11 @@ export function repeat(load: Load, act: (next: () => void) => void): void {
     if (!load.isOver()) act(next);
   };
   next();
+}
+
+/** As `repeat`, a moment after each `act` has settled. */
+export function repeatAsync(load: Load, act: () => Promise<void>): void {
+  repeat(load, (next) => {
+    act().then(next, (error: unknown) => load.expect(false, String(error)));
+  });
 }
