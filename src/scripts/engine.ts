@@ -9,7 +9,7 @@ import { type Span, spanOf } from "../collections/node.js";
 import { formatDouble } from "../commands/double-text.js";
 import type { Reply } from "../commands/reply.js";
 import { Args } from "../commands/types.js";
-import { type Bytes, concatBytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyBytes, copyInto, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { sha1 } from "../core/sha1.js";
 import { BIT } from "./bit.js";
@@ -332,20 +332,25 @@ export class LuaEngine {
     const stack = this.#stack;
     const { top } = stack;
     if (top === 0) return "Please specify at least one argument for this redis lib call";
-    const texts: Bytes[] = [];
+    const texts: Span[] = [];
+    let sizeBytes = 0;
     for (let i = 1; i <= top; i += 1) {
       const type = stack.typeAt(i);
       if (type !== TYPES.string && type !== TYPES.number) {
         return "Lua redis lib command arguments must be strings or integers";
       }
-      const text = type === TYPES.number ? latin1ToBytes(formatDouble(stack.numberAt(i))) : this.#copyAt(i);
+      const text =
+        type === TYPES.number ? spanOf(latin1ToBytes(formatDouble(stack.numberAt(i)))) : stack.stringAt(i);
       texts.push(text);
+      sizeBytes += text.end - text.start;
     }
-    const args = new Args(concatBytes(texts));
+    // What the command writes refers to these bytes.
+    const args = new Args(allocUnsafeBytes(sizeBytes));
     let at = 0;
-    for (const { length } of texts) {
-      args.push(at, at + length);
-      at += length;
+    for (const { bytes, start, end } of texts) {
+      copyInto(args.bytes, at, bytes, start, end);
+      args.push(at, at + end - start);
+      at += end - start;
     }
     return args;
   }

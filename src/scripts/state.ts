@@ -1,6 +1,6 @@
 /** Lua's stack, with bytes for strings. */
 import type { Span } from "../collections/node.js";
-import { asBytes, type Bytes } from "../core/bytes.js";
+import { asBytes, type Bytes, copyInto } from "../core/bytes.js";
 import { addFunction, type LuaExports } from "./wasm.js";
 
 export const GLOBALS = -10_002;
@@ -46,11 +46,9 @@ export class LuaStack {
     this.#heap = asBytes(new Uint8Array(lua.memory.buffer));
   }
 
-  /** Memory, which moves when it grows. */
+  /** Memory, which moves when it grows: nothing is left in the old place. */
   get heap(): Bytes {
-    if (this.#heap.buffer !== this.lua.memory.buffer) {
-      this.#heap = asBytes(new Uint8Array(this.lua.memory.buffer));
-    }
+    if (this.#heap.length === 0) this.#heap = asBytes(new Uint8Array(this.lua.memory.buffer));
     return this.#heap;
   }
 
@@ -154,7 +152,7 @@ export class LuaStack {
     const isLong = length > SCRATCH_BYTES;
     const at = isLong ? this.lua.malloc(length) : this.#scratch;
     if (at === 0) this.fail("not enough memory");
-    bytes.copy(this.heap, at, start, end);
+    copyInto(this.heap, at, bytes, start, end);
     this.#pushFrom(at, length);
   }
 

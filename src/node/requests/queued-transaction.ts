@@ -30,7 +30,8 @@ export interface Transaction {
  * How a round comes by its entries, from the cheapest to the surest. `local`: from this node's replicas, as they are. `read`:
  * those that are known to be wanted are read first, of one moment. `locked`: they are locked, too.
  */
-export type ReadMode = "local" | "read" | "locked";
+export const READ_MODES = ["local", "read", "locked"] as const;
+export type ReadMode = (typeof READ_MODES)[number];
 
 /** The same object for the queued transactions of one connection. */
 export type Sender = object;

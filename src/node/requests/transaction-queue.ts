@@ -19,6 +19,7 @@ import {
   claimsOf,
   keysOfAll,
   type QueuedTransaction,
+  READ_MODES,
   type Transaction,
 } from "./queued-transaction.js";
 import { unknownOutcome } from "./transaction-commits.js";
@@ -39,6 +40,8 @@ interface Queued extends QueuedTransaction {
 
 /** Begun in one turn. */
 const STARTED_MAX = 1024;
+/** A longer chain has a round of its own, which may take several turns. */
+const SHORT_CHAIN_MAX = 16;
 /** Conflicts after which the keys are locked first. */
 const FREE_TRIES_MAX = 2;
 /** In times of a request, for which a transaction waits while nothing ahead of it moves. Abandoned locks go sooner. */
@@ -87,15 +90,20 @@ export class TransactionQueue implements TurnWork {
     else this.#moved.clear();
   }
 
-  /** At the end of a turn. */
+  /** At the end of a turn. The replicas here first apply what they have heard in it, such as the end of the last round. */
   flush(): void {
+    this.#host.clock.atTurnEnd(() => this.#beginRounds());
+  }
+
+  #beginRounds(): void {
     const local: Queued[] = [];
     for (const chain of connected(this.#takeReady(), claimsOf).map(alikeAtFirst)) {
-      if (chain.every(({ mode }) => mode === "local")) for (const member of chain) local.push(member);
-      else this.#runFetching(chain);
+      const mode = READ_MODES.findLast((one) => chain.some((member) => member.mode === one)) ?? "local";
+      if (mode === "local" && chain.length <= SHORT_CHAIN_MAX) local.push(...chain);
+      else this.#follow({ members: chain, verdict: new TransactionRound(this.#host, chain).runChain(mode) });
     }
     for (const members of groupedBy(local, kindOf)) {
-      const bundles = new TransactionRound(this.#host, members).runLocally((key) => this.#busy.has(key));
+      const bundles = new TransactionRound(this.#host, members).runAtOnce((key) => this.#busy.has(key));
       for (const bundle of bundles) this.#follow(bundle);
       if (members.some(({ isRunning }) => !isRunning)) this.#wake();
     }
@@ -131,11 +139,6 @@ export class TransactionQueue implements TurnWork {
     if (nowMs - queued.sinceMs <= timeouts * this.#host.requests.requestTimeoutMs) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     return false;
-  }
-
-  #runFetching(members: readonly Queued[]): void {
-    const isLocking = members.some(({ mode }) => mode === "locked");
-    this.#follow({ members, verdict: new TransactionRound(this.#host, members).runFetching(isLocking) });
   }
 
   // --- What becomes of rounds ---

@@ -7,9 +7,16 @@
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
+import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
-import { type Claim, claimsOf, keysOfAll, type QueuedTransaction } from "./queued-transaction.js";
+import {
+  type Claim,
+  claimsOf,
+  keysOfAll,
+  type QueuedTransaction,
+  type ReadMode,
+} from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import type { Hold, TransactionCommits } from "./transaction-commits.js";
 import { joinParts, type Part, partsOf } from "./transaction-parts.js";
@@ -32,9 +39,11 @@ export interface Bundle<T> {
   readonly verdict: Promise<Verdict>;
 }
 
-/** A round takes no more transactions when it has written so much, or has had the event loop for so long. */
+/** A round takes no more transactions when it has written so much, or worked for so long. */
 const ROUND_BYTES = 1024 * 1024;
-const ROUND_MS = 10;
+const ROUND_MS = 100;
+/** It has the event loop for so long at a time. */
+const TURN_MS = 10;
 /** Read for a transaction that may not want them after all. */
 const KEYS_AHEAD_MAX = 10_000;
 /** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
@@ -73,11 +82,11 @@ export class TransactionRound<T extends QueuedTransaction> {
    * Runs all that can run without waiting, and begins to commit them. Those that are in no bundle are to be tried again.
    * `isBusy`: another round has the key.
    */
-  runLocally(isBusy: (key: Key) => boolean): Bundle<T>[] {
+  runAtOnce(isBusy: (key: Key) => boolean): Bundle<T>[] {
     const ran: T[] = [];
     const putOff = new Set<Claim>();
     for (const member of this.#members) {
-      if (this.#isFull) break;
+      if (this.#isFull || this.#workMs >= TURN_MS) break;
       const mayRun = putOff.size === 0 || !claimsOf(member).some((claim) => putOff.has(claim));
       if (mayRun && this.#tryLocally(member, isBusy)) ran.push(member);
       else for (const claim of claimsOf(member)) putOff.add(claim);
@@ -107,26 +116,38 @@ export class TransactionRound<T extends QueuedTransaction> {
     return parts.length === 1 ? parts[0].group : "several";
   }
 
-  // --- With what has to be fetched ---
+  // --- In as many turns as it takes ---
 
   /** All members are one chain. Rejects with `MinikeyError`. */
-  async runFetching(isLocking: boolean): Promise<Verdict> {
+  async runChain(mode: ReadMode): Promise<Verdict> {
     const { commits } = this.#host;
-    const keys = keysOfAll(this.#members);
+    const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
-    const hold = isLocking ? await commits.hold(keys, this.#source.route, this.#deadlineMs) : undefined;
+    const hold =
+      mode === "locked" ? await commits.hold(keys, this.#source.route, this.#deadlineMs) : undefined;
     try {
       this.#source.add(keys, hold?.entries ?? (await this.#members[0].transaction.readTogether(keys)));
-      const ran: T[] = [];
-      for (const member of this.#members) {
-        if (this.#isFull) break;
-        if (!(await this.#tryFetching(member, hold))) return "conflict";
-        ran.push(member);
-      }
-      return await this.#end(ran, new Set(keys), hold);
+      const ran = await this.#runInOrder(hold);
+      return ran === undefined ? "conflict" : await this.#end(ran, new Set(keys), hold);
     } finally {
       if (hold !== undefined) commits.release(hold);
     }
+  }
+
+  /** Those that have run; undefined when something has changed that was read. */
+  async #runInOrder(hold: Hold | undefined): Promise<readonly T[] | undefined> {
+    const ran: T[] = [];
+    let turnEndMs = TURN_MS;
+    for (const member of this.#members) {
+      if (this.#isFull) break;
+      if (this.#workMs >= turnEndMs) {
+        await pause(this.#host.clock, 0);
+        turnEndMs = this.#workMs + TURN_MS;
+      }
+      if (!(await this.#tryFetching(member, hold))) return undefined;
+      ran.push(member);
+    }
+    return ran;
   }
 
   /** `first`: the keys that were read at one moment. */

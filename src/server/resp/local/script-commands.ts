@@ -48,7 +48,9 @@ export function beginEvaluation(
     isReadOnly,
     refusal: (spec, asked) => access.refusal(principal, spec, asked, context),
   });
-  const rest = Array.from({ length: args.count - 3 }, (_, i) => bytesAt(args, i + 3));
+  const rest = Array.from({ length: args.count - 3 }, (_, i) =>
+    args.bytes.subarray(args.start(i + 3), args.end(i + 3)),
+  );
   return {
     args: makeArgs([SCRIPT_RUN.name, String(run), args.text(2), ...rest]),
     finish(reply) {
