@@ -7,6 +7,7 @@ import type { Mutant } from "./mutant.js";
 import { NODE_MUTANTS } from "./node-mutants.js";
 import { PUBSUB_MUTANTS } from "./pubsub-mutants.js";
 import { RAFT_MUTANTS } from "./raft-mutants.js";
+import { SCRIPT_MUTANTS } from "./script-mutants.js";
 import { SPLIT_MUTANTS } from "./split-mutants.js";
 import { STORAGE_MUTANTS } from "./storage-mutants.js";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.js";
@@ -20,6 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SPLIT_MUTANTS,
   ...BACKUP_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...SCRIPT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...EVENTUAL_MUTANTS,
 ];

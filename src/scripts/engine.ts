@@ -59,6 +59,8 @@ export interface RunOptions {
   /** What the script's random numbers follow from. */
   readonly seed: number;
   readonly call: ScriptCall;
+  /** Whether the script's user may carry that command out; or why that cannot be asked. */
+  readonly mayCall: (args: Args) => boolean | string;
 }
 
 class ScriptStopped extends Error {}
@@ -82,6 +84,7 @@ export class LuaEngine {
   /** By SHA-1, compiled: its place in the registry. */
   readonly #scripts = new Map<string, { readonly place: number; readonly sizeBytes: number }>();
   #call: ScriptCall = () => new MinikeyError("INTERNAL", "no script runs");
+  #mayCall: RunOptions["mayCall"] = () => false;
   #protocol: Protocol = 2;
   #untilMs = 0;
   /** When all garbage was collected last. */
@@ -170,7 +173,7 @@ export class LuaEngine {
   // --- Running ---
 
   /** Its errors are replies. Throws `MinikeyError` when it is not known, or was stopped: then it has come to nothing. */
-  run({ name, keys, args, seed, call }: RunOptions): Reply {
+  run({ name, keys, args, seed, call, mayCall }: RunOptions): Reply {
     const stack = this.#stack;
     const { lua } = stack;
     const script = this.#scripts.get(name);
@@ -179,6 +182,7 @@ export class LuaEngine {
     this.#scripts.delete(name);
     this.#scripts.set(name, script);
     this.#call = call;
+    this.#mayCall = mayCall;
     this.#protocol = 2;
     this.#random.seed(seed);
     this.#untilMs = performance.now() + RUN_MS_MAX;
@@ -256,10 +260,7 @@ export class LuaEngine {
       error_reply: () => this.#errorReply(),
       log: () => 0,
       setresp: () => this.#setProtocol(),
-      acl_check_cmd: () => {
-        stack.pushBoolean(true);
-        return 1;
-      },
+      acl_check_cmd: () => this.#checkRights(),
       integer: () => {
         stack.pushLatin1(formatInteger(stack.latin1At(1), stack.latin1At(2), stack.numberAt(3)));
         return 1;
@@ -314,6 +315,18 @@ export class LuaEngine {
     else {
       pushError(stack, reply.toRespText());
       if (!isProtected) stack.lua.lua_error(stack.state);
+    }
+    return 1;
+  }
+
+  #checkRights(): number {
+    const stack = this.#stack;
+    const args = this.#argumentsOfCall();
+    const answer = typeof args === "string" ? args : this.#mayCall(args);
+    if (typeof answer === "boolean") stack.pushBoolean(answer);
+    else {
+      pushError(stack, `ERR ${answer}`);
+      stack.lua.lua_error(stack.state);
     }
     return 1;
   }

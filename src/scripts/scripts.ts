@@ -100,6 +100,7 @@ export class LuaScripts implements Scripts {
           args: spans.slice(keyCount),
           seed: run.seed,
           call: (asked) => callCommand(run, view, asked),
+          mayCall: (asked) => isWithinRights(run, asked),
         }),
       ),
     );
@@ -140,6 +141,14 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
     if (error.code !== "WRONG_ARITY") return error;
     return new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");
   }
+}
+
+function isWithinRights(run: Run, args: Args): boolean | string {
+  const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+  if (spec === undefined || spec.internal) return "Invalid command passed to redis.acl_check_cmd()";
+  const { arity } = spec;
+  const isCounted = arity < 0 ? args.count >= -arity : args.count === arity;
+  return isCounted ? run.refusal(spec, args) === undefined : "Wrong number of args for redis.acl_check_cmd()";
 }
 
 const mayCall = (spec: CommandSpec): boolean =>

@@ -15,6 +15,8 @@ const SCRIPTS = String.raw`
 return redis.error_reply('My Err')
 return redis.error_reply('FAIL')
 return {err='X y'}
+return redis.acl_check_cmd('set','a','b')
+return redis.acl_check_cmd('nosuch')
 local a=1 x=2
 return a.b.c
 error('boom')

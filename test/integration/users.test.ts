@@ -28,6 +28,12 @@ test("a user made on one node is one on all of them, loses rights on open connec
     assert.equal(await ask(app, "SET app:1 x"), "+OK");
     assert.match(await ask(app, "SET other x"), /^-NOPERM /);
     assert.match(await ask(app, "KEYSPACE DROP default"), /^-NOPERM /);
+    assert.equal(await ask(admin, "ACL SETUSER app +eval"), "+OK");
+    const mayWrite = "return{redis.acl_check_cmd('set','app:1',1),redis.acl_check_cmd('set','other',1)}";
+    await waitFor(
+      "a script is told what its user may do",
+      async () => (await ask(app, `EVAL ${mayWrite} 0`)) === "*2\r\n:1\r\n$-1",
+    );
 
     assert.equal(await ask(admin, "ACL SETUSER app -set"), "+OK");
     await waitFor("n2 to take the right away", async () =>

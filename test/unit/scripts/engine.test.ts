@@ -13,7 +13,14 @@ describe("Lua", () => {
   });
 
   const run = (source: string, call: ScriptCall = () => null, seed = 1): Reply => {
-    const reply = lua.run({ name: lua.load(latin1ToBytes(source)), keys: [], args: [], seed, call });
+    const reply = lua.run({
+      name: lua.load(latin1ToBytes(source)),
+      keys: [],
+      args: [],
+      seed,
+      call,
+      mayCall: () => true,
+    });
     return reply instanceof Slice ? reply.bytes.latin1Slice(reply.start, reply.end) : reply;
   };
 

@@ -1,0 +1,50 @@
+/** Mistakes in how scripts share rounds, and in the pages that they change. */
+import type { Attack, Mutant } from "./mutant.js";
+
+const QUEUES: Attack = { scenario: "scripts", seedsMax: 100 };
+/** Plain commands on keys that scripts have not declared. */
+const ORDER: Attack = { scenario: "scripts", options: { workloads: ["script-order"] }, seedsMax: 100 };
+
+export const SCRIPT_MUTANTS: readonly Mutant[] = [
+  {
+    name: "read-only-script-unconfirmed",
+    mistake:
+      "A script that writes nothing is answered from this node's replicas, however far they are behind.",
+    file: "src/node/requests/transaction-round.ts",
+    text: "return keys.every(isCurrent) ?",
+    replacement: "return keys.every(isCurrent) || keys.length > 0 ?",
+    attack: QUEUES,
+  },
+  {
+    name: "one-step-without-check",
+    mistake: "A transaction of one partition is carried out without a look at versions and locks.",
+    file: "src/node/partition/node-commands.ts",
+    text: "    if (obstacle !== undefined) return obstacle;\n    for (const write of part.writes)",
+    replacement: '    if (obstacle === "FULL") return obstacle;\n    for (const write of part.writes)',
+    attack: QUEUES,
+  },
+  {
+    name: "round-blind-to-earlier-scripts",
+    mistake: "A script of a round sees a key as it was read, not as the script before it has left it.",
+    file: "src/commands/draft.ts",
+    text: "if (this.#written.has(key)) return this.#written.get(key);",
+    replacement: "if (this.#written.has(key) && !this.#read.has(key)) return this.#written.get(key);",
+    attack: QUEUES,
+  },
+  {
+    name: "patch-drops-kept-pages",
+    mistake: "A page that a script has replaced goes with all below it, which the new page still leads to.",
+    file: "src/collections/page-patch.ts",
+    text: "(child === undefined ? droppedTrees : dropped).push(page);",
+    replacement: "droppedTrees.push(page);",
+    attack: QUEUES,
+  },
+  {
+    name: "read-overtakes-script",
+    mistake: "A read does not wait for a script before it on its connection, which may write its key.",
+    file: "src/node/protocol/context-order.ts",
+    text: '(this.#scripts > 0 && kind !== "script")',
+    replacement: '(this.#scripts > 0 && kind !== "script" && kind !== "read")',
+    attack: ORDER,
+  },
+];

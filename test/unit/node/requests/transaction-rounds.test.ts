@@ -1,0 +1,95 @@
+/** Transactions that read: how they share rounds, and what they fetch of large collections. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import { COMMANDS } from "../../../../src/commands/table.js";
+import { Bundle } from "../../../../src/commands/transact.js";
+import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
+import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { ask, keysApart, partitionOfKey, startedCluster, until } from "../scenario.js";
+
+const PARTITIONS = 3;
+const [A, B, C] = keysApart(PARTITIONS, 3);
+
+const multi = (...commands: readonly (readonly string[])[]) => transactionWords(commands, NOTHING_WATCHED);
+
+/** The store of the key's partition, where the node has a replica. */
+const replicaOf = ({ diskEngine, memoryEngine }: SimNode, key: string) => {
+  const group = groupOf(keyspaceId(0), partitionId(partitionOfKey(key, PARTITIONS)));
+  return diskEngine?.groups.get(group) ?? memoryEngine?.groups.get(group);
+};
+
+/** The answers to commands that come in one turn, each of a connection of its own. */
+async function askAll(cluster: SimCluster, sim: SimNode, commands: readonly (readonly string[])[]) {
+  const answers: unknown[] = [];
+  let open = commands.length;
+  commands.forEach((words, i) =>
+    cluster.submissions.submit(sim, words, newContext(), (answer) => {
+      answers[i] = answer;
+      open -= 1;
+    }),
+  );
+  await until(cluster, "all are answered", () => open === 0);
+  return answers;
+}
+
+test("transactions on the same keys are carried out in their order, and take the log a few entries together", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS });
+  const [sim] = cluster.nodes;
+  const indexOf = () => replicaOf(sim, A)!.captureApplied()!.index;
+  const before = indexOf();
+  const counts = Array.from({ length: 200 }, (_, i) => i + 1);
+  const answers = await askAll(
+    cluster,
+    sim,
+    counts.map(() => multi(["INCR", A], ["INCR", B])),
+  );
+  assert.deepEqual(
+    answers,
+    counts.map((count) => [count, count]),
+  );
+  assert.ok(indexOf() - before <= 4, `${indexOf() - before} entries`);
+});
+
+test("a key that was watched while it was not there has changed when an earlier one of the round has made it", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS });
+  const watching = new Bundle();
+  watching.expect(A, { since: 0, now: 0 });
+  watching.add(COMMANDS.byName("INCR")!, makeArgs(["INCR", B]));
+  const words = watching.words.map((word) => (typeof word === "string" ? word : word.latin1Slice()));
+  const answers = await askAll(cluster, cluster.nodes[0], [multi(["INCR", A], ["INCR", C]), words]);
+  assert.deepEqual(answers, [[1, 1], null]);
+});
+
+test("a partition that cannot be reached holds up only the transactions that want it", async () => {
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS });
+  const sim = cluster.nodes.find((node) => replicaOf(node, A) !== undefined)!;
+  const lost = cluster.nodes.find((node) => replicaOf(node, C) !== undefined)!;
+  assert.ok(lost !== sim && replicaOf(lost, B) === undefined);
+  cluster.crash(lost);
+  const order: unknown[] = [];
+  for (const words of [multi(["INCR", `{${A}}other`], ["INCR", C]), multi(["INCR", A], ["INCR", B])]) {
+    cluster.submissions.submit(sim, words, newContext(), (answer) => order.push(answer));
+  }
+  await until(cluster, "both are answered", () => order.length === 2);
+  assert.deepEqual(order[0], [1, 1]);
+  assert.match(String(order[1]), /no majority/);
+});
+
+test("a node without a replica changes a large collection by a few pages, and reads all of it in a few steps", async () => {
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS, distanceMs: 10 });
+  const sim = cluster.nodes.find((node) => replicaOf(node, A) === undefined)!;
+  const holder = cluster.nodes.find((node) => replicaOf(node, A) !== undefined)!;
+  const items = Array.from({ length: 20_000 }, (_, i) => `item ${i}`.padEnd(30, "."));
+  await ask(cluster, holder, ["RPUSH", A, ...items]);
+  const pagesOf = () => [...replicaOf(holder, A)!.captureTables().meta.keys()];
+  const before = new Set(pagesOf());
+  assert.equal(await ask(cluster, sim, ["LMOVE", A, B, "LEFT", "LEFT"]), items[0]);
+  assert.deepEqual(await ask(cluster, sim, multi(["LINDEX", A, "0"], ["LLEN", B])), [items[1], 1]);
+  assert.ok(pagesOf().filter((name) => !before.has(name)).length <= 3);
+  // One by one its 700 pages would take longer than a request may.
+  assert.equal(await ask(cluster, sim, ["RENAME", A, C]), "OK");
+  assert.deepEqual(await ask(cluster, holder, ["LRANGE", C, "0", "-1"]), items.slice(1));
+});
