@@ -2,6 +2,8 @@
  * `npm run bench -- watched`: what it costs a busy node to be watched, and a browser to show it. A cluster of three nodes is
  * under load all the time; n1 is asked for its metrics, or shown by ten dashboards, for every other slice of it. Its
  * processor time a request, with and without, says what that took.
+ *
+ * `memory` keeps a page open for an hour (`--minutes`), and so runs only when it is named.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,16 +13,20 @@ import { browserMissing, openBrowser } from "../../test/support/browser.js";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { redisBenchmark } from "../compare/redis.js";
 
-const PARTS = ["metrics", "dashboards", "view"] as const;
+const PARTS = ["metrics", "dashboards", "view", "memory"] as const;
 
 const { values, positionals } = parseArgs({
-  options: { pairs: { type: "string", default: "8" }, requests: { type: "string", default: "60000" } },
+  options: {
+    pairs: { type: "string", default: "8" },
+    requests: { type: "string", default: "60000" },
+    minutes: { type: "string", default: "60" },
+  },
   allowPositionals: true,
 });
 const unknown = positionals.find((word) => !PARTS.some((part) => part === word));
 if (unknown !== undefined) throw new Error(`there is no part ${unknown}: ${PARTS.join(", ")}`);
 const isWanted = (part: (typeof PARTS)[number]): boolean =>
-  positionals.length === 0 || positionals.includes(part);
+  (positionals.length === 0 && part !== "memory") || positionals.includes(part);
 
 const TICK_MS = 10;
 /** So often that it can be seen; the figure is for Prometheus's usual interval. */
@@ -28,6 +34,9 @@ const SCRAPE_MS = 50;
 const USUAL_SCRAPE_MS = 15_000;
 const DASHBOARDS = 10;
 const VIEWS = 15;
+const MINUTE_MS = 60_000;
+/** Enough for the curves to move. */
+const REQUEST_MS = 500;
 const median = (all: readonly number[]): number => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)];
 
 /** Of n1 so far. */
@@ -125,6 +134,35 @@ async function firstView(cluster: Cluster, browser: Browser): Promise<string> {
   return `${Math.round(median(tookMs))} ms (slowest ${Math.round(Math.max(...tookMs))})`;
 }
 
+/** Of the page with the curves, after its first minute and at the end, each time without garbage. */
+async function pageMemory(cluster: Cluster, browser: Browser): Promise<string> {
+  const page = await browser.newPage();
+  await page.goto(`${cluster.http("n1")}/`);
+  await showsCluster(page);
+  const session = await page.context().newCDPSession(page);
+  const measure = async (): Promise<string> => {
+    await session.send("HeapProfiler.collectGarbage");
+    const { usedSize } = await session.send("Runtime.getHeapUsage");
+    const { nodes } = await session.send("Memory.getDOMCounters");
+    return `${(usedSize / 1024 / 1024).toFixed(1)} MiB and ${nodes} DOM nodes`;
+  };
+  const client = await cluster.resp("n1");
+  const keepBusy = async (minutes: number): Promise<void> => {
+    for (
+      const endMs = performance.now() + minutes * MINUTE_MS;
+      performance.now() < endMs;
+      await sleep(REQUEST_MS)
+    ) {
+      await client.call("INCR", "requests");
+    }
+  };
+  await keepBusy(1);
+  const first = await measure();
+  await keepBusy(Number(values.minutes) - 1);
+  await showsCluster(page);
+  return `${first} after a minute; ${await measure()} after ${values.minutes}`;
+}
+
 if (browserMissing !== undefined) console.error(`Left out: ${browserMissing}.`);
 await withCluster({}, async (cluster) => {
   const print = (what: string, figure: string) => console.log(`| ${what} | ${figure} |`);
@@ -136,6 +174,7 @@ await withCluster({}, async (cluster) => {
     if (isWanted("view")) print("first view of the dashboard", await firstView(cluster, browser));
     if (isWanted("dashboards"))
       print("ten open dashboards of a busy node", await dashboards(cluster, browser));
+    if (isWanted("memory")) print("the page's heap", await pageMemory(cluster, browser));
   } finally {
     await browser.close();
   }
