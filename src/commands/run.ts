@@ -9,7 +9,8 @@ export function runCommand(spec: CommandSpec, view: KeyValueView, args: Args): R
   const run = spec.run;
   assert(run !== undefined, "% is not carried out on a partition", spec.name);
   try {
-    return run(view, args);
+    const { events } = view;
+    return events === undefined ? run(view, args) : events.record(spec.name, run, view, args);
   } catch (error) {
     if (error instanceof MinikeyError) return error;
     throw error;

@@ -42,7 +42,7 @@ interface SetOptions {
 const PLAIN_SET: SetOptions = { condition: "", get: false, keepTtl: false, expiry: undefined };
 
 /** `SET key value [NX|XX] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]`, in any order. */
-function parseSetOptions(args: Args): SetOptions {
+export function parseSetOptions(args: Args): SetOptions {
   if (args.count === 3) return PLAIN_SET;
   let condition: SetOptions["condition"] = "";
   let get = false;

@@ -172,6 +172,17 @@ function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
   return replies;
 }
 
+/** The events are held back with the writes: `expired` of a key that these overwrite comes first. */
+function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): Reply {
+  const staged = new StagedView(view, view);
+  const held = view.events?.fork();
+  const run = () => runAll(staged, args, lookup);
+  const reply = staged.run(held === undefined ? run : () => held.recordAttempt(staged, run));
+  staged.apply();
+  if (held !== undefined) view.events?.append(held);
+  return reply;
+}
+
 const tooLongReplies = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
@@ -224,13 +235,8 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
     summary: "Carry commands out as one",
     internal: true,
     check: (args) => checkBundle(args, lookup),
-    run(view, args) {
-      if (view instanceof StagedView) return runAll(view, args, lookup);
-      const staged = new StagedView(view, view);
-      const reply = staged.run((own) => runAll(own, args, lookup));
-      staged.apply();
-      return reply;
-    },
+    run: (view, args) =>
+      view instanceof StagedView ? runAll(view, args, lookup) : runInPartition(view, args, lookup),
   });
 
 /** `lookup`: in the table that these are a part of. */

@@ -63,6 +63,10 @@ export interface KeyValueView {
    * Where revisions are not kept: absent.
    */
   absenceOf?(key: Key): readonly [since: number, now: number];
+  /** Attached while keyspace notifications are on, by whoever publishes them. */
+  events?: EventRecorder | undefined;
+  /** Reports what a recording view cannot see, since it happens inside a stream's value. Absent on other views. */
+  noteStreamEvent?(key: Key, event: StreamEvent): void;
   /** Removes a key whose expiry has come, which the other methods no longer show; false when there is none. */
   purge(key: Key): boolean;
   clear(): void;
@@ -70,6 +74,32 @@ export interface KeyValueView {
   count(): number;
   /** Keys in byte order; touches only what it yields and, where deletions are records, those that lie between. */
   keys(range: KeyRange): IterableIterator<Key>;
+}
+
+/** One keyspace notification: `set`, `lpush`, `expired` … */
+export interface KeyEvent {
+  readonly name: string;
+  readonly key: Key;
+}
+
+export type StreamEvent = "xtrim" | "xgroup-createconsumer";
+
+/** Collects keyspace notifications (events/event-log.ts). */
+export interface EventRecorder {
+  /** Those of the enabled classes, in order. */
+  readonly events: readonly KeyEvent[];
+  /** Runs the command `name` and adds its events. */
+  record(name: string, run: NonNullable<CommandSpec["run"]>, view: KeyValueView, args: Args): Reply;
+  /** An expired key is removed or overwritten. */
+  noteExpired(key: Key): void;
+  /**
+   * Records one attempt on a staged view, in place of all earlier attempts. An attempt that throws has written nothing, and
+   * leaves no events.
+   */
+  recordAttempt(staged: KeyValueView, run: () => Reply): Reply;
+  /** An empty recorder of the same classes. */
+  fork(): EventRecorder;
+  append(other: EventRecorder): void;
 }
 
 /** What commands on collections need beside the keys. */

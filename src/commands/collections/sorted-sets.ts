@@ -55,7 +55,7 @@ interface AddOptions {
 
 const ADD_WORDS = ["NX", "XX", "GT", "LT", "CH", "INCR"] as const;
 
-function parseAddOptions(args: Args): AddOptions {
+export function parseAddOptions(args: Args): AddOptions {
   const given = new Set<(typeof ADD_WORDS)[number]>();
   let first = 2;
   for (; first < args.count; first += 1) {

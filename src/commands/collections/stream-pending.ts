@@ -110,6 +110,7 @@ class Claim {
   readonly #stream: EditableStream;
   readonly #group: Group;
   readonly #consumer: Consumer;
+  readonly #isNewConsumer: boolean;
   readonly #nowMs: number;
   readonly #terms: ClaimTerms;
   readonly claimed: Reply[] = [];
@@ -119,7 +120,9 @@ class Claim {
     this.#before = before;
     this.#stream = edit.stream;
     this.#group = group;
-    this.#consumer = before.consumer(group, name) ?? edit.stream.createConsumer(group, name, nowMs);
+    const known = before.consumer(group, name);
+    this.#isNewConsumer = known === undefined;
+    this.#consumer = known ?? edit.stream.createConsumer(group, name, nowMs);
     this.#nowMs = nowMs;
     this.#terms = terms;
   }
@@ -147,7 +150,8 @@ class Claim {
   }
 
   /** Notes when the consumer was there. */
-  finish(args: Args): void {
+  finish(view: KeyValueView, args: Args): void {
+    if (this.#isNewConsumer) view.noteStreamEvent?.(args.key(1), "xgroup-createconsumer");
     const nowMs = this.#nowMs;
     const activeMs = this.claimed.length > 0 ? nowMs : this.#consumer.activeMs;
     const consumer = { ...this.#consumer, seenMs: nowMs, activeMs };
@@ -227,7 +231,7 @@ function claim(view: KeyValueView, args: Args): Reply {
   edit.stream.putGroup(spanArg(args, GROUP), { ...group, lastId: largerId(group.lastId, lastId) });
   const taker = new Claim(edit, before, group, args, nowMs, terms);
   for (const id of ids) taker.take(id);
-  taker.finish(args);
+  taker.finish(view, args);
   edit.save();
   return taker.claimed;
 }
@@ -272,7 +276,7 @@ function claimIdle(view: KeyValueView, args: Args): Reply {
     attempts -= 1;
     if (!taker.take(id)) deleted.push(idText(id));
   }
-  taker.finish(args);
+  taker.finish(view, args);
   edit.save();
   return [idText(next), taker.claimed, deleted];
 }

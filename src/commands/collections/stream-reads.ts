@@ -211,8 +211,9 @@ function readGroup(view: KeyValueView, args: Args): Reply {
     const { before, stream } = edit;
     const group = before?.group(name);
     assert(before !== undefined && group !== undefined, "the group was there");
-    const consumer =
-      before.consumer(group, consumerName) ?? stream.createConsumer(group, consumerName, nowMs);
+    const known = before.consumer(group, consumerName);
+    if (known === undefined) view.noteStreamEvent?.(key, "xgroup-createconsumer");
+    const consumer = known ?? stream.createConsumer(group, consumerName, nowMs);
     const reader = { before, stream, group, consumer, nowMs };
     const isNew = compareIds(id, NEW_ONES) === 0;
     const entries = isNew ? readNew(reader, { name, countMax, needsNoAck }) : readAgain(reader, id, countMax);

@@ -74,8 +74,9 @@ function add(view: KeyValueView, args: Args): Reply {
   if (onlyIfThere && edit.before === undefined) return null;
   const id = newId(wanted, stream.facts.lastId, view.nowMs);
   stream.add(id, fieldsArg(args, next + 1));
-  if (trim !== undefined) trimStream(stream, trim);
+  const trimmed = trim === undefined ? 0 : trimStream(stream, trim);
   edit.save();
+  if (trimmed > 0) view.noteStreamEvent?.(args.key(1), "xtrim");
   return idText(id);
 }
 
