@@ -14,7 +14,6 @@ import {
   memberNumberOf,
   type NodeId,
   type ReplicaId,
-  replicaOf,
 } from "../core/ids.js";
 import { pauseUntil } from "../core/pause.js";
 import { Backups } from "./backup/backups.js";
@@ -24,7 +23,6 @@ import { newClusterId } from "./cluster/bootstrap-steps.js";
 import type { ClusterMap } from "./cluster/cluster-map.js";
 import { ClusterView } from "./cluster/cluster-view.js";
 import { FollowedDocument } from "./cluster/followed-document.js";
-import { GroupManager } from "./cluster/group-manager.js";
 import type { Identity } from "./cluster/identity.js";
 import { Keyspaces, keyspaceInfo } from "./cluster/keyspaces.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
@@ -38,13 +36,15 @@ import { Router } from "./cluster/router.js";
 import { EventualNode } from "./eventual/eventual-node.js";
 import { loggedCommand } from "./logged-commands.js";
 import { foundingMapOf, type NodeOptions, type NodeParts } from "./node-options.js";
+import { EventPublisher } from "./notifications/event-publisher.js";
+import { NotificationSetting } from "./notifications/notification-setting.js";
+import { openMetadata } from "./open-metadata.js";
 import { readSpecOf } from "./partition/field-command.js";
 import type { AppliedBatch } from "./partition/partition-machine.js";
 import { PeerMessages } from "./peer-messages.js";
 import type {
   ClusterStatus,
   Database,
-  KeyspaceInfo,
   ReplySink,
   RequestContext,
   SecretStatus,
@@ -61,7 +61,6 @@ import { Groups } from "./replication/groups.js";
 import { HAND_OVER_MS, LastHandOver } from "./replication/last-hand-over.js";
 import { trimLogs } from "./replication/log-trimming.js";
 import { LogVersions } from "./replication/log-versions.js";
-import { raftOptions } from "./replication/raft-options.js";
 import { Reports } from "./reports.js";
 import { AbandonedTransactions } from "./requests/abandoned-transactions.js";
 import { admissionRules } from "./requests/admission.js";
@@ -102,6 +101,7 @@ export class MinikeyNode implements Database {
   readonly recovery: Membership["recovery"];
   readonly backups: Backups;
   readonly pubsub: PubSub;
+  readonly notifications: NotificationSetting;
   readonly scripts: Database["scripts"];
   readonly waits: Waits;
   readonly #readiness = new Readiness();
@@ -128,6 +128,7 @@ export class MinikeyNode implements Database {
     const { clock, random, disk, logger, transport, log } = parts;
     this.scripts = parts.scripts;
     this.pubsub = new PubSub(parts);
+    const publisher = new EventPublisher(this.pubsub, this.#router);
     this.#startedMs = clock.monotonicMs();
     const { known } = options;
     const names = known.members.map(({ id }) => id);
@@ -152,7 +153,7 @@ export class MinikeyNode implements Database {
     const map = () => this.#reconciler.map;
     const versions = new LogVersions({ self: this.#self, clock, transport, map });
     this.#time = new ClusterTime({ clock, logger, versions, nodes });
-    this.#groups = new Groups({ log, logger, clock, transport }, this.#time, {
+    this.#groups = new Groups({ log, logger, clock, transport, notifications: publisher }, this.#time, {
       onApplied: (group, batch, index) => this.#onApplied(group, batch, index),
       placesIn: (group) => this.#requests.placesIn(group),
       onProgress: (group) => this.#requests.onProgress(group),
@@ -167,6 +168,7 @@ export class MinikeyNode implements Database {
       ...parts,
       self: this.#self,
       requestTimeoutMs: options.requestTimeoutMs,
+      notifications: publisher,
       hintsMax: options.hintsMax,
       calmWritesMax: options.calmWritesMax,
       time: this.#time,
@@ -252,7 +254,12 @@ export class MinikeyNode implements Database {
     });
     const users = new MetadataDocument(USERS_KEY, this.#groups, this.#requests);
     this.users = new FollowedDocument(users, clock, options.requestTimeoutMs);
-    this.#coordinator = new Coordinator(this.#requests, clock, random, new ScanCursors(), this.#self);
+    this.notifications = new NotificationSetting({
+      ...{ ...parts, ...options, self: this.#self, versions, map, publisher },
+      ...{ groups: this.#groups, requests: this.#requests },
+    });
+    const cursors = new ScanCursors();
+    this.#coordinator = new Coordinator(this.#requests, clock, random, cursors, this.#self, publisher);
     this.#dispatch = new CommandDispatch({
       ...{ ...parts, self: this.#self, versions },
       rules: admissionRules(options.valueBytesMax, this.nowMs, random),
@@ -275,7 +282,7 @@ export class MinikeyNode implements Database {
     );
     this.#reports = new Reports({
       ...{ ...parts, self: this.#self, versions, view: this.#view, time: this.#time, groups: this.#groups },
-      ...{ reconciler: this.#reconciler, requests: this.#requests },
+      ...{ reconciler: this.#reconciler, requests: this.#requests, notifications: this.notifications },
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.#abandoned = new AbandonedTransactions({
@@ -399,24 +406,16 @@ export class MinikeyNode implements Database {
   }
 
   async #openGroups(identity: Identity): Promise<void> {
-    const { recovery, random, clock } = this.#parts;
-    const groupManager = new GroupManager(
-      {
-        ...this.#parts,
-        self: replicaOf(identity.memberNumber, identity.incarnation),
-        raft: raftOptions(clock, random, this.#options.readMode),
-        recovered: recovery.groups,
-        lookup: loggedCommand,
-      },
+    const groupManager = await openMetadata(
+      identity,
+      this.#options,
+      this.#parts,
       this.#groups,
-      this.#eventual.replicas,
+      this.#eventual,
     );
-    const founders = Array.from({ length: this.#options.known.founders }, (_, i) => replicaOf(i + 1, 1));
-    await groupManager.openMeta(founders, this.#options.valueBytesMax);
     this.#isOpen = true;
     await this.#reconciler.start(groupManager, identity.incarnation);
-    this.users.onApplied();
-    this.backups.schedule.onApplied();
+    this.#followDocuments();
   }
 
   // --- The turn ---
@@ -516,18 +515,9 @@ export class MinikeyNode implements Database {
     };
   }
 
-  keyspaceByName(name: string): KeyspaceInfo | undefined {
-    return keyspaceInfo(this.#router.keyspaceByName(name));
-  }
-
-  keyspaceByNumber(number: number): KeyspaceInfo | undefined {
-    return keyspaceInfo(this.#router.keyspaceByNumber(number));
-  }
-
-  keyspaceById(id: KeyspaceId): KeyspaceInfo | undefined {
-    return keyspaceInfo(this.#router.publicKeyspace(id));
-  }
-
+  readonly keyspaceByName = (name: string) => keyspaceInfo(this.#router.keyspaceByName(name));
+  readonly keyspaceByNumber = (number: number) => keyspaceInfo(this.#router.keyspaceByNumber(number));
+  readonly keyspaceById = (id: KeyspaceId) => keyspaceInfo(this.#router.publicKeyspace(id));
   readonly createKeyspace: Database["createKeyspace"] = async (to) => await this.#keyspaces.create(to);
   readonly expiryInfo: Database["expiryInfo"] = (of) => expiryInfo(this.#statusSource(), of, this.nowMs());
   readonly sampleKeys: Database["sampleKeys"] = (keyspace) =>
@@ -578,9 +568,12 @@ export class MinikeyNode implements Database {
     if (group.id === META_GROUP) this.#onMetadata();
   }
 
+  #followDocuments(): void {
+    for (const document of [this.users, this.backups.schedule, this.notifications]) document.onApplied();
+  }
+
   #onMetadata(): void {
-    this.users.onApplied();
-    this.backups.schedule.onApplied();
+    this.#followDocuments();
     this.#reconciler.onApplied();
     this.#keyspaces.run();
   }

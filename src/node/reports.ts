@@ -9,6 +9,7 @@ import type { Logger } from "../ports/logger.js";
 import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
+import type { NotificationSetting } from "./notifications/notification-setting.js";
 import { encodeNoteFrame } from "./protocol/peer-frames.js";
 import { ClusterTime } from "./replication/cluster-time.js";
 import { Groups } from "./replication/groups.js";
@@ -37,6 +38,7 @@ export interface ReportsParts {
   readonly groups: Groups;
   readonly reconciler: MapReconciler;
   readonly requests: Requests;
+  readonly notifications: Pick<NotificationSetting, "version" | "follow" | "onTold">;
   readonly leaderOf: (group: GroupId) => NodeId | undefined;
 }
 
@@ -53,6 +55,7 @@ export class Reports {
   constructor(parts: ReportsParts) {
     this.#parts = parts;
     this.#watch = new SlowWatch(parts);
+    parts.notifications.follow(() => this.reportSoon());
   }
 
   /**
@@ -107,6 +110,7 @@ export class Reports {
     const { self, view, time, versions, groups, requests } = this.#parts;
     if (from !== self) {
       versions.onTold(from, report.logVersion, report.logVersionKnown, report.mapEpoch);
+      this.#parts.notifications.onTold(from, report.notifyVersion ?? 0);
       time.onTold(from, report.wallMs);
       groups.heartbeats.onTold(from, report.sharesHeartbeats === true);
     }
@@ -126,7 +130,10 @@ export class Reports {
       mapEpoch: reconciler.map.epoch,
     });
     this.onReport(self, report);
-    const frame = encodeNoteFrame(JSON.stringify(report));
+    const notifyVersion = this.#parts.notifications.version;
+    const frame = encodeNoteFrame(
+      JSON.stringify(notifyVersion === 0 ? report : { ...report, notifyVersion }),
+    );
     for (const member of reconciler.map.members) if (member.id !== self) transport.send(member.id, frame);
   }
 

@@ -286,7 +286,7 @@ CONFIG SET databases 16
 CONFIG SET cluster-enabled yes
 CONFIG SET nosuch 1 databases 16
 ! CONFIG SET maxmemory 1gb
-! CONFIG SET maxmemory 0 notify-keyspace-events KEA
+! CONFIG SET maxmemory 0 notify-keyspace-events KEm
 CONFIG RESETSTAT
 CONFIG RESETSTAT x
 CONFIG REWRITE

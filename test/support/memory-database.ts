@@ -54,7 +54,7 @@ import { systemRandom } from "../../src/platform/random.js";
 import type { Clock } from "../../src/ports/clock.js";
 import { LuaScripts } from "../../src/scripts/scripts.js";
 import { SLOT_COUNT, slotOfKey } from "../../src/sharding/slots.js";
-import { MemoryDocument } from "./memory-document.js";
+import { MemoryDocument, MemoryNotifications } from "./memory-document.js";
 import { MemoryPages } from "./memory-pages.js";
 import { MemoryWaits } from "./memory-waits.js";
 
@@ -209,6 +209,7 @@ export interface MemoryDatabaseOptions {
 
 export class MemoryDatabase implements Database {
   readonly users = new MemoryDocument();
+  readonly notifications = new MemoryNotifications();
   readonly scripts = new LuaScripts(1);
   readonly waits = new MemoryWaits((key, keyspace) => {
     const views = this.#views.get(keyspace)!;

@@ -1,4 +1,5 @@
-/** A document that the whole cluster shares, where that is one test. */
+/** What the whole cluster shares, where that is one test. */
+import type { NotificationControl } from "../../src/node/protocol/pubsub-control.js";
 import type { SharedDocument } from "../../src/node/protocol/shared-document.js";
 
 export class MemoryDocument implements SharedDocument {
@@ -21,5 +22,14 @@ export class MemoryDocument implements SharedDocument {
       for (const listener of this.#listeners) listener();
       return;
     }
+  }
+}
+
+/** The setting alone: no events are published. */
+export class MemoryNotifications implements NotificationControl {
+  classes = "";
+
+  async set(classes: string): Promise<void> {
+    this.classes = classes;
   }
 }

@@ -40,6 +40,8 @@ export interface Report {
   readonly sharesHeartbeats?: boolean;
   /** It can be told of channels and messages. Left out by earlier versions. */
   readonly knowsPubSub?: boolean;
+  /** The version of `notify-keyspace-events` that it has applied. Left out while that was never set. */
+  readonly notifyVersion?: number;
 }
 
 interface Known extends LedGroup {
@@ -240,6 +242,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     logVersion = 0,
     logVersionKnown = 0,
     mapEpoch = 0,
+    notifyVersion = 0,
   } = note as Partial<Record<keyof Report, unknown>>;
   const areLearners = isListOf(learners, (each) => isListOf(each, isNumber));
   return (
@@ -248,7 +251,8 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(wallMs) &&
     isTime(logVersion) &&
     isTime(logVersionKnown) &&
-    isTime(mapEpoch)
+    isTime(mapEpoch) &&
+    isTime(notifyVersion)
   );
 }
 

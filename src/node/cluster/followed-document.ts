@@ -27,6 +27,11 @@ export class FollowedDocument implements SharedDocument {
     return this.#text;
   }
 
+  /** Of `text`; grows with every write, and is 0 before the first. */
+  get version(): number {
+    return this.#version;
+  }
+
   follow(listener: () => void): void {
     this.#listeners.push(listener);
   }

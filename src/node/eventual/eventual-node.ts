@@ -18,6 +18,7 @@ import { copyingIn } from "../cluster/eventual-splits.js";
 import { countedIn } from "../cluster/moved-partitions.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
 import { splitsIn } from "../cluster/split-map.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import type { PeerFrame } from "../protocol/peer-frames.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
@@ -36,6 +37,7 @@ export interface EventualNodeParts
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly log: WriteAheadLog;
+  readonly notifications: EventSink;
   /** Own writes that a replica remembers for those that are away; `HINTS_MAX` unless said. */
   readonly hintsMax: number | undefined;
   /** As `LinkLimits` has it, unless said. */
@@ -79,6 +81,7 @@ export class EventualNode {
     this.replicas = new EventualReplicas({
       clock,
       log: parts.log,
+      notifications: parts.notifications,
       hintsMax: parts.hintsMax ?? HINTS_MAX,
       events: {
         onWritten: (replica, batch, after, upTo) => this.links.onWritten(replica, batch, after, upTo),

@@ -19,12 +19,12 @@ import type { Configuration, Entry, EntryKind } from "../../codec/raft-types.js"
 import { OK, type Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
-import type { Args, CommandSpec, KeyValueView } from "../../commands/types.js";
+import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { allocOwnBytes, type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type HybridClock, stampAt } from "../../core/hybrid-clock.js";
-import { type GroupId, type LogIndex, logIndex, type ReplicaId, term } from "../../core/ids.js";
+import { type GroupId, keyspaceOf, type LogIndex, logIndex, type ReplicaId, term } from "../../core/ids.js";
 import { BatchReader, BatchWriter } from "../../eventual/batch.js";
 import { writesOf } from "../../eventual/merge.js";
 import { readEventual } from "../../eventual/record.js";
@@ -33,6 +33,7 @@ import type { VersionVector } from "../../eventual/version-vector.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
 import type { RecoveredGroup, WriteAheadLog } from "../../storage/log/types.js";
 import { retainReply } from "../partition/retain-reply.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import { nodeStopping } from "../protocol/refusal.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import { encodeInheritance, type Inheritance } from "./inheritance.js";
@@ -54,6 +55,8 @@ export interface ReplicaHost {
   /** Own writes remembered for replicas that are away. */
   readonly hintsMax: number;
   readonly events: ReplicaEvents;
+  /** Absent where nothing is ever notified. */
+  readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
   /** False while the node has heard of too few others: its clock may be hours off. */
@@ -208,15 +211,27 @@ export class EventualReplica implements CommandReplica {
     const view = this.#writeView;
     const before = view.number;
     view.nowMs = this.#host.nowMs();
+    const { notifications } = this.#host;
+    const log = notifications?.isOn === true ? notifications.newLog() : undefined;
+    view.events = log;
     const reply = runCommand(spec, view, args);
+    view.events = undefined;
     const { number } = view;
     if (number === before) return this.#answerUnwritten(reply, done);
     // A slice may lie in the engine's memory, which changes.
     const kept = reply === OK || typeof reply !== "object" ? reply : retainReply(reply);
-    this.#filling.add(done, kept, number);
+    this.#filling.add(log === undefined ? done : this.#notifyBefore(done, log), kept, number);
     if (view.stagedBytes > BATCH_BYTES_MAX) this.#closeBatch();
     this.#host.wake(this);
     return valueBytesOf(kept);
+  }
+
+  /** The replica that takes a write publishes its keyspace events, once the write is on disk. Number 0: it was refused. */
+  #notifyBefore(done: WriteDone, log: EventRecorder): WriteDone {
+    return (reply, number) => {
+      if (number > 0) this.#host.notifications?.publish(keyspaceOf(this.group), log);
+      done(reply, number);
+    };
   }
 
   /** A read of what was written here so far, on disk or not: answered once all that it may come of is. */

@@ -5,6 +5,7 @@ import type { GroupId, ReplicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import { makeArgs } from "../partition/node-commands.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";
 import { EventualReplica, type OpenOptions, type ReplicaEvents, type ReplicaHost } from "./replica.js";
@@ -13,6 +14,7 @@ export interface ReplicasParts {
   readonly clock: Clock;
   readonly log: WriteAheadLog;
   readonly events: ReplicaEvents;
+  readonly notifications?: EventSink;
   /** Own writes that a replica remembers for those that are away. */
   readonly hintsMax: number;
   /** The cluster's time, in milliseconds since 1970. */
@@ -42,6 +44,7 @@ export class EventualReplicas implements ReplicaHost {
   readonly log: WriteAheadLog;
   readonly stamps = new HybridClock();
   readonly events: ReplicaEvents;
+  readonly notifications: EventSink | undefined;
   readonly hintsMax: number;
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
@@ -52,6 +55,7 @@ export class EventualReplicas implements ReplicaHost {
     this.#parts = parts;
     this.log = parts.log;
     this.events = parts.events;
+    this.notifications = parts.notifications;
     this.hintsMax = parts.hintsMax;
     this.#pace = new LogPace(parts.clock, () => parts.log.flush());
     parts.log.gatherFrom((isWriting) => {

@@ -8,7 +8,7 @@
  * Each write of a key is a write of the replica, with the next number, and is stamped later than everything that the
  * replica has of that key, or has dropped.
  */
-import type { Entry, KeyRange, KeyValueView, ValueType } from "../../commands/types.js";
+import type { Entry, EventRecorder, KeyRange, KeyValueView, ValueType } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { allocOwnBytes, type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { type HybridClock, laterStamp, NO_STAMP, type Stamp } from "../../core/hybrid-clock.js";
@@ -81,6 +81,7 @@ export class StagedBatch {
 
 export class EventualView implements KeyValueView {
   nowMs = 0;
+  events: EventRecorder | undefined;
   readonly valueBytesMax: number;
   readonly #state: EventualState;
   readonly #stamps: HybridClock;

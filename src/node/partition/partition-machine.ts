@@ -26,7 +26,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import { BATCH_HEADER_BYTES, type BatchLevel, readBatchHeader, timeCorrectionIn } from "./batch.js";
-import { type NodeCommandSpec, ONCE } from "./node-commands.js";
+import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { retainReply } from "./retain-reply.js";
 import { type OriginSession, Sessions } from "./sessions.js";
 import { checkSplit, Split } from "./split.js";
@@ -323,11 +323,16 @@ export class PartitionMachine {
   }
 
   #runOwn(spec: NodeCommandSpec, args: Args): Reply {
+    const { events } = this.view;
+    // The coordinator notifies the writes of a transaction. Splits and restores notify nothing.
+    if (spec !== ONCE && spec !== PURGE) this.view.events = undefined;
     try {
       return spec.apply(this, args);
     } catch (error) {
       if (error instanceof MinikeyError) return error;
       throw error;
+    } finally {
+      this.view.events = events;
     }
   }
 }

@@ -11,7 +11,7 @@
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
-import type { Collections, Entry, KeyRange, KeyValueView } from "../../commands/types.js";
+import type { Collections, Entry, EventRecorder, KeyRange, KeyValueView } from "../../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
@@ -63,6 +63,8 @@ export class StoreView implements KeyValueView {
   awaited: AwaitedKeys | undefined;
   /** Keeps what changes as it was, while a backup needs it. */
   before: BeforeImages | undefined;
+  /** Set while a batch is applied whose keyspace notifications this node publishes. */
+  events: EventRecorder | undefined;
   #revision = 0;
   readonly valueBytesMax: number;
   readonly pages: StorePages;
@@ -315,12 +317,15 @@ export class StoreView implements KeyValueView {
     this.#deletedLast = this.#revision;
   }
 
+  /** The key's record is about to be replaced or removed. */
   #dropExpiry(key: Key): void {
     if (this.#store.count("expiry") === 0) return;
     const stored = this.#store.get("data", key);
     if (stored === undefined) return;
     const expiresAtMs = readExpiry(stored);
-    if (expiresAtMs !== 0) this.#store.delete("expiry", expiryKey(expiresAtMs, key));
+    if (expiresAtMs === 0) return;
+    this.#store.delete("expiry", expiryKey(expiresAtMs, key));
+    if (expiresAtMs <= this.nowMs) this.events?.noteExpired(key);
   }
 }
 

@@ -9,7 +9,7 @@ import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import type { SampledKey } from "../partition/key-sample.js";
 import type { BackupControl } from "./backup-control.js";
 import type { ContextOrder } from "./context-order.js";
-import type { PubSubControl } from "./pubsub-control.js";
+import type { NotificationControl, PubSubControl } from "./pubsub-control.js";
 import type { SharedDocument } from "./shared-document.js";
 import type { WaitControl } from "./wait-control.js";
 
@@ -308,6 +308,7 @@ export interface Database {
   readonly recovery: RecoveryControl;
   readonly backups: BackupControl;
   readonly pubsub: PubSubControl;
+  readonly notifications: NotificationControl;
   /** Undefined for a node that runs none. */
   readonly scripts: Scripts | undefined;
   /** For commands that repeat what has found nothing. */

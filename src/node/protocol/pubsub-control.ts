@@ -53,3 +53,11 @@ export interface PubSubControl {
   /** Messages to other nodes that were given up, as these did not take them fast enough. */
   readonly droppedMessages: number;
 }
+
+/** `notify-keyspace-events`, one setting for the cluster. Classes are in canonical form (commands/events/event-classes.ts). */
+export interface NotificationControl {
+  /** As this node has applied them. */
+  readonly classes: string;
+  /** Resolves when all nodes that can be reached go by them. Rejects with `MinikeyError`. */
+  set(classes: string): Promise<void>;
+}

@@ -23,6 +23,7 @@ import { PeerLink } from "./peer-link.js";
 import { type Topic, TopicTable } from "./topic-table.js";
 
 const ANNOUNCE_MS = 1_000;
+const KEYSPACE_CHANNEL = new RegExp(`^__keyspace@\\d{1,5}__:.{1,${KEY_BYTES_MAX}}$`, "s");
 /** That clients of one node listen to: every node knows them all. */
 const OWN_TOPICS_MAX = 1_000_000;
 /** How often a loss is logged. */
@@ -74,8 +75,8 @@ export class PubSub implements PubSubControl {
 
   publish(message: PublishedMessage): number {
     const { kind, channel } = message;
-    // Nobody can listen to it.
-    if (channel.length > KEY_BYTES_MAX) return 0;
+    // Nobody can listen to it. Patterns do match the channel of a keyspace notification, which holds a whole key.
+    if (channel.length > KEY_BYTES_MAX && !KEYSPACE_CHANNEL.test(channel)) return 0;
     let receivers = 0;
     let nodes: Set<NodeId> | undefined;
     this.#table.reach(kind, channel, (topic) => {

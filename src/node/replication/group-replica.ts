@@ -9,12 +9,13 @@
  */
 
 import { decodeConfiguration } from "../../codec/raft-entry.js";
-import type { Message, SnapshotMeta } from "../../codec/raft-types.js";
+import type { Entry, Message, SnapshotMeta } from "../../codec/raft-types.js";
 import { assert } from "../../core/assert.js";
 import type { Bytes } from "../../core/bytes.js";
 import { HELD_WITHIN_MS } from "../../core/cluster-clock.js";
 import {
   type GroupId,
+  keyspaceOf,
   type LogIndex,
   logIndex,
   memberNumberOf,
@@ -28,6 +29,7 @@ import type { Append, ProposeResult, RaftCore, Ready } from "../../raft/types.js
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import { makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import type { SnapshotGroup } from "./snapshot-group.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
@@ -36,6 +38,8 @@ import { SnapshotSender } from "./snapshot-sender.js";
 export interface GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
+  /** Absent where nothing is ever notified. */
+  readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
   /** The cluster's time is known, and every node can apply a correction of a partition's. */
@@ -312,7 +316,7 @@ export class GroupReplica {
     let last = this.machine.appliedIndex;
     for (const entry of ready.committed) {
       if (entry.kind === "command") {
-        this.#host.onApplied(this, this.machine.apply(entry, this.#host.placesIn(this.id)), entry.index);
+        this.#host.onApplied(this, this.#applyBatch(entry), entry.index);
       } else {
         this.machine.skip(entry, entry.kind === "config" ? decodeConfiguration(entry.data) : undefined);
         if (entry.kind === "config") this.#isBlank = false;
@@ -322,6 +326,25 @@ export class GroupReplica {
     this.core.applied(last);
     this.#receiver.onApplied();
     this.#releaseReads();
+  }
+
+  /**
+   * Only the leader that has proposed an entry publishes its keyspace events. A term has one leader, and a restart ends it:
+   * so no event is published twice, by a later leader or by a replay of the log.
+   */
+  #applyBatch(entry: Entry): AppliedBatch {
+    const { notifications } = this.#host;
+    const { machine } = this;
+    const places = this.#host.placesIn(this.id);
+    if (notifications?.isOn !== true || !this.isLeader || entry.term !== this.core.term) {
+      return machine.apply(entry, places);
+    }
+    const log = notifications.newLog();
+    machine.view.events = log;
+    const batch = machine.apply(entry, places);
+    machine.view.events = undefined;
+    notifications.publish(keyspaceOf(this.id), log);
+    return batch;
   }
 
   #onReadState(context: number, index: LogIndex): void {

@@ -17,6 +17,7 @@ import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { GroupHost, GroupReplica } from "./group-replica.js";
@@ -43,11 +44,13 @@ export interface GroupsParts {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly transport: Transport;
+  readonly notifications: EventSink;
 }
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
+  readonly notifications: EventSink;
   readonly heartbeats: SharedHeartbeats;
   readonly #time: ClusterTime;
   readonly #transport: Transport;
@@ -61,7 +64,9 @@ export class Groups implements GroupHost {
   #advancing: GroupReplica[] = [];
   #ticks = 0;
 
-  constructor({ log, logger, clock, transport }: GroupsParts, time: ClusterTime, events: GroupEvents) {
+  constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
+    const { log, logger, clock, transport } = parts;
+    this.notifications = parts.notifications;
     this.log = log;
     this.logger = logger;
     this.#time = time;

@@ -26,6 +26,8 @@ export const BACKUPS = 6;
 export const COLLECTIONS = 7;
 /** Several commands carried out as one. */
 export const TRANSACTIONS = 7;
+/** The setting `notify-keyspace-events`: an earlier node would publish nothing for the partitions that it leads. */
+export const NOTIFICATIONS = 7;
 
 export interface LogVersionsHost {
   readonly self: NodeId;

@@ -25,6 +25,7 @@ import type { Random } from "../../ports/random.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { retainReply } from "../partition/retain-reply.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
+import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
 import { TransactionPlace } from "../protocol/transaction-place.js";
@@ -40,12 +41,21 @@ export class Coordinator {
   readonly #requests: Requests;
   readonly #random: Random;
   readonly #cursors: ScanCursors;
+  readonly #notifications: EventSink;
   readonly #reads: SnapshotReads;
   readonly transactions: TransactionRunner;
   /** Commands between two steps of a transaction or of a read under its lock. */
   #inSteps = 0;
 
-  constructor(requests: Requests, clock: Clock, random: Random, cursors: ScanCursors, self: NodeId) {
+  constructor(
+    requests: Requests,
+    clock: Clock,
+    random: Random,
+    cursors: ScanCursors,
+    self: NodeId,
+    notifications: EventSink,
+  ) {
+    this.#notifications = notifications;
     this.#requests = requests;
     this.#random = random;
     this.#cursors = cursors;
@@ -213,9 +223,14 @@ export class Coordinator {
     place: TransactionPlace,
     onCommitted: () => void,
   ): Promise<Reply> {
-    return await this.transactions.run({
+    const log = this.#notifications.isOn ? this.#notifications.newLog() : undefined;
+    let lastReply: Reply | undefined;
+    const reply = await this.transactions.run({
       keys: keyIndexes(spec, args).map((i) => args.key(i)),
-      run: (view) => runCommand(spec, view, args),
+      run: (view) =>
+        log === undefined
+          ? runCommand(spec, view, args)
+          : (lastReply = log.recordAttempt(view, () => runCommand(spec, view, args))),
       route,
       readTogether: (keys) => this.#reads.read(keys, route),
       place,
@@ -223,6 +238,9 @@ export class Coordinator {
       isKnownToAll: spec.needs !== undefined,
       findsKeys: spec.isStaged,
     });
+    // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
+    if (log !== undefined && reply === lastReply) this.#notifications.publish(route.keyspace.id, log);
+    return reply;
   }
 
   #drive(spec: CommandSpec, args: Args, asked: Route, done: Done): void {

@@ -41,11 +41,18 @@ const set: LocalHandler = (services, _client, args) => {
   const values = new Map(
     [...settings].map(([name, setting]) => [name, checkSetting(services, name, setting)]),
   );
-  for (const [name, value] of values) {
-    const problem = settings.get(name)?.parameter.set?.(services, value);
-    if (problem !== undefined) throw notSet(name, problem);
-  }
-  return OK;
+  const setOnNode = (): Reply => {
+    for (const [name, value] of values) {
+      const problem = settings.get(name)?.parameter.set?.(services, value);
+      if (problem !== undefined) throw notSet(name, problem);
+    }
+    return OK;
+  };
+  const shared = [...values].flatMap(
+    ([name, value]) => settings.get(name)?.parameter.setInCluster?.(services, value) ?? [],
+  );
+  // The cluster may refuse: then this node's own settings stay as they are.
+  return shared.length === 0 ? setOnNode() : Promise.all(shared).then(setOnNode);
 };
 
 interface Setting {
@@ -75,7 +82,7 @@ function checkSetting(services: LocalServices, name: string, { parameter, text }
   const wanted = parameter.kind.parse(text);
   if ("problem" in wanted) throw notSet(name, wanted.problem);
   const value = parameter.value(services);
-  if (wanted.value !== value && parameter.set === undefined) {
+  if (wanted.value !== value && (parameter.set ?? parameter.setInCluster) === undefined) {
     throw notSet(name, `it is always '${value}' here: ${parameter.why}`);
   }
   return wanted.value;

@@ -2,6 +2,11 @@
  * Redis's parameters as they are here. `kind` reads a value as `CONFIG SET` gives it, with Redis's errors for one that
  * it could never have. Source: Redis 7.0, `config.c`, `util.c` (`memtoull`).
  */
+import {
+  formatEventClasses,
+  INVALID_CLASS,
+  parseEventClasses,
+} from "../../../commands/events/event-classes.js";
 import { NUMBERS_ALWAYS } from "../../../node/protocol/select-number.js";
 import { KEEP_ALIVE_SECONDS } from "../../../platform/tcp-options.js";
 import type { LocalServices } from "./services.js";
@@ -20,6 +25,8 @@ export interface Parameter {
   readonly why: string;
   /** Changes it, or returns why it cannot be; left out where nothing can. */
   readonly set?: (services: LocalServices, value: string) => string | undefined;
+  /** In place of `set`, for what the cluster keeps. Rejects with `MinikeyError`. */
+  readonly setInCluster?: (services: LocalServices, value: string) => Promise<void>;
   /** Redis sets it at the start alone. */
   readonly isImmutable: boolean;
 }
@@ -75,6 +82,17 @@ const memory = (min = 0, max = "18446744073709551615"): Kind => ({
     return inRange(BigInt(digits) * factor, min, max);
   },
 });
+
+/** Gives the canonical form, which keeps the `n` that `CONFIG GET` hides beside `A`. */
+const EVENT_CLASSES: Kind = {
+  parse: (text) => {
+    const value = parseEventClasses(text);
+    if (value === undefined) return { problem: INVALID_CLASS };
+    return value.includes("m") ? { problem: NO_KEY_MISSES } : { value };
+  },
+};
+
+const NO_KEY_MISSES = "key-miss events ('m') are not supported: only writes are notified";
 
 // --- Table ---
 
@@ -159,7 +177,13 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   ],
   ["maxmemory", fixed(memory(), "0", NO_EVICTION)],
   ["maxmemory-policy", fixed(oneOf(...POLICIES), "noeviction", NO_EVICTION)],
-  ["notify-keyspace-events", fixed(TEXT, "", "nothing is published about keys")],
+  [
+    "notify-keyspace-events",
+    {
+      ...chosen(EVENT_CLASSES, ({ database }) => formatEventClasses(database.notifications.classes)),
+      setInCluster: async ({ database }, classes) => await database.notifications.set(classes),
+    },
+  ],
   ["port", chosen(integer(0, 65_535), (services) => `${services.port()}`)],
   [
     "proto-max-bulk-len",
