@@ -28,6 +28,7 @@ export function frameText(frame: Bytes): string {
     case "backup":
     case "pubsub":
     case "waiting":
+    case "latch":
       return `${decoded.type}, ${decoded.body.length} bytes`;
     case "note":
       return `note ${decoded.text.slice(0, NOTE_CHARACTERS_MAX)}`;

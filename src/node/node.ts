@@ -3,7 +3,6 @@
  * server, in a user's program and in the simulator.
  */
 
-import { ScanCursors } from "../commands/scan-cursor.js";
 import type { Args } from "../commands/types.js";
 import {
   type GroupId,
@@ -34,6 +33,7 @@ import { Readmission } from "./cluster/readmission.js";
 import { ReplicaMoves } from "./cluster/replica-moves.js";
 import { Router } from "./cluster/router.js";
 import { EventualNode } from "./eventual/eventual-node.js";
+import { Latches } from "./latches/latches.js";
 import { loggedCommand } from "./logged-commands.js";
 import { foundingMapOf, type NodeOptions, type NodeParts } from "./node-options.js";
 import { EventPublisher } from "./notifications/event-publisher.js";
@@ -258,8 +258,14 @@ export class MinikeyNode implements Database {
       ...{ ...parts, ...options, self: this.#self, versions, map, publisher },
       ...{ groups: this.#groups, requests: this.#requests },
     });
-    const cursors = new ScanCursors();
-    this.#coordinator = new Coordinator(this.#requests, clock, random, cursors, this.#self, publisher);
+    const base = { self: this.#self, clock, random, transport };
+    const latches = new Latches({ ...base, keeper: () => this.#leaderOf(META_GROUP) });
+    this.#coordinator = new Coordinator({
+      ...base,
+      requests: this.#requests,
+      latches,
+      notifications: publisher,
+    });
     this.#dispatch = new CommandDispatch({
       ...{ ...parts, self: this.#self, versions },
       rules: admissionRules(options.valueBytesMax, this.nowMs, random),
@@ -296,7 +302,7 @@ export class MinikeyNode implements Database {
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.waits = new Waits({
-      ...{ self: this.#self, clock, transport, nowMs: this.nowMs },
+      ...{ ...base, nowMs: this.nowMs },
       epoch: () => this.#reconciler.map.epoch,
       groupOf: (context, key) => groupForWaiting(this.#router, versions, context, key),
       leaderOf: (group) => this.#leaderOf(group),
@@ -304,7 +310,7 @@ export class MinikeyNode implements Database {
     });
     this.#messages = new PeerMessages({
       ...{ logger, bootstrap: this.#bootstrap, peerRegistry: this.#peerRegistry },
-      ...{ pubsub: this.pubsub, waits: this.waits, reconciler: this.#reconciler },
+      ...{ pubsub: this.pubsub, waits: this.waits, latches, reconciler: this.#reconciler },
       readmission: new Readmission(this.#reconciler, this.#view, transport, logger),
       ...{ groups: this.#groups, requests: this.#requests, eventual: this.#eventual },
       backups: this.backups,

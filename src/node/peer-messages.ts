@@ -15,6 +15,7 @@ import type { Membership } from "./cluster/membership.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
 import { Readmission } from "./cluster/readmission.js";
 import { EventualNode } from "./eventual/eventual-node.js";
+import type { Latches } from "./latches/latches.js";
 import { decodeFrame } from "./protocol/peer-frames.js";
 import type { PubSub } from "./pubsub/pubsub.js";
 import { Checkpoints } from "./replication/checkpoints.js";
@@ -37,6 +38,7 @@ export interface PeerMessagesParts {
   readonly backups: Pick<Backups, "onFrame" | "onDown">;
   readonly pubsub: Pick<PubSub, "onFrame" | "onReport" | "onUp" | "onDown">;
   readonly waits: Pick<Waits, "onFrame" | "runSoon" | "onDown">;
+  readonly latches: Pick<Latches, "onFrame" | "onDown">;
   readonly reports: Reports;
   readonly checkpoints: Checkpoints;
   readonly abandoned: Pick<AbandonedTransactions, "onDown">;
@@ -65,6 +67,7 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "backup") this.#parts.backups.onFrame(from, frame.body);
       else if (frame.type === "pubsub") this.#parts.pubsub.onFrame(from, frame.body);
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
+      else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
       else requests.onFrame(from, frame);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
@@ -93,6 +96,7 @@ export class PeerMessages implements TransportEvents {
     this.#parts.backups.onDown(peer);
     this.#parts.pubsub.onDown(peer);
     this.#parts.waits.onDown(peer);
+    this.#parts.latches.onDown(peer);
   }
 
   #onLost(peer: NodeId): void {

@@ -85,7 +85,8 @@ export class LuaScripts implements Scripts {
 
   carryOut(number: number, view: KeyValueView, args: Args): Reply {
     const run = this.#runs.get(number);
-    if (run === undefined) throw new MinikeyError("BAD_REQUEST", "the script's client has gone");
+    if (run === undefined)
+      return giveUp(view, new MinikeyError("BAD_REQUEST", "the script's client has gone"));
     run.publications = [];
     const keyCount = numberArg(args, 2);
     const spans = Array.from({ length: args.count - 3 }, (_, i): Span => {
@@ -113,9 +114,13 @@ function withoutTraces(run: Run, view: KeyValueView, carryOut: () => Reply): Rep
     return carryOut();
   } catch (error) {
     run.publications = [];
-    if (error instanceof MinikeyError && view instanceof StagedView) view.giveUp(error);
-    throw error;
+    return giveUp(view, error);
   }
+}
+
+function giveUp(view: KeyValueView, error: unknown): never {
+  if (error instanceof MinikeyError && view instanceof StagedView) view.giveUp(error);
+  throw error;
 }
 
 /** As a script asks for it. Errors are replies. */

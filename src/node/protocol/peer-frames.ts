@@ -17,6 +17,7 @@
  *  10 backup        questions and answers of backups (node/backup/calls.ts; group 0)
  *  11 pubsub        who listens to which channel, and messages (node/pubsub/frames.ts; group 0)
  *  12 waiting       clients that wait for a key (node/waiting/frames.ts; group 0)
+ *  13 latch         nodes that take turns on keys (node/latches/latches.ts; group 0)
  * ```
  */
 
@@ -45,6 +46,7 @@ const HEARTBEATS = 9;
 const BACKUP = 10;
 const PUBSUB = 11;
 const WAITING = 12;
+const LATCH = 13;
 const HEADER_BYTES = 5;
 
 /**
@@ -94,7 +96,8 @@ export type PeerFrame =
   | { readonly type: "heartbeats"; readonly body: Bytes }
   | { readonly type: "backup"; readonly body: Bytes }
   | { readonly type: "pubsub"; readonly body: Bytes }
-  | { readonly type: "waiting"; readonly body: Bytes };
+  | { readonly type: "waiting"; readonly body: Bytes }
+  | { readonly type: "latch"; readonly body: Bytes };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
   const parts = encodeMessage(message, HEADER_BYTES);
@@ -176,6 +179,11 @@ export const encodeWaitingFrame = (body: Uint8Array): readonly Uint8Array[] => [
   body,
 ];
 
+export const encodeLatchFrame = (body: Uint8Array): readonly Uint8Array[] => [
+  header(LATCH, groupId(0)),
+  body,
+];
+
 export function encodeHeartbeatsFrame(heartbeats: Heartbeats): readonly Uint8Array[] {
   const writer = begin(HEARTBEATS, groupId(0));
   writeHeartbeats(writer, heartbeats);
@@ -227,6 +235,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "backup", body: frame.subarray(HEADER_BYTES) };
     case PUBSUB:
       return { type: "pubsub", body: frame.subarray(HEADER_BYTES) };
+    case LATCH:
+      return { type: "latch", body: frame.subarray(HEADER_BYTES) };
     case WAITING:
       return { type: "waiting", body: frame.subarray(HEADER_BYTES) };
     default:

@@ -11,16 +11,14 @@ import { keyIndexes, planQuery, type Share, splitByPartition } from "../../comma
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
-import type { ScanCursors } from "../../commands/scan-cursor.js";
+import { ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, AskedPaths, CommandSpec, QueryPlan, Resolved } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { NodeId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import { singleCandidate } from "../../document/path-candidates.js";
-import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { retainReply } from "../partition/retain-reply.js";
@@ -35,7 +33,11 @@ import { MOVED } from "./moved-commands.js";
 import type { PathSink } from "./read-turn.js";
 import type { Requests } from "./requests.js";
 import { type Entries, SnapshotReads } from "./snapshot-reads.js";
-import { TransactionRunner } from "./transaction-runner.js";
+import { TransactionRunner, type TransactionRunnerParts } from "./transaction-runner.js";
+
+export interface CoordinatorParts extends TransactionRunnerParts {
+  readonly notifications: EventSink;
+}
 
 export class Coordinator {
   readonly #requests: Requests;
@@ -47,19 +49,13 @@ export class Coordinator {
   /** Commands between two steps of a transaction or of a read under its lock. */
   #inSteps = 0;
 
-  constructor(
-    requests: Requests,
-    clock: Clock,
-    random: Random,
-    cursors: ScanCursors,
-    self: NodeId,
-    notifications: EventSink,
-  ) {
-    this.#notifications = notifications;
+  constructor(parts: CoordinatorParts) {
+    const { requests, clock } = parts;
     this.#requests = requests;
-    this.#random = random;
-    this.#cursors = cursors;
-    this.transactions = new TransactionRunner(requests, clock, random, self);
+    this.#random = parts.random;
+    this.#cursors = new ScanCursors();
+    this.#notifications = parts.notifications;
+    this.transactions = new TransactionRunner(parts);
     this.#reads = new SnapshotReads({
       requests,
       clock,

@@ -45,8 +45,6 @@ export interface QueuedTransaction {
   /** Those that it is known to want. */
   keys: ReadonlySet<Key>;
   mode: ReadMode;
-  /** A round with others has failed, perhaps for the sake of one of these. */
-  isAlone: boolean;
   /** Of its last run. */
   reply: Reply;
 }

@@ -12,7 +12,7 @@ import type { Args, Entry, ValueType } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
+import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { Route } from "../cluster/router.js";
 import type { BatchLevel } from "../partition/batch.js";
@@ -189,33 +189,45 @@ export class TransactionCommits {
   /** As `commit`, of one part: a single entry of that partition's log. All nodes must know version 7 of it. */
   async commitAtOnce({ parts: [part], level, onCommitted }: Commit): Promise<CommitOutcome> {
     const keys = keysOf([part]);
-    const ends = [this.#underWay.begin(keys), this.#requests.endingKeys.begin(keys)];
-    const onOver = () => ends.forEach((end) => end());
+    const onOver = this.#underWay.begin(keys);
+    const onShown = this.#requests.endingKeys.begin(keys);
     const [answer] = await this.#write(TXN_APPLY, [part.group], level, () =>
       prepareArgs("", { participants: [], ...part, wantsValues: false }, this.#writer, TXN_APPLY),
     );
     if (typeof answer !== "number") {
       onOver();
+      onShown();
       if (answer instanceof MinikeyError) throw answer;
       if (!isNo(voteOf(answer))) throw malformedAnswer();
       return "not committed";
     }
-    this.#afterRevision(part.group, answer, onOver);
+    this.#afterRevision(part.group, answer, onOver, onShown);
     onCommitted();
     return "committed";
   }
 
-  /** The next transaction on the same keys, and stale reads, go by the replica here. `run` may be called twice. */
-  #afterRevision(group: GroupId, revision: number, run: () => void): void {
+  /**
+   * Until the replica here has that revision, the next transaction on the keys would read what is no longer so, and a stale read
+   * would show it. The first is not waited for as long. Both may be called twice.
+   */
+  #afterRevision(group: GroupId, revision: number, onOver: () => void, onShown: () => void): void {
     const replica = this.#requests.replica(group);
+    const timers: CancelTimer[] = [];
+    const onCaughtUp = (): void => {
+      for (const cancel of timers) cancel();
+      onShown();
+      onOver();
+    };
     if (replica === undefined || replica.machine.view.revision >= revision) {
-      run();
+      onCaughtUp();
       return;
     }
-    const cancel = this.#clock.after(CATCH_UP_MS, run);
-    replica.awaitReadable(() => {
-      cancel();
-      run();
+    timers.push(
+      this.#clock.after(CATCH_UP_MS, onOver),
+      this.#clock.after(this.#requests.requestTimeoutMs, onShown),
+    );
+    replica.awaitReadable((isConfirmed) => {
+      if (isConfirmed) onCaughtUp();
     });
   }
 

@@ -1,16 +1,18 @@
 /**
- * Transactions that read, in the order in which they came to this node. At the end of a turn all that wait for nobody go into
- * rounds (transaction-round.ts). Were two on the same key tried side by side, one would have read what is no longer so.
+ * The transactions of a keyspace that read, in the order in which they came to this node. At the end of a turn all that wait for
+ * nobody go into rounds (transaction-round.ts). Were two on the same key tried side by side, one would have read what is no
+ * longer so.
  *
  * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
- *   that wait for the same. It waits for nobody else: a partition without a leader holds up only who wants it.
+ *   that wait for the same. It waits for nobody else.
  * - The longer a round takes, the more go into the next one.
- * - When others were faster, which are then on other nodes or write without reading, it keeps its place and is tried with surer
- *   means (`ReadMode`).
+ * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
+ *   (latches.ts), and at last locks its keys, against those who write without reading.
  */
 import type { Reply } from "../../commands/reply.js";
-import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { ContendedKeys } from "../latches/contended-keys.js";
+import type { Latch, Latches } from "../latches/latches.js";
 import { asReply } from "../protocol/refusal.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import { connected, groupedBy } from "./connected.js";
@@ -20,45 +22,61 @@ import {
   keysOfAll,
   type QueuedTransaction,
   READ_MODES,
+  type ReadMode,
   type Transaction,
 } from "./queued-transaction.js";
-import { unknownOutcome } from "./transaction-commits.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 import type { TurnWork } from "./turn-work.js";
-import { STEPS_GRACE_MS, within } from "./within.js";
+
+export interface QueueHost extends RoundHost {
+  readonly latches: Pick<Latches, "acquire">;
+}
 
 interface Queued extends QueuedTransaction {
   readonly answer: (reply: Reply) => void;
   isRunning: boolean;
   /** Times that others were faster. */
   conflicts: number;
+  /** Of a round with it. Halved when one has failed, perhaps for the sake of somebody else. */
+  membersMax: number;
   /** When it came, or when one that it waits for was committed last. */
   sinceMs: number;
   /** What it is told when its time is over. */
   refusal: MinikeyError | undefined;
 }
 
+/** A latch that has just been granted to the chain of that transaction. */
+interface Grant {
+  readonly to: Queued;
+  readonly latch: Latch;
+}
+
 /** Begun in one turn. */
 const STARTED_MAX = 1024;
 /** A longer chain has a round of its own, which may take several turns. */
 const SHORT_CHAIN_MAX = 16;
-/** Conflicts after which the keys are locked first. */
-const FREE_TRIES_MAX = 2;
+/** After so many conflicts. The first may have come of a replica that lags. */
+const LATCHED_FROM = 2;
+const LOCKED_FROM = 3;
+/** The keys that all of a chain want are among the first. */
+const LATCHED_KEYS_MAX = 256;
 /** In times of a request, for which a transaction waits while nothing ahead of it moves. Abandoned locks go sooner. */
 const WAITED_TIMEOUTS = 4;
 
 export class TransactionQueue implements TurnWork {
   isAwake = false;
-  readonly #host: RoundHost;
+  readonly #host: QueueHost;
   /** In their order; those that run, too. */
   readonly #queued = new Map<TransactionPlace, Queued>();
   /** By how many rounds each is had. */
   readonly #busy = new Map<Claim, number>();
   /** Of those that were committed since the last turn. */
   readonly #moved = new Set<Claim>();
+  readonly #contended: ContendedKeys;
 
-  constructor(host: RoundHost) {
+  constructor(host: QueueHost) {
     this.#host = host;
+    this.#contended = new ContendedKeys(host.clock);
   }
 
   /** The transaction's reply, or why there is none. */
@@ -72,11 +90,11 @@ export class TransactionQueue implements TurnWork {
         sender: (previous && this.#queued.get(previous)?.sender) ?? place,
         keys: new Set(transaction.keys),
         mode: "local",
-        isAlone: false,
         reply: null,
         answer,
         isRunning: false,
         conflicts: 0,
+        membersMax: STARTED_MAX,
         sinceMs: this.#host.clock.monotonicMs(),
         refusal: undefined,
       });
@@ -92,19 +110,25 @@ export class TransactionQueue implements TurnWork {
 
   /** At the end of a turn. The replicas here first apply what they have heard in it, such as the end of the last round. */
   flush(): void {
-    this.#host.clock.atTurnEnd(() => this.#beginRounds());
+    this.#host.clock.atTurnEnd(() => this.#beginRounds(undefined));
   }
 
-  #beginRounds(): void {
+  #beginRounds(grant: Grant | undefined): void {
+    const chains = connected(this.#takeReady(), claimsOf).map(alikeAtFirst);
+    const latched = grant && chains.find((chain) => chain.includes(grant.to));
+    if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
-    for (const chain of connected(this.#takeReady(), claimsOf).map(alikeAtFirst)) {
-      const mode = READ_MODES.findLast((one) => chain.some((member) => member.mode === one)) ?? "local";
-      if (mode === "local" && chain.length <= SHORT_CHAIN_MAX) local.push(...chain);
-      else this.#follow({ members: chain, verdict: new TransactionRound(this.#host, chain).runChain(mode) });
+    for (const chain of chains) {
+      const mode = modeOf(chain);
+      // Who had the latch before has written what the replicas here may not have yet.
+      if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
+      else if (this.#needsLatch(chain)) this.#awaitLatch(chain);
+      else if (mode === "local" && chain.length <= SHORT_CHAIN_MAX) local.push(...chain);
+      else this.#runChain(chain, mode, undefined);
     }
     for (const members of groupedBy(local, kindOf)) {
       const bundles = new TransactionRound(this.#host, members).runAtOnce((key) => this.#busy.has(key));
-      for (const bundle of bundles) this.#follow(bundle);
+      for (const bundle of bundles) this.#follow(bundle, undefined);
       if (members.some(({ isRunning }) => !isRunning)) this.#wake();
     }
   }
@@ -131,9 +155,10 @@ export class TransactionQueue implements TurnWork {
 
   #isInTime(queued: Queued, nowMs: number): boolean {
     const moved = this.#moved;
-    if (moved.size > 0 && (moved.has(queued.sender) || [...queued.keys].some((key) => moved.has(key)))) {
+    if (moved.has(queued.sender)) queued.sinceMs = nowMs;
+    else if (moved.size > 0 && claimsOf(queued).some((claim) => moved.has(claim))) {
       queued.sinceMs = nowMs;
-      moved.add(queued.sender);
+      for (const claim of claimsOf(queued)) moved.add(claim);
     }
     const timeouts = queued.transaction.isKnownToAll ? WAITED_TIMEOUTS : 1;
     if (nowMs - queued.sinceMs <= timeouts * this.#host.requests.requestTimeoutMs) return true;
@@ -141,48 +166,91 @@ export class TransactionQueue implements TurnWork {
     return false;
   }
 
-  // --- What becomes of rounds ---
+  #needsLatch(chain: readonly Queued[]): boolean {
+    return chain.some(({ transaction, keys }) => transaction.isKnownToAll && this.#contended.hasAny(keys));
+  }
 
-  #follow({ members, verdict }: Bundle<Queued>): void {
-    const { clock, requests } = this.#host;
-    const claims = new Set(members.flatMap(claimsOf));
-    this.#count(claims, 1);
-    for (const member of members) member.isRunning = true;
-    const release = () => {
-      for (const member of members) member.isRunning = false;
-      this.#count(claims, -1);
-      this.#wake();
+  /** Whoever has come meanwhile goes into the same round. */
+  #awaitLatch(chain: readonly Queued[]): void {
+    const [first] = chain;
+    const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
+    const giveBack = this.#take(chain);
+    const onGranted = (latch: Latch): void => {
+      if (latch.hasWaited) this.#contended.add(keys);
+      giveBack();
+      this.#beginRounds({ to: first, latch });
     };
-    within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, verdict).then(
-      (end) => this.#onEnd(members, end ?? unknownOutcome(), release),
-      (error: unknown) => this.#onEnd(members, asReply(error), release),
+    const { id } = first.transaction.route.keyspace;
+    this.#host.latches.acquire(
+      keys.map((key) => `${id} ${key}`),
+      onGranted,
     );
   }
 
-  #onEnd(members: readonly Queued[], end: Verdict | MinikeyError, release: () => void): void {
-    if (end === "conflict") this.#onConflict(members, release);
-    else if (end instanceof MinikeyError) this.#onError(members, end, release);
-    else {
-      const done = members.slice(0, end.done);
-      const keys: readonly Key[] = keysOfAll(done);
-      for (const member of done) this.#answer(member, member.reply);
-      this.#host.commits.whenFree(keys, () => {
-        for (const claim of [...keys, ...done.map(({ sender }) => sender)]) this.#moved.add(claim);
-        release();
-      });
+  #runChain(members: readonly Queued[], mode: ReadMode, latch: Latch | undefined): void {
+    this.#follow({ members, verdict: new TransactionRound(this.#host, members).runChain(mode) }, latch);
+  }
+
+  /** Nobody else has their claims until the function is called that it returns. */
+  #take(members: readonly Queued[]): () => void {
+    const claims = new Set<Claim>();
+    for (const { sender, keys } of members) {
+      claims.add(sender);
+      for (const key of keys) claims.add(key);
     }
+    const count = (change: 1 | -1): void => {
+      for (const member of members) member.isRunning = change === 1;
+      for (const claim of claims) {
+        const rounds = (this.#busy.get(claim) ?? 0) + change;
+        if (rounds === 0) this.#busy.delete(claim);
+        else this.#busy.set(claim, rounds);
+      }
+    };
+    count(1);
+    return () => count(-1);
+  }
+
+  // --- What becomes of rounds ---
+
+  #follow({ members, verdict }: Bundle<Queued>, latch: Latch | undefined): void {
+    const giveBack = this.#take(members);
+    const release = () => {
+      latch?.release();
+      giveBack();
+      this.#wake();
+    };
+    verdict.then(
+      (end) => this.#onEnd(members, end, release),
+      (error: unknown) => this.#onError(members, asReply(error), release),
+    );
+  }
+
+  #onEnd(members: readonly Queued[], end: Verdict, release: () => void): void {
+    if (end === "conflict") {
+      this.#onConflict(members, release);
+      return;
+    }
+    const done = members.slice(0, end.done);
+    const keys = keysOfAll(done);
+    for (const member of done) this.#answer(member, end.unknown ?? member.reply);
+    this.#host.commits.whenFree(keys, () => {
+      const senders = done.map(({ sender }) => sender);
+      if (end.unknown === undefined) for (const claim of [...keys, ...senders]) this.#moved.add(claim);
+      release();
+    });
   }
 
   #onConflict(members: readonly Queued[], release: () => void): void {
     for (const member of members) {
       member.conflicts += 1;
-      member.mode = member.conflicts >= FREE_TRIES_MAX && member.transaction.isKnownToAll ? "locked" : "read";
+      member.mode = member.conflicts >= LOCKED_FROM && member.transaction.isKnownToAll ? "locked" : "read";
+      if (member.conflicts >= LATCHED_FROM) this.#contended.add(member.keys);
     }
-    // The first time it may have been a replica that lags.
     if (members[0].conflicts === 1) release();
     else this.#host.commits.afterPause(release);
   }
 
+  /** Nothing was carried out. */
   #onError(members: readonly Queued[], error: MinikeyError, release: () => void): void {
     for (const member of members) member.refusal = error;
     if (error.code === "CONFLICT") {
@@ -190,8 +258,8 @@ export class TransactionQueue implements TurnWork {
       return;
     }
     for (const member of members) {
-      if (error.outcome === "unknown" || members.length === 1) this.#answer(member, error);
-      member.isAlone = true;
+      if (members.length === 1) this.#answer(member, error);
+      member.membersMax = Math.ceil(members.length / 2);
       member.mode = "read";
     }
     release();
@@ -202,24 +270,22 @@ export class TransactionQueue implements TurnWork {
     transaction.place.end();
     answer(reply);
   }
-
-  #count(claims: ReadonlySet<Claim>, change: number): void {
-    for (const claim of claims) {
-      const count = (this.#busy.get(claim) ?? 0) + change;
-      if (count === 0) this.#busy.delete(claim);
-      else this.#busy.set(claim, count);
-    }
-  }
 }
 
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): string => `${route.keyspace.id} ${route.level}`;
 
+/** The surest that one of them needs. */
+const modeOf = (chain: readonly Queued[]): ReadMode =>
+  READ_MODES.findLast((mode) => chain.some((member) => member.mode === mode)) ?? "local";
+
 /** As many from the start of a chain as can be in one round. */
 function alikeAtFirst(chain: readonly Queued[]): readonly Queued[] {
-  if (chain.length === 1 || chain[0].isAlone) return chain.slice(0, 1);
+  if (chain.length === 1) return chain;
   const kind = kindOf(chain[0]);
-  const end = chain.findIndex((queued) => queued.isAlone || kindOf(queued) !== kind);
+  const end = chain.findIndex(
+    (queued, i) => i >= Math.min(chain[0].membersMax, queued.membersMax) || kindOf(queued) !== kind,
+  );
   return end === -1 ? chain : chain.slice(0, end);
 }
 

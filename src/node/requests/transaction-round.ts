@@ -7,6 +7,7 @@
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
@@ -18,10 +19,10 @@ import {
   type ReadMode,
 } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
-import type { Hold, TransactionCommits } from "./transaction-commits.js";
+import { type Hold, type TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { joinParts, type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
-import { within } from "./within.js";
+import { STEPS_GRACE_MS, within } from "./within.js";
 
 export interface RoundHost {
   readonly requests: Requests;
@@ -29,19 +30,24 @@ export interface RoundHost {
   readonly clock: Clock;
 }
 
-/** `done`: so many of the first transactions have their replies; the others were left for a later round. */
-export type Verdict = { readonly done: number } | "conflict";
+/**
+ * `done`: so many of the first transactions are over, and the others were left for a later round. With `unknown` nobody can say
+ * whether they were committed.
+ */
+export type Verdict = { readonly done: number; readonly unknown?: MinikeyError } | "conflict";
 
 /** Transactions that share their end. */
 export interface Bundle<T> {
   readonly members: readonly T[];
-  /** Rejects with `MinikeyError`. */
+  /** Rejects with `MinikeyError` when nothing was carried out. */
   readonly verdict: Promise<Verdict>;
 }
 
 /** A round takes no more transactions when it has written so much, or worked for so long. */
 const ROUND_BYTES = 1024 * 1024;
 const ROUND_MS = 100;
+/** Or spent so much of a request's time on it, waiting included. */
+const FETCHING_SHARE = 0.2;
 /** It has the event loop for so long at a time. */
 const TURN_MS = 10;
 /** Read for a transaction that may not want them after all. */
@@ -58,6 +64,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   readonly #deadlineMs: number;
   #writtenBytes = 0;
   #workMs = 0;
+  #hasFetched = false;
 
   /** `members`: in their order, at least one, all of one keyspace and level. */
   constructor(host: RoundHost, members: readonly T[]) {
@@ -137,11 +144,13 @@ export class TransactionRound<T extends QueuedTransaction> {
   /** Those that have run; undefined when something has changed that was read. */
   async #runInOrder(hold: Hold | undefined): Promise<readonly T[] | undefined> {
     const ran: T[] = [];
+    const { clock, requests } = this.#host;
+    const endMs = clock.monotonicMs() + requests.requestTimeoutMs * FETCHING_SHARE;
     let turnEndMs = TURN_MS;
     for (const member of this.#members) {
-      if (this.#isFull) break;
+      if (this.#isFull || clock.monotonicMs() > endMs) break;
       if (this.#workMs >= turnEndMs) {
-        await pause(this.#host.clock, 0);
+        await pause(clock, 0);
         turnEndMs = this.#workMs + TURN_MS;
       }
       if (!(await this.#tryFetching(member, hold))) return undefined;
@@ -161,7 +170,7 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   /** False when something has changed that was read. */
   async #tryFetching(member: T, hold: Hold | undefined): Promise<boolean> {
-    const { requests } = this.#host;
+    const { requests, clock } = this.#host;
     const { route } = this.#source;
     // After a split the same versions lie in other pages.
     while (requests.currentRoute(route).keyspace.id === route.keyspace.id) {
@@ -173,15 +182,19 @@ export class TransactionRound<T extends QueuedTransaction> {
       const { key, page } = view;
       const isFetched =
         page === undefined ? await this.#fetch(member, key, hold) : await this.#source.fetchPage(key, page);
-      if (!isFetched) break;
+      if (!isFetched || clock.monotonicMs() > this.#deadlineMs) break;
     }
     return false;
   }
 
   async #fetch(member: T, key: Key, hold: Hold | undefined): Promise<boolean> {
     const { findsKeys, readTogether } = member.transaction;
-    const keys = findsKeys ? this.#lookAhead(member, key) : [key];
-    member.keys = new Set([...member.keys, ...keys]);
+    if (findsKeys) member.keys = new Set([...member.keys, ...this.#lookAhead(member, key)]);
+    // The first time, those of all the others with them.
+    const keys = keysOfAll(this.#hasFetched ? [member] : this.#members).filter(
+      (one) => !this.#source.has(one),
+    );
+    this.#hasFetched = true;
     const reading = readTogether(keys);
     const entries = await (hold === undefined ? reading : within(this.#host.clock, LOCKED_READ_MS, reading));
     if (entries !== undefined) this.#source.add(keys, entries);
@@ -256,20 +269,23 @@ export class TransactionRound<T extends QueuedTransaction> {
   }
 
   async #commit(members: readonly T[], parts: readonly Part[], hold?: Hold): Promise<Verdict> {
-    const { commits } = this.#host;
+    const { commits, clock, requests } = this.#host;
     const onCommitted = () => {
       for (const { transaction } of members) transaction.onCommitted();
     };
-    const commit = {
-      parts,
-      level: this.#source.route.level,
-      deadlineMs: this.#deadlineMs,
-      onCommitted,
-      hold,
-    };
+    const deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
+    const commit = { parts, level: this.#source.route.level, deadlineMs, onCommitted, hold };
     const isAtOnce = parts.length === 1 && hold === undefined && members[0].transaction.isKnownToAll;
-    const outcome = await (isAtOnce ? commits.commitAtOnce(commit) : commits.commit(commit));
-    return outcome === "committed" ? { done: members.length } : "conflict";
+    const done = members.length;
+    try {
+      const committing = isAtOnce ? commits.commitAtOnce(commit) : commits.commit(commit);
+      const outcome = await within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, committing);
+      if (outcome === undefined) return { done, unknown: unknownOutcome() };
+      return outcome === "committed" ? { done } : "conflict";
+    } catch (error) {
+      if (error instanceof MinikeyError && error.outcome === "unknown") return { done, unknown: error };
+      throw error;
+    }
   }
 }
 

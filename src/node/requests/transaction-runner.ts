@@ -10,6 +10,9 @@ import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
+import { numberOf } from "../cluster/cluster-map.js";
+import type { Route } from "../cluster/router.js";
+import type { Latches } from "../latches/latches.js";
 import { refusalError } from "../protocol/refusal.js";
 import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
@@ -18,6 +21,14 @@ import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { partsOf } from "./transaction-parts.js";
 import { TransactionQueue } from "./transaction-queue.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
+
+export interface TransactionRunnerParts {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly requests: Requests;
+  readonly latches: Latches;
+}
 
 /** What a transaction writes that reads nothing. */
 interface BlindWrites {
@@ -39,14 +50,16 @@ export class TransactionRunner {
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #shared: SharedTransactions;
-  readonly #queue: TransactionQueue;
+  readonly #latches: Latches;
+  /** By the keyspace's number. */
+  readonly #queues = new Map<number, TransactionQueue>();
 
-  constructor(requests: Requests, clock: Clock, random: Random, self: NodeId) {
+  constructor({ requests, clock, random, self, latches }: TransactionRunnerParts) {
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
-    this.#queue = new TransactionQueue({ requests, commits, clock });
+    this.#latches = latches;
     this.#shared = new SharedTransactions({
       wake: (transactions) => requests.wakeReader(transactions),
       commit: async (one) => await commits.commit(one),
@@ -57,13 +70,22 @@ export class TransactionRunner {
   async run(transaction: Transaction): Promise<Reply> {
     // Of commands that all nodes have to know, next to none only writes.
     const writes = transaction.isKnownToAll ? undefined : this.#blindWritesOf(transaction);
-    if (writes === undefined) return await this.#queue.run(transaction);
+    if (writes === undefined) return await this.#queueOf(transaction.route).run(transaction);
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const limitMs = this.#requests.requestTimeoutMs + STEPS_GRACE_MS;
     const reply = await within(this.#clock, limitMs, this.#write(transaction, writes));
     if (reply === undefined) throw unknownOutcome();
     return reply;
+  }
+
+  #queueOf({ keyspace }: Route): TransactionQueue {
+    const { commits } = this;
+    const queue =
+      this.#queues.get(numberOf(keyspace)) ??
+      new TransactionQueue({ requests: this.#requests, clock: this.#clock, latches: this.#latches, commits });
+    this.#queues.set(numberOf(keyspace), queue);
+    return queue;
   }
 
   /** Undefined when it reads. */

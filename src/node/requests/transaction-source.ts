@@ -58,6 +58,11 @@ export class TransactionSource implements DraftSource {
     for (const key of keys) this.#fetched.set(key, entries.get(key));
   }
 
+  /** Whether the key was read already: it stays as it was then. */
+  has(key: Key): boolean {
+    return this.#fetched.has(key);
+  }
+
   entry(key: Key): Entry | undefined {
     return this.#fetched.has(key) ? this.#fetched.get(key) : this.#localEntry(key);
   }

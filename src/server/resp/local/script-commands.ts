@@ -55,7 +55,8 @@ export function beginEvaluation(
     args: makeArgs([SCRIPT_RUN.name, String(run), args.text(2), ...rest]),
     finish(reply) {
       const publications = scripts.end(run);
-      if (reply instanceof MinikeyError && reply.outcome === "unknown") return reply;
+      // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
+      if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR") return reply;
       for (const { kind, channel, message } of publications) {
         const published = { bytes: message, start: 0, end: message.length };
         database.pubsub.publish({ kind, channel: channel.latin1Slice(), ...published });

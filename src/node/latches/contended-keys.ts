@@ -1,0 +1,37 @@
+/** Keys that other nodes have wanted at the same time lately: each is remembered for one to two seconds. */
+import type { Key } from "../../core/bytes.js";
+import type { Clock } from "../../ports/clock.js";
+
+const GENERATION_MS = 1_000;
+
+export class ContendedKeys {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  #recent = new Set<Key>();
+  #earlier = new Set<Key>();
+  #sinceMs = 0;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  add(keys: Iterable<Key>): void {
+    this.#age();
+    for (const key of keys) this.#recent.add(key);
+  }
+
+  hasAny(keys: Iterable<Key>): boolean {
+    if (this.#recent.size + this.#earlier.size === 0) return false;
+    this.#age();
+    for (const key of keys) if (this.#recent.has(key) || this.#earlier.has(key)) return true;
+    return false;
+  }
+
+  #age(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const ageMs = nowMs - this.#sinceMs;
+    if (ageMs < GENERATION_MS) return;
+    this.#earlier = ageMs < 2 * GENERATION_MS ? this.#recent : new Set();
+    this.#recent = new Set();
+    this.#sinceMs = nowMs;
+  }
+}
