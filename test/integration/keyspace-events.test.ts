@@ -29,8 +29,8 @@ test("a subscriber hears each write and expiry of the other nodes once, and a re
       listener.close();
     }
 
-    await cluster.killAll();
-    for (const id of cluster.ids) cluster.startNode(id);
+    await cluster.kill("n3");
+    cluster.startNode("n3");
     await cluster.waitReady();
     const restarted = await cluster.resp("n3");
     assert.deepEqual(await restarted.call("CONFIG", "GET", "notify-keyspace-events"), [

@@ -34,6 +34,18 @@ test("the setting is answered when a distant node has it, and reaches a node tha
   await until(cluster, "the new node has it", () => fourth.node?.notifications.classes === "g$xK");
 });
 
+test("the setting survives a crash of the only node", async () => {
+  const cluster = await startedCluster({ ...SMALL, nodes: 1 });
+  const [only] = cluster.nodes;
+  await turnOn(cluster, only);
+  cluster.crash(only);
+  await cluster.start(only);
+  await until(cluster, "the cluster is ready", () => cluster.isReady);
+  const heard = await listen(cluster, only);
+  await ask(cluster, only, ["SET", "a", "1"]);
+  assert.deepEqual(heard, ["0:a set"]);
+});
+
 test("the setting is refused while the upgrade is held below version 7", async () => {
   const cluster = await startedCluster({ ...SMALL, nodes: 1 });
   const [only] = cluster.nodes;
