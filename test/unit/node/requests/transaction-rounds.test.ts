@@ -3,12 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { Bundle } from "../../../../src/commands/transact.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
-import { ask, keysApart, partitionOfKey, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 3;
 const [A, B, C] = keysApart(PARTITIONS, 3);
@@ -20,6 +22,13 @@ const replicaOf = ({ diskEngine, memoryEngine }: SimNode, key: string) => {
   const group = groupOf(keyspaceId(0), partitionId(partitionOfKey(key, PARTITIONS)));
   return diskEngine?.groups.get(group) ?? memoryEngine?.groups.get(group);
 };
+
+/** One that does not break. */
+function connectTo(cluster: SimCluster, sim: SimNode) {
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  return connections.open(sim);
+}
 
 /** The answers to commands that come in one turn, each of a connection of its own. */
 async function askAll(cluster: SimCluster, sim: SimNode, commands: readonly (readonly string[])[]) {
@@ -92,4 +101,61 @@ test("a node without a replica changes a large collection by a few pages, and re
   // One by one its 700 pages would take longer than a request may.
   assert.equal(await ask(cluster, sim, ["RENAME", A, C]), "OK");
   assert.deepEqual(await ask(cluster, holder, ["LRANGE", C, "0", "-1"]), items.slice(1));
+});
+
+test("nodes that all want the same keys take turns, and hardly try in vain", async () => {
+  const cluster = await startedCluster({ partitions: 12, distanceMs: 5 });
+  const keys = keysApart(12, 12);
+  const words = multi(...keys.map((key) => ["INCR", key]));
+  const counts: unknown[] = [];
+  const ROUNDS = 20;
+  const next = (sim: SimNode, left: number): void =>
+    cluster.submissions.submit(sim, words, newContext(), (answer) => {
+      counts.push(Array.isArray(answer) ? answer[0] : answer);
+      if (left > 1) next(sim, left - 1);
+    });
+  const indexOf = () =>
+    cluster.nodes[0].diskEngine!.groups.get(groupOf(keyspaceId(0), partitionId(0)))!.captureApplied()!.index;
+  const before = indexOf();
+  for (const sim of cluster.nodes) next(sim, ROUNDS);
+  await until(cluster, "all are answered", () => counts.length === 3 * ROUNDS);
+  assert.deepEqual(
+    counts,
+    Array.from(counts, (_, i) => i + 1),
+  );
+  // To prepare, to commit and to forget each.
+  assert.ok(indexOf() - before < 4 * counts.length, `${indexOf() - before} entries`);
+});
+
+test("a long pipeline of scripts on a node without a replica fetches its keys together", async () => {
+  await loadLua();
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS, distanceMs: 30 });
+  const connection = connectTo(cluster, cluster.nodes.find((node) => replicaOf(node, A) === undefined)!);
+  await pass(cluster, 100);
+  const script = "return redis.call('INCR', KEYS[1])";
+  const replies = Array.from({ length: 300 }, (_, i) =>
+    connection.send(["EVAL", script, "1", `{${A}}${i}`], 2_000),
+  );
+  assert.deepEqual(
+    await outcomeOf(cluster, "all are answered", Promise.all(replies)),
+    replies.map(() => 1),
+  );
+});
+
+test("a script that is not committed publishes nothing", async (t) => {
+  await loadLua();
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS });
+  const [sim, lost] = [A, C].map((key) => cluster.nodes.find((node) => replicaOf(node, key) !== undefined)!);
+  const connection = connectTo(cluster, sim);
+  cluster.crash(lost);
+  await pass(cluster, 3_000);
+  const publish = t.mock.method(sim.node!.pubsub, "publish");
+  const script =
+    "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], 'x') return redis.call('PUBLISH', 'done', '')";
+  const run = (key: string) =>
+    outcomeOf(cluster, "it is answered", connection.send(["EVAL", script, "2", A, key], 60_000));
+  assert.match(String(await run(C)), /no majority/);
+  assert.equal(publish.mock.callCount(), 0);
+  assert.equal(await run(`{${A}}other`), 0);
+  assert.equal(publish.mock.callCount(), 1);
 });
