@@ -37,7 +37,7 @@ const SUITES = [
   { name: "simulation", folders: ["sim", "test/sim"], concurrency: 2, timeoutMs: 300 * SECOND_MS },
   {
     name: "integration",
-    folders: ["test/integration", "test/compat"],
+    folders: ["test/integration", "test/apps", "test/compat"],
     // Much of it is waiting: for elections, expiry, processes that start.
     concurrency: 3,
     timeoutMs: 300 * SECOND_MS,

@@ -7,7 +7,7 @@
 /** `redis`: redis-server, redis-cli and redis-benchmark. `mount`: that a file system may be mounted.
  * `prometheus`: with its promtool. `namespaces`: that a process may have a network of its own. `script`: util-linux's,
  * which gives a program a terminal. `browser`: Chromium, on the path or named by `MINIKEYDB_TEST_BROWSER`.
- * `bundlers`, `schemas`: the packages of .ci/bundlers and .ci/schemas. `data`: the files of `MINIKEYDB_TEST_DATA`. */
+ * `apps`, `bundlers`, `schemas`: the packages of these folders in .ci. `data`: the files of `MINIKEYDB_TEST_DATA`. */
 const REQUIREMENTS = [
   "git",
   "redis",
@@ -21,6 +21,7 @@ const REQUIREMENTS = [
   "mount",
   "namespaces",
   "script",
+  "apps",
   "bundlers",
   "schemas",
   "data",

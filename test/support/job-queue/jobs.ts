@@ -61,8 +61,8 @@ function batchOf(first: number, jobs: number): Batch {
 }
 
 /** Batches of exactly so many jobs together. */
-export function planBatches(jobs: number): Batch[] {
-  return Array.from({ length: Math.ceil(jobs / BATCH_JOBS) }, (_, i) =>
-    batchOf(i * BATCH_JOBS, Math.min(BATCH_JOBS, jobs - i * BATCH_JOBS)),
+export function planBatches(jobs: number, batchJobs = BATCH_JOBS): Batch[] {
+  return Array.from({ length: Math.ceil(jobs / batchJobs) }, (_, i) =>
+    batchOf(i * batchJobs, Math.min(batchJobs, jobs - i * batchJobs)),
   );
 }
