@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { minikeyPath } from "../support/repository.js";
 import { runMinikey } from "../support/run-minikey.js";
+import { fillStreams, readStreams, STREAM_KEYS } from "../support/sample-streams.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
 
@@ -65,7 +66,7 @@ async function readCollections(resp: Awaited<ReturnType<Cluster["resp"]>>): Prom
     const reply = (await resp.call(...read)) as readonly string[];
     replies.push(/^[HS]/.test(read[0]) ? reply.map(String).toSorted() : reply);
   }
-  return replies;
+  return [...replies, await readStreams(resp)];
 }
 
 /** Writes one number to two fields of a large hash, which lie in different pages. */
@@ -107,6 +108,7 @@ async function count(cluster: Cluster, isOver: () => boolean): Promise<void> {
 async function backUpUnderLoad(cluster: Cluster, path: string): Promise<unknown[]> {
   const resp = await cluster.resp("n1");
   for (const [fill] of COLLECTIONS) await resp.call(...fill);
+  await fillStreams(resp, 150);
   const collections = await readCollections(resp);
   const keys = Array.from({ length: KEYS }, (_, i) => `key ${i}`);
   await resp.call("MSET", ...keys.flatMap((key) => [key, `value of ${key}`]));
@@ -151,7 +153,10 @@ async function checkRestored(cluster: Cluster, collections: readonly unknown[]):
   assert.equal(await resp.call("GET", "key 77"), "value of key 77");
   assert(Number(await resp.call("PTTL", "expiring")) > 3_000_000);
   assert.equal(await resp.call("TYPE", "document"), "json");
-  assert.equal(await resp.call("DBSIZE"), KEYS + 3 * ACCOUNTS + 4 + COLLECTIONS.length + 1);
+  assert.equal(
+    await resp.call("DBSIZE"),
+    KEYS + 3 * ACCOUNTS + 4 + COLLECTIONS.length + STREAM_KEYS.length + 1,
+  );
   await resp.call("SELECT", "1");
   assert.deepEqual(await resp.call("MGET", "cart 1", "cart 2"), ["a", null]);
   await resp.call("SELECT", "0");

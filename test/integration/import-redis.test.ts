@@ -44,16 +44,13 @@ test("a Redis is copied with its expiry times; again, only what differs", { skip
   await call("SET", Buffer.from([0xff]), Buffer.from([0, 0x80]), "PXAT", EXPIRY_MS);
   await call("SET", "k".repeat(1_025), "long key");
   await call("SET", "large", Buffer.alloc(9 * 1024 * 1024));
-  await call("XADD", "stream1", "*", "f", "x");
-  await call("XADD", "stream2", "*", "f", "x");
 
   const first = await run(url);
-  assert.deepEqual([first.status, countsOf(first)], [1, [KEYS + 1, 0, 0, 0, 4]]);
+  assert.deepEqual([first.status, countsOf(first)], [1, [KEYS + 1, 0, 0, 0, 2]]);
   assert.match(first.err, /^"k{100}"…: the key is 1025 bytes; 1024 are the most$/m);
   assert.match(first.err, /^"large": value of 9437184 bytes is larger than the limit/m);
-  assert.match(first.err, /^left out, as there is nothing like it here: stream \(2\)$/m);
 
-  await call("DEL", "k".repeat(1_025), "large", "stream1", "k1");
+  await call("DEL", "k".repeat(1_025), "large", "k1");
   await call("SET", "k2", "other");
   await call("PEXPIREAT", "k3", EXPIRY_MS);
   // What was a string is none any more.
@@ -63,8 +60,8 @@ test("a Redis is copied with its expiry times; again, only what differs", { skip
   t.after(() => target.close());
   await requestOf(target, ["SET", "own", "stays without --delete"]);
   const second = await run(url);
-  assert.deepEqual([second.status, countsOf(second)], [1, [0, 2, KEYS + 1 - 4, 0, 2]]);
-  await call("DEL", "k4", "stream2");
+  assert.deepEqual([second.status, countsOf(second)], [0, [0, 3, KEYS + 1 - 4, 0, 0]]);
+  await call("DEL", "k4");
   const third = await run(url, "--delete");
   assert.deepEqual([third.status, third.err, countsOf(third)], [0, "", [0, 0, KEYS - 1, 3, 0]]);
   const ask = (...args: Argument[]) => requestOf(target, args);

@@ -135,7 +135,7 @@ export class RedisSource implements Source {
     for (const answer of [reply, expiry]) {
       if (!(answer instanceof MinikeyError)) continue;
       if (answer.code === "WRONG_TYPE") return "other";
-      if (this.#isMissed(answer)) return undefined;
+      if (this.#isMissed(answer) || isGone(answer)) return undefined;
       if (answer.retryable || answer.outcome === "unknown") throw answer;
       return { key, reason: answer.message };
     }
@@ -191,6 +191,9 @@ export class RedisSource implements Source {
     await this.#servers.close();
   }
 }
+
+/** `XINFO` answers an error for a key that was deleted since it was listed, where other commands answer nothing. */
+const isGone = ({ message }: MinikeyError): boolean => message.endsWith("no such key");
 
 /** Errors are answers too. */
 async function answerOf(server: FailoverChannel, args: readonly Argument[]): Promise<WireReply> {

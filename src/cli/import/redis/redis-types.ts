@@ -5,11 +5,10 @@
 import { expectArray, expectBytes } from "../../../client/values.js";
 import { type Argument, WireMap, type WireReply, WireSet } from "../../../client/wire.js";
 import { LeafWriter, type NewItem } from "../../../collections/items.js";
-import { type Span, spanOf } from "../../../collections/node.js";
 import { DoubleReply } from "../../../commands/reply.js";
 import { assert } from "../../../core/assert.js";
-import { asBytes, EMPTY_BYTES } from "../../../core/bytes.js";
 import type { CollectionType, ValueType } from "../../../core/value-types.js";
+import { spanIn, streamItemsIn } from "./stream-info.js";
 
 export interface RedisType {
   /** Reads the value of a key. */
@@ -28,16 +27,14 @@ export const STRING: RedisType = {
   toValue: expectBytes,
 };
 
-const spanIn = (reply: WireReply): Span => spanOf(asBytes(expectBytes(reply) ?? EMPTY_BYTES));
-
 /** A collection that one command answers as a whole. */
 function collection(
   type: CollectionType,
-  [name, ...options]: readonly [string, ...Argument[]],
+  command: RedisType["command"],
   itemsOf: (reply: WireReply) => Iterable<NewItem>,
 ): RedisType {
   return {
-    command: (key) => [name, key, ...options],
+    command,
     type,
     toValue(reply) {
       const leaf = new LeafWriter(type);
@@ -68,13 +65,23 @@ export const REDIS_TYPES: ReadonlyMap<string, RedisType> = new Map([
   ["string", STRING],
   // Of the module RedisJSON.
   ["ReJSON-RL", { command: (key) => ["JSON.GET", key], type: "json", toValue: expectBytes }],
-  ["hash", collection("hash", ["HGETALL"], fieldsIn)],
+  ["hash", collection("hash", (key) => ["HGETALL", key], fieldsIn)],
   [
     "list",
-    collection("list", ["LRANGE", 0, -1], (reply) =>
-      expectArray(reply).map((element) => ({ value: spanIn(element) })),
+    collection(
+      "list",
+      (key) => ["LRANGE", key, 0, -1],
+      (reply) => expectArray(reply).map((element) => ({ value: spanIn(element) })),
     ),
   ],
-  ["set", collection("set", ["SMEMBERS"], membersIn)],
-  ["zset", collection("zset", ["ZRANGE", 0, -1, "WITHSCORES"], (reply) => expectArray(reply).map(scoredIn))],
+  ["set", collection("set", (key) => ["SMEMBERS", key], membersIn)],
+  [
+    "zset",
+    collection(
+      "zset",
+      (key) => ["ZRANGE", key, 0, -1, "WITHSCORES"],
+      (reply) => expectArray(reply).map(scoredIn),
+    ),
+  ],
+  ["stream", collection("stream", (key) => ["XINFO", "STREAM", key, "FULL", "COUNT", 0], streamItemsIn)],
 ]);

@@ -13,12 +13,15 @@ import type { NewItem } from "../../../collections/items.js";
 import { type Span, spanOf } from "../../../collections/node.js";
 import { parseDouble } from "../../../commands/double-text.js";
 import { type Bytes, latin1ToBytes } from "../../../core/bytes.js";
+import type { Int64 } from "../../../core/int64.js";
 import type { CollectionType } from "../../../core/value-types.js";
 import type { Waiting } from "./byte-feed.js";
 
 /** What a snapshot is read by. `text`: undefined for one that is too long. */
 export interface RdbSource {
   length(): Waiting<number>;
+  /** A length, with all its 64 bits. */
+  uint64(): Waiting<Int64>;
   text(): Waiting<Bytes | undefined>;
   bytes(sizeBytes: number): Waiting<Bytes>;
 }
@@ -31,6 +34,8 @@ export interface RdbCollection {
   /** How many times `read` is to be called: by the number that comes first, or once. */
   readonly isCounted: boolean;
   readonly read: ReadItems;
+  /** Reads what comes behind those, where there is something. */
+  readonly readEnd?: ReadItems;
 }
 
 /** The layout is none, so the file is damaged. */
@@ -141,7 +146,7 @@ function signedAt(bytes: Bytes, at: number, size: number): Span {
   return numberText(BigInt.asIntN(64, value));
 }
 
-function listpackIn(bytes: Bytes): Span[] {
+export function listpackIn(bytes: Bytes): Span[] {
   return untilEnd(bytes, 6, (at) => {
     const [text, end] = listpackItem(bytes, at);
     const size = end - at;

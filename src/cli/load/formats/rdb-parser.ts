@@ -3,14 +3,17 @@
  *
  *     "REDIS" version  { opcode … | type key value }  0xff  crc64
  *
- * Strings are read, and collections in parts (rdb-collections.ts). Values of other types are passed over: what they are
- * made of is strings and numbers all the same.
+ * Strings are read, and collections in parts (rdb-collections.ts, rdb-streams.ts). Values of modules are passed over:
+ * what they are made of is strings and numbers all the same.
  */
 import { decompressLzf } from "../../../codec/lzf.js";
-import { LeafWriter } from "../../../collections/items.js";
+import { LeafWriter, type NewItem } from "../../../collections/items.js";
+import { readUint64 } from "../../../collections/stream-id.js";
 import { type Bytes, latin1ToBytes } from "../../../core/bytes.js";
+import type { Int64 } from "../../../core/int64.js";
 import type { ByteFeed, Waiting } from "./byte-feed.js";
 import { BadLayout, RDB_COLLECTIONS, type RdbCollection, type RdbSource } from "./rdb-collections.js";
+import { RDB_STREAMS } from "./rdb-streams.js";
 import type { CollectionPlace } from "./records.js";
 
 /** Longer strings than any value may be are passed over. */
@@ -28,7 +31,7 @@ export type RdbEntry =
       /** Milliseconds since 1970; 0 for never. */
       readonly expiresAtMs: number;
     }
-  /** Of a type that there is not here: `stream`. */
+  /** Of a type that there is not here: `module value`. */
   | { readonly kind: "other"; readonly type: string }
   | { readonly kind: "end" };
 
@@ -62,7 +65,10 @@ interface Open {
   readonly collection: RdbCollection;
   /** How often something is to be read of it yet. */
   left: number;
-  /** Items that have been read before. */
+  /** What the last read has given, and how many of them are in parts by now. */
+  items: readonly NewItem[];
+  taken: number;
+  /** Items of the parts before. */
   after: number;
 }
 
@@ -135,42 +141,46 @@ export class RdbParser implements RdbSource {
       const value = yield* this.text();
       return { kind: "value", database: this.#database, key, value, expiresAtMs, collection: undefined };
     }
-    const collection = RDB_COLLECTIONS.get(type);
+    const collection = RDB_COLLECTIONS.get(type) ?? RDB_STREAMS.get(type);
     if (collection !== undefined) {
-      const left = collection.isCounted ? yield* this.length() : 1;
-      return yield* this.#items({ key, expiresAtMs, collection, left, after: 0 });
+      const reads = collection.isCounted ? yield* this.length() : 1;
+      const left = reads + (collection.readEnd === undefined ? 0 : 1);
+      return yield* this.#items({ key, expiresAtMs, collection, left, items: [], taken: 0, after: 0 });
     }
     if (type === MODULE_TYPE) {
       yield* this.#skipModule();
       return { kind: "other", type: "module value" };
     }
-    if (type !== 15 && type !== 19 && type !== 21) {
-      throw new RdbError(`it has values of a type that is not known (${type})`);
-    }
-    yield* this.#skipStream(type);
-    return { kind: "other", type: "stream" };
+    throw new RdbError(`it has values of a type that is not known (${type})`);
   }
 
   /** The next items of a collection. One of which an item is too long is read to its end, and has no value. */
   *#items(open: Open): Waiting<RdbEntry> {
     const { key, expiresAtMs, collection, after } = open;
-    const { type, read } = collection;
+    const { type, read, readEnd = read } = collection;
+    const hasMore = (): boolean => open.left > 0 || open.taken < open.items.length;
     const leaf = new LeafWriter(type);
     let isTooLong = false;
     this.#open = undefined;
     try {
-      while (open.left > 0 && (isTooLong || leaf.sizeBytes < PART_BYTES)) {
-        const items = yield* read(this);
+      while (hasMore() && (isTooLong || leaf.sizeBytes < PART_BYTES)) {
+        if (open.taken < open.items.length) {
+          leaf.add(open.items[open.taken]);
+          open.taken += 1;
+          open.after += 1;
+          continue;
+        }
         open.left -= 1;
+        const items = yield* (open.left === 0 ? readEnd : read)(this);
         isTooLong ||= items === undefined;
-        for (const item of items ?? []) leaf.add(item);
-        open.after += items?.length ?? 0;
+        open.items = items ?? [];
+        open.taken = 0;
       }
     } catch (error) {
       if (error instanceof BadLayout) throw new RdbError(`it is damaged: a ${type} is none`);
       throw error;
     }
-    if (open.left > 0) this.#open = open;
+    if (hasMore()) this.#open = open;
     const value = isTooLong ? undefined : leaf.take();
     return {
       kind: "value",
@@ -193,7 +203,7 @@ export class RdbParser implements RdbSource {
   // --- Lengths and strings ---
 
   /** A length, or `~encoding` of a string that is none. */
-  *#lengthOrEncoding(): Waiting<number> {
+  *#lengthOrEncoding(): Waiting<Int64> {
     const feed = this.#feed;
     const first = yield* feed.byte();
     const low = first & 0x3f;
@@ -202,20 +212,23 @@ export class RdbParser implements RdbSource {
     if (first >> 6 === 3) return ~low;
     if (first === 0x80) return (yield* feed.take(4)).readUIntBE(0, 4);
     if (first !== 0x81) throw new RdbError("it is damaged: a length is none");
-    const bytes = yield* feed.take(8);
-    return bytes.readUIntBE(0, 4) * 2 ** 32 + bytes.readUIntBE(4, 4);
+    return readUint64(yield* feed.take(8), 0);
   }
 
-  *length(): Waiting<number> {
+  *uint64(): Waiting<Int64> {
     const length = yield* this.#lengthOrEncoding();
     if (length < 0) throw new RdbError("it is damaged: a length is none");
     return length;
   }
 
+  *length(): Waiting<number> {
+    return Number(yield* this.uint64());
+  }
+
   /** Undefined for one that is too long. */
   *text(): Waiting<Bytes | undefined> {
     const feed = this.#feed;
-    const length = yield* this.#lengthOrEncoding();
+    const length = Number(yield* this.#lengthOrEncoding());
     if (length >= 0) {
       if (length <= STRING_BYTES_MAX) return yield* feed.take(length);
       yield* feed.skip(length);
@@ -240,7 +253,7 @@ export class RdbParser implements RdbSource {
   }
 
   *#skipString(): Waiting<void> {
-    const length = yield* this.#lengthOrEncoding();
+    const length = Number(yield* this.#lengthOrEncoding());
     if (length >= 0) yield* this.#feed.skip(length);
     else if (~length < 3) yield* this.#feed.skip(1 << ~length);
     else {
@@ -264,33 +277,6 @@ export class RdbParser implements RdbSource {
       else if (part === 5) yield* this.#skipString();
       else throw new RdbError("it is damaged: a part of a module's value is none");
     }
-  }
-
-  *#skipStream(type: 15 | 19 | 21): Waiting<void> {
-    const nodes = yield* this.length();
-    for (let i = 0; i < 2 * nodes; i += 1) yield* this.#skipString();
-    // Elements, the last id; from 7.0 on the first id, the highest one deleted, and elements ever added.
-    yield* this.#skipLengths(type === 15 ? 3 : 8);
-    const groups = yield* this.length();
-    for (let group = 0; group < groups; group += 1) {
-      yield* this.#skipString();
-      yield* this.#skipLengths(type === 15 ? 2 : 3);
-      const pending = yield* this.length();
-      for (let i = 0; i < pending; i += 1) {
-        yield* this.#feed.skip(16 + 8);
-        yield* this.length();
-      }
-      const consumers = yield* this.length();
-      for (let i = 0; i < consumers; i += 1) {
-        yield* this.#skipString();
-        yield* this.#feed.skip(type === 21 ? 16 : 8);
-        yield* this.#feed.skip(16 * (yield* this.length()));
-      }
-    }
-  }
-
-  *#skipLengths(count: number): Waiting<void> {
-    for (let i = 0; i < count; i += 1) yield* this.length();
   }
 }
 

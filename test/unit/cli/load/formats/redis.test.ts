@@ -38,10 +38,16 @@ test("a snapshot's values are read with expiry and database", async () => {
   }
 });
 
-test("values of every type are read, or passed over to the next key", async () => {
+test("values of every type are read", async () => {
   const { records, bad } = await readInput(MORE_TYPES, {}, 3);
+  const isStream = (record: string): boolean => record.startsWith("stream ");
+  // Its entry, and then its facts, its group, a consumer and a pending entry, the last two with two items each.
+  assert.match(
+    records.filter(isStream).join(),
+    /^stream st = \[\["1797949053921-0","a","b"\](?:,\["",[^\]]+\]){6}\]$/,
+  );
   assert.deepEqual(
-    records.toSorted(),
+    records.filter((record) => !isStream(record)).toSorted(),
     [
       ...RECORDS.filter((record) => !record.startsWith("string long")),
       'set s = ["1","2"]',
@@ -49,8 +55,7 @@ test("values of every type are read, or passed over to the next key", async () =
       'zset z = [["a",1.5]]',
     ].toSorted(),
   );
-  const types = bad.map((line) => line.replace(/^\d+: left out: /, ""));
-  assert.deepEqual(types.toSorted(), ["stream"]);
+  assert.deepEqual(bad, []);
 });
 
 /** A snapshot with one key `k`, of a type by its number, without a checksum. */
@@ -91,6 +96,39 @@ test("the layouts of older releases are read", async () => {
       assert.deepEqual(records, [], `${type}: ${cut}`);
       assert.match(bad.join(), /it is damaged/);
     }
+  }
+});
+
+/** A stream without entries, with a group `g` whose consumer `c` has the entry 0-1 pending. */
+function streamSnapshot(type: 15 | 19 | 21, claimed = 1): Buffer {
+  const rawId = (sequence: number): string => String.fromCharCode(sequence).padStart(16, "\0");
+  const time = `\x07${"\0".repeat(7)}`;
+  const [facts, read] = type === 15 ? ["", ""] : ["\0".repeat(5), `\x81${"\xff".repeat(8)}`];
+  const group = [1, "g", 0, 1, read, 1, rawId(1), time, 3];
+  const consumer = [1, "c", time, type === 21 ? time : "", 1, rawId(claimed)];
+  return snapshotOf(type, 0, 0, 0, 1, facts, 1, ...group, 1, ...consumer);
+}
+
+test("a stream is the same in the layouts of Redis 5, 7.0 and 7.2", async () => {
+  const { records, bad } = await readInput(streamSnapshot(19));
+  assert.deepEqual([records.length, bad], [1, []]);
+  for (const type of [15, 21] as const)
+    assert.deepEqual((await readInput(streamSnapshot(type))).records, records);
+});
+
+test("a stream whose consumer or node does not fit is damaged", async () => {
+  const master = lengthened("\0".repeat(16));
+  const listpack = (...numbers: number[]): string =>
+    lengthened(`${"\0".repeat(6)}${numbers.map((n) => `${String.fromCharCode(n)}\x01`).join("")}\xff`);
+  for (const snapshot of [
+    streamSnapshot(19, 2),
+    snapshotOf(19, 1, lengthened("short"), listpack(0, 0, 0, 0)),
+    snapshotOf(19, 1, master, listpack(1, 0, 100)),
+    snapshotOf(19, 1, master, listpack(1, 0, 1, 5, 0, 2, 0, 0)),
+  ]) {
+    const { records, bad } = await readInput(snapshot);
+    assert.deepEqual(records, []);
+    assert.match(bad.join(), /it is damaged: a stream is none/);
   }
 });
 
