@@ -210,6 +210,48 @@ test("hashes, lists and sorted sets are changed item by item, however large", { 
   });
 });
 
+test("a stream shows its entries page by page, its groups, and what is pending", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    await client.pipeline(
+      Array.from({ length: 101 }, (_, i) => ["XADD", "log", `1-${i}`, "n", `${i}`, "t", TEXT]),
+    );
+    await client.call("XGROUP", "CREATE", "log", "mailers", "0");
+    await client.call("XREADGROUP", "GROUP", "mailers", "ann", "COUNT", "2", "STREAMS", "log", ">");
+    await client.call("XGROUP", "CREATE", "empty", "waiters", "$", "MKSTREAM");
+    const { page, finish } = await open(cluster, "#keys?key=tlog", { viewport: { width: 390, height: 800 } });
+    const button = (name: string) => page.getByRole("button", { name, exact: true });
+    const row = (name: string | RegExp) => page.getByRole("row", { name }).waitFor();
+    await page.getByText("A stream of 101 entries.").waitFor();
+    await row(`1-99 n=99, t=${TEXT}`);
+    await row("mailers 1 1-1 99 2");
+    await button("2 pending in mailers").click();
+    await row(/^1-1 ann .* 1$/);
+    assert.deepEqual(await barriers(page), []);
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth > innerWidth"), false);
+    await button("Next page").click();
+    await button("Remove 1-100").waitFor();
+    assert.equal(await button("Remove 1-99").count(), 0);
+    await button("Remove 1-100").click();
+    await button("Remove").click();
+    await page.getByText("A stream of 100 entries.").waitFor();
+
+    await page.goto(`${cluster.http("n1")}/#keys?key=tempty`);
+    await page.getByText("A stream of 0 entries.").waitFor();
+    await row("waiters 0 0-0 0");
+    await button("Add…").click();
+    await page.getByLabel("Fields, one a line").fill("no field");
+    await button("Add").click();
+    await page.getByText("Each line is a field, as name=value.").waitFor();
+    await page.getByLabel("Fields, one a line").fill("to=ann\nsum=1+1=2\n");
+    await button("Add").click();
+    await row("waiters 0 0-0 1");
+    const [[, fields]] = (await client.call("XRANGE", "empty", "-", "+")) as string[][];
+    assert.deepEqual(fields, ["to", "ann", "sum", "1+1=2"]);
+    await finish();
+  });
+});
+
 test("keys of an eventual keyspace are changed, too", { skip }, async () => {
   await onCluster(async (cluster) => {
     const client = await cluster.resp("n1");

@@ -1,4 +1,4 @@
-/** One hash, list, set or sorted set: its items page by page, each to be changed by itself. */
+/** One hash, list, set, sorted set or stream: its items page by page, each to be changed by itself. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { explain, tryCommand } from "../../parts/api.js";
 import { useDialog } from "../../parts/dialog.js";
@@ -11,6 +11,7 @@ import { deleteKeys } from "../store.js";
 import { isSeen } from "../value-kinds.js";
 import type { CollectionKind, ItemField, Row } from "./collection-kind.js";
 import { changeItem, readPage, type ShownPage } from "./collection-pages.js";
+import { StreamGroups } from "./stream-groups.js";
 
 const CELL_LENGTH_MAX = 300;
 
@@ -55,12 +56,12 @@ export function CollectionEditor({
   const askToAdd = () =>
     ask({
       title: `Add a${/^[aeiou]/.test(one) ? "n" : ""} ${one}`,
-      fields: [...kind.fields, ...(kind.extraFields ?? [])].map((field) => <ItemInput {...{ field }} />),
+      fields: (kind.formFields ?? kind.fields).map((field) => <ItemInput {...{ field }} />),
       action: "Add",
       run: async (field) => {
         const reply = await changeItem(keyspace, kind.add(name, valuesOf(kind, field)));
         if (reply === 0) throw new Error(`There is this ${one} already.`);
-        if (page?.size === 0) onListed();
+        if (page?.isThere === false) onListed();
       },
     });
   const askToChange = (row: Row) =>
@@ -116,7 +117,7 @@ export function CollectionEditor({
       },
     });
 
-  const isThere = page !== undefined && page.size > 0;
+  const isThere = page?.isThere === true;
   return (
     <section class="editor" aria-labelledby="key">
       <h2 id="key">{labelOf(name)}</h2>
@@ -174,6 +175,7 @@ export function CollectionEditor({
           Add…
         </button>
       </div>
+      {isThere && kind.type === "stream" && <StreamGroups {...{ keyspace, name, readWith: page }} />}
       {dialog}
     </section>
   );
@@ -244,11 +246,14 @@ function ItemInput({ field, value = "" }: { field: ItemField; value?: KeyName | 
   );
 }
 
-const valuesOf = ({ fields, extraFields = [] }: CollectionKind, field: Fields): Record<string, string> =>
-  Object.fromEntries([...fields, ...extraFields].map(({ name }) => [name, field(name)]));
+const valuesOf = ({ fields, formFields = fields }: CollectionKind, field: Fields): Record<string, string> =>
+  Object.fromEntries(formFields.map(({ name }) => [name, field(name)]));
 
-function describe({ title, item: [one, many] }: CollectionKind, { size, ttlSeconds }: ShownPage): string {
-  if (size === 0) return `${title} without ${many}: the key is there when one has been added.`;
+function describe(
+  { title, item: [one, many] }: CollectionKind,
+  { isThere, size, ttlSeconds }: ShownPage,
+): string {
+  if (!isThere) return `${title} without ${many}: the key is there when one has been added.`;
   const left = ttlSeconds === undefined ? "" : `, gone in ${duration(ttlSeconds)}`;
   return `${title} of ${counted(size, one, many)}${left}.`;
 }

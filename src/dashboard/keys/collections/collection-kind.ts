@@ -41,8 +41,8 @@ export interface CollectionKind {
   /** What it is made of, one and many. */
   readonly item: readonly [one: string, many: string];
   readonly fields: readonly ItemField[];
-  /** Only when an item is added. */
-  readonly extraFields?: readonly ItemField[];
+  /** Those of the form that adds an item, where they are not `fields`. */
+  readonly formFields?: readonly ItemField[];
   readonly size: (key: KeyName) => Words;
   /** Whether items can be found by a pattern. */
   readonly hasPatterns: boolean;

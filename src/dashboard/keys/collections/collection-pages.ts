@@ -3,12 +3,16 @@ import { type Reply, RequestError, runCommands, tryCommand } from "../../parts/a
 import type { KeyName } from "../key-name.js";
 import type { CollectionKind, Page, Words } from "./collection-kind.js";
 
+/** What `PTTL` answers for a key that is not there. */
+const NO_KEY = -2;
 const PAGE_ITEMS = 100;
 /** A pattern that fits nothing is looked for in so many at a time, and so often before the page says how far it is. */
 const SOUGHT_ITEMS = 5_000;
 const SEARCHES_MAX = 20;
 
 export interface ShownPage extends Page {
+  /** A stream is there without entries, too. */
+  readonly isThere: boolean;
   /** Of the whole collection; 0 when the key is not there. */
   readonly size: number;
   /** Undefined for a key that stays. */
@@ -24,6 +28,7 @@ export async function readPage(
 ): Promise<ShownPage> {
   const [size, ttlMs] = await runCommands([kind.size(key), ["PTTL", key]], keyspace);
   const facts = {
+    isThere: typeof ttlMs === "number" && ttlMs !== NO_KEY,
     size: typeof size === "number" ? size : 0,
     ttlSeconds: typeof ttlMs === "number" && ttlMs >= 0 ? ttlMs / 1000 : undefined,
   };

@@ -3,13 +3,14 @@ import type { KeyName } from "../key-name.js";
 import { behind, between, type CollectionKind } from "./collection-kind.js";
 
 const AT_START = "the start";
+const ELEMENT = { name: "element", label: "Element", isLong: true };
 
 export const LIST: CollectionKind = {
   type: "list",
   title: "A list",
   item: ["element", "elements"],
-  fields: [{ name: "element", label: "Element", isLong: true }],
-  extraFields: [{ name: "end", label: "Add it at", choices: ["the end", AT_START] }],
+  fields: [ELEMENT],
+  formFields: [ELEMENT, { name: "end", label: "Add it at", choices: ["the end", AT_START] }],
   size: (key) => ["LLEN", key],
   hasPatterns: false,
   page: (key, from, count) => ["LRANGE", key, ...between(from, count)],
