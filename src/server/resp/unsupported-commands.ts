@@ -1,6 +1,6 @@
 /**
  * Commands about keys and the server that Redis has and MinikeyDB has not, with the reason that clients are told.
- * docs/redis-compatibility.md lists them. Those of other kinds (streams, scripts …) are unknown commands.
+ * docs/redis-compatibility.md lists them. Those of other kinds (bits, geo …) are unknown commands.
  */
 import { wrongArity } from "../../commands/errors.js";
 import type { Args } from "../../commands/types.js";
