@@ -117,6 +117,10 @@ export class RedisServer {
     return server;
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
   async stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     const closed = new Promise((resolve) => this.#child.once("close", resolve));
     this.#child.kill(signal);
