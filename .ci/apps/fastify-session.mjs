@@ -18,15 +18,12 @@ await app.register(session, {
   saveUninitialized: false,
   store: new RedisStore({ client, prefix: `${name}:` }),
 });
-app.get("/login", async (request) => {
+app.get("/login", (request) => {
   request.session.user = { name: "max" };
   return {};
 });
-app.get("/", async (request) => ({ user: request.session.user ?? null }));
-app.get("/logout", async (request) => {
-  await request.session.destroy();
-  return {};
-});
+app.get("/", (request) => ({ user: request.session.user ?? null }));
+app.get("/logout", (request) => request.session.destroy().then(() => ({})));
 const base = await app.listen({ port: 0, host });
 const visit = visitor();
 const get = (path) => visit(base + path);

@@ -13,10 +13,8 @@ const schema = buildSchema(
 );
 const document = parse("subscription { added { id } }");
 
-for (const [topic, options] of [
-  [`${name}.1`, {}],
-  [`${name}.2*`, { pattern: true }],
-]) {
+for (const topic of [`${name}.1`, `${name}.2*`]) {
+  const options = { pattern: topic.endsWith("*") };
   const rootValue = { added: () => here.asyncIterator(topic, options) };
   const messages = await subscribe({ schema, document, rootValue });
   // next() subscribes, and does not say when that is done.

@@ -1,7 +1,7 @@
 /** Keyv's Redis store: values with a time to live, many at once, an iterator, clear() of one namespace. */
 import assert from "node:assert/strict";
 import KeyvRedis from "@keyv/redis";
-import Keyv from "keyv";
+import { Keyv } from "keyv";
 import { fail, name, until, urlOf } from "../../dist/test/apps/support/program.js";
 
 const open = (namespace) => {

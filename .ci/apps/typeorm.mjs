@@ -7,10 +7,8 @@ const User = new EntitySchema({
   name: "User",
   columns: { id: { type: Number, primary: true, generated: true }, name: { type: String } },
 });
-for (const [type, options] of [
-  ["ioredis", addressOf(2)],
-  ["redis", { socket: addressOf(2) }],
-]) {
+const CLIENTS = { ioredis: addressOf(1), redis: { socket: addressOf(2) } };
+for (const [type, options] of Object.entries(CLIENTS)) {
   const source = await new DataSource({
     type: "sqljs",
     synchronize: true,

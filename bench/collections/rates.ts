@@ -114,7 +114,11 @@ async function measureServer(name: string, port: number, scale: number): Promise
 async function measureRedis(flags: readonly string[], scale: number): Promise<Rates> {
   const redis = await RedisServer.start(flags);
   const name = ["redis-server", ...flags].join(" ");
-  return await measureServer(name, redis.port, scale).finally(() => redis.stop("SIGKILL"));
+  try {
+    return await measureServer(name, redis.port, scale);
+  } finally {
+    await redis.stop("SIGKILL");
+  }
 }
 
 export async function compareRates(scale: number): Promise<{ table: string; isKept: boolean }> {

@@ -41,13 +41,21 @@ async function onCluster<T>(isOneNode: boolean, run: (store: ClusterStore) => Pr
     {},
     async (cluster) => void results.push(await run(new ClusterStore(cluster, isOneNode))),
   );
-  return results[0] as T;
+  return results[0];
+}
+
+async function runRedisAtRest(load: Load): Promise<Rates> {
+  const redis = await RedisServer.start(DURABLE);
+  try {
+    return await runAtRest({ portOf: () => redis.port }, load);
+  } finally {
+    await redis.stop("SIGKILL");
+  }
 }
 
 async function compareAtRest(load: Load, isOneNode: boolean): Promise<Row[]> {
   console.error("at rest: redis-server");
-  const redis = await RedisServer.start(DURABLE);
-  const theirs = await runAtRest({ portOf: () => redis.port }, load).finally(() => redis.stop("SIGKILL"));
+  const theirs = await runRedisAtRest(load);
   console.error("at rest: MinikeyDB");
   const ours = await onCluster(isOneNode, (store) => runAtRest(store, load));
   const row = (rate: keyof Rates, target?: number): Row => ({
@@ -128,7 +136,11 @@ async function main(): Promise<void> {
   if (parts.has("replica")) {
     console.error("under kills: redis-server with a replica");
     const pair = await ReplicatedRedis.start();
-    sides.set("redis-server with a replica", await runUnderKills(pair, load).finally(() => pair.stop()));
+    try {
+      sides.set("redis-server with a replica", await runUnderKills(pair, load));
+    } finally {
+      await pair.stop();
+    }
   }
   if (sides.size > 0) console.log(`\n${survivalTable(sides)}`);
 }
