@@ -6,6 +6,7 @@
  */
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
+import { AssertionFailure } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
@@ -54,6 +55,12 @@ const TURN_MS = 10;
 const KEYS_AHEAD_MAX = 10_000;
 /** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
 const LOCKED_READ_MS = 200;
+
+function neverWritten(): never {
+  throw new AssertionFailure("what looks ahead is not applied");
+}
+
+const NOT_WRITTEN = { set: neverWritten, setExpiry: neverWritten, delete: neverWritten };
 
 export class TransactionRound<T extends QueuedTransaction> {
   readonly #host: RoundHost;
@@ -214,10 +221,7 @@ export class TransactionRound<T extends QueuedTransaction> {
         return undefined;
       }
     };
-    const never = (): never => {
-      throw new Error("what looks ahead is not applied");
-    };
-    const base = { get, collections: draft.collections, set: never, setExpiry: never, delete: never };
+    const base = { get, collections: draft.collections, ...NOT_WRITTEN };
     try {
       new StagedView(this.#terms, base).run(transaction.run);
     } catch (error) {

@@ -1,7 +1,7 @@
 /** Large collections that are changed on a draft, and then in their partition: page by page. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ByteReader } from "../../../src/codec/byte-reader.js";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { childPages, rootsOf } from "../../../src/collections/record.js";
