@@ -9,14 +9,18 @@ import type { WaitContext } from "./waits.js";
 /** As `WaitsHost.groupOf`. Nodes that know collections know of waiting clients, too. */
 export function groupForWaiting(
   router: Pick<Router, "route" | "keyspaceByNumber">,
-  versions: Pick<LogVersions, "canAllApply">,
+  versions: Pick<LogVersions, "canAllApply" | "olderThan">,
   { keyspace, unusedNumber }: WaitContext,
   key: Key,
-): GroupId | "none" | undefined {
+): GroupId | "none" | "later" | undefined {
   const made = unusedNumber === undefined ? undefined : router.keyspaceByNumber(unusedNumber);
   const id = made?.id ?? keyspace;
   const route = router.route({ keyspace: id, readLevel: "default", writeLevel: "default" });
   if (route === undefined) return unusedNumber === undefined ? undefined : "none";
-  if (route.eventual !== undefined || !versions.canAllApply(COLLECTIONS)) return undefined;
+  if (route.eventual !== undefined) return undefined;
+  if (!versions.canAllApply(COLLECTIONS)) {
+    const older = versions.olderThan(COLLECTIONS) ?? [];
+    return older.length === 0 ? "later" : undefined;
+  }
   return groupIn(route.keyspace, route.partitionOf(slotOfKey(key)));
 }

@@ -44,8 +44,11 @@ export interface WaitsHost {
   nowMs(): number;
   /** Of the cluster map that this node follows. */
   epoch(): number;
-  /** `none`: there is no such keyspace yet. Undefined where nobody can wait. */
-  groupOf(context: WaitContext, key: Key): GroupId | "none" | undefined;
+  /**
+   * `none`: there is no such keyspace yet. `later`: some node has yet to say what it runs, as one that has just joined. Undefined
+   * where nobody can wait.
+   */
+  groupOf(context: WaitContext, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
   viewOf(group: GroupId): StoreView | undefined;
 }
@@ -83,6 +86,8 @@ export class Waits implements WaitControl {
   #lastNumber = 0;
   #lastSinceMs = 0;
   #epoch = 0;
+  /** The partition of some place is to be found `later`. */
+  #isUnsettled = false;
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #isFlushDue = false;
   #isRunDue = false;
@@ -141,7 +146,8 @@ export class Waits implements WaitControl {
   /** Finds the partition of its key, and has its leader told. */
   #settle(place: Place): void {
     const id = this.#host.groupOf(place.context, place.key);
-    if (place.group !== undefined && place.group.id === id) return;
+    this.#isUnsettled ||= id === "later";
+    if (id === "later" || (place.group !== undefined && place.group.id === id)) return;
     this.#leave(place);
     // The keyspace is gone: whoever tries is told so.
     if (id === undefined) place.onTurn(place.key);
@@ -203,7 +209,8 @@ export class Waits implements WaitControl {
   /** From time to time. Costs as much as there are partitions that somebody waits for. */
   run(): void {
     const epoch = this.#host.epoch();
-    if (epoch !== this.#epoch) {
+    if (epoch !== this.#epoch || this.#isUnsettled) {
+      this.#isUnsettled = false;
       this.#epoch = epoch;
       for (const place of this.#places.values()) this.#settle(place);
     }
