@@ -266,6 +266,7 @@ export class StoreView implements KeyValueView {
     this.#deletedAt[deleteSetOf(key)] = this.#revision;
     this.#deletedLast = this.#revision;
     this.changes?.noteChange(key, this.#revision);
+    this.awaited?.noteWrite(key);
   }
 
   /** Up to `countMax` keys whose time has come by `timeMs`, the first due first. */

@@ -12,6 +12,7 @@ import { isCollection, type ValueType } from "../../core/value-types.js";
 import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
 import type { WaitNews } from "./frames.js";
 import { Line, type Waiter } from "./line.js";
+import { streamProgress } from "./stream-progress.js";
 
 export interface LinesHost {
   monotonicMs(): number;
@@ -39,6 +40,10 @@ class GroupLines implements AwaitedKeys {
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   written = new Set<Key>();
+  /** Of the keys that readers of streams wait for: as of the last write. */
+  readonly #progress = new Map<Key, string>();
+  /** Of the keys that were written, those whose readers may find something now. */
+  readonly advanced = new Set<Key>();
   readonly #onWritten: () => void;
 
   constructor(id: GroupId, view: StoreView, onWritten: () => void) {
@@ -50,6 +55,12 @@ class GroupLines implements AwaitedKeys {
   noteWrite(key: Key): void {
     if (!this.keys.has(key)) return;
     this.written.add(key);
+    const before = this.#progress.get(key);
+    if (before !== undefined) {
+      const progress = streamProgress(this.view, key);
+      this.#progress.set(key, progress);
+      if (progress !== before) this.advanced.add(key);
+    }
     this.#onWritten();
   }
 
@@ -58,6 +69,8 @@ class GroupLines implements AwaitedKeys {
     if (lines === undefined) this.keys.set(key, (lines = new Map()));
     let line = lines.get(type);
     if (line === undefined) lines.set(type, (line = new Line()));
+    if (type === "stream" && !this.#progress.has(key))
+      this.#progress.set(key, streamProgress(this.view, key));
     return line;
   }
 
@@ -66,6 +79,7 @@ class GroupLines implements AwaitedKeys {
     const line = lines?.get(place.type);
     line?.remove(place);
     if (line?.size === 0) lines?.delete(place.type);
+    if (line?.size === 0 && place.type === "stream") this.#progress.delete(place.key);
     if (lines?.size === 0) this.keys.delete(place.key);
   }
 }
@@ -158,7 +172,7 @@ export class Lines {
       group.written = new Set();
       for (const key of written) {
         this.#callFor(group, key);
-        this.#callReaders(group, key);
+        if (group.advanced.delete(key)) this.#callReaders(group, key);
       }
     }
   }
@@ -183,7 +197,11 @@ export class Lines {
   /** All of the partition's data has been replaced. */
   onReplaced(id: GroupId): void {
     const group = this.#groups.get(id);
-    if (group !== undefined) for (const key of group.keys.keys()) group.noteWrite(key);
+    if (group === undefined) return;
+    for (const key of group.keys.keys()) {
+      group.advanced.add(key);
+      group.noteWrite(key);
+    }
   }
 
   /** From time to time: partitions that are gone, and clients that do not come when they are called. */
