@@ -17,6 +17,7 @@ import { slotOfKey } from "../../src/sharding/slots.js";
 import type { SimCluster, SimNode } from "../cluster/cluster.js";
 import { TABLES } from "../disk/durable.js";
 import type { InspectedGroup } from "../disk/slow-disk.js";
+import { checkPages, countMarks, withoutDropped } from "./pages.js";
 
 interface Replica {
   readonly node: string;
@@ -58,7 +59,10 @@ export function differences(cluster: SimCluster): string[] {
 function differenceOf(a: Replica, b: Replica): string | undefined {
   if (a.applied.index !== b.applied.index) return `applied up to ${a.applied.index} and ${b.applied.index}`;
   if (!a.applied.state.equals(b.applied.state)) return "other sessions, transactions or members";
-  const [ours, theirs] = [a.group.captureTables(), b.group.captureTables()];
+  const [ours, theirs] = [a, b].map(({ group }) => {
+    const tables = group.captureTables();
+    return { ...tables, meta: withoutDropped(tables) };
+  });
   for (const table of TABLES) {
     if (ours[table].size !== theirs[table].size) return `another number of entries in ${table}`;
     for (const [key, value] of ours[table]) {
@@ -158,4 +162,21 @@ export function checkTables(cluster: SimCluster): void {
     }
     assert.deepEqual(new Set(tables.expiry.keys()), expiring, `group ${group}: the expiry table`);
   }
+}
+
+/** Throws when some replica lacks a page, or keeps one that nothing leads to. */
+export function checkAllPages(cluster: SimCluster): void {
+  for (const [id, replicas] of replicasOf(cluster)) {
+    for (const { node, group } of replicas) checkPages(group.captureTables(), `group ${id} on ${node}`);
+  }
+}
+
+/** Replicas that keep dropped pages, in words. */
+export function unsweptReplicas(cluster: SimCluster): string[] {
+  return [...replicasOf(cluster)].flatMap(([id, replicas]) =>
+    replicas.flatMap(({ node, group }) => {
+      const marks = countMarks(group.captureTables());
+      return marks === 0 ? [] : [`group ${id} on ${node} keeps ${marks} dropped pages`];
+    }),
+  );
 }

@@ -2,8 +2,12 @@
  * State machine safety where it shows: every version is one write, the same key and the same bytes on every replica
  * that carries it out, before and after restarts; and on each replica a key's versions only grow.
  */
+import assert from "node:assert/strict";
+import { childPages, itemTree, rootsOf } from "../../src/collections/record.js";
+import type { Entry } from "../../src/commands/types.js";
 import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
+import { isCollection } from "../../src/core/value-types.js";
 import { readRecord } from "../../src/node/partition/record.js";
 import type { GroupStore, StoredValue } from "../../src/ports/storage-engine.js";
 import type { Trace } from "../world/trace.js";
@@ -15,7 +19,15 @@ const WRITTEN = 21;
 const DELETED = 22;
 const CLEARED = 23;
 
-const KEY_HASHES = 2 ** 32;
+/** A root counts all items by itself. */
+const NO_PAGES = { read: () => assert.fail("a page was read for a count") };
+
+const itemsIn = (entry: Entry): number =>
+  isCollection(entry.type) ? itemTree(entry.type, entry, NO_PAGES).size : 0;
+
+/** The newest that its roots lead to; 0 for none. */
+const lastPageOf = (entry: Entry): number =>
+  isCollection(entry.type) ? Math.max(0, ...rootsOf(entry).flatMap(childPages)) : 0;
 
 /** A record for which room was made, and which is read once it has been laid out. */
 interface Reserved {
@@ -25,6 +37,7 @@ interface Reserved {
   readonly room: StoredValue;
   /** Of the record that it replaces; 0 for none. */
   readonly versionBefore: number;
+  readonly itemsBefore: number;
 }
 
 export class StateSafety {
@@ -34,7 +47,7 @@ export class StateSafety {
   readonly #isSplit: (group: GroupId) => boolean;
   #reserved: Reserved | undefined;
   /** By group and version. */
-  readonly #written = new Map<GroupId, Map<number, number>>();
+  readonly #written = new Map<GroupId, Map<number | string, number>>();
 
   /** Checksums, made once: there are few keys. */
   readonly #keyHashes = new Map<string, number>();
@@ -61,9 +74,10 @@ export class StateSafety {
     store.reserve = (table, key, sizeBytes) => {
       this.lookBack();
       const before = table === "data" ? store.get(table, key) : undefined;
-      const versionBefore = before === undefined ? 0 : readRecord(before).version;
+      const entry = before && readRecord(before);
+      const [versionBefore, itemsBefore] = entry === undefined ? [0, 0] : [entry.version, itemsIn(entry)];
       const room = reserve(table, key, sizeBytes);
-      if (table === "data") this.#reserved = { node, group, key, room, versionBefore };
+      if (table === "data") this.#reserved = { node, group, key, room, versionBefore, itemsBefore };
       return room;
     };
     store.delete = (table, key) => {
@@ -95,7 +109,7 @@ export class StateSafety {
     this.#onWritten(record);
   }
 
-  #onWritten({ node, group, key, room, versionBefore }: Reserved): void {
+  #onWritten({ node, group, key, room, versionBefore, itemsBefore }: Reserved): void {
     const entry = readRecord(room);
     const { version } = entry;
     this.#refusedWrites.onWritten(node, key, entry);
@@ -103,7 +117,9 @@ export class StateSafety {
     const hash = crc32c(room.bytes, room.start, room.end, keyHash);
     this.#trace.note(WRITTEN, group, hash);
     if (this.#trace.isWritten) this.#trace.say(node, `applies   ${group}: ${key} gets version ${version}`);
-    if (version <= versionBefore) {
+    // A large collection is copied part by part, all with the version that it has where it comes from.
+    const isNextPart = version === versionBefore && this.#isSplit(group) && itemsIn(entry) > itemsBefore;
+    if (version <= versionBefore && !isNextPart) {
       const text = `${node}: group ${group}: ${key} goes from version ${versionBefore} to ${version}`;
       this.#report("versions grow", text);
     }
@@ -112,7 +128,8 @@ export class StateSafety {
       versions = new Map();
       this.#written.set(group, versions);
     }
-    const name = this.#isSplit(group) ? version * KEY_HASHES + keyHash : version;
+    // Each part, and each copy that is made again, has pages of its own.
+    const name = this.#isSplit(group) ? `${version} ${keyHash} ${lastPageOf(entry)}` : version;
     const known = versions.get(name);
     if (known === undefined) versions.set(name, hash);
     else if (known !== hash) {

@@ -20,6 +20,7 @@ const EVENTUAL = ALL_WORKLOADS.filter(
   ({ isEventual, isSpecial }) => isEventual === true && isSpecial !== true,
 );
 const THREE_HOURS_MS = 3 * 3_600_000;
+const TYPES = ["hashes", "lists", "sets", "sorted-sets"];
 const MOVES: Partial<SimulationOptions> = {
   nodes: 5,
   replicas: 3,
@@ -36,6 +37,7 @@ const SPLIT_FAULTS = [
   "delay",
   "drain",
 ];
+const SPLITS: Partial<SimulationOptions> = { partitions: 2, durationMs: 6_000, faults: SPLIT_FAULTS };
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   any: { about: "everything is drawn from the seed", options: {} },
@@ -134,7 +136,43 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   "scripts-splits": {
     about: "the same while the keyspace gets more partitions",
-    options: { partitions: 2, durationMs: 6_000, faults: SPLIT_FAULTS, workloads: ["scripts", "splits"] },
+    options: { ...SPLITS, workloads: ["scripts", "splits"] },
+  },
+  collections: {
+    about: "hashes, lists, sets and sorted sets, small and with pages, under all faults",
+    options: { durationMs: 4_000, workloads: TYPES },
+  },
+  streams: {
+    about: "a stream with consumer groups, under all faults",
+    options: { durationMs: 4_000, workloads: ["streams"] },
+  },
+  "collections-moves": {
+    about: "all five types on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, durationMs: 6_000, pauseMs: 80, workloads: [...TYPES, "streams"] },
+  },
+  "collections-splits": {
+    about: "all five types while the keyspace gets more partitions",
+    options: { ...SPLITS, pauseMs: 80, workloads: [...TYPES, "streams", "splits"] },
+  },
+  "collections-backups": {
+    about: "backups and restores of collections that change, while the keyspace gets more partitions",
+    options: { ...SPLITS, pauseMs: 60, workloads: ["collection-backups", "streams", "splits"] },
+  },
+  "collections-huge": {
+    about: "the same with collections that travel in several parts",
+    options: { ...SPLITS, durationMs: 4_000, storage: "model", workloads: ["huge-collections", "splits"] },
+  },
+  blocked: {
+    about: "clients that wait in BLPOP, BLMOVE, BZPOPMIN and XREADGROUP, under all faults",
+    options: { durationMs: 4_000, workloads: ["blocked"] },
+  },
+  "blocked-moves": {
+    about: "the same on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, durationMs: 6_000, workloads: ["blocked"] },
+  },
+  "blocked-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, workloads: ["blocked", "splits"] },
   },
   transactions: {
     about: "commands over several partitions",

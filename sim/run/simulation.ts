@@ -4,7 +4,14 @@ import type { GroupId } from "../../src/core/ids.js";
 import { awaitConvergence, checkLastWrites } from "../checks/eventual-convergence.js";
 import { Judge } from "../checks/linearizability.js";
 import { awaitAnswers } from "../checks/liveness.js";
-import { checkTables, differences, findOpenTransaction, openTransactions } from "../checks/replicas.js";
+import {
+  checkAllPages,
+  checkTables,
+  differences,
+  findOpenTransaction,
+  openTransactions,
+} from "../checks/replicas.js";
+import { awaitSweep } from "../checks/sweeping.js";
 import { asViolation, Violation } from "../checks/violation.js";
 import { SimClient } from "../cluster/client.js";
 import { SimCluster } from "../cluster/cluster.js";
@@ -204,6 +211,7 @@ class Life {
       this.#expectWhole();
     }
     await checkLastWrites(this.#cluster);
+    await this.#checkPages();
     this.#expectWhole();
     const different = () => differences(this.#cluster);
     const isEqual = await this.#cluster.world.run(EQUAL_LIMIT_MS, () => different().length === 0);
@@ -214,6 +222,15 @@ class Life {
     } catch (error) {
       throw asViolation(error, "versions and expiry tables");
     }
+  }
+
+  async #checkPages(): Promise<void> {
+    try {
+      checkAllPages(this.#cluster);
+    } catch (error) {
+      throw asViolation(error, "each page belongs to one collection");
+    }
+    await awaitSweep(this.#cluster);
   }
 
   #loadOf(workload: SimWorkload): SimLoad {

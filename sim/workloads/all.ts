@@ -1,6 +1,10 @@
 /** All workloads, by the names that `--workloads` takes. */
 import { Backups } from "./backups.js";
+import { BlockedClients } from "./blocked/blocked-clients.js";
 import { Bundles } from "./bundles.js";
+import { Collections, type CollectionsSettings } from "./collections/collections.js";
+import { RULES } from "./collections/rules.js";
+import { Streams } from "./collections/streams.js";
 import { Counters } from "./counters.js";
 import { Documents } from "./documents.js";
 import { EventualCounters } from "./eventual-counters.js";
@@ -45,6 +49,13 @@ export interface WorkloadKind {
   make(settings: WorkloadSettings): SimWorkload;
 }
 
+const collections = (settings: CollectionsSettings): WorkloadKind => ({
+  name: settings.name,
+  isSpecial: true,
+  make: () => new Collections(settings),
+});
+const types = Object.values(RULES);
+
 export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "levels", needsModel: true, make: ({ replicas }) => new Levels(replicas) },
   { name: "registers", make: () => new Registers() },
@@ -68,6 +79,11 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "messages", isSpecial: true, make: () => new Messages() },
   { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },
   { name: "script-order", isSpecial: true, make: () => new WorkQueues("script-order", "on all keys") },
+  ...Object.entries(RULES).map(([name, rules]) => collections({ name, types: [rules] })),
+  collections({ name: "collection-backups", types, typesMax: 2, takesBackups: true }),
+  collections({ name: "huge-collections", types, typesMax: 1, isHuge: true, takesBackups: true }),
+  { name: "streams", isSpecial: true, make: () => new Streams() },
+  { name: "blocked", isSpecial: true, make: () => new BlockedClients() },
   { name: "eventual-writes", isEventual: true, make: () => new EventualWrites() },
   { name: "eventual-homes", isEventual: true, make: () => new EventualHomes() },
   { name: "eventual-counters", isEventual: true, make: () => new EventualCounters() },

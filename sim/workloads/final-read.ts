@@ -1,7 +1,7 @@
 /** Reads of the cluster when it is whole again: what is there at the end must be what all the answers before made. */
 import assert from "node:assert/strict";
 import type { History } from "../checks/linearizability.js";
-import { type Answer, isKnown } from "../cluster/client.js";
+import { type Answer, isKnown, SimClient } from "../cluster/client.js";
 import type { Load, LoadClient, SimLoad } from "./workload.js";
 
 const ANSWER_LIMIT_MS = 30_000;
@@ -35,6 +35,13 @@ async function askUntilKnown(
 export async function finalValue(load: Load, client: LoadClient, key: string): Promise<string | null> {
   const { answer } = await askUntilKnown(load, client, ["GET", key], (reply) => reply);
   return answer as string | null;
+}
+
+/** Of a key in the healed cluster; 0 when it is not there. */
+export async function finalVersion(load: SimLoad, key: string): Promise<number> {
+  const client = new SimClient(load.cluster);
+  const { answer } = await askUntilKnown(load, client, ["KEYVERSION", key], (reply) => reply);
+  return typeof answer === "number" ? answer : 0;
 }
 
 /** The reply to a command that may be repeated, through a node's RESP server. */

@@ -11,6 +11,8 @@ import type { EventualKeyspace } from "../cluster/eventual-keyspace.js";
 import type { Program } from "../library/library.js";
 import type { RedisConnection } from "../library/redis-connection.js";
 
+const RECONNECT_SHARE = 0.05;
+
 /** Time and chance, simulated or real. */
 export interface LoadWorld {
   /** From some moment before the first command. */
@@ -35,7 +37,7 @@ export interface Load {
   /** @param wanderlust how often it moves to another node for no reason, from 0 to 1; 0.1 when absent */
   newClient(levels?: ClientLevels, wanderlust?: number): LoadClient;
   /** For what must hold when a reply comes: notes the message, which ends the life, when it does not. */
-  expect(isTrue: boolean, message: string): void;
+  readonly expect: (isTrue: boolean, message: string) => void;
   /** Told of a write that was certainly not carried out, of a value that is written to this key only once. */
   readonly onRefused?: (key: string, value: string) => void;
   /** No new commands after this. */
@@ -93,5 +95,15 @@ export function repeat(load: Load, act: (next: () => void) => void): void {
 export function repeatAsync(load: Load, act: () => Promise<void>): void {
   repeat(load, (next) => {
     act().then(next, (error: unknown) => load.expect(false, String(error)));
+  });
+}
+
+/** As `repeatAsync`, with a connection to some node: another one once that is closed, and now and then for no reason. */
+export function repeatConnected(load: SimLoad, act: (connection: RedisConnection) => Promise<void>): void {
+  let connection: RedisConnection | undefined;
+  repeatAsync(load, async () => {
+    if (load.world.random.chance(RECONNECT_SHARE)) connection?.close();
+    if (connection === undefined || connection.isClosed) connection = load.connect();
+    await act(connection);
   });
 }

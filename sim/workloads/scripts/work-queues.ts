@@ -8,7 +8,7 @@
 import { type Answer, isKnown } from "../../cluster/client.js";
 import type { RedisConnection } from "../../library/redis-connection.js";
 import { askHealed } from "../final-read.js";
-import { repeatAsync, type SimLoad, type SimWorkload } from "../workload.js";
+import { repeatConnected, type SimLoad, type SimWorkload } from "../workload.js";
 import type { Journal } from "./journal.js";
 import { Queue } from "./queue.js";
 import { type Action, AUDIT, COUNT, WRITING_SCRIPTS } from "./queue-scripts.js";
@@ -18,8 +18,6 @@ const ACTIONS: readonly Action[] = [
   ...(["retry", "pause", "shift", "shift", "shift"] as const),
 ];
 const PIPELINE_LENGTHS = [1, 1, 2, 4, 8];
-/** Of pipelines: the next one is on a new connection. */
-const MOVE_SHARE = 0.05;
 /** Of the scripts that write: they stand between `MULTI` and `EXEC`. */
 const MULTI_SHARE = 0.1;
 
@@ -42,9 +40,8 @@ export class WorkQueues implements SimWorkload {
     this.#queues = [spread, tagged];
     for (const queue of [spread, spread, spread, tagged, tagged]) {
       let worker: Worker | undefined;
-      repeatAsync(load, async () => {
-        if (load.world.random.chance(MOVE_SHARE)) worker?.connection.close();
-        if (worker === undefined || worker.connection.isClosed) worker = new Worker(load, queue, this.#plain);
+      repeatConnected(load, async (connection) => {
+        if (worker?.connection !== connection) worker = new Worker(load, connection, queue, this.#plain);
         await worker.work();
       });
     }
@@ -67,9 +64,9 @@ class Worker {
   readonly #declared: readonly string[];
   readonly #sendsPlain: boolean;
 
-  constructor(load: SimLoad, queue: Queue, plain: PlainCommands) {
+  constructor(load: SimLoad, connection: RedisConnection, queue: Queue, plain: PlainCommands) {
     const { random } = load.world;
-    this.connection = load.connect();
+    this.connection = connection;
     this.#load = load;
     this.#queue = queue;
     this.#journal = queue.newJournal();

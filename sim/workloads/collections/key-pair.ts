@@ -1,0 +1,132 @@
+/** Two keys of one type that clients share, and the history of all that they did to them. */
+import { itemsOf } from "../../../src/collections/items.js";
+import type { Span } from "../../../src/collections/node.js";
+import { History } from "../../checks/linearizability.js";
+import { type Answer, isKnown, isRefused } from "../../cluster/client.js";
+import { recordFinalRead } from "../final-read.js";
+import type { Load, LoadClient } from "../workload.js";
+import type { BackedUpKeys } from "./collection-backups.js";
+import { BACKUP, type Call, flatten, LONG_TTL_MS, modelOf, NEXT_KEY } from "./model.js";
+import { byName, type Choice, type Item, type Rules } from "./rules.js";
+
+export interface Size {
+  /** Of a key that was filled, about. */
+  readonly items: number;
+  /** Before each name. */
+  readonly paddingBytes: number;
+  /** Of commands: they are about a whole key, such as `RENAME`. */
+  readonly wholeShare: number;
+}
+
+/** Each write of unknown outcome may double the search, and states are large. */
+const UNKNOWN_MAX = 4;
+/** These read, whatever the type. */
+const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
+
+export class KeyPair {
+  readonly #load: Load;
+  readonly #rules: Rules;
+  readonly #size: Size;
+  readonly #keys: readonly string[];
+  readonly #padding: string;
+  readonly #history = new History<Call>();
+  /** Keys that were last seen with few items. */
+  readonly #low: Set<string>;
+  #unknown = 0;
+  #fresh = 0;
+
+  /** `prefix`: with a `{tag}`, both keys are in one partition. */
+  constructor(load: Load, rules: Rules, size: Size, prefix: string) {
+    this.#load = load;
+    this.#rules = rules;
+    this.#size = size;
+    this.#keys = [`${prefix}:a`, `${prefix}:b`];
+    this.#padding = "x".repeat(size.paddingBytes);
+    this.#low = new Set(this.#keys);
+  }
+
+  /** Clients are to go on with another pair. */
+  get isSpent(): boolean {
+    return this.#unknown >= UNKNOWN_MAX;
+  }
+
+  act(client: LoadClient, next: () => void): void {
+    const { world } = this.#load;
+    const call = this.#choose();
+    const invokedMs = world.nowMs;
+    const words = call.map((word) => (word.startsWith("#") ? this.#padding + word : word));
+    client.send(words, (reply) => {
+      if (isKnown(reply)) {
+        this.#history.record(call, this.#understand(call, reply), invokedMs, world.nowMs);
+        if (call[0] === this.#rules.count && Number(reply) < this.#size.items / 8) this.#low.add(call[1]);
+      } else if (!isRefused(reply) && !READS.test(call[0])) {
+        this.#history.record(call, undefined, invokedMs, world.nowMs);
+        this.#unknown += 1;
+      }
+      next();
+    });
+  }
+
+  #choose(): Call {
+    const { random } = this.#load.world;
+    const { items: size, wholeShare } = this.#size;
+    const [key, other] = random.chance(0.5) ? this.#keys : [...this.#keys].reverse();
+    const name = () => `#${random.below(2 * size)}`;
+    const choice: Choice = { random, key, other, size, name, fresh: () => (this.#fresh += 1) };
+    if (this.#low.delete(key)) return this.#rules.add(choice, size);
+    if (random.chance(wholeShare)) {
+      return random.pick([
+        ["DEL", key],
+        ["RENAME", key, other],
+        ["COPY", key, other, "REPLACE"],
+        ["PEXPIRE", key, `${1 + random.below(200)}`],
+        this.#rules.readAll(key),
+        this.#rules.readAll(key),
+      ]);
+    }
+    const share = random.unit();
+    if (share < 0.08) return random.chance(0.5) ? ["PERSIST", key] : ["PEXPIRE", key, `${LONG_TTL_MS}`];
+    if (share < 0.2) return [this.#rules.count, key];
+    return share < 0.45
+      ? this.#rules.add(choice, 1 + random.below(4))
+      : random.pick(this.#rules.choices(choice));
+  }
+
+  #unpadded(word: string): string {
+    return word.startsWith(`${this.#padding}#`) ? word.slice(this.#padding.length) : word;
+  }
+
+  /** As the model answers: hashes and sets by name. */
+  #understand([command]: Call, reply: Answer): Answer {
+    if (!isKnown(reply)) return reply;
+    const words = flatten(reply).map((word) => this.#unpadded(word));
+    if (command === "SMEMBERS") return words.sort().join(" ");
+    if (command !== "HGETALL") return words.join(" ");
+    const fields = words.flatMap((word, i): Item[] => (i % 2 === 0 ? [[word, Number(words[i + 1])]] : []));
+    return flatten(fields.sort(byName)).join(" ");
+  }
+
+  /** A backup is a read of both keys, at some moment between the two. */
+  onBackup(backup: BackedUpKeys, invokedMs: number, returnedMs: number): void {
+    const { type } = this.#rules;
+    const textOf = ({ bytes, start, end }: Span) => this.#unpadded(bytes.latin1Slice(start, end));
+    const [first, second] = this.#keys.map((key) => {
+      const stored = (backup.get(key) ?? []).flatMap((leaf) => [...itemsOf(type, leaf)]);
+      const items = stored.map(({ name, value, score }): Item => {
+        if (type === "list" || type === "set") return [textOf(type === "list" ? value : name)];
+        return [textOf(name), type === "hash" ? Number(textOf(value)) : score];
+      });
+      return type === "hash" || type === "set" ? items.sort(byName) : items;
+    });
+    const answer = flatten([first, NEXT_KEY, second]).join(" ");
+    this.#history.record([BACKUP, ...this.#keys], answer, invokedMs, returnedMs);
+  }
+
+  async check(): Promise<void> {
+    for (const key of this.#keys) {
+      const call = this.#rules.readAll(key);
+      await recordFinalRead(this.#load, this.#history, call, call, (reply) => this.#understand(call, reply));
+    }
+    this.#load.judge.expect(modelOf(this.#rules), this.#history.operations, this.#keys.join(" and "));
+  }
+}
