@@ -1,6 +1,8 @@
 /** All mutants, by what they change. */
 import { BACKUP_MUTANTS } from "./backup-mutants.js";
+import { BLOCKED_MUTANTS } from "./blocked-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
+import { COLLECTION_MUTANTS } from "./collection-mutants.js";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.js";
 import { MOVE_MUTANTS } from "./move-mutants.js";
 import type { Mutant } from "./mutant.js";
@@ -22,6 +24,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...SCRIPT_MUTANTS,
+  ...COLLECTION_MUTANTS,
+  ...BLOCKED_MUTANTS,
   ...CLIENT_MUTANTS,
   ...EVENTUAL_MUTANTS,
 ];

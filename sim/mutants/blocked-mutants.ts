@@ -1,0 +1,75 @@
+/** Mistakes in how clients that wait for an element are kept in line and called. */
+import type { Attack, Mutant } from "./mutant.js";
+
+const BLOCKED: Attack = { scenario: "blocked", seedsMax: 100 };
+const JOINS: Attack = { ...BLOCKED, options: { newcomers: 1 } };
+const SPLITS: Attack = { scenario: "blocked-splits", seedsMax: 40 };
+
+export const BLOCKED_MUTANTS: readonly Mutant[] = [
+  {
+    name: "last-waiter-called-first",
+    mistake: "Clients are called from the end of the line.",
+    file: "src/node/waiting/line.ts",
+    text: "this.#waiting.splice(0, available - expected)",
+    replacement: "this.#waiting.splice(expected - available)",
+    attack: BLOCKED,
+  },
+  {
+    name: "waiter-not-called-for-what-is-there",
+    mistake: "A client that comes to a key with elements is called only with the next write.",
+    file: "src/node/waiting/lines.ts",
+    text: "    else if (holds === type) this.#callFor(group, key);\n    else if (holds !== undefined && isNew)",
+    replacement: "    else if (holds !== undefined && holds !== type && isNew)",
+    attack: BLOCKED,
+  },
+  {
+    name: "waiters-stay-after-split",
+    mistake: "Clients go on waiting in the partition that their key had before a split.",
+    file: "src/node/waiting/waits.ts",
+    text: "(place.group !== undefined && place.group.id === id)",
+    replacement: "place.group !== undefined",
+    attack: SPLITS,
+  },
+  {
+    name: "waiters-dropped-at-join",
+    mistake: "While a new node has not said what it runs, nobody can wait.",
+    file: "src/node/waiting/group-for-waiting.ts",
+    text: 'older.length === 0 ? "later" : undefined',
+    replacement: "undefined",
+    attack: JOINS,
+  },
+  {
+    name: "readers-called-for-any-write",
+    mistake: "Readers of a stream are called for each write, also for that of a reader who found nothing.",
+    file: "src/node/waiting/lines.ts",
+    text: "if (progress !== before) this.advanced.add(key);",
+    replacement: "this.advanced.add(key);",
+    attack: BLOCKED,
+  },
+  {
+    name: "miss-ends-the-wait",
+    mistake: "A client that was called and finds that another was faster gets nil.",
+    file: "src/server/resp/blocked-command.ts",
+    text: "(isRefused || isNothing(reply));",
+    replacement: "isRefused;",
+    attack: BLOCKED,
+  },
+  {
+    name: "served-element-put-back",
+    mistake: "What was taken for a client whose time ran out meanwhile is put back, and answered too.",
+    file: "src/server/resp/blocked-command.ts",
+    text: "    else if (!waitsOn) this.#finish(reply);",
+    replacement:
+      "    else if (!waitsOn) {\n      if (this.#last !== undefined) this.#putBack(reply);\n      this.#finish(reply);\n    }",
+    attack: BLOCKED,
+  },
+  {
+    name: "timeout-while-taking",
+    mistake: "A client whose time is over gets nil at once, while its write may be taking an element.",
+    file: "src/server/resp/blocked-command.ts",
+    text: "    if (this.#isAsking) return;\n    this.#begunMs = this.#host.clock.monotonicMs();\n    if (looksAgain) this.#ask(this.#args);",
+    replacement:
+      "    this.#begunMs = this.#host.clock.monotonicMs();\n    if (looksAgain && !this.#isAsking) this.#ask(this.#args);",
+    attack: BLOCKED,
+  },
+];
