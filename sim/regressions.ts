@@ -199,4 +199,11 @@ export const REGRESSIONS: readonly Regression[] = [
     clients: "nodes",
     about: "a node that was removed while it waited to be rebuilt waited for ever (node/cluster/rebuild)",
   },
+  {
+    seed: 3,
+    scenario: "blocked",
+    durationMs: 4_000,
+    about:
+      "clients that waited were forgotten when a node joined, and idle readers of a group wrote without end (node/waiting)",
+  },
 ];

@@ -171,9 +171,11 @@ export function checkAllPages(cluster: SimCluster): void {
   }
 }
 
-/** Replicas that keep dropped pages, in words. */
+/** Replicas of the default keyspace that keep dropped pages, in words. Others get no writes, which are what sweeps. */
 export function unsweptReplicas(cluster: SimCluster): string[] {
-  return [...replicasOf(cluster)].flatMap(([id, replicas]) =>
+  const keyspace = cluster.newestMap?.keyspaces[0].id;
+  const groups = [...replicasOf(cluster)].filter(([id]) => keyspaceOf(id) === keyspace);
+  return groups.flatMap(([id, replicas]) =>
     replicas.flatMap(({ node, group }) => {
       const marks = countMarks(group.captureTables());
       return marks === 0 ? [] : [`group ${id} on ${node} keeps ${marks} dropped pages`];

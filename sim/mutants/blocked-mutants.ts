@@ -15,7 +15,7 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     attack: BLOCKED,
   },
   {
-    name: "waiter-not-called-for-what-is-there",
+    name: "waiter-waits-for-next-write",
     mistake: "A client that comes to a key with elements is called only with the next write.",
     file: "src/node/waiting/lines.ts",
     text: "    else if (holds === type) this.#callFor(group, key);\n    else if (holds !== undefined && isNew)",

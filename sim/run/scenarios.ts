@@ -142,6 +142,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "hashes, lists, sets and sorted sets, small and with pages, under all faults",
     options: { durationMs: 4_000, workloads: TYPES },
   },
+  "collections-scripts": {
+    about: "the same commands, several to a script, beside plain ones and backups",
+    options: { durationMs: 4_000, pauseMs: 50, workloads: ["scripted-collections"] },
+  },
   streams: {
     about: "a stream with consumer groups, under all faults",
     options: { durationMs: 4_000, workloads: ["streams"] },

@@ -82,6 +82,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   ...Object.entries(RULES).map(([name, rules]) => collections({ name, types: [rules] })),
   collections({ name: "collection-backups", types, typesMax: 2, takesBackups: true }),
   collections({ name: "huge-collections", types, typesMax: 1, isHuge: true, takesBackups: true }),
+  collections({ name: "scripted-collections", types, typesMax: 2, hasScripts: true, takesBackups: true }),
   { name: "streams", isSpecial: true, make: () => new Streams() },
   { name: "blocked", isSpecial: true, make: () => new BlockedClients() },
   { name: "eventual-writes", isEventual: true, make: () => new EventualWrites() },

@@ -3,10 +3,11 @@
  * items, move them from key to key, and rename, copy, delete and expire whole keys. All of it is linearizable.
  */
 import { SimClient } from "../../cluster/client.js";
-import { repeat, type SimLoad, type SimWorkload } from "../workload.js";
+import { repeat, repeatAsync, type SimLoad, type SimWorkload } from "../workload.js";
 import { CollectionBackups } from "./collection-backups.js";
 import { KeyPair, type Size } from "./key-pair.js";
 import type { Rules } from "./rules.js";
+import { ScriptClient } from "./script-client.js";
 
 /** One leaf; a leaf or a few pages, by turns; pages; three levels, where items are ordered by their long names. */
 const SIZES: readonly Size[] = [
@@ -29,6 +30,8 @@ export interface CollectionsSettings {
   /** Of so many types, drawn from the seed; of all when absent. */
   readonly typesMax?: number;
   readonly isHuge?: boolean;
+  /** Most clients send several commands at a time, as a script. */
+  readonly hasScripts?: boolean;
   readonly takesBackups?: boolean;
 }
 
@@ -57,16 +60,23 @@ export class Collections implements SimWorkload {
 
   #startType(load: SimLoad, rules: Rules): void {
     const { random } = load.world;
-    const { isHuge = false } = this.#settings;
+    const { isHuge = false, hasScripts = false } = this.#settings;
     let pair: KeyPair | undefined;
-    for (let i = 0; i < CLIENTS; i += 1) {
+    const currentPair = (): KeyPair => {
+      if (pair === undefined || pair.isSpent)
+        pair = this.#newPair(load, rules, isHuge ? HUGE : random.pick(SIZES));
+      return pair;
+    };
+    for (let i = 0; i < (hasScripts ? 1 : CLIENTS); i += 1) {
       const client = isHuge ? new SimClient(load.cluster) : load.newClient();
       repeat(load, (next) => {
-        if (pair === undefined || pair.isSpent)
-          pair = this.#newPair(load, rules, isHuge ? HUGE : random.pick(SIZES));
         if (isHuge && random.chance(HUGE_IDLE_SHARE)) next();
-        else pair.act(client, next);
+        else currentPair().act(client, next);
       });
+    }
+    for (let i = 0; i < (hasScripts ? CLIENTS : 0); i += 1) {
+      const client = new ScriptClient(load);
+      repeatAsync(load, () => currentPair().actInScript(client));
     }
   }
 

@@ -6,8 +6,9 @@ import { type Answer, isKnown, isRefused } from "../../cluster/client.js";
 import { recordFinalRead } from "../final-read.js";
 import type { Load, LoadClient } from "../workload.js";
 import type { BackedUpKeys } from "./collection-backups.js";
-import { BACKUP, type Call, flatten, LONG_TTL_MS, modelOf, NEXT_KEY } from "./model.js";
+import { BACKUP, type Call, flatten, LONG_TTL_MS, modelOf, NEXT_COMMAND, NEXT_KEY, SCRIPT } from "./model.js";
 import { byName, type Choice, type Item, type Rules } from "./rules.js";
+import type { ScriptClient } from "./script-client.js";
 
 export interface Size {
   /** Of a key that was filled, about. */
@@ -20,6 +21,7 @@ export interface Size {
 
 /** Each write of unknown outcome may double the search, and states are large. */
 const UNKNOWN_MAX = 4;
+const SCRIPT_COMMANDS_MAX = 4;
 /** These read, whatever the type. */
 const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
 
@@ -50,26 +52,47 @@ export class KeyPair {
     return this.#unknown >= UNKNOWN_MAX;
   }
 
+  /** Sends one command. */
   act(client: LoadClient, next: () => void): void {
-    const { world } = this.#load;
-    const call = this.#choose();
-    const invokedMs = world.nowMs;
-    const words = call.map((word) => (word.startsWith("#") ? this.#padding + word : word));
-    client.send(words, (reply) => {
-      if (isKnown(reply)) {
-        this.#history.record(call, this.#understand(call, reply), invokedMs, world.nowMs);
-        if (call[0] === this.#rules.count && Number(reply) < this.#size.items / 8) this.#low.add(call[1]);
-      } else if (!isRefused(reply) && !READS.test(call[0])) {
-        this.#history.record(call, undefined, invokedMs, world.nowMs);
-        this.#unknown += 1;
-      }
+    const call = this.#choose(this.#size.wholeShare);
+    const invokedMs = this.#load.world.nowMs;
+    client.send(this.#padded(call), (reply) => {
+      this.#record(call, this.#understand(call, reply), invokedMs, READS.test(call[0]));
       next();
     });
   }
 
-  #choose(): Call {
+  /** Sends several as one script. More of them are about whole keys: what follows these works on pages that are not stored yet. */
+  async actInScript(client: ScriptClient): Promise<void> {
+    const { random, nowMs } = this.#load.world;
+    const length = 1 + random.below(SCRIPT_COMMANDS_MAX);
+    const calls = Array.from({ length }, () => this.#choose(2 * this.#size.wholeShare));
+    const reply = await client.send(calls.map((call) => this.#padded(call)));
+    const answer = Array.isArray(reply)
+      ? calls.map((call, i) => String(this.#understand(call, reply[i]))).join(NEXT_COMMAND)
+      : reply;
+    const isRead = calls.every(([command]) => READS.test(command));
+    this.#record([SCRIPT, ...calls.map((call) => call.join(" "))], answer, nowMs, isRead);
+  }
+
+  #record(call: Call, answer: Answer, invokedMs: number, isRead: boolean): void {
+    const { nowMs } = this.#load.world;
+    if (isKnown(answer)) {
+      this.#history.record(call, answer, invokedMs, nowMs);
+      if (call[0] === this.#rules.count && Number(answer) < this.#size.items / 8) this.#low.add(call[1]);
+    } else if (!isRefused(answer) && !isRead) {
+      this.#history.record(call, undefined, invokedMs, nowMs);
+      this.#unknown += 1;
+    }
+  }
+
+  #padded(call: Call): string[] {
+    return call.map((word) => (word.startsWith("#") ? this.#padding + word : word));
+  }
+
+  #choose(wholeShare: number): Call {
     const { random } = this.#load.world;
-    const { items: size, wholeShare } = this.#size;
+    const { items: size } = this.#size;
     const [key, other] = random.chance(0.5) ? this.#keys : [...this.#keys].reverse();
     const name = () => `#${random.below(2 * size)}`;
     const choice: Choice = { random, key, other, size, name, fresh: () => (this.#fresh += 1) };

@@ -15,6 +15,10 @@ export const LONG_TTL_MS = 3_600_000;
 export const BACKUP = "BACKUP";
 /** Between the keys in its answer. */
 export const NEXT_KEY = "|";
+/** No command: `SCRIPT command …` carries these out at one moment. Each is one word, with spaces. */
+export const SCRIPT = "SCRIPT";
+/** Between the replies in its answer. */
+export const NEXT_COMMAND = "; ";
 
 interface Collection {
   readonly items: Item[];
@@ -48,7 +52,7 @@ function execute(rules: Rules, keys: Keys, [command, key, ...args]: Call): unkno
       return Number(keys.delete(key));
     case "RENAME":
     case "COPY":
-      // Without the key, RENAME is refused, and so is in no history with an answer.
+      // Without the key, RENAME is refused; in a script it counts as 0.
       if (found === undefined) return 0;
       keys.set(args[0], found);
       if (command === "RENAME") keys.delete(key);
@@ -89,12 +93,18 @@ export function modelOf(rules: Rules): Model<Call> {
   return {
     initial: "[]",
     step(state, call, answer) {
+      const commands = call[0] === SCRIPT ? call.slice(1).map((text) => text.split(" ")) : [call];
       const afters = withExpiry(state).flatMap((before) => {
-        const keys = parse(before);
-        const reply = execute(rules, keys, call);
-        if (answer !== undefined && answer !== flatten(reply).join(" ")) return [];
+        let after = before;
+        const replies = commands.map((command) => {
+          const keys = parse(after);
+          const reply = flatten(execute(rules, keys, command)).join(" ");
+          after = stateOf(keys);
+          return reply;
+        });
+        if (answer !== undefined && answer !== replies.join(NEXT_COMMAND)) return [];
         // A backup leaves out what is due by its own node's clock, and deletes nothing.
-        return [call[0] === BACKUP ? state : stateOf(keys)];
+        return [call[0] === BACKUP ? state : after];
       });
       return [...new Set(afters)];
     },

@@ -1,0 +1,43 @@
+/** Collections, scripts and blocked clients on simulated clusters under faults: a short life of each scenario. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { replayCommand } from "../../sim/command/shrink.js";
+import type { SimulationOptions } from "../../sim/run/plan.js";
+import { SCENARIOS } from "../../sim/run/scenarios.js";
+import { simulate } from "../../sim/run/simulation.js";
+import { assertKept } from "./kept.js";
+
+const optionsOf = (scenario: string, seed: number): SimulationOptions => ({
+  ...SCENARIOS[scenario].options,
+  ...{ seed, storage: "model", durationMs: 1_000, pauseMs: 100 },
+});
+
+const LIVES = [
+  ["collections", 2],
+  ["collections-scripts", 2],
+  ["collections-moves", 3],
+  ["collections-splits", 2],
+  ["collections-backups", 2],
+  ["collections-huge", 4],
+  ["streams", 2],
+  ["scripts-moves", 3],
+  ["scripts-splits", 2],
+  ["blocked-moves", 3],
+  ["blocked-splits", 2],
+] as const;
+
+for (const [scenario, seed] of LIVES) {
+  test(`all promises are kept in ${scenario}, seed ${seed}`, async () => {
+    const options = optionsOf(scenario, seed);
+    const report = await simulate(options);
+    assertKept(report, replayCommand(options));
+    assert(report.writes > 0 && report.untold === 0, `${replayCommand(options)} has shown nothing`);
+  });
+}
+
+test("a life with scripts runs the same way twice, though all lives share one Lua", async () => {
+  const options = optionsOf("scripts", 2);
+  const report = await simulate(options);
+  assertKept(report, replayCommand(options));
+  assert.equal((await simulate(options)).digest, report.digest, replayCommand(options));
+});
