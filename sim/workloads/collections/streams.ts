@@ -17,6 +17,8 @@ type Entry = readonly [id: string, fields: readonly string[] | null];
 const KEY = "stream";
 const GROUPS = ["g1", "g2"];
 const PADDINGS_BYTES = [0, 100, 600];
+/** Of the entries that consumers get: they stay pending, for another to claim. */
+const STALLED_SHARE = 0.2;
 const ALL = "1000000";
 
 function isAfter(id: string, other: string): boolean {
@@ -117,7 +119,7 @@ export class Streams implements SimWorkload {
       const own = await connection.send([...readNew(group.name, name, "COUNT", count).slice(0, -1), "0"]);
       if (isKnown(own)) group.onDeliveredAgain(this.#note(load, entriesOf(own)), nowMs);
     } else {
-      const ids = group.unacknowledged.splice(0, Number(count));
+      const ids = group.unacknowledged.splice(0, Number(count)).filter(() => !random.chance(STALLED_SHARE));
       await Promise.all(ids.map((id) => this.#acknowledge(load, connection, group, id)));
     }
   }
@@ -150,6 +152,15 @@ export class Streams implements SimWorkload {
       group.onDelivered(this.#note(load, entriesOf(await askHealed(load, readNew(group.name, "last")))));
       const pending = (await askHealed(load, ["XPENDING", KEY, group.name, "-", "+", ALL])) as string[][];
       group.check(kept, new Set(pending.map(([id]) => id)));
+      await checkOwners(load, group.name);
     }
   }
+}
+
+/** Each pending entry is with one consumer. */
+async function checkOwners(load: SimLoad, group: string): Promise<void> {
+  const summary = await askHealed(load, ["XPENDING", KEY, group]);
+  const [count, , , consumers] = summary as [number, unknown, unknown, string[][] | null];
+  const owned = (consumers ?? []).reduce((sum, [, own]) => sum + Number(own), 0);
+  assert(owned === count, `group ${group} has ${count} pending entries, and its consumers ${owned}`);
 }
