@@ -11,6 +11,7 @@ const LISTS = typeAlone("lists");
 const SETS = typeAlone("sets");
 const SORTED_SETS = typeAlone("sorted-sets");
 const STREAMS: Attack = { scenario: "streams", seedsMax: 40 };
+const SCRIPTS: Attack = { scenario: "collections-scripts", options: { storage: "model" }, seedsMax: 40 };
 const SPLITS: Attack = { scenario: "collections-splits", seedsMax: 40 };
 const BACKUPS: Attack = { scenario: "collections-backups", seedsMax: 40 };
 const HUGE: Attack = { scenario: "collections-huge", seedsMax: 40 };
@@ -111,7 +112,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: "src/node/partition/store-view.ts",
     text: "    for (const page of patch.droppedTrees) this.pages.dropTree(page);\n",
     replacement: "",
-    attack: SETS,
+    attack: SCRIPTS,
   },
   {
     name: "page-numbers-start-again",
