@@ -128,7 +128,9 @@ const TEXT_CHARACTERS_MAX = 120;
 
 function answerText(answer: unknown): string {
   if (answer instanceof Error) return `${answer.name} ${answer.message}`;
-  return JSON.stringify(answer).slice(0, TEXT_CHARACTERS_MAX);
+  // Maps and sets still have slices, each of a buffer with all the others.
+  const shown = (_: string, value: unknown) => (value instanceof Slice ? plain(value) : value);
+  return JSON.stringify(answer, shown).slice(0, TEXT_CHARACTERS_MAX);
 }
 
 /** Longer than a node's own time for a request: any command on a node that runs is answered by then. */
