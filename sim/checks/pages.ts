@@ -22,7 +22,7 @@ import type { Tables } from "../disk/durable.js";
 
 const PAGE = "p";
 const DROPPED_TREE = "t";
-const MARKS = ["x", DROPPED_TREE];
+const MARKS = new Set(["x", DROPPED_TREE]);
 const NUMBER_BYTES = 6;
 
 function pageKey(page: number): Key {
@@ -35,7 +35,7 @@ const pageOf = (key: Key): number => Buffer.from(key, "latin1").readUIntBE(1, NU
 
 /** How many pages are marked as dropped. */
 export const countMarks = ({ meta }: Tables): number =>
-  [...meta.keys()].filter(([kind]) => MARKS.includes(kind)).length;
+  [...meta.keys()].filter(([kind]) => MARKS.has(kind)).length;
 
 /** The `meta` table without what is dropped: each replica sweeps that at its own pace. */
 export function withoutDropped({ meta }: Tables): Map<Key, Bytes> {
@@ -46,7 +46,7 @@ export function withoutDropped({ meta }: Tables): Map<Key, Bytes> {
     if (isTree && node !== undefined) for (const child of childPages(spanOf(node))) remove(child, true);
   };
   for (const key of meta.keys()) {
-    if (!MARKS.includes(key[0])) continue;
+    if (!MARKS.has(key[0])) continue;
     kept.delete(key);
     remove(pageOf(key), key[0] === DROPPED_TREE);
   }

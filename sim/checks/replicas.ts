@@ -15,7 +15,7 @@ import type { AppliedState } from "../../src/ports/storage-engine.js";
 import { partitionOfSlot } from "../../src/sharding/partitions.js";
 import { slotOfKey } from "../../src/sharding/slots.js";
 import type { SimCluster, SimNode } from "../cluster/cluster.js";
-import { TABLES } from "../disk/durable.js";
+import { TABLES, type Tables } from "../disk/durable.js";
 import type { InspectedGroup } from "../disk/slow-disk.js";
 import { checkPages, countMarks, withoutDropped } from "./pages.js";
 
@@ -56,13 +56,15 @@ export function differences(cluster: SimCluster): string[] {
   return found;
 }
 
+function comparedTables({ group }: Replica): Tables {
+  const tables = group.captureTables();
+  return { ...tables, meta: withoutDropped(tables) };
+}
+
 function differenceOf(a: Replica, b: Replica): string | undefined {
   if (a.applied.index !== b.applied.index) return `applied up to ${a.applied.index} and ${b.applied.index}`;
   if (!a.applied.state.equals(b.applied.state)) return "other sessions, transactions or members";
-  const [ours, theirs] = [a, b].map(({ group }) => {
-    const tables = group.captureTables();
-    return { ...tables, meta: withoutDropped(tables) };
-  });
+  const [ours, theirs] = [comparedTables(a), comparedTables(b)];
   for (const table of TABLES) {
     if (ours[table].size !== theirs[table].size) return `another number of entries in ${table}`;
     for (const [key, value] of ours[table]) {

@@ -111,7 +111,10 @@ export class RedisConnection {
     if (this.isClosed) return;
     const request = this.#requests.shift();
     if (request !== undefined) this.#finish(request, answer);
-    else this.#cluster.submissions.violations.push(`${this.sim.id} answers what nobody asked: ${answer}`);
+    else
+      this.#cluster.submissions.violations.push(
+        `${this.sim.id} answers what nobody asked: ${String(answer)}`,
+      );
   }
 
   #finish({ name, done, isEndless }: Request, answer: Answer): void {

@@ -161,6 +161,14 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: "src/node/cluster/partition-copy.ts",
     text: "const release = pages.keep();",
     replacement: "const release = () => undefined;",
+    attack: { ...HUGE, options: { isFar: true, pauseMs: 5, durationMs: 5_000 } },
+  },
+  {
+    name: "copy-sends-first-part-only",
+    mistake: "A step of a split sends each new partition one message, also where a collection takes several.",
+    file: "src/node/cluster/partition-copy.ts",
+    text: "          taken.set(target, reply);\n        }\n",
+    replacement: "          taken.set(target, reply);\n          break;\n        }\n",
     attack: HUGE,
   },
 ];

@@ -27,7 +27,7 @@ async function askUntilKnown(
   };
   ask();
   await world.run(ANSWER_LIMIT_MS, () => result !== undefined);
-  assert(result !== undefined, `the healed cluster does not answer ${words.join(" ")}: ${last}`);
+  assert(result !== undefined, `the healed cluster does not answer ${words.join(" ")}: ${String(last)}`);
   return result;
 }
 

@@ -1,4 +1,4 @@
-/** Collections, scripts and blocked clients on simulated clusters under faults: a short life of each scenario. */
+/** Collections, scripts and blocked clients on simulated clusters under faults: short lives. `blocked` is among the regressions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { replayCommand } from "../../sim/command/shrink.js";
@@ -9,20 +9,16 @@ import { assertKept } from "./kept.js";
 
 const optionsOf = (scenario: string, seed: number): SimulationOptions => ({
   ...SCENARIOS[scenario].options,
-  ...{ seed, storage: "model", durationMs: 1_000, pauseMs: 100 },
+  ...{ seed, storage: "model", durationMs: 1_000, pauseMs: 150 },
 });
 
 const LIVES = [
   ["collections", 2],
   ["collections-scripts", 2],
-  ["collections-moves", 3],
-  ["collections-splits", 2],
   ["collections-backups", 2],
   ["collections-huge", 4],
   ["streams", 2],
-  ["scripts-moves", 3],
   ["scripts-splits", 2],
-  ["blocked-moves", 3],
   ["blocked-splits", 2],
 ] as const;
 

@@ -12,8 +12,8 @@ const LOOK_EVERY_MS = 500;
 const PUSHES_MAX = 200;
 /** Less than the second after which a leader calls the next client anyway. */
 const QUIET_LIMIT_MS = 700;
-/** Between two clients of one node, and of two nodes, whose clocks order them. */
-const GAP_MS = { sameNode: 30, otherNode: 700 } as const;
+/** Between two clients of one node, and of two nodes, whose clocks order them. TCP may deliver a command 200 ms late. */
+const GAP_MS = { sameNode: 250, otherNode: 900 } as const;
 const CLIENTS = 4;
 const IDLE_MS = 150;
 /** Longer than a client counts as new (`server/resp/blocked-command.ts`), and shorter. */

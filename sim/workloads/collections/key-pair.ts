@@ -93,7 +93,7 @@ export class KeyPair {
   #choose(wholeShare: number): Call {
     const { random } = this.#load.world;
     const { items: size } = this.#size;
-    const [key, other] = random.chance(0.5) ? this.#keys : [...this.#keys].reverse();
+    const [key, other] = random.chance(0.5) ? this.#keys : this.#keys.toReversed();
     const name = () => `#${random.below(2 * size)}`;
     const choice: Choice = { random, key, other, size, name, fresh: () => (this.#fresh += 1) };
     if (this.#low.delete(key)) return this.#rules.add(choice, size);
@@ -134,7 +134,7 @@ export class KeyPair {
     const { type } = this.#rules;
     const textOf = ({ bytes, start, end }: Span) => this.#unpadded(bytes.latin1Slice(start, end));
     const [first, second] = this.#keys.map((key) => {
-      const stored = (backup.get(key) ?? []).flatMap((leaf) => [...itemsOf(type, leaf)]);
+      const stored = (backup.get(key) ?? []).flatMap((leaf) => Array.from(itemsOf(type, leaf)));
       const items = stored.map(({ name, value, score }): Item => {
         if (type === "list" || type === "set") return [textOf(type === "list" ? value : name)];
         return [textOf(name), type === "hash" ? Number(textOf(value)) : score];

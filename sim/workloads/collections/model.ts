@@ -2,7 +2,7 @@
  * Two keys of one type, for the linearizability checker: the type's own commands (rules.ts), those that any key has, and
  * expiry. Calls are the words of commands, and answers are replies as one line.
  */
-import { DoubleReply, MapReply, ProtocolReply, type Reply, SetReply } from "../../../src/commands/reply.js";
+import { DoubleReply, MapReply, ProtocolReply, SetReply } from "../../../src/commands/reply.js";
 import type { Model } from "../../checks/linearizability.js";
 import { plain } from "../../cluster/client.js";
 import type { Item, Rules } from "./rules.js";
@@ -31,7 +31,7 @@ type Keys = Map<string, Collection>;
 export function flatten(reply: unknown): string[] {
   if (Array.isArray(reply)) return reply.flatMap(flatten);
   if (reply instanceof ProtocolReply) return flatten(plain(reply.resp3));
-  if (reply instanceof MapReply) return flatten(plain(reply.entries as Reply));
+  if (reply instanceof MapReply) return flatten(plain(reply.entries));
   if (reply instanceof SetReply) return flatten(plain(reply.items));
   return [String(reply instanceof DoubleReply ? reply.value : reply)];
 }

@@ -131,10 +131,10 @@ const LISTS: Rules = {
     ];
   },
   commands: {
-    LPUSH: (items, args) => items.unshift(...args.map((name): Item => [name]).reverse()),
+    LPUSH: (items, args) => items.unshift(...args.map((name): Item => [name]).toReversed()),
     RPUSH: (items, args) => items.push(...args.map((name): Item => [name])),
     LPOP: (items, [count]) => (items.length === 0 ? null : items.splice(0, Number(count))),
-    RPOP: (items, [count]) => (items.length === 0 ? null : items.splice(-Number(count)).reverse()),
+    RPOP: (items, [count]) => (items.length === 0 ? null : items.splice(-Number(count)).toReversed()),
     LMOVE(items, [target, from, to], itemsOf) {
       const item = from === "LEFT" ? items.shift() : items.pop();
       if (item === undefined) return null;

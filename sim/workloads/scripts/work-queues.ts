@@ -100,7 +100,7 @@ class Worker {
 
   #expectNoFailure(answer: Answer): Answer {
     const isFailure = answer instanceof Error && /script/i.test(answer.message);
-    this.#load.expect(!isFailure, `a script of ${this.#queue.prefix} failed: ${answer}`);
+    this.#load.expect(!isFailure, `a script of ${this.#queue.prefix} failed: ${String(answer)}`);
     return answer;
   }
 
@@ -143,7 +143,7 @@ class Worker {
       answer: this.#send(["LINDEX", key, "-1"]),
       onAnswer: (answer) => {
         const problem = isKnown(answer) ? this.#journal.onRead(sent, answer as string | null) : undefined;
-        this.#load.expect(problem === undefined, `${problem}; scripts declare [${this.#declared}]`);
+        this.#load.expect(problem === undefined, `${problem}; scripts declare [${this.#declared.join(" ")}]`);
       },
     };
   }
@@ -160,7 +160,7 @@ class Worker {
         this.#load.expect(problems.length === 0, `a script saw in ${prefix} ${problems.join("; ")}`);
         this.#load.expect(
           added >= countsMin[0] && finished >= countsMin[1],
-          `a script saw ${added},${finished} jobs added and finished in ${prefix} after ${countsMin} were told`,
+          `a script saw ${added},${finished} jobs added and finished in ${prefix} after ${countsMin.join(",")} were told`,
         );
         this.#queue.onCounted([added, finished]);
       },
