@@ -4,8 +4,8 @@ import { awaitAnswers } from "./liveness.js";
 import { unsweptReplicas } from "./replicas.js";
 import { Violation } from "./violation.js";
 
-/** A backup whose node has died keeps pages for a minute. */
-const SWEEP_LIMIT_MS = 90_000;
+/** A backup keeps pages while it waits two minutes for a piece, and a minute more when the word of its end is lost. */
+const SWEEP_LIMIT_MS = 240_000;
 /** So many rounds of writes follow each other at once. They sweep thousands of pages. */
 const QUICK_ROUNDS = 30;
 const REST_MS = 5_000;

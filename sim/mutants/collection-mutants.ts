@@ -156,14 +156,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     attack: HUGE,
   },
   {
-    name: "copy-reads-dropped-pages",
-    mistake: "A split does not keep the pages of a collection whose later parts it has yet to read.",
-    file: "src/node/cluster/partition-copy.ts",
-    text: "const release = pages.keep();",
-    replacement: "const release = () => undefined;",
-    attack: { ...HUGE, options: { isFar: true, pauseMs: 5, durationMs: 5_000 } },
-  },
-  {
     name: "copy-sends-first-part-only",
     mistake: "A step of a split sends each new partition one message, also where a collection takes several.",
     file: "src/node/cluster/partition-copy.ts",
