@@ -17,15 +17,15 @@ assert.equal(await delayed.getState(), "delayed");
 const order = [];
 const progress = [];
 queue.on("global:progress", (_id, value) => progress.push(value));
-queue.process("sorted", async (job) => order.push(job.data.n)).catch(fail);
-queue.process("tick", async () => order.push("tick")).catch(fail);
+queue.process("sorted", async (job) => order.push(job.data.n)).catch((error) => fail(error));
+queue.process("tick", async () => order.push("tick")).catch((error) => fail(error));
 queue
   .process(async (job) => {
     await job.progress(50);
     if (job.data.flaky && job.attemptsMade === 0) throw new Error("once");
     return { answer: job.data.n };
   })
-  .catch(fail);
+  .catch((error) => fail(error));
 assert.deepEqual(await (await queue.add({ n: 42 })).finished(), { answer: 42 });
 assert.deepEqual(await (await queue.add({ n: 7, flaky: true }, { attempts: 2 })).finished(), { answer: 7 });
 assert.deepEqual(await delayed.finished(), { answer: 3 });

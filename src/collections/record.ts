@@ -14,10 +14,11 @@
 import { allocOwnBytes, allocUnsafeBytes, EMPTY_BYTES } from "../core/bytes.js";
 import type { CollectionType } from "../core/value-types.js";
 import { EditNode } from "./edit-node.js";
-import { EditableTree, EMPTY_ROOT, type Pages } from "./editable-tree.js";
+import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
   Cursor,
   countOf,
+  isEmpty,
   isLeaf,
   itemBytes,
   LEVEL_BYTES,
@@ -83,6 +84,9 @@ export function buildRecord(
   pages: Pages,
   record: NodeBytes = EMPTY_ROOT,
 ): NodeBytes {
+  // A small hash keeps the order of its fields.
+  const isSmall = isEmpty(record) && LEVEL_BYTES + items.end - items.start <= PAGE_BYTES_MAX;
+  if (isSmall) return new EditNode(0, items.bytes, items.start, items.end);
   if (type === "zset") {
     const set = new EditableSortedSet(rootsOf(record), pages);
     set.append(items);

@@ -1,6 +1,7 @@
 /** The scripts of a node, and the commands that they ask for. Source: Redis 7.2, `eval.c`, `script.c`. */
 import type { Span } from "../collections/node.js";
 import { checkCommand } from "../commands/check.js";
+import { spanArg } from "../commands/collections/open.js";
 import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
@@ -69,11 +70,11 @@ export class LuaScripts implements Scripts {
     this.#use((lua) => lua.flush());
   }
 
-  begin(run: ScriptRun): number {
-    if (!this.has(run.name)) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
+  begin({ name, isReadOnly, refusal }: ScriptRun): number {
+    if (!this.has(name)) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
     this.#latest += 1;
     this.#seed = (this.#seed * NEXT_SEED) % SEEDS;
-    this.#runs.set(this.#latest, { ...run, seed: this.#seed, publications: [] });
+    this.#runs.set(this.#latest, { name, isReadOnly, refusal, seed: this.#seed, publications: [] });
     return this.#latest;
   }
 
@@ -89,10 +90,8 @@ export class LuaScripts implements Scripts {
       return giveUp(view, new MinikeyError("BAD_REQUEST", "the script's client has gone"));
     run.publications = [];
     const keyCount = numberArg(args, 2);
-    const spans = Array.from({ length: args.count - 3 }, (_, i): Span => {
-      const { bytes } = args;
-      return { bytes, start: args.start(i + 3), end: args.end(i + 3) };
-    });
+    const spans: Span[] = [];
+    for (let i = 3; i < args.count; i += 1) spans.push(spanArg(args, i));
     return withoutTraces(run, view, () =>
       this.#use((lua) =>
         lua.run({

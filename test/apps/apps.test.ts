@@ -27,7 +27,7 @@ const OTHERS = readdirSync(FURTHER)
   .filter((file) => file.endsWith(".mjs"))
   .map((file) => join(FURTHER, file));
 
-describe("a program for Redis works on a cluster", { concurrency: true }, () => {
+describe("a program for Redis works on a cluster", { concurrency: 3 }, () => {
   let cluster: Cluster;
   before(async () => {
     cluster = await Cluster.start();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { EventListener } from "../support/keyspace-events.js";
+import { waitFor } from "../support/wait.js";
 
 test("a subscriber hears each write and expiry of the other nodes once, and a restart keeps the setting", async () => {
   await withCluster({ partitions: 3 }, async (cluster) => {
@@ -33,9 +34,11 @@ test("a subscriber hears each write and expiry of the other nodes once, and a re
     cluster.startNode("n3");
     await cluster.waitReady();
     const restarted = await cluster.resp("n3");
-    assert.deepEqual(await restarted.call("CONFIG", "GET", "notify-keyspace-events"), [
-      "notify-keyspace-events",
-      "AK",
-    ]);
+    await waitFor("it has the setting again", async () => {
+      return (
+        String(await restarted.call("CONFIG", "GET", "notify-keyspace-events")) ===
+        "notify-keyspace-events,AK"
+      );
+    });
   });
 });

@@ -67,7 +67,9 @@ export class CommandReplay {
       );
     }
     const spec = COMMANDS.byName(name);
-    if (spec === undefined || !spec.flags.includes("write") || spec.internal) {
+    // The flags of `XGROUP` are those of its subcommands.
+    const isWrite = spec?.access === "write" || spec?.flags.includes("write") === true;
+    if (spec === undefined || !isWrite || spec.internal) {
       this.#options.onBad({ line, column: 0, reason: "", leftOut: name });
       return;
     }

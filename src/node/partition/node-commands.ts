@@ -4,14 +4,14 @@
  */
 
 import { ByteReader } from "../../codec/byte-reader.js";
-import { ByteWriter } from "../../codec/byte-writer.js";
+import type { ByteWriter } from "../../codec/byte-writer.js";
 import { checkPassedOn } from "../../commands/check.js";
 import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
 import { Args, type Entry, type KeyPositions } from "../../commands/types.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { retainReply } from "./retain-reply.js";
@@ -356,15 +356,13 @@ export const NODE_COMMANDS: readonly NodeCommandSpec[] = [
 
 /** An `Args` over freshly made bytes, for commands that a node gives itself. */
 export function makeArgs(parts: readonly (string | Bytes)[]): Args {
-  const writer = new ByteWriter(64);
-  const args = new Args(EMPTY_BYTES);
+  const args = new Args(allocOwnBytes(parts.reduce((sum, { length }) => sum + length, 0)));
+  let at = 0;
   for (const part of parts) {
-    const sizeBytes = part.length;
-    const at = writer.reserve(sizeBytes);
-    if (typeof part === "string") writer.bytes.latin1Write(part, at, sizeBytes);
-    else part.copy(writer.bytes, at);
-    args.push(at, at + sizeBytes);
+    if (typeof part === "string") writeKey(args.bytes, at, part);
+    else copyInto(args.bytes, at, part, 0, part.length);
+    args.push(at, at + part.length);
+    at += part.length;
   }
-  args.bytes = writer.toBytes();
   return args;
 }

@@ -27,6 +27,7 @@ import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
 import { TransactionPlace } from "../protocol/transaction-place.js";
+import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
 import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
 
 import { MOVED } from "./moved-commands.js";
@@ -37,6 +38,7 @@ import { TransactionRunner, type TransactionRunnerParts } from "./transaction-ru
 
 export interface CoordinatorParts extends TransactionRunnerParts {
   readonly notifications: EventSink;
+  readonly versions: Pick<LogVersions, "canAllApply">;
 }
 
 export class Coordinator {
@@ -44,6 +46,7 @@ export class Coordinator {
   readonly #random: Random;
   readonly #cursors: ScanCursors;
   readonly #notifications: EventSink;
+  readonly #versions: CoordinatorParts["versions"];
   readonly #reads: SnapshotReads;
   readonly transactions: TransactionRunner;
   /** Commands between two steps of a transaction or of a read under its lock. */
@@ -55,6 +58,7 @@ export class Coordinator {
     this.#random = parts.random;
     this.#cursors = new ScanCursors();
     this.#notifications = parts.notifications;
+    this.#versions = parts.versions;
     this.transactions = new TransactionRunner(parts);
     this.#reads = new SnapshotReads({
       requests,
@@ -231,7 +235,8 @@ export class Coordinator {
       readTogether: (keys) => this.#reads.read(keys, route),
       place,
       onCommitted,
-      isKnownToAll: spec.needs !== undefined,
+      isPlain: spec.needs === undefined,
+      isKnownToAll: spec.needs !== undefined || this.#versions.canAllApply(TRANSACTIONS),
       findsKeys: spec.isStaged,
     });
     // Any other reply says why it was not committed. A script's own error comes with what it wrote before.

@@ -22,6 +22,8 @@ export interface Transaction {
   readonly place: TransactionPlace;
   /** Told when all partitions have voted yes: whoever acts from now on, acts after the transaction. */
   readonly onCommitted: () => void;
+  /** `MSET`, `RENAME` and their kin: it may read nothing, and waits for others no longer than any request. */
+  readonly isPlain: boolean;
   /** All nodes know version 7 of the log: its keys may be locked while it runs, and one partition commits it in one step. */
   readonly isKnownToAll: boolean;
 }

@@ -87,7 +87,8 @@ export class TransactionCommits {
   /** Keys from when they are prepared until their partitions have heard of the end. */
   readonly #underWay = new EndingKeys();
   /** Commits that all participants have confirmed, to be forgotten with the next ones. */
-  #confirmed: { readonly id: TransactionId; readonly parts: readonly Part[] }[] = [];
+  readonly #confirmed: { readonly id: TransactionId; readonly parts: readonly Part[] }[] = [];
+  #isForgetDue = false;
 
   constructor(requests: Requests, clock: Clock, random: Random, self: NodeId) {
     this.#requests = requests;
@@ -269,12 +270,20 @@ export class TransactionCommits {
 
   #forgetSoon(id: TransactionId, parts: readonly Part[]): void {
     this.#confirmed.push({ id, parts });
-    if (this.#confirmed.length > 1) return;
+    if (this.#isForgetDue) return;
+    this.#isForgetDue = true;
     this.#clock.after(FORGET_AFTER_MS, () => {
-      const confirmed = this.#confirmed;
-      this.#confirmed = [];
-      for (const each of confirmed) this.#send(TXN_FORGET, each.id, each.parts);
+      this.#isForgetDue = false;
+      for (const each of this.#confirmed.splice(0)) this.#send(TXN_FORGET, each.id, each.parts);
     });
+  }
+
+  /** In a row of transactions on the same partitions each is forgotten with the next, in the same entries of their logs. */
+  #forgetWith(groups: readonly GroupId[]): void {
+    const last = this.#confirmed.at(-1);
+    if (last === undefined || !last.parts.every(({ group }) => groups.includes(group))) return;
+    this.#confirmed.pop();
+    this.#send(TXN_FORGET, last.id, last.parts);
   }
 
   /** Some partition may or may not have voted: it is asked again, and says no unless it has. */
@@ -316,6 +325,7 @@ export class TransactionCommits {
     hold?: Hold,
   ): Promise<Reply[]> {
     const participants = groupsOf(parts);
+    this.#forgetWith(participants);
     return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
       const holder =
         hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;

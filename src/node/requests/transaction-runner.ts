@@ -68,8 +68,7 @@ export class TransactionRunner {
 
   /** The command's reply. Rejects with `MinikeyError`, or has one for a reply. */
   async run(transaction: Transaction): Promise<Reply> {
-    // Of commands that all nodes have to know, next to none only writes.
-    const writes = transaction.isKnownToAll ? undefined : this.#blindWritesOf(transaction);
+    const writes = transaction.isPlain ? this.#blindWritesOf(transaction) : undefined;
     if (writes === undefined) return await this.#queueOf(transaction.route).run(transaction);
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();

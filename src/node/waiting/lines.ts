@@ -40,10 +40,8 @@ class GroupLines implements AwaitedKeys {
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   written = new Set<Key>();
-  /** Of the keys that readers of streams wait for: as of the last write. */
+  /** Of the keys that readers of streams wait for: as it was when they were called last. */
   readonly #progress = new Map<Key, string>();
-  /** Of the keys that were written, those whose readers may find something now. */
-  readonly advanced = new Set<Key>();
   readonly #onWritten: () => void;
 
   constructor(id: GroupId, view: StoreView, onWritten: () => void) {
@@ -52,16 +50,20 @@ class GroupLines implements AwaitedKeys {
     this.#onWritten = onWritten;
   }
 
+  /** Reads nothing: in the middle of a transaction's writes a record may lead to pages that are not there. */
   noteWrite(key: Key): void {
     if (!this.keys.has(key)) return;
     this.written.add(key);
-    const before = this.#progress.get(key);
-    if (before !== undefined) {
-      const progress = streamProgress(this.view, key);
-      this.#progress.set(key, progress);
-      if (progress !== before) this.advanced.add(key);
-    }
     this.#onWritten();
+  }
+
+  /** Whether readers of the stream may find something that they did not when this was asked last. */
+  hasAdvanced(key: Key): boolean {
+    const before = this.#progress.get(key);
+    if (before === undefined) return false;
+    const progress = streamProgress(this.view, key);
+    this.#progress.set(key, progress);
+    return progress !== before;
   }
 
   lineOf({ key, type }: Pick<Place, "key" | "type">): Line {
@@ -172,7 +174,7 @@ export class Lines {
       group.written = new Set();
       for (const key of written) {
         this.#callFor(group, key);
-        if (group.advanced.delete(key)) this.#callReaders(group, key);
+        if (group.hasAdvanced(key)) this.#callReaders(group, key);
       }
     }
   }
@@ -197,11 +199,7 @@ export class Lines {
   /** All of the partition's data has been replaced. */
   onReplaced(id: GroupId): void {
     const group = this.#groups.get(id);
-    if (group === undefined) return;
-    for (const key of group.keys.keys()) {
-      group.advanced.add(key);
-      group.noteWrite(key);
-    }
+    if (group !== undefined) for (const key of group.keys.keys()) group.noteWrite(key);
   }
 
   /** From time to time: partitions that are gone, and clients that do not come when they are called. */

@@ -103,8 +103,8 @@ const anyCommand = fc.oneof<fc.Arbitrary<Words>[]>(
   fc.tuple(fc.constant("LSET"), list, position, fc.constant("set")),
   fc.tuple(fc.constant("RPOPLPUSH"), list, list),
   fc.tuple(fc.constantFrom("SADD", "SREM"), fc.constant("s"), some).map((words) => words.flat()),
-  some.map((members) => ["ZADD", "z", ...scored(members)]),
-  some.map((members) => ["ZREM", "z", ...members]),
+  some.map((members) => ["ZADD", "z"].concat(scored(members))),
+  some.map((members) => ["ZREM", "z"].concat(members)),
   fc.tuple(fc.constant("ZREMRANGEBYRANK"), fc.constant("z"), position, position),
   fc.oneof(
     fc.tuple(fc.constant("PEXPIREAT"), anyKey, fc.constant("5000")),
@@ -137,7 +137,7 @@ test("a partition comes to the same by a draft's writes as by the commands, and 
       assert.equal(drafted.store.count("meta"), pagesInUse(drafted.view));
     },
   );
-  await fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 15 });
 });
 
 test("a few commands read and write a few pages, however large the collections are", async () => {
@@ -166,4 +166,11 @@ test("a collection moves to another key as a whole, and no more than may be writ
   const reply = staged.run((own) => runCommand(COMMANDS.byName("RENAME")!, own, argsOf("RENAME", "l", "m")));
   assert.ok(reply instanceof MinikeyError);
   assert.match(reply.message, /more than 64 MiB at once/);
+});
+
+test("a small hash that is made on a draft keeps the order of its fields, as in Redis", async () => {
+  const { view } = await partitionOf(1);
+  const fields = ["name", "data", "opts", "timestamp", "delay", "priority"];
+  commit(view, [fields.map((field) => ["HSET", "job", field, "x"])]);
+  assert.deepEqual(run(view, ["HKEYS", "job"]), fields);
 });

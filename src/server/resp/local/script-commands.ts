@@ -48,11 +48,10 @@ export function beginEvaluation(
     isReadOnly,
     refusal: (spec, asked) => access.refusal(principal, spec, asked, context),
   });
-  const rest = Array.from({ length: args.count - 3 }, (_, i) =>
-    args.bytes.subarray(args.start(i + 3), args.end(i + 3)),
-  );
+  const words: (string | Bytes)[] = [SCRIPT_RUN.name, String(run)];
+  for (let i = 2; i < args.count; i += 1) words.push(args.bytes.subarray(args.start(i), args.end(i)));
   return {
-    args: makeArgs([SCRIPT_RUN.name, String(run), args.text(2), ...rest]),
+    args: makeArgs(words),
     finish(reply) {
       const publications = scripts.end(run);
       // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.

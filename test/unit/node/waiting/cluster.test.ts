@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext, plain } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { ProtocolReply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
@@ -130,6 +131,22 @@ test("a wait ends in time, also while nobody leads, and finds what was there bef
   await ask(cluster, sim, ["RPUSH", "jobs", "2"]);
   await until(cluster, "whoever waits has it", () => answers.length === 4);
   assert.deepEqual(answers[3], ["jobs", "2"]);
+});
+
+test("a reader hears of a transaction that adds to a large stream twice", async () => {
+  const cluster = await startedCluster();
+  const [sim] = cluster.nodes;
+  const add = (...ids: readonly number[]) => {
+    const commands = ids.map((id) => ["XADD", "events", `${id}-1`, "text", "x".repeat(400)]);
+    return ask(cluster, sim, transactionWords(commands, NOTHING_WATCHED));
+  };
+  await add(1, 2, 3, 4, 5, 6);
+  const heard: unknown[] = [];
+  wait(sim, ["XREAD", "BLOCK", "0", "STREAMS", "events", "$"], (answer) => heard.push(entriesIn(answer)));
+  await pass(cluster, 500);
+  await add(7, 8);
+  await until(cluster, "the reader has heard", () => heard.length > 0);
+  assert.deepEqual(JSON.stringify(heard).match(/\d+-1/g), ["7-1", "8-1"]);
 });
 
 test("readers of a stream all get what comes, and each entry goes to one consumer of a group", async () => {
