@@ -34,6 +34,10 @@ export async function runFiles(files) {
   const following = catchNextHook();
   // Not above: it makes its hook as soon as it has a test.
   const { describe } = await import("node:test");
+  let onAllRead;
+  const allRead = new Promise((resolve) => {
+    onAllRead = resolve;
+  });
   for (const { url, source } of files) {
     await new Promise((onRead) => {
       describe(source, async () => {
@@ -42,10 +46,13 @@ export async function runFiles(files) {
         } finally {
           onRead();
         }
+        // Reading a file holds up the event loop, for seconds on a slow machine: no test is to run meanwhile.
+        await allRead;
       });
     });
   }
   following()?.disable();
+  onAllRead();
 }
 
 /** Returns what tells the next hook that anybody makes. */

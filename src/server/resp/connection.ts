@@ -502,10 +502,10 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
     this.session.blocked?.leave();
   }
 
-  /** From time to time until it has left. `isSilent`: it has asked nothing for a while. */
+  /** From time to time until it has left. `isSilent`: it has asked nothing for a while. The library is told anyway. */
   leaveSoon(isSilent: boolean): void {
     if (this.#leaving !== "soon") return;
-    if (this.#output !== undefined) this.#host.flushLater(this);
+    if (this.#output !== undefined || goesByItself(this.session)) this.#host.flushLater(this);
     else if (isSilent && this.#isQuiet) {
       this.#leaving = "no";
       this.finish();

@@ -147,3 +147,18 @@ test("the library is told, and answered until it goes by itself", async () => {
   library.close();
   await ended(left);
 });
+
+test("a library that has been silent is told, too: its next command may be on its way", async () => {
+  const { server, clock, client, send, answer, ended } = await start();
+  const library = await client();
+  await library.call("HELLO", "3");
+  await library.call("CLIENT", "SETINFO", "LIB-NAME", "minikeydb");
+  clock.advance(1_000);
+  const left = server.leave();
+  assert.equal(await text(library), ">1\r\n$8\r\nSTOPPING\r\n");
+  await send(library, "INCR", "a");
+  answer();
+  assert.equal(await text(library), ":1\r\n");
+  library.close();
+  await ended(left);
+});
