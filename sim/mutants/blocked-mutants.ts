@@ -42,8 +42,8 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     name: "readers-called-for-any-write",
     mistake: "Readers of a stream are called for each write, also for that of a reader who found nothing.",
     file: "src/node/waiting/lines.ts",
-    text: "if (progress !== before) this.advanced.add(key);",
-    replacement: "this.advanced.add(key);",
+    text: "return progress !== before;",
+    replacement: "return true;",
     attack: BLOCKED,
   },
   {
