@@ -126,6 +126,8 @@ export class Container {
     const { pid } = this.#process;
     this.#pid = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"));
     const link = `v${address.split(".").at(-1)}`;
+    // The kernel takes its time to remove that of an earlier container. If it is there still after this, adding fails.
+    spawnSync("ip", ["link", "delete", link]);
     run(`ip link add ${link} type veth peer name eth0 netns ${this.#pid}; ip link set ${link} master hub up`);
     const inside = `ip link set lo up; ip addr add ${address}/24 dev eth0; ip link set eth0 up`;
     run(`nsenter --net=/proc/${this.#pid}/ns/net sh -ec "${inside}"`);
