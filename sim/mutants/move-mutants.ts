@@ -64,4 +64,12 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     replacement: "return isSettled || leaving.length > 0 ? {",
     attack: MOVES,
   },
+  {
+    name: "places-kept-for-other-replicas",
+    mistake: "Where the ring has a keyspace is not worked out anew when its number of replicas changes.",
+    file: "src/node/cluster/placement-planner.ts",
+    text: "if (known?.key === key) return known.places;",
+    replacement: "if (known?.places.length === partitions && this.#ring?.key === names) return known.places;",
+    attack: { scenario: "reshaped", options: { storage: "model" }, seedsMax: 20 },
+  },
 ];

@@ -120,6 +120,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       ],
     },
   },
+  reshaped: {
+    about: "short lives in which a node joins, others leave, and replicas and partitions change in number",
+    options: {
+      newcomers: 1,
+      durationMs: 3_000,
+      pauseMs: 150,
+      faults: [...SPLIT_FAULTS, "drain-by-turns", "leave"],
+      workloads: ["replica-counts", "splits", "registers", "transactions", "repeats", "expiring"],
+    },
+  },
   single: { about: "one node alone", options: { nodes: 1 } },
   five: { about: "five nodes, five replicas", options: { nodes: 5, replicas: 5 } },
   transfers: {

@@ -24,6 +24,7 @@ import { Publications } from "./publications.js";
 import { Queries } from "./queries.js";
 import { Registers } from "./registers.js";
 import { Repeats } from "./repeats.js";
+import { ReplicaCounts } from "./replica-counts.js";
 import { EventualScans, Scans } from "./scans.js";
 import { WorkQueues } from "./scripts/work-queues.js";
 import { Splits } from "./splits.js";
@@ -55,6 +56,8 @@ const collections = (settings: CollectionsSettings): WorkloadKind => ({
   make: () => new Collections(settings),
 });
 const types = Object.values(RULES);
+/** Keyspaces of fewer replicas than that may be lost with a disk. */
+const replicasMin = ({ mayLoseData }: WorkloadSettings): number => (mayLoseData ? 3 : 1);
 
 export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "levels", needsModel: true, make: ({ replicas }) => new Levels(replicas) },
@@ -93,6 +96,6 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "eventual-scans", isEventual: true, isSpecial: true, make: () => new EventualScans() },
   { name: "eventual-splits", isEventual: true, isSpecial: true, make: () => new Splits("eventual") },
   { name: "eventual-races", isEventual: true, isSpecial: true, make: () => new EventualRaces() },
-  // Keyspaces of fewer replicas than that may be lost with a disk.
-  { name: "keyspaces", make: ({ mayLoseData }) => new Keyspaces(mayLoseData ? 3 : 1) },
+  { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
+  { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
 ];
