@@ -131,6 +131,9 @@ await runMain(async () => {
   process.env.TMPDIR = scratch;
   // Some releases of Node.js keep what npm has compiled there.
   process.env.NODE_DISABLE_COMPILE_CACHE = "1";
+  // Node.js reads these certificates at every start, which can take longer than all else. Only npm may need them.
+  process.env.MINIKEYDB_TEST_REGISTRY_CA = process.env.NODE_EXTRA_CA_CERTS ?? "";
+  delete process.env.NODE_EXTRA_CA_CERTS;
   for (const suite of SUITES) {
     const files = testFiles(suite, words);
     if (files.length === 0) continue;

@@ -25,7 +25,7 @@ test("an installation from a git address has all that the command and the librar
   const address = `git+${pathToFileURL(repositoryRoot).href}`;
   const npm = spawn("npm", ["install", "--prefer-offline", "--no-audit", address], {
     cwd: directory,
-    env: gitEnvironment,
+    env: { NODE_EXTRA_CA_CERTS: process.env["MINIKEYDB_TEST_REGISTRY_CA"], ...gitEnvironment },
     stdio: ["ignore", "ignore", "pipe"],
   });
   let output = "";
