@@ -16,6 +16,7 @@ import type { Identity } from "../../src/node/cluster/identity.js";
 import { isPlacementSettled } from "../../src/node/cluster/placement-planner.js";
 import { isPublic } from "../../src/node/cluster/split-map.js";
 import { MinikeyNode } from "../../src/node/node.js";
+import type { NodeOptions } from "../../src/node/node-options.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
 import type { Logger } from "../../src/ports/logger.js";
 import { Connections } from "../../src/server/resp/connections.js";
@@ -51,8 +52,10 @@ export interface SimClusterOptions {
   /** Wall clocks are off by up to so much, each its own way, and another after each start. */
   readonly skewMs?: number;
   readonly requestTimeoutMs?: number;
-  /** As the product's option. */
+  /** As the node's own options. */
   readonly replaceAfterMs?: number | undefined;
+  readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;
+  readonly weighing?: NodeOptions["weighing"];
   /** What each message takes longer between two nodes, at most; 0 when absent. */
   readonly distanceMs?: number;
   /** Nothing or little unless given, so that snapshots are sent often. */
@@ -273,9 +276,9 @@ export class SimCluster {
       isPlacementSettled(map) &&
       keyspaces.every(isPublic) &&
       members.every(({ isDraining }) => isDraining !== true) &&
-      keyspaces.every(({ placement, partitions, replicas, id }) =>
+      keyspaces.every(({ placement, partitions, replicas, weights, id }) =>
         this.#ring
-          .place({ partitions, replicas, salt: id })
+          .place({ partitions, replicas, weights, salt: id })
           .every((wanted, partition) => wanted.every((one) => placement[partition].includes(one))),
       )
     );
@@ -404,9 +407,9 @@ export class SimCluster {
         valueBytesMax: VALUE_BYTES_MAX,
         readMode: this.#options.readMode ?? "quorum",
         requestTimeoutMs: this.requestTimeoutMs,
-        ...(this.#options.replaceAfterMs === undefined
-          ? {}
-          : { replaceAfterMs: this.#options.replaceAfterMs }),
+        replaceAfterMs: this.#options.replaceAfterMs,
+        ...this.#options.silences,
+        weighing: this.#options.weighing,
         logBytesKept: this.#options.logBytesKept ?? (this.#options.seed % 2) * LOG_BYTES_KEPT,
         unsavedBytesMax: this.#options.unsavedBytesMax ?? UNSAVED_BYTES_MAX,
         ...(this.eventual?.settings.hintsMax === undefined

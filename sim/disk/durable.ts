@@ -292,6 +292,10 @@ export class SimEngine implements StorageEngine {
     return { usedBytes: sizeOfGroups(this.#open, isMeant).meant, freeBytes: this.freeBytes };
   }
 
+  roomBytes(): number {
+    return this.freeBytes;
+  }
+
   memoryBytes(): number {
     return this.unsavedBytes();
   }

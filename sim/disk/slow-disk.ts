@@ -158,6 +158,7 @@ export function inspected(engine: StorageEngine): InspectedEngine {
     uncheckpointedBytes: () => BYTES_COUNTED_AS * engine.uncheckpointedBytes(),
     unsavedBytes: () => BYTES_COUNTED_AS * engine.unsavedBytes(),
     diskRoom: (isMeant) => engine.diskRoom(isMeant),
+    roomBytes: () => engine.roomBytes(),
     memoryBytes: () => engine.memoryBytes(),
     close: () => engine.close(),
   };

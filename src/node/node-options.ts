@@ -9,10 +9,12 @@ import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import type { RecoveryReport, WriteAheadLog } from "../storage/log/types.js";
 import { type ClusterMap, foundingMap } from "./cluster/cluster-map.js";
+import type { Silences } from "./cluster/cluster-view.js";
 import type { KnownMembers } from "./cluster/known-members.js";
+import type { WeighingRules } from "./cluster/weights.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 
-export interface NodeOptions {
+export interface NodeOptions extends Silences {
   /** The members before this node has read the map, itself included. */
   readonly known: KnownMembers;
   /** Where peers reach this node: `host:port`. */
@@ -27,7 +29,9 @@ export interface NodeOptions {
   readonly readMode: "quorum" | "lease";
   readonly requestTimeoutMs: number;
   /** A member's replicas are made anew elsewhere when it was not heard for so long; left out: 10 minutes. */
-  readonly replaceAfterMs?: number;
+  readonly replaceAfterMs?: number | undefined;
+  /** When a large partition counts for several; left out: from 64 MiB on, after 5 minutes. */
+  readonly weighing?: WeighingRules | undefined;
   /** Bytes of all groups' logs kept in memory for followers that come back soon. */
   readonly logBytesKept: number;
   /** Of writes that the disk engine has not saved yet, in memory: beyond, writes wait for it. */

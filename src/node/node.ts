@@ -74,8 +74,6 @@ import { Ticker } from "./ticker.js";
 import { groupForWaiting } from "./waiting/group-for-waiting.js";
 import { Waits } from "./waiting/waits.js";
 
-const REPLACE_AFTER_MS = 600_000;
-
 export class MinikeyNode implements Database {
   readonly #options: NodeOptions;
   readonly #parts: NodeParts;
@@ -148,7 +146,7 @@ export class MinikeyNode implements Database {
       identity: () => this.#bootstrap.identity,
       onFatal: parts.onFatal,
     });
-    this.#view = new ClusterView(clock);
+    this.#view = new ClusterView(clock, options);
     const nodes = () => this.#reconciler.map.members;
     const map = () => this.#reconciler.map;
     const versions = new LogVersions({ self: this.#self, clock, transport, map });
@@ -289,6 +287,7 @@ export class MinikeyNode implements Database {
     this.#reports = new Reports({
       ...{ ...parts, self: this.#self, versions, view: this.#view, time: this.#time, groups: this.#groups },
       ...{ reconciler: this.#reconciler, requests: this.#requests, notifications: this.notifications },
+      eventual: this.#eventual.replicas,
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.#abandoned = new AbandonedTransactions({
@@ -326,15 +325,8 @@ export class MinikeyNode implements Database {
     this.#firstElections = new FirstElections(this.#groups, clock, this.#isUp);
     this.#lastHandOver = new LastHandOver(this.#groups, clock, this.#isUp, () => this.#reports.leave());
     this.#moves = new ReplicaMoves({
-      self: this.#self,
-      clock,
-      logger,
-      groups: this.#groups,
-      view: this.#view,
-      versions,
-      reconciler: this.#reconciler,
-      replaceAfterMs: options.replaceAfterMs ?? REPLACE_AFTER_MS,
-      eventual: this.#eventual,
+      ...{ ...options, self: this.#self, clock, logger, versions, view: this.#view },
+      ...{ groups: this.#groups, reconciler: this.#reconciler, eventual: this.#eventual },
     });
     this.#configurations = new ConfigurationChanges({
       groups: this.#groups,
@@ -529,6 +521,7 @@ export class MinikeyNode implements Database {
   readonly sampleKeys: Database["sampleKeys"] = (keyspace) =>
     sampleStored(this.#statusSource(), keyspace, this.#parts.random);
   readonly measures: Database["measures"] = () => measure(this.#groups, this.#eventual.replicas);
+  readonly moves: Database["moves"] = () => this.#moves.info();
   readonly dropKeyspace: Database["dropKeyspace"] = async (name) => await this.#keyspaces.drop(name);
   readonly splitKeyspace: Database["splitKeyspace"] = async (...to) => await this.#keyspaces.split(...to);
   readonly cancelSplit: Database["cancelSplit"] = async (...to) => await this.#keyspaces.cancelSplit(...to);

@@ -6,9 +6,11 @@
 import { type GroupId, memberNumberOf, type NodeId, type ReplicaId } from "../core/ids.js";
 import type { Clock } from "../ports/clock.js";
 import type { Logger } from "../ports/logger.js";
+import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
+import { OwnSizes, type SizedReplica } from "./cluster/own-sizes.js";
 import type { NotificationSetting } from "./notifications/notification-setting.js";
 import { encodeNoteFrame } from "./protocol/peer-frames.js";
 import { ClusterTime } from "./replication/cluster-time.js";
@@ -36,6 +38,8 @@ export interface ReportsParts {
   readonly time: ClusterTime;
   readonly versions: LogVersions;
   readonly groups: Groups;
+  readonly eventual: { all(): Iterable<SizedReplica> };
+  readonly diskEngine: Pick<StorageEngine, "roomBytes">;
   readonly reconciler: MapReconciler;
   readonly requests: Requests;
   readonly notifications: Pick<NotificationSetting, "version" | "follow" | "onTold">;
@@ -45,6 +49,7 @@ export interface ReportsParts {
 export class Reports {
   readonly #parts: ReportsParts;
   readonly #watch: SlowWatch;
+  readonly #sizes: OwnSizes;
   readonly #upSinceMs = new Map<NodeId, number>();
   #reportedMs = Number.NEGATIVE_INFINITY;
   #balancedMs = Number.NEGATIVE_INFINITY;
@@ -55,6 +60,7 @@ export class Reports {
   constructor(parts: ReportsParts) {
     this.#parts = parts;
     this.#watch = new SlowWatch(parts);
+    this.#sizes = new OwnSizes(parts.clock);
     parts.notifications.follow(() => this.reportSoon());
   }
 
@@ -87,6 +93,7 @@ export class Reports {
     this.#upSinceMs.set(peer, this.#parts.clock.monotonicMs());
     this.#parts.view.onHeard(peer);
     this.#parts.time.onUp(peer);
+    this.#sizes.tellAll();
     this.reportSoon();
   }
 
@@ -123,18 +130,33 @@ export class Reports {
   #report(): void {
     const { self, clock, view, versions, groups, reconciler, transport } = this.#parts;
     this.#reportedMs = clock.monotonicMs();
-    const report = view.report(groups, {
+    const state = {
       isSlow: this.#watch.isSlow,
       isLeaving: this.#isLeaving,
       logVersion: versions.own,
       mapEpoch: reconciler.map.epoch,
-    });
+    };
+    const report = { ...view.report(groups, state), ...this.#ofDisk() };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(
       JSON.stringify(notifyVersion === 0 ? report : { ...report, notifyVersion }),
     );
     for (const member of reconciler.map.members) if (member.id !== self) transport.send(member.id, frame);
+  }
+
+  #ofDisk(): Pick<Report, "sizes" | "freeBytes"> {
+    const { groups, eventual, diskEngine } = this.#parts;
+    const strong = Array.from(groups.all(), ({ id, store, receivedBytes }) => ({
+      group: id,
+      store,
+      receivedBytes,
+    }));
+    const freeBytes = diskEngine.roomBytes();
+    return {
+      sizes: this.#sizes.news([...strong, ...eventual.all()]),
+      freeBytes: Number.isFinite(freeBytes) ? freeBytes : undefined,
+    };
   }
 
   #balance(): void {

@@ -49,6 +49,8 @@ export interface StorageEngine {
   unsavedBytes(): number;
   /** About what the open groups of that kind take on disk, and what is free for more. */
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom;
+  /** The latter alone, which costs less. */
+  roomBytes(): number;
   /** Memory that its data takes: all of it, or what is not on disk yet. */
   memoryBytes(): number;
   close(): Promise<void>;

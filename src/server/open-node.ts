@@ -62,7 +62,9 @@ export interface NodeSettings {
   readonly valueBytesMax: number;
   readonly readMode: "quorum" | "lease";
   readonly requestTimeoutMs: number;
-  /** As the node's own option. */
+  /** As the node's own options. */
+  readonly suspectAfterMs?: number;
+  readonly inactiveAfterMs?: number;
   readonly replaceAfterMs?: number;
   readonly version: string;
   /** Throw away what is here, once the cluster can do without it, and fetch it again from the other replicas. */
@@ -189,7 +191,9 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       valueBytesMax: settings.valueBytesMax,
       readMode: settings.readMode,
       requestTimeoutMs: settings.requestTimeoutMs,
-      ...(settings.replaceAfterMs === undefined ? {} : { replaceAfterMs: settings.replaceAfterMs }),
+      suspectAfterMs: settings.suspectAfterMs,
+      inactiveAfterMs: settings.inactiveAfterMs,
+      replaceAfterMs: settings.replaceAfterMs,
       logBytesKept: LOG_BYTES_KEPT,
       unsavedBytesMax: unsavedBytesMax(),
       version: settings.version,

@@ -87,6 +87,8 @@ export async function startServer(
     valueBytesMax: config.maxValueSize,
     readMode: config.readMode,
     requestTimeoutMs: host === undefined ? REQUEST_TIMEOUT_MS : PROGRAM_REQUEST_TIMEOUT_MS,
+    suspectAfterMs: 1_000 * config.suspectAfter,
+    inactiveAfterMs: 1_000 * config.inactiveAfter,
     replaceAfterMs: 1_000 * config.replaceAfter,
     version: VERSION,
     rebuild: config.rebuild,

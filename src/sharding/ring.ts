@@ -8,6 +8,8 @@
  * and 256 partitions: at most 1.20 times the mean on any of 4 to 20 nodes, for 1.0 to 1.2 times the moves of an
  * ideal placement when one joins.
  *
+ * A partition may count for several. The heaviest are placed first, and the others go to the nodes that have room left.
+ *
  * Nodes in one zone may fail together, so that a partition's replicas are spread over the zones first: a small zone
  * then holds more than the mean.
  *
@@ -34,6 +36,8 @@ export interface PlacementOptions {
   readonly replicas: number;
   /** So that the partitions of different keyspaces do not gather on the same nodes. */
   readonly salt: KeyspaceId;
+  /** By partition, for how many it counts; left out for one. */
+  readonly weights?: Readonly<Record<number, number>> | undefined;
   readonly virtualNodes?: number;
   /** Of nodes that may fail together; one that is left out is in a zone of its own. */
   readonly zones?: ReadonlyMap<NodeId, string>;
@@ -67,19 +71,28 @@ export class Ring {
     partitions,
     replicas,
     salt,
-  }: Pick<PlacementOptions, "partitions" | "replicas" | "salt">): NodeId[][] {
+    weights = {},
+  }: Pick<PlacementOptions, "partitions" | "replicas" | "salt" | "weights">): NodeId[][] {
     const nodes = this.#nodes;
     const count = Math.min(replicas, nodes.length);
-    const loadMax = Math.ceil((LOAD_FACTOR * partitions * count) / nodes.length);
+    const all = Array.from({ length: partitions }, (_, partition) => ({
+      partition,
+      weight: weights[partition] ?? 1,
+    }));
+    const allWeight = all.reduce((sum, { weight }) => sum + weight, 0);
+    const fill = Math.ceil((LOAD_FACTOR * allWeight * count) / nodes.length);
     const loads = new Map(nodes.map((node) => [node, 0]));
     assert(loads.size === nodes.length, "a node is named twice");
-    return Array.from({ length: partitions }, (_, partition) => {
+    const placement = all.map((): NodeId[] => []);
+    for (const { partition, weight } of all.sort((a, b) => b.weight - a.weight)) {
       const token = tokenOf(`partition ${salt}/${partition}`);
       const candidates = nodesClockwise(this.#points, token, nodes.length);
+      const loadMax = fill - weight + 1;
       const chosen = chooseReplicas({ candidates, replicas: count, loads, loadMax, zoneOf: this.#zoneOf });
-      for (const node of chosen) loads.set(node, loads.get(node)! + 1);
-      return chosen;
-    });
+      for (const node of chosen) loads.set(node, loads.get(node)! + weight);
+      placement[partition] = chosen;
+    }
+    return placement;
   }
 }
 
@@ -88,6 +101,7 @@ interface Choice {
   readonly candidates: readonly NodeId[];
   readonly replicas: number;
   readonly loads: ReadonlyMap<NodeId, number>;
+  /** With that much a node has no room for this partition. */
   readonly loadMax: number;
   readonly zoneOf: (node: NodeId) => string;
 }

@@ -29,6 +29,14 @@ export function diskRoomContract(open: (directory: string) => Promise<StorageEng
     look();
     await engine.checkpoint();
     look();
-    assert.ok(engine.diskRoom(() => true).freeBytes > 0);
+    assert.ok(engine.diskRoom(() => true).freeBytes > 0 && engine.roomBytes() > 0);
+  });
+
+  it("counts the pages of large collections, too", async (t) => {
+    const engine = await open(makeTempDir(t));
+    t.after(() => engine.close());
+    const store = await engine.openGroup(groupId(1));
+    for (let i = 0; i < 100; i += 1) store.put("meta", `page ${i}`, storedValue("x".repeat(1000)));
+    assert.ok(engine.diskRoom(() => true).usedBytes > 90_000);
   });
 }

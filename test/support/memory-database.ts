@@ -405,6 +405,7 @@ export class MemoryDatabase implements Database {
 
   // --- The rest of a database ---
 
+  readonly moves = () => undefined;
   readonly members = {
     drain: async (): Promise<void> => await hasNoMembers(),
     remove: async (): Promise<void> => await hasNoMembers(),

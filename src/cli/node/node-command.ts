@@ -118,9 +118,7 @@ async function untilEmpty(channel: Channel, id: string): Promise<void> {
       shown = node.replicas;
       shownMs = nowMs;
     } else if (nowMs - shownMs >= TELL_AFTER_MS) {
-      note(
-        `${id}: none has moved for a while; \`minikey status\` shows which partitions lack a leader or a node`,
-      );
+      note(`${id}: none has moved for a while; \`minikey status\` shows what holds them up`);
       shownMs = nowMs;
     }
     await delay(LOOK_AGAIN_MS);

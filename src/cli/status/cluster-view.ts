@@ -5,6 +5,7 @@
  */
 import type { BackupSchedule } from "../../server/backup/schedule.js";
 import { type Formats, mergeFormats } from "./formats.js";
+import type { MovesView } from "./moves.js";
 import { mergeReplication, type ReplicationStatus, type ReplicationView } from "./replication.js";
 
 /** The part of `GET /cluster` that the command line uses. */
@@ -39,6 +40,8 @@ export interface NodeView {
   readonly replication: readonly ReplicationView[];
   /** That the cluster takes by itself; left out when it takes none. */
   readonly backups?: BackupSchedule;
+  /** Left out when every replica is in its place. */
+  readonly moves?: MovesView;
 }
 
 export interface PartitionView {
@@ -82,6 +85,7 @@ export interface ClusterView {
   readonly keyspaces: readonly KeyspaceStatus[];
   readonly partitions: readonly PartitionView[];
   readonly backups?: BackupSchedule;
+  readonly moves?: MovesView;
 }
 
 export type KeyspaceStatus = NodeView["keyspaces"][number] & {
@@ -135,6 +139,7 @@ export function mergeViews(
     }),
     partitions,
     ...(newest.backups === undefined ? {} : { backups: newest.backups }),
+    ...(newest.moves === undefined ? {} : { moves: newest.moves }),
   };
 }
 

@@ -16,6 +16,7 @@ import {
   type NodeView,
 } from "./cluster-view.js";
 import { describeUpgrade } from "./formats.js";
+import { describeCopy, describeMoves } from "./moves.js";
 import { describeLag, describeRepair } from "./replication.js";
 
 export interface StatusFlags extends Omit<EndpointFlags, "connect"> {
@@ -129,8 +130,9 @@ function describe(view: ClusterView, verbose: boolean): string {
     (without === 0 ? "" : ` · ${without} eventual, which need none`);
   const upgrade = view.formats && describeUpgrade(view.formats);
   const parts = [
-    `cluster ${view.clusterId} · ${up} of ${view.nodes.length} nodes up · ${partitions}${describeMoves(view)}`,
+    `cluster ${view.clusterId} · ${up} of ${view.nodes.length} nodes up · ${partitions}`,
     ...(upgrade === undefined ? [] : [upgrade]),
+    ...(view.moves === undefined ? [] : describeMoves(view.moves, describeSeconds)),
     nodeTable(view),
     ...view.nodes.flatMap(describeProblem),
     keyspaceTable(view),
@@ -151,11 +153,6 @@ export function describeBackups(schedule: BackupSchedule, nowMs: number): string
       : `the last ${ago(last.takenAtMs)} on ${last.node}: ${last.file}, ${last.keys.toLocaleString("en")} keys`;
   const failed = failure && `\nBACKUP FAILED ${ago(failure.atMs)} on ${failure.node}: ${failure.message}`;
   return `backups every ${describeSeconds(everySeconds)} in ${directory} · ${latest}${failed ?? ""}`;
-}
-
-function describeMoves({ partitions }: ClusterView): string {
-  const moving = partitions.filter(({ leaving = [] }) => leaving.length > 0).length;
-  return moving === 0 ? "" : ` · ${moving} on the way to other nodes (--verbose)`;
 }
 
 const newTable = (head: string[]): Table.Table => new Table({ head, style: { head: [], border: [] } });
@@ -210,8 +207,17 @@ function replicationTable(keyspaces: readonly KeyspaceStatus[]): string {
 
 function partitionTable(view: ClusterView): string {
   const keyspaces = new Map(view.keyspaces.map((one) => [one.id, one]));
-  const table = newTable(["keyspace", "partition", "slots", "leader", "replicas (lag)"]);
+  const copies = view.moves?.copies;
+  const table = newTable([
+    "keyspace",
+    "partition",
+    "slots",
+    "leader",
+    "replicas (lag)",
+    ...(copies ? ["moves to"] : []),
+  ]);
   for (const { keyspace, partition, slots, leader, replicas, leaving = [] } of view.partitions) {
+    const own = copies?.filter((copy) => copy.keyspace === keyspace && copy.partition === partition);
     table.push([
       keyspaces.get(keyspace)?.name ?? keyspace,
       partition,
@@ -223,6 +229,7 @@ function partitionTable(view: ClusterView): string {
         )
         .concat(leaving.map((node) => `${node} leaves`))
         .join(" "),
+      ...(own === undefined ? [] : [own.map(describeCopy).join(", ")]),
     ]);
   }
   return table.toString();

@@ -1,6 +1,6 @@
 /** What is wrong with the cluster, if anything, in sentences, each with what to do about it. */
 import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
-import { counted, listed } from "../parts/units.js";
+import { bytes, counted, duration, listed } from "../parts/units.js";
 
 export interface Finding {
   readonly weight: "bad" | "warning" | "note";
@@ -25,6 +25,7 @@ export function healthOf(cluster: ClusterAnswer): Health {
     ...missingNodes(cluster, away),
     ...ownState(cluster),
     ...failedBackup(cluster),
+    ...newCopies(cluster),
     ...fewCopies(cluster),
     ...movements(cluster),
   ];
@@ -109,16 +110,25 @@ function* fewCopies({ members, keyspaces }: ClusterAnswer): Iterable<Finding> {
   };
 }
 
-function* movements(cluster: ClusterAnswer): Iterable<Finding> {
-  const moving = cluster.partitions.filter(
-    ({ replicas, leaving }) => leaving.length > 0 || replicas.some(({ role }) => role === "learner"),
-  );
-  if (moving.length > 0) {
+function* newCopies({ moves }: ClusterAnswer): Iterable<Finding> {
+  if (moves === undefined) return;
+  const { copies, secondsLeft } = moves;
+  for (const node of new Set(copies.filter(({ state }) => state === "no-room").map(({ to }) => to))) {
     yield {
-      weight: "note",
-      text: `${counted(moving.length, "partition is", "partitions are")} being copied to another node.`,
+      weight: "warning",
+      text: `The disk of ${node} has no room for a copy that it is to hold.`,
+      advice: "Free some there, or add a node: the copy is made as soon as it can be.",
     };
   }
+  const leftBytes = copies.reduce((sum, copy) => sum + copy.bytes - copy.copiedBytes, 0);
+  const time = secondsLeft === null ? "" : `, in about ${duration(secondsLeft)}`;
+  yield {
+    weight: "note",
+    text: `${counted(copies.length, "partition is", "partitions are")} being copied to another node: ${bytes(leftBytes)} to go${time}.`,
+  };
+}
+
+function* movements(cluster: ClusterAnswer): Iterable<Finding> {
   for (const { id, draining, replicas } of cluster.members) {
     if (!draining) continue;
     const advice = replicas === 0 ? { advice: `It can leave now: minikey node remove ${id}` } : {};

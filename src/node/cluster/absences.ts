@@ -4,27 +4,26 @@
  */
 import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
-
-/** Between two looks; more than that was not spent listening. */
-const LOOK_MS_MAX = 1_000;
+import { ListeningTime } from "./listening-time.js";
 
 export class Absences {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #silentMs = new Map<NodeId, number>();
   /** When this node first knew of each. */
   readonly #knownSinceMs = new Map<NodeId, number>();
-  #lookedMs: number;
+  readonly #listened: ListeningTime;
+  #lookedMs = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
-    this.#lookedMs = clock.monotonicMs();
+    this.#listened = new ListeningTime(clock);
   }
 
   /** From time to time, more often than once a second. */
   look(members: readonly NodeId[], isHeard: (node: NodeId) => boolean): void {
     const nowMs = this.#clock.monotonicMs();
-    const passedMs = Math.min(LOOK_MS_MAX, nowMs - this.#lookedMs);
-    this.#lookedMs = nowMs;
+    const passedMs = this.#listened.nowMs() - this.#lookedMs;
+    this.#lookedMs += passedMs;
     for (const node of this.#silentMs.keys()) {
       if (members.includes(node)) continue;
       this.#silentMs.delete(node);

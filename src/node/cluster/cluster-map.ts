@@ -70,6 +70,8 @@ export interface Keyspace {
   readonly founders: Readonly<Record<NodeId, ReplicaId>>;
   /** By partition; those that never changed are left out. */
   readonly moved?: Readonly<Record<number, MovedPartition>>;
+  /** By partition, for how many it counts on the ring (weights.ts); left out for one. */
+  readonly weights?: Readonly<Record<number, number>>;
   /** What it was before it was split, the first first: its partitions begin with what they take over from the last. */
   readonly former?: readonly FormerPartitions[];
   /**

@@ -7,6 +7,8 @@ import { type GroupId, groupId, type NodeId, type ReplicaId, replicaId } from ".
 import type { Clock } from "../../ports/clock.js";
 import type { Groups } from "../replication/groups.js";
 import { LOG_VERSION } from "../replication/log-versions.js";
+import { ListeningTime } from "./listening-time.js";
+import { Sizes } from "./sizes.js";
 
 /** How a leader sees one of its groups. */
 export interface LedGroup {
@@ -42,6 +44,10 @@ export interface Report {
   readonly knowsPubSub?: boolean;
   /** The version of `notify-keyspace-events` that it has applied. Left out while that was never set. */
   readonly notifyVersion?: number;
+  /** `[group, bytes, …]` of some of its replicas. Left out by version 0.1.0. */
+  readonly sizes?: readonly number[];
+  /** On its disk. Left out where nobody can tell. */
+  readonly freeBytes?: number | undefined;
 }
 
 interface Known extends LedGroup {
@@ -49,12 +55,25 @@ interface Known extends LedGroup {
   readonly reportedMs: number;
 }
 
-/** Not heard from for so long: suspect, then inactive. */
-const SUSPECT_AFTER_MS = 1_500;
+/** Not heard from for so long, a node is suspect, and then inactive. */
+export interface Silences {
+  /** Left out: 2 s. */
+  readonly suspectAfterMs?: number | undefined;
+  /** Left out: 5 s. */
+  readonly inactiveAfterMs?: number | undefined;
+}
+
+const SUSPECT_AFTER_MS = 2_000;
 const INACTIVE_AFTER_MS = 5_000;
+/** A leader that has said so no longer ago is one still. */
+const LEADS_FOR_MS = 1_500;
 
 export class ClusterView {
+  readonly sizes = new Sizes();
   readonly #clock: Clock;
+  readonly #silences: Silences;
+  /** Read with each report, this node's own too. */
+  readonly #listened: ListeningTime;
   readonly #known = new Map<GroupId, Known>();
   readonly #heardMs = new Map<NodeId, number>();
   /** By their last reports. */
@@ -64,8 +83,10 @@ export class ClusterView {
   /** Whose connection broke, and who has not been heard since. */
   readonly #lost = new Set<NodeId>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, silences: Silences = {}) {
     this.#clock = clock;
+    this.#silences = silences;
+    this.#listened = new ListeningTime(clock);
   }
 
   /** The leader that was reported last, in the highest term. */
@@ -76,8 +97,7 @@ export class ClusterView {
   /** The same, when it said so lately: then a majority of the group is with it. */
   presentLeaderOf(group: GroupId): NodeId | undefined {
     const known = this.#known.get(group);
-    if (known === undefined || this.#clock.monotonicMs() - known.reportedMs > SUSPECT_AFTER_MS)
-      return undefined;
+    if (known === undefined || this.#clock.monotonicMs() - known.reportedMs > LEADS_FOR_MS) return undefined;
     return known.leader;
   }
 
@@ -87,9 +107,10 @@ export class ClusterView {
 
   stateOf(node: NodeId): "active" | "suspect" | "inactive" {
     const heardMs = this.#heardMs.get(node);
-    const silentMs = heardMs === undefined ? Number.POSITIVE_INFINITY : this.#clock.monotonicMs() - heardMs;
-    if (silentMs < SUSPECT_AFTER_MS && !this.#lost.has(node)) return "active";
-    return silentMs < INACTIVE_AFTER_MS ? "suspect" : "inactive";
+    const silentMs = heardMs === undefined ? Number.POSITIVE_INFINITY : this.#listened.nowMs() - heardMs;
+    const { suspectAfterMs = SUSPECT_AFTER_MS, inactiveAfterMs = INACTIVE_AFTER_MS } = this.#silences;
+    if (silentMs < suspectAfterMs && !this.#lost.has(node)) return "active";
+    return silentMs < inactiveAfterMs ? "suspect" : "inactive";
   }
 
   /** Those of `nodes` that are to lead nothing. None when too few others are left to gain anything by it. */
@@ -140,6 +161,7 @@ export class ClusterView {
     const news: GroupId[] = [];
     const nowMs = this.#clock.monotonicMs();
     this.onHeard(from);
+    this.sizes.onTold(from, report.sizes ?? [], report.freeBytes);
     if (report.slow === true) this.#slow.add(from);
     else this.#slow.delete(from);
     if (report.leaving === true) this.#leaving.add(from);
@@ -158,7 +180,7 @@ export class ClusterView {
   }
 
   onHeard(node: NodeId): void {
-    this.#heardMs.set(node, this.#clock.monotonicMs());
+    this.#heardMs.set(node, this.#listened.nowMs());
     this.#lost.delete(node);
   }
 
@@ -169,6 +191,7 @@ export class ClusterView {
 
   forget(group: GroupId): void {
     this.#known.delete(group);
+    this.sizes.forget(group);
   }
 
   /** Whoever leads next may do so in an earlier term than these. */
@@ -243,6 +266,8 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     logVersionKnown = 0,
     mapEpoch = 0,
     notifyVersion = 0,
+    sizes = [],
+    freeBytes = 0,
   } = note as Partial<Record<keyof Report, unknown>>;
   const areLearners = isListOf(learners, (each) => isListOf(each, isNumber));
   return (
@@ -252,7 +277,9 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(logVersion) &&
     isTime(logVersionKnown) &&
     isTime(mapEpoch) &&
-    isTime(notifyVersion)
+    isTime(notifyVersion) &&
+    isListOf(sizes, isTime) &&
+    isTime(freeBytes)
   );
 }
 

@@ -9,9 +9,11 @@ import type { Reply, Slice } from "../../commands/reply.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, partitionId } from "../../core/ids.js";
+import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import { overlappingPartitions, partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
+import { READY_CHANGES_MAX, tooLargeAmong } from "../partition/changed-collections.js";
 import { makeArgs, type NodeCommandSpec } from "../partition/node-commands.js";
 import {
   type CopiedKey,
@@ -38,6 +40,8 @@ export interface CopyHost {
   /** The split as the newest map here has it; undefined when there is none any more. */
   splitNow(): KeyspaceSplit | undefined;
   write(group: GroupId, command: NodeCommandSpec, words: Parameters<typeof makeArgs>[0]): Promise<Reply>;
+  /** The split is not to be, because of that collection. Rejects with `MinikeyError`. */
+  giveUp(key: Key): Promise<void>;
   /** This node's disk is behind: what can wait is to wait. */
   isPressed(): boolean;
   /** Carries the step out in its turn, so that clients notice little. `isUrgent`: changes come faster than steps. */
@@ -59,6 +63,8 @@ const SEALED_MS = 2;
 const RETRY_MS = 50;
 /** More changes that wait are copied without a rest. */
 const URGENT_CHANGES = 250;
+/** So many steps in a row, large collections may change while they are copied. Then it is taken never to end. */
+const OUTRUN_MAX = 3;
 
 export class PartitionCopy {
   readonly #group: CopiedGroup;
@@ -66,6 +72,7 @@ export class PartitionCopy {
   readonly #term: number;
   readonly #split: KeyspaceSplit;
   readonly #host: CopyHost;
+  #outrun = 0;
 
   constructor(group: CopiedGroup, partition: number, split: KeyspaceSplit, host: CopyHost) {
     this.#group = group;
@@ -155,7 +162,19 @@ export class PartitionCopy {
     if (replies.includes(LACKING)) return (await this.#tell(SPLIT_ANEW)) === DEPOSED;
     const reply = await this.#tell(SPLIT_COPIED, encodeProgress({ ...progress, taken }));
     if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
+    if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys);
     return reply === DEPOSED;
+  }
+
+  /** What has changed is copied while clients wait, in the end: that must not be much. */
+  async #giveUpIfOutrun({ changed }: SplitSource, copied: readonly CopiedKey[]): Promise<void> {
+    const { view } = this.#group.machine;
+    const again = copied.filter(({ key, entry }) => entry && isCollection(entry.type) && changed.has(key));
+    // Among many changes, the others are on their way out.
+    const keys = changed.size <= READY_CHANGES_MAX ? changed.keys() : again.map(({ key }) => key);
+    const key = again.length === 0 ? undefined : tooLargeAmong(keys, view);
+    this.#outrun = key === undefined ? 0 : this.#outrun + 1;
+    if (key !== undefined && this.#outrun >= OUTRUN_MAX) await this.#host.giveUp(key);
   }
 
   /** There may be many, and clients are not to wait for them when the new partitions take over. */

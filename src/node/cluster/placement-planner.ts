@@ -5,6 +5,7 @@
  * - A few at a time: so many that each node receives, and each leader sends, at once. What is under way is waited for,
  *   unless it cannot end since a node that was to receive it is gone, or is to be emptied itself; or unless it would end
  *   with an even number of votes, and further nodes can join in.
+ * - No node is given a partition that its disk has no room for.
  * - The ring gives the same places for the same members, so that a plan never goes back and forth.
  */
 import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
@@ -20,6 +21,15 @@ export interface PlannerView extends MemberStates {
   leaderOf(group: GroupId): NodeId | undefined;
   /** The nodes that are to hold the group and do not count yet; undefined while nobody leads it. */
   comingTo(group: GroupId): readonly NodeId[] | undefined;
+  /** For a replica of the group. */
+  hasRoom(node: NodeId, group: GroupId): boolean;
+}
+
+/** A replica that a node is to get. */
+export interface PlannedCopy {
+  readonly keyspace: Keyspace;
+  readonly partition: number;
+  readonly to: NodeId;
 }
 
 /** Partitions that a node takes over at once. */
@@ -29,9 +39,7 @@ const SENDING_MAX = 1;
 
 /** The same map when nothing is to be moved, or not yet. `places` spares work when it is the same each time. */
 export function planMoves(map: ClusterMap, view: PlannerView, places = new Places()): ClusterMap {
-  const changes = map.keyspaces.flatMap((keyspace) =>
-    view.canMove(keyspace) ? changesOf(map, keyspace, view, places) : [],
-  );
+  const changes = changesIn(map, view, places);
   if (changes.length === 0) return map;
   const traffic = new Traffic(map, view);
   let next = map;
@@ -42,6 +50,19 @@ export function planMoves(map: ClusterMap, view: PlannerView, places = new Place
   }
   return next;
 }
+
+/** Those that have not begun. */
+export function plannedCopies(map: ClusterMap, view: PlannerView, places: Places): PlannedCopy[] {
+  return changesIn(map, view, places).flatMap((change) =>
+    newNodesOf(change).map((to) => ({ keyspace: change.keyspace, partition: change.partition, to })),
+  );
+}
+
+const changesIn = (map: ClusterMap, view: PlannerView, places: Places): Change[] =>
+  map.keyspaces.flatMap((keyspace) => (view.canMove(keyspace) ? changesOf(map, keyspace, view, places) : []));
+
+const newNodesOf = ({ keyspace, partition, nodes }: Change): NodeId[] =>
+  nodes.filter((node) => !holdersIn(keyspace, partition).includes(node));
 
 /** The partitions of a keyspace that are not on the nodes that are to hold them. */
 function changesOf(map: ClusterMap, keyspace: Keyspace, view: PlannerView, places: Places): Change[] {
@@ -59,9 +80,9 @@ export class Places {
   #ring: { readonly key: string; readonly ring: Ring } | undefined;
   readonly #known = new Map<KeyspaceId, { readonly key: string; readonly places: readonly NodeId[][] }>();
 
-  of(members: readonly Member[], { id, partitions, replicas }: Keyspace): readonly NodeId[][] {
+  of(members: readonly Member[], { id, partitions, replicas, weights = {} }: Keyspace): readonly NodeId[][] {
     const names = members.map((member) => `${member.id} ${member.zone ?? ""}`).join("\n");
-    const key = `${partitions} ${replicas}\n${names}`;
+    const key = `${partitions} ${replicas} ${JSON.stringify(weights)}\n${names}`;
     const known = this.#known.get(id);
     if (known?.key === key) return known.places;
     if (this.#ring?.key !== names)
@@ -69,7 +90,7 @@ export class Places {
         key: names,
         ring: new Ring({ nodes: members.map((member) => member.id), zones: zonesOf(members) }),
       };
-    const places = this.#ring.ring.place({ partitions, replicas, salt: id });
+    const places = this.#ring.ring.place({ partitions, replicas, weights, salt: id });
     this.#known.set(id, { key, places });
     return places;
   }
@@ -97,8 +118,9 @@ function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: Pl
   if (nodes.some((node) => moved?.left.includes(node))) return false;
   // Whoever holds a replica that counts need not be there now.
   const isHeld = (node: NodeId) => before.includes(node) || moved?.leaving.includes(node) === true;
-  if (!nodes.every((node) => isHeld(node) || view.isActive(node))) return false;
   const group = groupOf(keyspace.id, partitionId(partition));
+  const canTake = (node: NodeId) => view.isActive(node) && view.hasRoom(node, group);
+  if (!nodes.every((node) => isHeld(node) || canTake(node))) return false;
   const coming = view.comingTo(group);
   // Without a leader nothing would happen but that more nodes had to be heard.
   if (coming === undefined) return false;
@@ -136,9 +158,9 @@ class Traffic {
   }
 
   /** Counts a change in, if the nodes that it concerns have room for it. */
-  admit({ keyspace, partition, nodes }: Change): boolean {
-    const coming = nodes.filter((node) => !holdersIn(keyspace, partition).includes(node));
-    const group = groupOf(keyspace.id, partitionId(partition));
+  admit(change: Change): boolean {
+    const coming = newNodesOf(change);
+    const group = groupOf(change.keyspace.id, partitionId(change.partition));
     const leader = this.#view.leaderOf(group);
     const isFull = coming.some((node) => (this.#receiving.get(node) ?? 0) >= RECEIVING_MAX);
     // To more nodes a leader may send what it is sending.

@@ -3,7 +3,7 @@
  *
  * - as the leader of a group, that the group does without the nodes that were leaving;
  * - of its own replicas, that they are deleted, and of those of eventual partitions, that they have come or may go;
- * - as the leader of the metadata group, which partitions move next.
+ * - as the leader of the metadata group, what partitions weigh, and which move next.
  *
  * All of it is written by what the newest map says, and only while that is the one that this node follows: whatever was
  * found to be so is so as of that map.
@@ -18,6 +18,7 @@ import {
 } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
+import type { MovesInfo } from "../protocol/database.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
 import { type LogVersions, MOVES } from "../replication/log-versions.js";
@@ -26,10 +27,12 @@ import { Absences } from "./absences.js";
 import type { ClusterMap, Keyspace } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { withArrived, withDeleted, withLeft } from "./moved-partitions.js";
+import { MoveWatch } from "./move-watch.js";
+import { holdersIn, withArrived, withDeleted, withLeft } from "./moved-partitions.js";
 import { Places, type PlannerView, planMoves } from "./placement-planner.js";
 import { isPinned } from "./split-map.js";
 import { metadataMembersIn, partitionMembers, untilThird } from "./wanted-members.js";
+import { type WeighingRules, Weights } from "./weights.js";
 
 export interface ReplicaMovesHost {
   readonly self: NodeId;
@@ -39,8 +42,9 @@ export interface ReplicaMovesHost {
   readonly view: ClusterView;
   readonly versions: LogVersions;
   readonly reconciler: MapReconciler;
-  /** Not heard for so long, a member's replicas are made anew elsewhere. */
-  readonly replaceAfterMs: number;
+  /** Not heard for so long, a member's replicas are made anew elsewhere; left out: 10 minutes. */
+  readonly replaceAfterMs?: number | undefined;
+  readonly weighing?: WeighingRules | undefined;
   /** While nobody can tell, eventual partitions stay where they are. */
   readonly eventual?: EventualMoves;
 }
@@ -79,6 +83,7 @@ interface News {
   readonly isPlanNew: boolean;
 }
 
+const REPLACE_AFTER_MS = 600_000;
 const PLAN_MS = 200;
 /** For a node that has joined to be heard, and given copies. */
 const JOINING_MS = 5_000;
@@ -91,12 +96,31 @@ export class ReplicaMoves {
     list: [],
   };
   readonly #places = new Places();
+  readonly #weights: Weights;
+  readonly #watch: MoveWatch;
   #plannedMs = Number.NEGATIVE_INFINITY;
   #isWriting = false;
 
   constructor(host: ReplicaMovesHost) {
     this.#host = host;
     this.#absences = new Absences(host.clock);
+    const { clock, logger, view } = host;
+    const sizeOf = (group: GroupId) => this.#sizeOf(group);
+    this.#weights = new Weights(clock, sizeOf, host.weighing);
+    this.#watch = new MoveWatch({
+      clock,
+      logger,
+      sizeOf,
+      sizes: view.sizes,
+      planner: this.#planner,
+      places: this.#places,
+    });
+  }
+
+  /** As `Database.moves`. */
+  info(): MovesInfo | undefined {
+    const { reconciler, versions } = this.#host;
+    return versions.canAllApply(MOVES) ? this.#watch.info(reconciler.map) : undefined;
   }
 
   /** Who is to be in a group that this node leads; undefined when the map does not know it. */
@@ -133,6 +157,8 @@ export class ReplicaMoves {
       (node) => this.#isActive(node),
     );
     if (this.#isWriting || map.epoch === 0 || !versions.canAllApply(MOVES)) return;
+    this.#watch.run(map, this.#leadsMap);
+    if (!this.#leadsMap) this.#weights.forget();
     const moves = this.#movesIn(map);
     const deleted = reconciler.hasFollowed ? moves.filter(({ left }) => left.includes(this.#host.self)) : [];
     const arrived = moves.filter(
@@ -142,7 +168,7 @@ export class ReplicaMoves {
     const departures = moves.flatMap((move) => this.#departureFrom(move) ?? []);
     const isPlanDue = this.#leadsMap && clock.monotonicMs() - this.#plannedMs >= PLAN_MS;
     if (isPlanDue) this.#plannedMs = clock.monotonicMs();
-    const isPlanNew = isPlanDue && planMoves(map, this.#planner, this.#places) !== map;
+    const isPlanNew = isPlanDue && this.#plan(map) !== map;
     if (deleted.length + arrived.length + departures.length === 0 && !isPlanNew) return;
     this.#isWriting = true;
     this.#write(map, { deleted, arrived, departures, isPlanNew })
@@ -164,8 +190,12 @@ export class ReplicaMoves {
       for (const { keyspace, partition } of arrived) next = withArrived(next, keyspace.id, partition, self);
       for (const { keyspace, partition, nodes } of confirmed)
         next = withLeft(next, keyspace, partition, nodes);
-      return isPlanNew ? planMoves(next, this.#planner, this.#places) : next;
+      return isPlanNew ? this.#plan(next) : next;
     });
+  }
+
+  #plan(map: ClusterMap): ClusterMap {
+    return planMoves(this.#weights.weigh(map), this.#planner, this.#places);
   }
 
   /**
@@ -228,13 +258,19 @@ export class ReplicaMoves {
 
   readonly #planner: PlannerView = {
     isActive: (node) => this.#isActive(node),
-    isGone: (node) => this.#absences.silentMs(node) > this.#host.replaceAfterMs,
+    isGone: (node) => this.#absences.silentMs(node) > (this.#host.replaceAfterMs ?? REPLACE_AFTER_MS),
     canMove: (keyspace) =>
       keyspace.consistency === "strong" ||
       (this.#host.eventual !== undefined && !isPinned(this.#host.reconciler.map, keyspace)),
     leaderOf: (group) => this.#host.view.presentLeaderOf(group),
     comingTo: (group) => this.#comingTo(group),
+    hasRoom: (node, group) => this.#host.view.sizes.hasRoom(node, this.#sizeOf(group) ?? 0),
   };
+
+  #sizeOf(group: GroupId): number | undefined {
+    const place = this.#host.reconciler.placeOf(group);
+    return place && this.#host.view.sizes.of(group, holdersIn(place.keyspace, place.partition));
+  }
 
   #comingTo(group: GroupId): readonly NodeId[] | undefined {
     const { reconciler, view } = this.#host;

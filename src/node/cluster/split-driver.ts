@@ -9,6 +9,7 @@
  * Nothing rests on these decisions being timely: a new partition opens when all it takes over is in its log.
  */
 import type { Reply } from "../../commands/reply.js";
+import { keyToText } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import {
   type GroupId,
@@ -140,11 +141,18 @@ export class SplitDriver {
   }
 
   #copyHost(split: KeyspaceSplit): CopyHost {
-    const { clock, reconciler } = this.#host;
+    const { clock, logger, reconciler } = this.#host;
     return {
       clock,
       splitNow: () => splitsIn(reconciler.map).find(({ target }) => target.id === split.target.id),
       write: async (...step) => await this.#write(...step),
+      giveUp: async (key) => {
+        await reconciler.editor.update((map) => withGivenUp(map, split.target.id));
+        logger.warn("a keyspace is not split: large collections change faster than they can be copied", {
+          keyspace: split.source.name,
+          largest: keyToText(key),
+        });
+      },
       isPressed: () => this.#host.storageLag() !== "none",
       inTurn: async (isUrgent, step) => await this.#pace.inTurn(isUrgent, step),
     };

@@ -38,6 +38,7 @@ import { keyspaceId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
+import { READY_CHANGES_MAX, tooLargeAmong } from "./changed-collections.js";
 import { recordsOf } from "./copied-records.js";
 import type { NodeCommandSpec, PartitionState } from "./node-commands.js";
 import { Sessions } from "./sessions.js";
@@ -54,8 +55,6 @@ export const LACKING = "LACKING";
  */
 export type SplitStage = "COPYING" | "READY" | "BEHIND" | "BUSY" | "SEALED" | "FILLING" | "OPEN";
 
-/** Changes that are copied while the partition is closed, at most. */
-const READY_CHANGES_MAX = 1_000;
 /** Keys that one step looks at. */
 const CLEARED_AT_ONCE = 10_000;
 
@@ -188,13 +187,13 @@ export const SPLIT_GIVEUP = step(
 
 export const SPLIT_ASK = step("SPLIT.ASK", 215, 1, (state) => stageOf(state));
 
-function stageOf({ split: { source, target }, transactions }: PartitionState): SplitStage {
+function stageOf({ split: { source, target }, transactions, view }: PartitionState): SplitStage {
   if (target !== undefined) return "FILLING";
   if (source === undefined) return "OPEN";
   if (source.isSealed) return transactions.hasOpen ? "BUSY" : "SEALED";
   if (source.isBehind) return "BEHIND";
   const isReady = source.isAtEnd && source.clearedAt === 0 && source.changed.size <= READY_CHANGES_MAX;
-  return isReady ? "READY" : "COPYING";
+  return isReady && tooLargeAmong(source.changed.keys(), view) === undefined ? "READY" : "COPYING";
 }
 
 // --- To a new one ---

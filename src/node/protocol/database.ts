@@ -102,6 +102,24 @@ export interface PartitionInfo {
   readonly leaving: readonly NodeId[];
 }
 
+/** A replica that a node is to get. Sizes are estimates. */
+export interface CopyInfo {
+  readonly keyspace: KeyspaceId;
+  readonly partition: number;
+  readonly to: NodeId;
+  /** `no-room`: it waits until the disk of that node has some. */
+  readonly state: "copying" | "waiting" | "no-room";
+  readonly bytes: number;
+  readonly copiedBytes: number;
+}
+
+export interface MovesInfo {
+  /** Those that are being made first. */
+  readonly copies: readonly CopyInfo[];
+  /** For all of them, at the pace so far; undefined while that cannot be told. */
+  readonly secondsLeft: number | undefined;
+}
+
 /** What this node's replicas of an eventual keyspace say of themselves, all of its partitions together. */
 export interface ReplicationInfo {
   readonly keyspace: KeyspaceId;
@@ -272,6 +290,8 @@ export interface Database {
   /** The cluster's time, in milliseconds since 1970: what expiry goes by. */
   nowMs(): number;
   status(): ClusterStatus;
+  /** Undefined when every replica is in its place. */
+  moves(): MovesInfo | undefined;
   /** Costs the same however many keys there are. */
   measures(): NodeMeasures;
   /** Costs the same however many keys there are. */

@@ -144,6 +144,11 @@ export class GroupReplica {
     return this.#receiver.isActive;
   }
 
+  /** Of that snapshot so far. */
+  get receivedBytes(): number {
+    return this.#receiver.storedBytes;
+  }
+
   step(message: Message): void {
     this.core.step(message);
     this.#host.wake(this);

@@ -38,6 +38,10 @@ export class SnapshotReceiver {
     return this.#receipt !== undefined && !this.#isOvertaken(this.#receipt);
   }
 
+  get storedBytes(): number {
+    return this.#receipt?.storedBytes ?? 0;
+  }
+
   /** Chunks are stored one after the other, in the order received. */
   write(chunk: SnapshotWrite): void {
     this.#enqueue(async () => await this.#store(chunk));

@@ -180,10 +180,14 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom {
     const { all, meant } = sizeOfGroups(this.#stores, isMeant);
-    const { usedBytes, freeBytes } = this.#reader.pages();
+    const { usedBytes } = this.#reader.pages();
     // What was written a moment ago is in no page yet.
     const share = all === 0 ? 0 : meant / all;
-    return { usedBytes: Math.max(usedBytes, all) * share, freeBytes: freeBytes + freeBytesAt(this.#path) };
+    return { usedBytes: Math.max(usedBytes, all) * share, freeBytes: this.roomBytes() };
+  }
+
+  roomBytes(): number {
+    return this.#reader.pages().freeBytes + freeBytesAt(this.#path);
   }
 
   memoryBytes(): number {

@@ -50,6 +50,9 @@ export interface NodeConfig {
   readonly zone: string | undefined;
   readonly replicas: number;
   readonly partitions: number;
+  /** Seconds that another node may be silent before it is suspect, and before it is inactive. */
+  readonly suspectAfter: number;
+  readonly inactiveAfter: number;
   /** Seconds that another node may be away before its replicas are made anew elsewhere. */
   readonly replaceAfter: number;
   /** Bytes. */
@@ -241,6 +244,20 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     placeholder: "<n>",
     default: 12,
     help: "parts that a new cluster's keys are divided into",
+  },
+  suspectAfter: {
+    kind: { type: "seconds", min: 2, max: 3_600 },
+    placeholder: "<time>",
+    default: 2,
+    defaultText: "2s",
+    help: "how long a node may be silent before it is suspect, and given no copies",
+  },
+  inactiveAfter: {
+    kind: { type: "seconds", min: 2, max: 3_600 },
+    placeholder: "<time>",
+    default: 5,
+    defaultText: "5s",
+    help: "how long a node may be silent before it is inactive",
   },
   replaceAfter: {
     kind: { type: "seconds", min: 1, max: 30 * 86_400 },

@@ -1,12 +1,12 @@
 /** What `GET /cluster` answers: the node's view of the cluster, with keyspaces by the numbers that clients know them by. */
-import type { ClusterStatus } from "../../node/protocol/database.js";
+import type { ClusterStatus, MovesInfo } from "../../node/protocol/database.js";
 import type { BackupSchedule } from "../backup/schedule.js";
 import { numbersIn, publicKeyspace } from "../public-keyspaces.js";
 
 export type ClusterAnswer = ReturnType<typeof clusterAnswer>;
 
 /** `backups`: undefined while the cluster takes none by itself. */
-export function clusterAnswer(status: ClusterStatus, backups: BackupSchedule | undefined) {
+export function clusterAnswer(status: ClusterStatus, backups: BackupSchedule | undefined, moves?: MovesInfo) {
   const numberOf = numbersIn(status);
   const keyspaces = status.keyspaces.map(publicKeyspace);
   const partitions = status.partitions.map((partition) => ({
@@ -23,5 +23,11 @@ export function clusterAnswer(status: ClusterStatus, backups: BackupSchedule | u
   return {
     ...{ ...status, keyspaces, partitions, replication },
     ...(backups === undefined ? {} : { backups }),
+    ...(moves === undefined ? {} : { moves: movesAnswer(moves, numberOf) }),
   };
 }
+
+const movesAnswer = ({ copies, secondsLeft }: MovesInfo, numberOf: ReturnType<typeof numbersIn>) => ({
+  copies: copies.map((copy) => ({ ...copy, keyspace: numberOf(copy.keyspace) })),
+  secondsLeft: secondsLeft ?? null,
+});

@@ -42,7 +42,9 @@ export function registerClusterRoutes(app: App, services: HttpServices): void {
   app.get("/cluster", { schema: clusterSchema }, (request, reply) => {
     queryOf(request.raw, []);
     demandRight(services, request.raw, ["CLUSTER", "NODES"]);
-    return reply.send(clusterAnswer(database.status(), scheduleIn(database.backups.schedule)));
+    return reply.send(
+      clusterAnswer(database.status(), scheduleIn(database.backups.schedule), database.moves()),
+    );
   });
 }
 

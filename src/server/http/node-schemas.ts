@@ -115,6 +115,24 @@ const backups = {
   description: "That the cluster takes by itself; absent when it takes none",
 };
 
+const moves = {
+  ...object({
+    copies: {
+      type: "array",
+      items: object({
+        keyspace: integer,
+        partition: integer,
+        to: text,
+        state: { enum: ["copying", "waiting", "no-room"] },
+        bytes: counted("About how large the replica is"),
+        copiedBytes: integer,
+      }),
+    },
+    secondsLeft: { type: ["integer", "null"], description: "At the pace so far; null while unknown" },
+  }),
+  description: "Replicas that nodes are to get; absent when all are in their places",
+};
+
 const address = { ...text, description: "`host:port`; empty while unknown" };
 
 export const clusterSchema: Schema = {
@@ -188,7 +206,7 @@ export const clusterSchema: Schema = {
           },
           replication,
         }),
-        { backups },
+        { backups, moves },
       ),
     ),
   },

@@ -106,7 +106,11 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
 
   /** Its files are written anew each time. */
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom {
-    return { usedBytes: sizeOfGroups(this.#groups, isMeant).meant, freeBytes: Number.POSITIVE_INFINITY };
+    return { usedBytes: sizeOfGroups(this.#groups, isMeant).meant, freeBytes: this.roomBytes() };
+  }
+
+  roomBytes(): number {
+    return Number.POSITIVE_INFINITY;
   }
 
   memoryBytes(): number {

@@ -21,6 +21,8 @@ const member = (id: string, more: Partial<Member> = {}): Member => ({
   ...more,
 });
 
+const copy = { keyspace: 0, partition: 0, to: nodeId("n4"), bytes: 3_072, copiedBytes: 1_024 };
+
 const partition = (number: number, leader: string | null, more: Partial<Partition> = {}): Partition => ({
   keyspace: 0,
   partition: number,
@@ -99,12 +101,24 @@ describe("the cluster's health", () => {
       cluster({
         members: [member("n1"), member("n2"), member("n3", { draining: true, replicas: 1 }), member("n4")],
         partitions: [partition(0, "n1", { leaving: [nodeId("n3")] }), partition(1, "n2")],
+        moves: { copies: [{ ...copy, state: "copying" }], secondsLeft: 90 },
       }),
     );
     assert.equal(state, "good");
     assert.deepEqual(
       findings.map(({ text }) => text),
-      ["1 partition is being copied to another node.", "n3 is being emptied: it holds 1 more copy."],
+      [
+        "1 partition is being copied to another node: 2 KiB to go, in about 1 minute.",
+        "n3 is being emptied: it holds 1 more copy.",
+      ],
     );
+  });
+
+  it("names a node whose disk holds a move up", () => {
+    const { state, findings } = healthOf(
+      cluster({ moves: { copies: [{ ...copy, state: "no-room" }], secondsLeft: null } }),
+    );
+    assert.equal(state, "warning");
+    assert.equal(findings[0]?.text, "The disk of n4 has no room for a copy that it is to hold.");
   });
 });

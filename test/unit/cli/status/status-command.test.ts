@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
-import { runStatus } from "../../../../src/cli/status/status-command.js";
+import { runStatus, type StatusFlags } from "../../../../src/cli/status/status-command.js";
 
 async function listen(t: TestContext, answer: RequestListener): Promise<string> {
   const server = createServer(answer).listen(0, "127.0.0.1");
@@ -12,6 +12,34 @@ async function listen(t: TestContext, answer: RequestListener): Promise<string> 
   t.after(() => server.close());
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
+
+async function printed(t: TestContext, flags: StatusFlags): Promise<string[]> {
+  const written: string[] = [];
+  // The runner tells in bytes what has passed, whenever it comes to it.
+  const pass = process.stdout.write.bind(process.stdout);
+  const take = (chunk: string | Uint8Array) =>
+    typeof chunk === "string" ? written.push(chunk) > 0 : pass(chunk);
+  const write = t.mock.method(process.stdout, "write", take);
+  await runStatus(flags).finally(() => write.mock.restore());
+  return written.join("").split("\n");
+}
+
+test("moves are shown with how far they are, the time left, and what holds them up", async (t) => {
+  const copy = { keyspace: 0, partition: 0, bytes: 100 * 1024 * 1024 };
+  const copies = [
+    { ...copy, to: "n2", state: "copying", copiedBytes: 40 * 1024 * 1024 },
+    { ...copy, to: "n3", state: "no-room", copiedBytes: 0 },
+  ];
+  const http: string = await listen(t, (_request, response) => {
+    const partitions = [{ keyspace: 0, partition: 0, slots: [], leader: "n1", replicas: [] }];
+    const lists = { members: [{ id: "n1", httpAddress: http }], keyspaces: [], partitions, replication: [] };
+    response.end(JSON.stringify({ nodeId: "n1", ...lists, moves: { copies, secondsLeft: 200 } }));
+  });
+  const lines = await printed(t, { http, verbose: true });
+  assert.equal(lines[1], "moving: 2 replicas to make, 160 MiB to copy · about 3m 20s left");
+  assert.match(lines[2], /^n3: NO ROOM on its disk/);
+  assert.match(lines.join("\n"), /n2 40 % of 100 MiB, n3 has no room/);
+});
 
 test("a node that refuses to answer is shown with its reason, whoever is asked first", async (t) => {
   const closed = await listen(t, (_request, response) => {
@@ -29,14 +57,7 @@ test("a node that refuses to answer is shown with its reason, whoever is asked f
     response.end(JSON.stringify({ ...view, ...lists, members: members() }));
   });
   for (const http of [open, `${closed},${open}`]) {
-    const written: string[] = [];
-    // The runner tells in bytes what has passed, whenever it comes to it.
-    const pass = process.stdout.write.bind(process.stdout);
-    const take = (chunk: string | Uint8Array) =>
-      typeof chunk === "string" ? written.push(chunk) > 0 : pass(chunk);
-    const write = t.mock.method(process.stdout, "write", take);
-    await runStatus({ http }).finally(() => write.mock.restore());
-    const lines = written.join("").split("\n");
+    const lines = await printed(t, { http });
     assert.match(lines[0], /1 of 3 nodes up/);
     assert.deepEqual(
       lines.filter((line) => /^n\d: /.test(line)),

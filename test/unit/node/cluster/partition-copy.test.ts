@@ -41,6 +41,7 @@ class Copying {
   readonly machines: Map<GroupId, PartitionMachine>;
   term = term(1);
   isTakenOver = false;
+  givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
   #sequence = 0;
@@ -94,7 +95,11 @@ class Copying {
           return () => undefined;
         },
       },
-      splitNow: () => ({ ...split, isTakenOver: this.isTakenOver }),
+      splitNow: () =>
+        this.givenUpFor === undefined ? { ...split, isTakenOver: this.isTakenOver } : undefined,
+      giveUp: async (key) => {
+        this.givenUpFor = key;
+      },
       isPressed: () => false,
       inTurn: async (_, step) => await step(),
       write: async (id, command, words) => {
@@ -151,6 +156,47 @@ test("whatever is written meanwhile, and whoever leads, the new partitions end w
     assert(copying.targets.every(({ timeMs }) => timeMs >= copying.source.timeMs - steps));
     assert(copying.targets.every(({ view }) => view.revision >= copying.source.view.revision));
   }
+});
+
+const ITEM_BYTES = 100_000;
+
+async function withList(items: number): Promise<Copying> {
+  const copying = await Copying.start();
+  for (let i = 0; i < items; i += 1)
+    copying.write(copying.source, "RPUSH", "list", `${i}`.padEnd(ITEM_BYTES));
+  return copying;
+}
+
+const stageOf = (copying: Copying) => copying.write(copying.source, "SPLIT.ASK").replies[0];
+
+test("a collection that changes between its parts arrives whole, as it is in the end", async () => {
+  const copying = await withList(10);
+  let steps = 0;
+  copying.beforeStep = () => {
+    steps += 1;
+    copying.write(copying.source, "LSET", "list", "-1", `step ${steps}`.padEnd(ITEM_BYTES));
+    copying.isTakenOver = steps > 40;
+  };
+  await copying.copy();
+  assert.equal(copying.givenUpFor, undefined);
+  const { spec, args } = readOf("LRANGE", "list", "0", "-1");
+  const [was, is] = [copying.source, copying.targetOf("list")].map((one) => plain(one.read(spec, args, 0)));
+  assert(Array.isArray(is) && is.length === 10);
+  assert.deepEqual(is, was);
+});
+
+test("clients never wait for a very large collection to be copied again: one that keeps changing ends the split", async () => {
+  const copying = await withList(350);
+  const change = () => void copying.write(copying.source, "RPUSH", "list", "more");
+  await copying.copy();
+  assert.equal(stageOf(copying), "READY");
+  change();
+  assert.equal(stageOf(copying), "COPYING");
+  copying.beforeStep = (name) => {
+    if (name === "SPLIT.COPIED") change();
+  };
+  await copying.copy();
+  assert.equal(copying.givenUpFor, "list");
 });
 
 test("a new partition carries nothing out before it is complete, and the old one nothing after it is sealed", async () => {

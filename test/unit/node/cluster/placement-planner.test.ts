@@ -39,6 +39,7 @@ function viewOf({ silent = [], gone = [], coming = new Map() }: Scene = {}): Pla
     isActive: (node) => !silent.includes(node) && !gone.includes(node),
     isGone: (node) => gone.includes(node),
     canMove: () => true,
+    hasRoom: () => true,
     leaderOf: () => undefined,
     comingTo: (group: GroupId) => coming.get(partitionOf(group)) ?? [],
   };
