@@ -1,9 +1,17 @@
 /**
  * Fills keyspaces from a backup, and shows them when all is there (cluster/restore-map.ts). Whatever ends it before leaves
  * the cluster as it was.
+ *
+ * Steps are retried each by itself, so a partition may apply them in any order. It ignores a part of a collection that comes
+ * before the preceding one. So such a part is in the same step as that one, or is sent after that one is acknowledged.
  */
 import type { BackedUpKeyspace } from "../../codec/backup-file.js";
-import { type BackedUpRecord, readBackupRecords, writeBackupRecord } from "../../codec/backup-records.js";
+import {
+  type BackedUpRecord,
+  isFirstRecord,
+  readBackupRecords,
+  writeBackupRecord,
+} from "../../codec/backup-records.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { Reply } from "../../commands/reply.js";
 import type { Args } from "../../commands/types.js";
@@ -32,7 +40,7 @@ export interface RestoreHost {
   /** As this node follows it. */
   readonly map: () => ClusterMap;
   readonly changeMap: (make: (map: ClusterMap) => ClusterMap) => Promise<void>;
-  /** Nodes that do not know of backups; undefined as long as some have not said. */
+  /** Nodes that cannot apply all that a backup may hold; undefined as long as some have not said. */
   readonly olderNodes: () => readonly NodeId[] | undefined;
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: "majority", sink: ReplySink): void;
   submit(args: Args, context: RequestContext, sink: ReplySink): void;
@@ -133,8 +141,7 @@ export class Restore {
   async finish(): Promise<void> {
     const { changeMap, map } = this.#host;
     await this.#sendAll(true);
-    await Promise.all(this.#underWay);
-    this.#throwFailure();
+    await this.#drain();
     await this.#requireEmpty(this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? ""));
     await changeMap((now) => withRestored(now, this.id));
     this.#isOver = true;
@@ -162,6 +169,7 @@ export class Restore {
   }
 
   async #gather({ keyspace, gathered, revision }: Filled, record: BackedUpRecord): Promise<void> {
+    if (!isFirstRecord(record)) await this.#drain();
     const partition = partitionOfSlot(slotOfKey(record.key), keyspace.partitions);
     const writer = gathered.get(partition) ?? new ByteWriter(1024);
     gathered.set(partition, writer);
@@ -231,6 +239,12 @@ export class Restore {
     await new Promise<void>((resolve) => {
       this.#onRoom = resolve;
     });
+  }
+
+  /** Resolves when all that was started is acknowledged. */
+  async #drain(): Promise<void> {
+    await Promise.all(this.#underWay);
+    this.#throwFailure();
   }
 
   #throwFailure(): void {
