@@ -53,10 +53,12 @@ export interface BackupManifest {
   readonly keyspaces: readonly BackedUpKeyspace[];
   /** The users' document, as the cluster keeps it; absent for a backup of one keyspace, and when nobody changed a user. */
   readonly users?: string;
+  /** The classes of `notify-keyspace-events`, in canonical form; absent for a backup of one keyspace, and when it is off. */
+  readonly notifyKeyspaceEvents?: string;
 }
 
 export interface BackupTotals {
-  /** Records of each keyspace, in the order of the manifest. */
+  /** Keys of each keyspace, in the order of the manifest: further parts of a collection do not count. */
   readonly records: readonly number[];
 }
 
@@ -145,11 +147,12 @@ export const encodeJson = (value: BackupManifest | BackupTotals): Bytes => utf8T
 /** Throws `DATA_CORRUPT` for what is no manifest. */
 export function parseManifest(content: Bytes): BackupManifest {
   const manifest = parseObject(content) as Partial<BackupManifest> | undefined;
-  const { takenAtMs, clusterId, version, keyspaces } = manifest ?? {};
+  const { takenAtMs, clusterId, version, keyspaces, notifyKeyspaceEvents = "" } = manifest ?? {};
   const isWhole =
     typeof takenAtMs === "number" &&
     typeof clusterId === "string" &&
     typeof version === "string" &&
+    typeof notifyKeyspaceEvents === "string" &&
     Array.isArray(keyspaces) &&
     keyspaces.every(isKeyspace);
   if (isWhole) return manifest as BackupManifest;

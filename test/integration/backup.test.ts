@@ -115,6 +115,7 @@ async function backUpUnderLoad(cluster: Cluster, path: string): Promise<unknown[
   await resp.call("SET", "expiring", "x", "PX", "3600000");
   await resp.call("JSON.SET", "document", "$", '{"a":[1,2]}');
   await resp.call("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@read");
+  await resp.call("CONFIG", "SET", "notify-keyspace-events", "Ex");
   await resp.call("KEYSPACE", "CREATE", "carts", "CONSISTENCY", "eventual");
   await resp.call("SELECT", "1");
   await resp.call("MSET", "cart 1", "a", "cart 2", "b");
@@ -153,6 +154,10 @@ async function checkRestored(cluster: Cluster, collections: readonly unknown[]):
   assert.equal(await resp.call("GET", "key 77"), "value of key 77");
   assert(Number(await resp.call("PTTL", "expiring")) > 3_000_000);
   assert.equal(await resp.call("TYPE", "document"), "json");
+  assert.deepEqual(await resp.call("CONFIG", "GET", "notify-keyspace-events"), [
+    "notify-keyspace-events",
+    "xE",
+  ]);
   assert.equal(
     await resp.call("DBSIZE"),
     KEYS + 3 * ACCOUNTS + 4 + COLLECTIONS.length + STREAM_KEYS.length + 1,

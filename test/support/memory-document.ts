@@ -32,4 +32,8 @@ export class MemoryNotifications implements NotificationControl {
   async set(classes: string): Promise<void> {
     this.classes = classes;
   }
+
+  async setIfOff(classes: string): Promise<void> {
+    if (this.classes === "") this.classes = classes;
+  }
 }

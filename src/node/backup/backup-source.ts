@@ -4,6 +4,7 @@ import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import { type Keyspace, numberOf } from "../cluster/cluster-map.js";
+import { classesIn } from "../notifications/notification-setting.js";
 import type { CallAnswer } from "./calls.js";
 import { MergedRecords } from "./eventual-capture.js";
 import { endBackup, type Moment, type MomentHost } from "./moment.js";
@@ -43,6 +44,7 @@ export class BackupSource {
   ) {
     const { map, users, keyspaces, takenAtMs, captured } = moment;
     const { clusterId, version, isWhole } = about;
+    const notifyKeyspaceEvents = classesIn(moment.notifications);
     this.#host = host;
     this.#moment = moment;
     this.#nodes = new Set([
@@ -55,6 +57,7 @@ export class BackupSource {
       version,
       keyspaces: keyspaces.map((keyspace) => this.#describe(keyspace)),
       ...(users === undefined || !isWhole ? {} : { users }),
+      ...(notifyKeyspaceEvents === "" || !isWhole ? {} : { notifyKeyspaceEvents }),
     };
     this.#pieces = this.#readAll();
     this.#cancelKeep = host.clock.every(KEEP_MS, () => {

@@ -12,6 +12,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
 import { MAP_KEY } from "../cluster/cluster-map.js";
+import { NOTIFICATIONS_KEY } from "../notifications/notification-setting.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
 import type { PausedWrites } from "../requests/paused-writes.js";
@@ -243,12 +244,16 @@ function strongIn(capture: Capture | undefined, group: GroupId): PartitionCaptur
 }
 
 function readMetadata({ machine }: GroupReplica): NonNullable<Captured["metadata"]> {
-  const [map, users] = [MAP_KEY, USERS_KEY].map((key) => {
+  const [map, users, notifications] = [MAP_KEY, USERS_KEY, NOTIFICATIONS_KEY].map((key) => {
     const entry = machine.view.get(key);
     return entry?.bytes.utf8Slice(entry.start, entry.end);
   });
   if (map === undefined) throw notNow("the cluster has no map yet");
-  return users === undefined ? { map } : { map, users };
+  return {
+    map,
+    ...(users === undefined ? {} : { users }),
+    ...(notifications === undefined ? {} : { notifications }),
+  };
 }
 
 function wentOn(): never {

@@ -41,6 +41,8 @@ export interface Moment {
   readonly takenAtMs: number;
   readonly map: ClusterMap;
   readonly users: string | undefined;
+  /** The document of `notify-keyspace-events`. */
+  readonly notifications: string | undefined;
   /** Those that are in the backup, as of the moment. */
   readonly keyspaces: readonly Keyspace[];
   /** Of each strong partition: who has captured it, and the latest version in it. */
@@ -117,7 +119,8 @@ async function tryMoment(host: MomentHost, name: string | undefined, pauseMs: nu
     for (const keyspace of keyspaces)
       if (keyspace.consistency === "eventual") requireSettled(host.map(), keyspace);
     logger.info("a backup has its moment", { backup, pausedMs, partitions: captured.size });
-    return { backup, takenAtMs, map: mapThen, users: metadata.users, keyspaces, captured, eventual };
+    const { users, notifications } = metadata;
+    return { backup, takenAtMs, map: mapThen, users, notifications, keyspaces, captured, eventual };
   } catch (error) {
     endBackup(host, backup, new Set([...nodes, ...map.members.map(({ id }) => id)]));
     throw error;

@@ -32,8 +32,8 @@ export interface CapturedGroup {
 
 export interface Captured {
   readonly groups: readonly CapturedGroup[];
-  /** From the leader of the metadata group: the cluster map, and the users' document if there is one. */
-  readonly metadata?: { readonly map: string; readonly users?: string };
+  /** From the leader of the metadata group: the cluster map, and the other documents that there are. */
+  readonly metadata?: { readonly map: string; readonly users?: string; readonly notifications?: string };
 }
 
 export interface PieceHead {

@@ -17,7 +17,8 @@ import type { Groups } from "../replication/groups.js";
 import { type LogVersions, NOTIFICATIONS } from "../replication/log-versions.js";
 import type { EventPublisher } from "./event-publisher.js";
 
-const NOTIFICATIONS_KEY = "notifications";
+/** Where the setting is in the metadata group. */
+export const NOTIFICATIONS_KEY = "notifications";
 /** A connected node that does not confirm a change by then counts as unreachable. */
 const CONFIRM_MS = 2_500;
 const LOOK_AGAIN_MS = 5;
@@ -73,8 +74,16 @@ export class NotificationSetting implements NotificationControl {
   }
 
   async set(classes: string): Promise<void> {
+    await this.#change(classes, (present) => present === classes);
+  }
+
+  async setIfOff(classes: string): Promise<void> {
+    await this.#change(classes, (present) => present !== "");
+  }
+
+  async #change(classes: string, stays: (present: string) => boolean): Promise<void> {
     await this.#document.update(async (text) => {
-      if (classesIn(text) === classes) return undefined;
+      if (stays(classesIn(text))) return undefined;
       this.#checkVersions();
       return JSON.stringify({ classes });
     });
@@ -101,5 +110,6 @@ export class NotificationSetting implements NotificationControl {
   }
 }
 
-const classesIn = (text: string | undefined): string =>
+/** Of the document; empty when there is none. */
+export const classesIn = (text: string | undefined): string =>
   text === undefined ? "" : (JSON.parse(text) as { readonly classes: string }).classes;

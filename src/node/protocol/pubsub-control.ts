@@ -60,4 +60,6 @@ export interface NotificationControl {
   readonly classes: string;
   /** Resolves when all nodes that can be reached go by them. Rejects with `MinikeyError`. */
   set(classes: string): Promise<void>;
+  /** As `set`, but classes that the cluster has stay. */
+  setIfOff(classes: string): Promise<void>;
 }

@@ -6,7 +6,10 @@ import type { RestoreWriting } from "../../node/protocol/backup-control.js";
 import type { Database } from "../../node/protocol/database.js";
 import { countRecords } from "./count-records.js";
 import { BackupFileReader } from "./file-blocks.js";
+import { checkClasses, restoreNotifications } from "./restored-notifications.js";
 import { parseBackedUp, restoreUsers } from "./restored-users.js";
+
+export type RestoreTarget = Pick<Database, "backups" | "users" | "notifications">;
 
 /** One keyspace of the backup alone, and what it is to be called. */
 export interface ChosenKeyspace {
@@ -22,7 +25,7 @@ export interface RestoreSummary {
 }
 
 export class RestoreFile {
-  readonly #database: Pick<Database, "backups" | "users">;
+  readonly #database: RestoreTarget;
   readonly #chosen: ChosenKeyspace | undefined;
   readonly #maySetUsers: boolean;
   readonly #reader = new BackupFileReader(countRecords);
@@ -31,11 +34,7 @@ export class RestoreFile {
   /** By its place in the backup, the place of a keyspace among those that are restored. */
   #places: readonly (number | undefined)[] = [];
 
-  constructor(
-    database: Pick<Database, "backups" | "users">,
-    chosen: ChosenKeyspace | undefined,
-    maySetUsers: boolean,
-  ) {
+  constructor(database: RestoreTarget, chosen: ChosenKeyspace | undefined, maySetUsers: boolean) {
     this.#database = database;
     this.#chosen = chosen;
     this.#maySetUsers = maySetUsers;
@@ -58,8 +57,7 @@ export class RestoreFile {
     const manifest = this.#manifest as BackupManifest;
     await this.#writing?.finish();
     const restored = restoredOf(manifest, this.#chosen);
-    const users = this.#usersIn(manifest);
-    const added = users === undefined ? [] : await restoreUsers(this.#database.users, users);
+    const added = await this.#restoreSettings(manifest);
     return {
       keyspaces: restored.map(({ place, keyspace }) => ({
         name: keyspace.name,
@@ -74,14 +72,30 @@ export class RestoreFile {
     await this.#writing?.abort();
   }
 
-  /** Those that are to be restored. */
-  #usersIn({ users }: BackupManifest): string | undefined {
-    return this.#chosen === undefined ? users : undefined;
+  /** What belongs to the cluster is restored with all keyspaces, not with a chosen one. */
+  #settingsIn(manifest: BackupManifest): Pick<BackupManifest, "users" | "notifyKeyspaceEvents"> {
+    return this.#chosen === undefined ? manifest : {};
+  }
+
+  /** Resolves with the users that were added. Each setting is tried, and each failure is told. */
+  async #restoreSettings(manifest: BackupManifest): Promise<readonly string[]> {
+    const { users, notifyKeyspaceEvents: classes = "" } = this.#settingsIn(manifest);
+    const failures: MinikeyError[] = [];
+    const note = (error: unknown): readonly string[] => {
+      if (!(error instanceof MinikeyError)) throw error;
+      failures.push(error);
+      return [];
+    };
+    const added = users === undefined ? [] : await restoreUsers(this.#database.users, users).catch(note);
+    if (classes !== "") await restoreNotifications(this.#database.notifications, classes).catch(note);
+    if (failures.length === 0) return added;
+    throw new MinikeyError(failures[0].code, failures.map(({ message }) => message).join("; "));
   }
 
   async #begin(manifest: BackupManifest): Promise<void> {
     this.#manifest = manifest;
-    const users = this.#usersIn(manifest);
+    const { users, notifyKeyspaceEvents = "" } = this.#settingsIn(manifest);
+    checkClasses(notifyKeyspaceEvents);
     if (users !== undefined) parseBackedUp(users);
     if (users !== undefined && !this.#maySetUsers) {
       throw new MinikeyError(

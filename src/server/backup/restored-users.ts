@@ -5,9 +5,7 @@
 import { parseDocument, type UsersDocument } from "../../access/users-document.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
-
-/** The keys are there by then, so that the restore cannot be started again. */
-const TRIES = 5;
+import { restoreAfterKeys } from "./after-keys.js";
 
 /** Resolves with the names of those that were added. */
 export async function restoreUsers(document: SharedDocument, users: string): Promise<readonly string[]> {
@@ -30,18 +28,9 @@ export async function restoreUsers(document: SharedDocument, users: string): Pro
       users: [...present.users, ...numbered],
     });
   };
-  for (let tries = 1; ; tries += 1) {
-    try {
-      await document.update(add);
-      return added;
-    } catch (error) {
-      if (!(error instanceof MinikeyError)) throw error;
-      const isWorthAnother = error.retryable || error.outcome === "unknown";
-      if (isWorthAnother && tries < TRIES) continue;
-      const problem = `all keys are restored, but perhaps not the users: ${error.message}`;
-      throw new MinikeyError(error.code, `${problem}; see ACL LIST, and add who is missing by ACL SETUSER`);
-    }
-  }
+  const advice = "see ACL LIST, and add who is missing by ACL SETUSER";
+  await restoreAfterKeys("the users", advice, async () => await document.update(add));
+  return added;
 }
 
 /** Throws `DATA_CORRUPT`: to be asked before anything is changed. */

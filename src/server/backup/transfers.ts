@@ -6,10 +6,9 @@ import { randomBytes } from "node:crypto";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { BackupReading } from "../../node/protocol/backup-control.js";
-import type { Database } from "../../node/protocol/database.js";
 import type { Clock } from "../../ports/clock.js";
 import { BackupFileWriter } from "./file-blocks.js";
-import { type ChosenKeyspace, RestoreFile, type RestoreSummary } from "./restore-file.js";
+import { type ChosenKeyspace, RestoreFile, type RestoreSummary, type RestoreTarget } from "./restore-file.js";
 
 /** A client that asks for nothing for so long is taken to be gone. */
 const IDLE_MS = 120_000;
@@ -93,12 +92,12 @@ class Writing implements Transfer {
 }
 
 export class Transfers {
-  readonly #database: Pick<Database, "backups" | "users">;
+  readonly #database: RestoreTarget;
   readonly #clock: Clock;
   readonly #open = new Map<string, Transfer>();
   #cancelSweep: (() => void) | undefined;
 
-  constructor(database: Pick<Database, "backups" | "users">, clock: Clock) {
+  constructor(database: RestoreTarget, clock: Clock) {
     this.#database = database;
     this.#clock = clock;
   }

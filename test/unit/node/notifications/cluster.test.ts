@@ -34,6 +34,18 @@ test("the setting is answered when a distant node has it, and reaches a node tha
   await until(cluster, "the new node has it", () => fourth.node?.notifications.classes === "g$xK");
 });
 
+test("a restore's classes are taken only while the setting is off", async () => {
+  const cluster = await startedCluster({ ...SMALL, nodes: 1 });
+  const [{ node }] = cluster.nodes;
+  for (const classes of ["g$K", "xE"]) {
+    assert.equal(
+      await outcomeOf(cluster, "it is answered", node?.notifications.setIfOff(classes)),
+      undefined,
+    );
+    assert.equal(node?.notifications.classes, "g$K");
+  }
+});
+
 test("the setting survives a crash of the only node", async () => {
   const cluster = await startedCluster({ ...SMALL, nodes: 1 });
   const [only] = cluster.nodes;
