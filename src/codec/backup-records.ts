@@ -6,8 +6,8 @@
  *  record   type u8 · key (varint size, bytes) · version varint · expires at varint · value (varint size, bytes)
  *  more     type u8 + 128 · key · version · expires at · items before these varint · value
  * ```
- * `more`: further items of the collection in the record before, which is too large for one.
-
+ * `more`: further items of a collection that is too large for one record. Records of other keys may lie between its parts.
+ *
  * `version`: 0 in eventual keyspaces, whose versions are made anew. `expires at`: milliseconds since 1970, 0 for never.
  *
  * Types have the numbers of core/value-types.ts. A later one takes the next number, and lays its value out as it likes;
