@@ -13,6 +13,7 @@ const CODE_BY_TEXT: readonly (readonly [RegExp, ErrorCode])[] = [
   [/^the eventual keyspace .* has no /, "UNSUPPORTED"],
   [/of an eventual keyspace: it has no level /, "UNSUPPORTED"],
   [/ is not supported(?:$|[:,;])/, "UNSUPPORTED"],
+  [/^not all nodes know /, "UNSUPPORTED"],
   [/^max number of clients reached/i, "TOO_MANY_CLIENTS"],
   [/^unknown command/i, "UNKNOWN_COMMAND"],
   [/^unknown subcommand/i, "UNKNOWN_COMMAND"],

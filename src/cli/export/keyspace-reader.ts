@@ -9,12 +9,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { requestOf } from "../../client/request.js";
 import { expectArray, expectNumber, expectText } from "../../client/values.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
+import { sortedLeaf } from "../../collections/items.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import { slotOfBytes } from "../../sharding/slots.js";
 import { Target, type TargetOptions } from "../load/target.js";
-import { itemsCommand, readCollection } from "./collection-parts.js";
+import { hasItems, itemsCommand, readCollection } from "./collection-parts.js";
 import { GroupSize } from "./group-size.js";
 import { readAhead } from "./streams.js";
 import { bytesOf } from "./wire-bytes.js";
@@ -84,24 +85,20 @@ export class KeyspaceReader {
     }
   }
 
-  /** What the keys hold, in their order; undefined for those that are not there. Collections are whole. */
-  async entries(keys: readonly Bytes[]): Promise<(Entry | undefined)[]> {
-    const replies = await Promise.all(keys.map((key) => this.#ask(this.#channelOf(key), ["KV.GET", key])));
-    return replies.map((reply, i) => (reply === null ? undefined : this.#entryOf(keys[i], reply)));
-  }
-
-  /** As `entries`, but of large collections only that they are there: `isCut`. */
+  /** What the keys hold, in their order; undefined for those that are not there. Of large collections the first part. */
   async beginnings(keys: readonly Bytes[]): Promise<(Beginning | undefined)[]> {
     return await Promise.all(keys.map((key) => this.#beginning(key)));
   }
 
   async #beginning(key: Bytes): Promise<Beginning | undefined> {
     const channel = this.#channelOf(key);
+    // Another key's answer may change `#knowsItems` while this one waits.
+    const asksForItems = this.#knowsItems;
     let reply: WireReply;
     try {
-      reply = await this.#ask(channel, this.#knowsItems ? itemsCommand(key, 0) : ["KV.GET", key]);
+      reply = await this.#ask(channel, asksForItems ? itemsCommand(key, 0) : ["KV.GET", key]);
     } catch (error) {
-      if (!this.#knowsItems || !isUnknown(error)) throw error;
+      if (!asksForItems || !isUnknown(error)) throw error;
       this.#knowsItems = false;
       return await this.#beginning(key);
     }
@@ -121,6 +118,13 @@ export class KeyspaceReader {
     if (found === undefined) return;
     const { parts, expiresAtMs } = found;
     for (const part of parts) yield { key, type, expiresAtMs, ...part };
+  }
+
+  /** Whether its key has that value, which is one of the same type. A large collection is compared part by part. */
+  async hasValue({ key, type, value, isCut }: Beginning, wanted: Bytes): Promise<boolean> {
+    if (!isCollection(type)) return value.equals(wanted);
+    if (isCut) return await hasItems((args) => this.#ask(this.#channelOf(key), args), key, type, wanted);
+    return sortedLeaf(type, value).equals(sortedLeaf(type, wanted));
   }
 
   /** Returns how many there were. */

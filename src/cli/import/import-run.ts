@@ -5,12 +5,12 @@
  */
 
 import { RECORD_JSON, RECORD_STRING } from "../../codec/record-batch.js";
-import { cutLeaf, sortedLeaf } from "../../collections/items.js";
+import { cutLeaf } from "../../collections/items.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection } from "../../core/value-types.js";
 import { PART_BYTES } from "../export/collection-parts.js";
-import { type Entry, KeyspaceReader } from "../export/keyspace-reader.js";
+import { type Beginning, type Entry, KeyspaceReader } from "../export/keyspace-reader.js";
 import { mapInOrder, readAhead } from "../export/streams.js";
 import { ExitError } from "../failure.js";
 import { keyProblem, type LoadRecord, recordOf } from "../load/formats/records.js";
@@ -163,20 +163,21 @@ export class ImportRun {
 
   async #compare(page: SourcePage): Promise<Compared> {
     if (!this.#isCompared) return { page, changed: page.entries };
-    const present = await this.#reader.entries(page.entries.map(({ key }) => key));
-    return { page, changed: page.entries.filter((entry, i) => !this.#isSame(entry, present[i])) };
+    const present = await this.#reader.beginnings(page.entries.map(({ key }) => key));
+    const changed: Entry[] = [];
+    for (const [i, entry] of page.entries.entries()) {
+      if (!(await this.#isSame(entry, present[i]))) changed.push(entry);
+    }
+    return { page, changed };
   }
 
-  #isSame(entry: Entry, present: Entry | undefined): boolean {
+  async #isSame(entry: Entry, present: Beginning | undefined): Promise<boolean> {
     if (present === undefined || present.type !== entry.type) return false;
-    const { type } = entry;
     const isLasting = entry.expiresAtMs === 0;
     return (
       isLasting === (present.expiresAtMs === 0) &&
       Math.abs(entry.expiresAtMs - present.expiresAtMs) <= this.#source.expiryToleranceMs &&
-      (isCollection(type)
-        ? sortedLeaf(type, present.value).equals(sortedLeaf(type, entry.value))
-        : present.value.equals(entry.value))
+      (await this.#reader.hasValue(present, entry.value))
     );
   }
 
