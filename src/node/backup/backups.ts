@@ -15,7 +15,7 @@ import { upgradeOrRemove } from "../cluster/upgrade.js";
 import type { BackupControl } from "../protocol/backup-control.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import type { Groups } from "../replication/groups.js";
-import { BACKUPS, type LogVersions } from "../replication/log-versions.js";
+import { BACKUPS, COLLECTIONS, type LogVersions } from "../replication/log-versions.js";
 import type { CommandDispatch } from "../requests/command-dispatch.js";
 import type { Requests } from "../requests/requests.js";
 import { BackupSource } from "./backup-source.js";
@@ -74,7 +74,8 @@ export class Backups implements BackupControl {
       ...parts,
       map,
       changeMap: async (make) => await reconciler.editor.update(make),
-      olderNodes: () => versions.olderThan(BACKUPS),
+      // A file does not say beforehand which types it holds, and every replica must be able to apply them.
+      olderNodes: () => versions.olderThan(COLLECTIONS),
       writeOwn: (...write) => requests.writeOwn(...write),
       submit: (...command) => dispatch.submit(...command),
       isPressed: () => checkpoints.lag !== "none",

@@ -1,0 +1,76 @@
+/** Backups and restores on whole simulated nodes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { BackupManifest } from "../../../../src/codec/backup-file.js";
+import type { Bytes } from "../../../../src/core/bytes.js";
+import type { BackupControl } from "../../../../src/node/protocol/backup-control.js";
+import { BACKUPS } from "../../../../src/node/replication/log-versions.js";
+import { ask, keysApart, outcomeOf, startedCluster, until } from "../scenario.js";
+
+interface Backup {
+  readonly manifest: BackupManifest;
+  readonly pieces: readonly { readonly keyspace: number; readonly records: Bytes }[];
+}
+
+async function take(backups: BackupControl): Promise<Backup> {
+  const reading = await backups.take(undefined);
+  const pieces: Backup["pieces"][number][] = [];
+  for (let piece = await reading.next(); piece !== undefined; piece = await reading.next())
+    pieces.push(piece);
+  reading.close();
+  return { manifest: reading.manifest, pieces };
+}
+
+async function restore(backups: BackupControl, { manifest, pieces }: Backup): Promise<void> {
+  const writing = await backups.restore(manifest.keyspaces);
+  for (const { keyspace, records } of pieces) await writing.put(keyspace, records);
+  await writing.finish();
+}
+
+const backupsOf = ({ nodes }: SimCluster): BackupControl =>
+  nodes[0].node?.backups ?? assert.fail("it is down");
+
+async function backupOf(cluster: SimCluster): Promise<Backup> {
+  const backup = await outcomeOf(cluster, "the backup is taken", take(backupsOf(cluster)));
+  assert(!(backup instanceof Error), String(backup));
+  return backup as Backup;
+}
+
+test("a backup of three nodes is restored into five, and each of them answers from it", async () => {
+  const three = await startedCluster({ nodes: 3, partitions: 3, storage: "model" });
+  const keys = keysApart(5, 5);
+  // More than one record of a backup holds.
+  const elements = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(100_000, "."));
+  await ask(three, three.nodes[0], ["MSET", ...keys.flatMap((key) => [key, `of ${key}`])]);
+  for (const element of elements) await ask(three, three.nodes[0], ["RPUSH", "list", element]);
+  const backup = await backupOf(three);
+
+  const five = await startedCluster({ nodes: 5, replicas: 3, partitions: 5, storage: "model" });
+  assert.equal(await outcomeOf(five, "it is restored", restore(backupsOf(five), backup)), undefined);
+  for (const node of five.nodes) {
+    assert.deepEqual(
+      await ask(five, node, ["MGET", ...keys]),
+      keys.map((key) => `of ${key}`),
+    );
+    assert.equal(await ask(five, node, ["DBSIZE"]), keys.length + 1);
+  }
+  assert.deepEqual(await ask(five, five.nodes[4], ["LRANGE", "list", "0", "-1"]), elements);
+});
+
+test("nothing is restored while nodes may go back to a version without collections", async () => {
+  const cluster = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  const [{ node }] = cluster.nodes;
+  await outcomeOf(
+    cluster,
+    "it is held",
+    node?.changeMap((map) => ({ ...map, formatsMax: BACKUPS })),
+  );
+  await until(cluster, "the node follows", () => node?.clusterMap.formatsMax === BACKUPS);
+  const refusal = await outcomeOf(
+    cluster,
+    "it is refused",
+    restore(backupsOf(cluster), await backupOf(cluster)),
+  );
+  assert.match(String(refusal), /nothing can be restored while nodes run an earlier version/);
+});
