@@ -25,9 +25,9 @@ const SIDE_BY_SIDE = 10;
 /** A program with one address waits for the start of its node. */
 const TIMEOUT_MS = 60_000;
 
-/** With one address, and its defaults but for one: a slow machine may need longer for a start than the 10 s that it waits. */
+/** With one address and its defaults: it waits about 70 s for its node, longer than a start may take here. */
 function ioredis(port: number, name: string): Program {
-  const redis = new Redis(port, { maxRetriesPerRequest: null });
+  const redis = new Redis(port);
   // The connection breaks, which it says here; what counts is that no command fails.
   redis.on("error", () => undefined);
   return {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
-import { runStatus, type StatusFlags } from "../../../../src/cli/status/status-command.js";
+import { describeBackups, runStatus, type StatusFlags } from "../../../../src/cli/status/status-command.js";
 
 async function listen(t: TestContext, answer: RequestListener): Promise<string> {
   const server = createServer(answer).listen(0, "127.0.0.1");
@@ -65,4 +65,16 @@ test("a node that refuses to answer is shown with its reason, whoever is asked f
     );
   }
   await assert.rejects(runStatus({ http: closed }), { message: `${closed}: this node takes only TLS` });
+});
+
+test("a backup that failed has a line of its own, behind the last that is whole", () => {
+  const schedule = { directory: "/backups", everySeconds: 3_600, keep: 24 };
+  const last = { takenAtMs: 0, node: "n2", file: "/backups/one", sizeBytes: 1, keys: 1_204 };
+  const failure = { atMs: 3_600_000, node: "n3", message: "no space left" };
+  const nowMs = 3_723_000;
+  const whole = "backups every 1h 0m in /backups · the last 1h 2m ago on n2: /backups/one, 1,204 keys";
+  const failed = "BACKUP FAILED 2m 3s ago on n3: no space left";
+  assert.equal(describeBackups({ ...schedule, last }, nowMs), whole);
+  assert.equal(describeBackups({ ...schedule, last, failure }, nowMs), `${whole}\n${failed}`);
+  assert.match(describeBackups({ ...schedule, failure }, nowMs), /· none yet\nBACKUP FAILED /);
 });
