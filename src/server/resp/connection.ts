@@ -24,7 +24,7 @@ import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-com
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
 import { GatheredAnswers } from "./gathered-answers.js";
 import { InTurn } from "./in-turn.js";
-import { goesByItself, HOLD_BYTES_MAX, HOLD_MS, LEAVING_LINGER_MS, STOPPING_PUSH } from "./leaving.js";
+import { Departure, type Leaver } from "./leaving.js";
 import { type Client, Forwarded } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import { type RequestHandler, RequestParser } from "./parser.js";
@@ -53,7 +53,7 @@ const NOTICED_US = 1_000;
 /** How long a client may take to close its side. */
 const LINGER_MS = 500;
 
-export class Connection implements RequestHandler, ReplyQueue, Client {
+export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   readonly session: Session;
   readonly #host: ConnectionHost;
   #socket: ClientSocket;
@@ -88,9 +88,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
   /** Nothing more is read or sent. */
   #closed = false;
   #cancelLinger: CancelTimer | undefined = undefined;
-  /** The node stops: `told` to a client that goes by itself, the others are let go. */
-  #leaving: "no" | "soon" | "told" = "no";
-  #holdUntilMs = 0;
+  /** The node is about to stop. */
+  #departure: Departure | undefined = undefined;
 
   constructor(host: ConnectionHost, socket: ClientSocket, session: Session) {
     this.#host = host;
@@ -415,8 +414,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
   flush(): void {
     this.#flushIsDue = false;
     if (this.#closed) return;
-    if (this.#leaving === "soon") this.#tellLibrary();
-    if (this.#leaving === "soon" && this.#holdsAnswers) return;
+    this.#departure?.tellLibrary();
+    if (this.#departure?.holdsAnswers === true) return;
     const mayWait = !this.#paused && this.#long === undefined && !this.session.closing;
     if (mayWait && this.#gathered.mustWait(this, this.#output?.length ?? 0, this.#host.clock)) return;
     this.#send();
@@ -426,7 +425,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
     if (unsentBytes > outputBytesMax && refusesReads !== true) this.#dropForReplies(unsentBytes);
     else if (this.session.closing) this.#endWhenDone();
     else if (this.#paused && !this.#mustPause()) this.#resume();
-    else if (this.#leaving === "soon" && this.#isQuiet) {
+    else if (this.#departure?.isDue === true) {
       // Right behind the last answer: who looks before it sends sees that this connection is over.
       this.session.closing = true;
       this.#endWhenDone();
@@ -488,49 +487,25 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
     return this.#pendingCount;
   }
 
+  get isPaused(): boolean {
+    return this.#paused;
+  }
+
+  get isInLongReply(): boolean {
+    return this.#long !== undefined;
+  }
+
+  get unflushedBytes(): number {
+    return this.#output?.length ?? 0;
+  }
+
   // --- The end ---
 
-  /**
-   * The node is about to stop. The client goes on until nothing of it is under way: then either it leaves, having been told,
-   * or the connection ends with its last answer. So no command is carried out whose answer does not arrive, and a client
-   * that sends unanswered ones again has none carried out twice.
-   */
-  leave(): void {
-    this.#leaving = "soon";
-    this.#holdUntilMs = this.#host.clock.monotonicMs() + HOLD_MS;
-    if (goesByItself(this.session)) this.#host.flushLater(this);
-    this.session.blocked?.leave();
-  }
-
-  /** From time to time until it has left. `isSilent`: it has asked nothing for a while. The library is told anyway. */
-  leaveSoon(isSilent: boolean): void {
-    if (this.#leaving !== "soon") return;
-    if (this.#output !== undefined || goesByItself(this.session)) this.#host.flushLater(this);
-    else if (isSilent && this.#isQuiet) {
-      this.#leaving = "no";
-      this.finish();
-    }
-  }
-
-  /**
-   * A client that works side by side sends a next command upon each answer, and would never have none under way. So its answers
-   * wait until all are there.
-   */
-  get #holdsAnswers(): boolean {
-    if (this.#head === undefined || this.#long !== undefined || this.session.closing) return false;
-    const sizeBytes = this.#output?.length ?? 0;
-    return sizeBytes < HOLD_BYTES_MAX && this.#host.clock.monotonicMs() < this.#holdUntilMs;
-  }
-
-  get #isQuiet(): boolean {
-    return this.#head === undefined && !this.#paused && this.#parser.bufferedBytes === 0;
-  }
-
-  /** Between two replies, not within one. */
-  #tellLibrary(): void {
-    if (!goesByItself(this.session) || this.#long !== undefined || this.session.closing) return;
-    this.#leaving = "told";
-    this.#writer().raw(STOPPING_PUSH, 0, STOPPING_PUSH.length);
+  /** The node is about to stop. What is returned is to be polled until the connection has ended. */
+  leave(): Departure {
+    this.#departure = new Departure(this, this.#host.clock, () => this.#host.flushLater(this));
+    this.#departure.begin();
+    return this.#departure;
   }
 
   /** Takes no more commands; ends the connection when those taken are answered. */
@@ -570,7 +545,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client {
   #endWhenDone(): void {
     if (this.#head !== undefined || !this.#socket.writable) return;
     this.#socket.resume();
-    const lingerMs = this.#leaving === "no" ? LINGER_MS : LEAVING_LINGER_MS;
+    const lingerMs = this.#departure?.lingerMs ?? LINGER_MS;
     this.#socket.end(() => {
       this.#cancelLinger ??= this.#host.clock.after(lingerMs, () => this.close());
     });

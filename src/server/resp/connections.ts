@@ -272,13 +272,13 @@ export class Connections implements ConnectionHost {
     }
   }
 
-  /** Lets clients go, each when nothing of it is under way: `Connection.leave`. No more may be opened. */
+  /** Lets clients go, each when nothing of it is under way: `leaving.ts`. No more may be opened. */
   async leave(): Promise<void> {
     const startMs = this.clock.monotonicMs();
-    for (const connection of this.#connections.values()) connection.leave();
+    const departures = new Map([...this.#connections].map(([id, connection]) => [id, connection.leave()]));
     for (let nowMs = startMs; this.#connections.size > 0 && nowMs < startMs + LEAVE_MS; ) {
-      for (const connection of this.#connections.values()) {
-        connection.leaveSoon(connection.session.lastActiveMs <= nowMs - QUIET_MS);
+      for (const [id, { session }] of this.#connections) {
+        departures.get(id)?.poll(session.lastActiveMs <= nowMs - QUIET_MS);
       }
       await pause(this.clock, LEAVE_POLL_MS);
       nowMs = this.clock.monotonicMs();

@@ -67,6 +67,11 @@ export class ClientTransaction {
     return this.#commands !== undefined;
   }
 
+  /** From WATCH or MULTI until EXEC, DISCARD or UNWATCH. */
+  get isUnderWay(): boolean {
+    return this.isOpen || this.#watched.size > 0;
+  }
+
   get hasScripts(): boolean {
     return this.#commands?.some(({ spec }) => isEvaluation(spec)) === true;
   }

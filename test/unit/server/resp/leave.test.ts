@@ -130,6 +130,42 @@ test("a silent client is let go after a while, and one that never pauses at the 
   assert.equal(await text(busy), "$-1\r\n");
 });
 
+test("a client between WATCH and EXEC stays, silent or not, and goes with the answer to EXEC", async () => {
+  const { server, clock, client, send, answer, ended } = await start();
+  const [watching, queueing, silent] = [await client(), await client(), await client()];
+  const call = async (connection: RawConnection, ...words: string[]): Promise<string> => {
+    await send(connection, ...words);
+    answer();
+    return await text(connection);
+  };
+  await call(watching, "SET", "a", "1");
+  await call(watching, "WATCH", "a");
+  await queueing.call("MULTI");
+  clock.advance(1_000);
+  const left = server.leave();
+  await silent.closed();
+  assert.equal(await call(watching, "GET", "a"), "$1\r\n1\r\n");
+  assert.equal(String(await watching.call("MULTI")), "+OK\r\n");
+  for (const connection of [watching, queueing]) {
+    assert.equal(String(await connection.call("INCR", "a")), "+QUEUED\r\n");
+  }
+  assert.equal(await call(queueing, "EXEC"), "*1\r\n:2\r\n");
+  assert.equal(await call(watching, "EXEC"), "*-1\r\n");
+  await Promise.all([watching.closed(), queueing.closed()]);
+  await ended(left);
+});
+
+test("a client that watches a key for ever does not keep the node from stopping", async () => {
+  const { server, client, send, answer, ended } = await start();
+  const watching = await client();
+  await send(watching, "WATCH", "a");
+  answer();
+  await text(watching);
+  await ended(server.leave());
+  await ended(server.stop());
+  await watching.closed();
+});
+
 test("the library is told, and answered until it goes by itself", async () => {
   const { server, client, send, answer, ended } = await start();
   const library = await client();
