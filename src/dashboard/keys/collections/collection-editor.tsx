@@ -9,8 +9,8 @@ import type { EditorProps } from "../key-editor.js";
 import { isText, type KeyName, labelOf } from "../key-name.js";
 import { deleteKeys } from "../store.js";
 import { isSeen } from "../value-kinds.js";
-import type { CollectionKind, ItemField, Row } from "./collection-kind.js";
-import { changeItem, readPage, type ShownPage } from "./collection-pages.js";
+import type { CollectionKind, ItemField, Row, Words } from "./collection-kind.js";
+import { ChangedMeanwhile, changeItem, readPage, type ShownPage } from "./collection-pages.js";
 import { StreamGroups } from "./stream-groups.js";
 
 const CELL_LENGTH_MAX = 300;
@@ -52,6 +52,16 @@ export function CollectionEditor({
   const { ask, dialog } = useDialog(() => begin(load(places, pattern)));
   useEffect(() => begin(load(["0"], "")), []);
 
+  /** After a refusal the table shows what is there now. */
+  const changeRow = async (command: Words, row: Row) => {
+    try {
+      await changeItem(keyspace, command, kind.check?.(name, row));
+    } catch (error) {
+      if (error instanceof ChangedMeanwhile) await load(places, pattern);
+      throw error;
+    }
+  };
+
   const [one, many] = kind.item;
   const askToAdd = () =>
     ask({
@@ -71,10 +81,7 @@ export function CollectionEditor({
         .filter(({ isName }) => isName !== true)
         .map((field) => <ItemInput {...{ field, value: row.values[field.name] }} />),
       action: "Save",
-      run: async (field) => {
-        const command = kind.change?.(name, row, valuesOf(kind, field)) ?? [];
-        await changeItem(keyspace, command, kind.check?.(name, row));
-      },
+      run: (field) => changeRow(kind.change?.(name, row, valuesOf(kind, field)) ?? [], row),
     });
   const askToRemove = (row: Row) =>
     ask({
@@ -83,7 +90,9 @@ export function CollectionEditor({
       action: "Remove",
       isDangerous: true,
       run: async () => {
-        await changeItem(keyspace, kind.remove(name, row));
+        const command = kind.remove(name, row);
+        // A list's element goes by its value, wherever it is by now.
+        await (kind.fields[0].isName === true ? changeRow(command, row) : changeItem(keyspace, command));
         // A key goes with its last item.
         if (page?.size === 1) onListed();
       },

@@ -56,7 +56,16 @@ async function readItems(
   }
 }
 
-/** Carries out a change of one item, unless `check` finds that somebody else has changed the place meanwhile. */
+export class ChangedMeanwhile extends Error {
+  constructor() {
+    super("Somebody else has changed this meanwhile: nothing is written. Cancel to see what is there now.");
+  }
+}
+
+/**
+ * Carries out a change of one item; throws `ChangedMeanwhile` when `check` finds that somebody else was first. These are two
+ * requests, and a write between them is not seen: HTTP has no WATCH, and a script would need a right of its own.
+ */
 export async function changeItem(
   keyspace: string,
   command: Words,
@@ -64,9 +73,9 @@ export async function changeItem(
 ): Promise<Reply> {
   if (check !== undefined) {
     const found = await tryCommand(check[0], keyspace);
-    if (JSON.stringify(found) !== JSON.stringify(check[1])) {
-      throw new Error("Somebody else has changed this meanwhile: look at the page again.");
-    }
+    // A row has its score as text.
+    const now = typeof found === "number" ? String(found) : found;
+    if (JSON.stringify(now) !== JSON.stringify(check[1])) throw new ChangedMeanwhile();
   }
   return await tryCommand(command, keyspace);
 }

@@ -23,5 +23,6 @@ export const HASH: CollectionKind = {
   },
   add: (key, { field, value }) => ["HSETNX", key, field, value],
   change: (key, { values }, { value }) => ["HSET", key, values["field"], value],
+  check: (key, { values }) => [["HGET", key, values["field"]], values["value"]],
   remove: (key, { values }) => ["HDEL", key, values["field"]],
 };

@@ -24,5 +24,6 @@ export const SORTED_SET: CollectionKind = {
   },
   add: (key, { member, score }) => ["ZADD", key, "NX", score, member],
   change: (key, { values }, { score }) => ["ZADD", key, "XX", score, values["member"]],
+  check: (key, { values }) => [["ZSCORE", key, values["member"]], values["score"]],
   remove: (key, { values }) => ["ZREM", key, values["member"]],
 };
