@@ -1,7 +1,7 @@
 /**
  * A command's reply as JSON, for `/command`: text and numbers as they are, lists as lists, maps as objects. What JSON has
  * no form for is told apart by its shape: `{"base64": …}` for bytes that are not UTF-8, `{"error": …, "code": …}` for an
- * error within a list. Integers that a number of JavaScript would change are text.
+ * error within a list; a map of just that shape is told as pairs. Integers that a number of JavaScript would change are text.
  */
 import { isUtf8 } from "node:buffer";
 import { formatDouble } from "../../commands/double-text.js";
@@ -45,9 +45,16 @@ function bytesJson(slice: Slice): Json {
   return isUtf8(bytes) ? bytes.utf8Slice() : { base64: toBase64(bytes) };
 }
 
-/** As pairs where a name is not text. */
+/** Names, sorted, by which an object says that it is no map. */
+const RESERVED_SHAPES: ReadonlySet<string> = new Set(['["base64"]', '["code","error"]']);
+
+/** As pairs where a name is not text, or the object would be taken for bytes or an error. */
 function mapJson({ entries }: MapReply): Json {
   const pairs = entries.map(([name, value]) => [replyJson(name), replyJson(value)] as const);
   const isNamed = pairs.every(([name]) => typeof name === "string" || typeof name === "number");
-  return isNamed ? Object.fromEntries(pairs) : pairs;
+  if (!isNamed) return pairs;
+  const members = Object.fromEntries(pairs) as Readonly<Record<string, Json>>;
+  const isReserved =
+    pairs.length <= 2 && RESERVED_SHAPES.has(JSON.stringify(Object.keys(members).toSorted()));
+  return isReserved ? pairs : members;
 }

@@ -9,6 +9,7 @@ import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { InTurn } from "./in-turn.js";
 import { aclCommand } from "./local/acl-command.js";
+import { askThis } from "./local/ask.js";
 import { backupCommand } from "./local/backup-command.js";
 import { clientCommand } from "./local/client-command.js";
 import { describeClient } from "./local/client-list.js";
@@ -125,8 +126,7 @@ export class LocalCommands {
     const reply = this.run(client, spec, args);
     if (reply instanceof InTurn) return reply.run();
     if (!(reply instanceof Forwarded)) return reply;
-    reply.abandon();
-    return unsupported(spec.name, "it needs a connection");
+    return askThis(this.#services, client.session.context, reply.args).then(reply.finish);
   }
 
   /** The reply, `MinikeyError`s included. `args` have the command's arity. */

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { systemClock } from "../../../../src/platform/clock.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startHarness } from "./harness.js";
 
 describe("POST /command", () => {
@@ -19,6 +21,32 @@ describe("POST /command", () => {
     });
     assert.deepEqual(await run({ command: ["SET", "big", "9223372036854775806"] }), { reply: "OK" });
     assert.deepEqual(await run({ command: ["INCR", "big"] }), { reply: "9223372036854775807" });
+  });
+
+  it("tells a map as pairs where the object would look like an error, or like bytes", async (t) => {
+    const { send } = await startHarness(t);
+    const told = async (...fields: string[]) => {
+      const commands = [
+        ["DEL", "h"],
+        ["HSET", "h", ...fields],
+        ["HGETALL", "h"],
+      ];
+      return ((await send("POST", "/command", { body: { commands } })).json() as { replies: unknown[] })
+        .replies[2];
+    };
+    assert.deepEqual(await told("error", "late", "id", "7"), { error: "late", id: "7" });
+    assert.deepEqual(await told("base64", "AP8="), [["base64", "AP8="]]);
+    const pairs = await told("error", "late", "code", "7");
+    assert.ok(Array.isArray(pairs));
+    assert.deepEqual(Object.fromEntries(pairs), { error: "late", code: "7" });
+  });
+
+  it("carries out scripts, also after a node's first", async (t) => {
+    const clock = systemClock();
+    const { send } = await startHarness(t, { database: new MemoryDatabase({ clock }), clock });
+    const script = ["EVAL", "return redis.call('INCR', KEYS[1])", 1, "n"];
+    const answer = await send("POST", "/command", { body: { commands: [script, script] } });
+    assert.deepEqual(answer.json(), { replies: [1, 2] });
   });
 
   it("refuses what it cannot do, and says why", async (t) => {
