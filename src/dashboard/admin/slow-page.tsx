@@ -44,7 +44,10 @@ export function SlowPage({ nodeId }: { nodeId: string | undefined }) {
         </button>
       </header>
       {error !== undefined && <p class="problem">{explain(error)}</p>}
-      {entries?.length === 0 && <p>{nodeId ?? "This node"} has answered all commands quickly.</p>}
+      <p class="quiet">
+        Of Redis clients and the library. Requests over HTTP, as of this page, are not logged.
+      </p>
+      {entries?.length === 0 && <p>{nodeId ?? "This node"} has logged no slow command.</p>}
       {entries !== undefined && entries.length > 0 && (
         <Table titles={["Took", "Command", "When", "Client"]}>
           {entries.map(([id, atSeconds, tookUs, words, address, name]) => (

@@ -21,7 +21,15 @@ import { answerInRefusedBlock, answerTransactionCommand, type Sender } from "./r
 import { JSON_TYPE } from "./replies.js";
 import { type Json, replyJson } from "./reply-json.js";
 import { commandSchema } from "./schemas.js";
-import { type App, askArgs, demand, type HttpServices, keyspaceOf, queryOf } from "./services.js";
+import {
+  type App,
+  askArgs,
+  countCommand,
+  demand,
+  type HttpServices,
+  keyspaceOf,
+  queryOf,
+} from "./services.js";
 
 /** Longer values go by `/kv`. */
 const REQUEST_BYTES_MAX = 1024 * 1024;
@@ -111,9 +119,11 @@ async function carryOut(
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
   const principal = services.logins.principalOf(request);
   const client = { from: request.socket.remoteAddress ?? "", principal, context };
-  const reply = await connections.answerWithout(client, spec, args);
+  const onAnswer = countCommand(services, spec, args, context);
+  const reply = (await connections.answerWithout(client, spec, args)) ?? null;
+  onAnswer(reply);
   if (reply instanceof MinikeyError) throw reply;
-  return reply ?? null;
+  return reply;
 }
 
 const noRoom = (): MinikeyError =>

@@ -68,20 +68,30 @@ export function askArgs(
   args: Args,
   bytesMax?: number,
 ): Promise<Reply> {
-  const { database, limits, requests, clock } = services;
+  const { database, limits } = services;
   if (database.pendingRequests >= limits.pendingRequestsMax) {
     throw new MinikeyError("OVERLOADED", "the node has too many requests under way; try again");
   }
-  const measure = requests.of(demand(services, request, args, context), context.keyspace);
-  requests.hotKeys.note(measure.spec, args, context);
+  const onAnswer = countCommand(services, demand(services, request, args, context), args, context);
+  return executeArgs(database, context, args, onAnswer, bytesMax);
+}
+
+/** A command begins now; what is returned is to be told its reply, errors included. */
+export function countCommand(
+  { requests, clock }: HttpServices,
+  spec: CommandSpec,
+  args: Args,
+  context: RequestContext,
+): (reply: Reply) => void {
+  const measure = requests.of(spec, context.keyspace);
+  requests.hotKeys.note(spec, args, context);
   const arrivedUs = toStamp(clock.monotonicMs());
-  const onAnswer = (reply: Reply): void => {
+  return (reply) => {
     requests.endTurn();
     requests.onAnswer(measure, arrivedUs, reply);
     // No answer over RESP shares this reading of the clock.
     requests.endTurn();
   };
-  return executeArgs(database, context, args, onAnswer, bytesMax);
 }
 
 /** What no command to the database does is held against the right to do it on RESP: `KEYSPACE DROP name`. */

@@ -10,6 +10,7 @@ import type { KeyspaceId } from "../../core/ids.js";
 import { foldersOf } from "../../core/key-folders.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { Clock } from "../../ports/clock.js";
+import { familyOf } from "./family.js";
 
 /** How many are looked at before it is decided anew how many are passed over, and in what time that should be. */
 const SAMPLES = 100;
@@ -67,8 +68,9 @@ export class HotKeys {
     return { keys: namesIn(this.#keys), folders: namesIn(this.#folders) };
   }
 
-  #add({ keys }: CommandSpec, args: Args, keyspace: KeyspaceId, nowMs: number): void {
-    const positions = keyArguments(keys, args);
+  #add(spec: CommandSpec, args: Args, keyspace: KeyspaceId, nowMs: number): void {
+    if (familyOf(spec) === "other") return;
+    const positions = keyArguments(spec.keys, args);
     // What has no keys, or too few words.
     if (positions.length === 0) return;
     const at = positions[this.#below(positions.length)];

@@ -11,6 +11,7 @@ import { Durations } from "../../core/durations.js";
 import { ERROR_CLASSES, MinikeyError } from "../../core/errors.js";
 import { type KeyspaceId, keyspaceId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import { type Family, familyOf } from "./family.js";
 import { HotKeys } from "./hot-keys.js";
 import { type CountFound, LOOKUPS } from "./lookups.js";
 
@@ -22,11 +23,12 @@ const OVERLOADED = 429;
 const DEFAULT_KEYSPACE = keyspaceId(0);
 
 /** Groups with commands that go through a whole value; Redis calls the others `fast`. */
-const OF_ITEMS: ReadonlySet<CommandSpec["group"]> = new Set(["hash", "list", "set", "sorted-set"]);
+const OF_ITEMS: ReadonlySet<CommandSpec["group"]> = new Set(["hash", "list", "set", "sorted-set", "stream"]);
 
 /** One command in one keyspace. */
 export class CommandMeasure {
   readonly spec: CommandSpec;
+  readonly family: Family;
   readonly keyspace: KeyspaceId;
   /** Of all that were carried out, whatever came of it. */
   readonly durations = new Durations();
@@ -43,6 +45,7 @@ export class CommandMeasure {
 
   constructor(spec: CommandSpec, keyspace: KeyspaceId) {
     this.spec = spec;
+    this.family = familyOf(spec);
     this.keyspace = keyspace;
     this.isQuick = spec.routing === "single" && spec.group !== "json" && !goesThroughItems(spec);
     this.countFound = spec.access === "read" ? LOOKUPS.get(spec.name) : undefined;
@@ -76,7 +79,7 @@ export class RequestMeter {
 
   #find(spec: CommandSpec, keyspace: KeyspaceId): CommandMeasure {
     // What is answered without the data is no keyspace's, and stays when one is dropped.
-    const home = spec.routing === "local" ? DEFAULT_KEYSPACE : keyspace;
+    const home = spec.routing === "local" && familyOf(spec) === "other" ? DEFAULT_KEYSPACE : keyspace;
     let ofKeyspace = this.#measures.get(home);
     if (ofKeyspace === undefined) {
       ofKeyspace = new Map();

@@ -1,14 +1,11 @@
 /** What one request for `/metrics` shows: everything as of one moment, put together once for all metrics. */
-import type { CommandSpec } from "../../commands/types.js";
 import { Durations } from "../../core/durations.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import type { ClusterStatus, Database, NodeMeasures } from "../../node/protocol/database.js";
+import type { Family } from "./family.js";
 import type { Measures } from "./measures.js";
 import type { CommandMeasure } from "./request-meter.js";
 import type { StorageSizes } from "./storage-measures.js";
-
-/** `other`: answered without the data. */
-export type Family = "read" | "write" | "query" | "scan" | "other";
 
 export interface RequestSums {
   /** Empty for `other`. */
@@ -44,8 +41,7 @@ type NameOf = Scrape["nameOf"];
 /** A keyspace that was split has had several ids, and one name. */
 function sumRequests(all: Iterable<CommandMeasure>, nameOf: NameOf): RequestSums[] {
   const sums = new Map<string, RequestSums>();
-  for (const { spec, keyspace, durations, clientErrors, serverErrors, refused } of all) {
-    const family = familyOf(spec);
+  for (const { family, keyspace, durations, clientErrors, serverErrors, refused } of all) {
     const name = family === "other" ? "" : nameOf(keyspace);
     if (name === undefined) continue;
     const key = `${family} ${name}`;
@@ -61,11 +57,4 @@ function sumRequests(all: Iterable<CommandMeasure>, nameOf: NameOf): RequestSums
     sum.refused += refused;
   }
   return [...sums.values()];
-}
-
-function familyOf({ routing, access }: CommandSpec): Family {
-  if (routing === "local") return "other";
-  if (access === "write") return "write";
-  if (routing === "query") return "query";
-  return routing === "all" || routing === "all-sum" ? "scan" : "read";
 }

@@ -139,14 +139,21 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       const denied =
         this.#host.access.refusal(session.principal, spec, args, session.context) ??
         refusalInSubscribedMode(session, this.#host.access, spec, args);
-      if (denied !== undefined) this.#deny(spec, denied);
-      else if (session.transaction.holds(spec)) this.#reply(session.transaction.queue(spec, args));
-      else if (spec.routing === "local") this.#runLocal(spec, args);
-      else if (spec.waits !== undefined && isBlocking(session, spec, args))
-        block(this.#host, this, spec, args, this.#hold(this.#measureOf(spec)));
-      else this.#submit(spec, args);
+      if (denied === undefined) this.#take(spec, args);
+      else this.#deny(spec, denied);
     }
     if (this.#mustPause()) this.#pause();
+  }
+
+  #take(spec: CommandSpec, args: Args): void {
+    const session = this.session;
+    this.#host.requests.hotKeys.note(spec, args, session.context);
+    if (session.transaction.holds(spec)) this.#reply(session.transaction.queue(spec, args));
+    else if (spec.routing === "local") this.#runLocal(spec, args);
+    else if (spec.waits !== undefined && isBlocking(session, spec, args)) {
+      const measure = this.#measureOf(spec);
+      block(this.#host, this, spec, args, this.#hold(measure, this.#host.slowLog.keep(measure, args)));
+    } else this.#submit(spec, args);
   }
 
   #deny(spec: CommandSpec, error: MinikeyError): void {
@@ -159,7 +166,6 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const measure = this.#measureOf(spec);
     const keptArgs = this.#host.slowLog.keep(measure, args);
     const pending = this.#enqueue(measure, keptArgs);
-    this.#host.requests.hotKeys.note(spec, args, this.session.context);
     if (spec.access === "read") {
       pending.isRead = true;
       pending.keysAsked = spec.keys.last === 1 ? 1 : args.count - 1;
@@ -238,7 +244,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   }
 
   /** Waits with the next commands until this one is answered by what is returned: see `Answer`. */
-  #hold(measure: CommandMeasure, args?: KeptArguments): Answer {
+  #hold(measure: CommandMeasure, args: KeptArguments | undefined): Answer {
     const pending = this.#enqueue(measure, args);
     this.#held = true;
     return (reply, begunMs) => {

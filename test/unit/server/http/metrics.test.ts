@@ -43,6 +43,28 @@ describe("/metrics", () => {
     assert.equal(series.get('minikeydb_node_info{node="n1",version="0.0.0"}'), 1);
   });
 
+  it("counts scripts and restores as their keyspace's, and commands of the node as nobody's", async (t) => {
+    const clock = systemClock();
+    const { send } = await startHarness(t, { database: new MemoryDatabase({ clock }), clock });
+    const commands = [
+      ["EVAL", "return redis.call('SET', KEYS[1], 'x')", 1, "a"],
+      ["EVAL_RO", "return 1", 0],
+      ["DUMP", "a"],
+      ["RESTORE", "b", 0, "no dump"],
+      ["PING"],
+    ];
+    await send("POST", "/keyspaces/k1/command", { body: { commands } });
+    const counted = [...seriesIn((await send("GET", "/metrics")).text)]
+      .filter(([name, count]) => name.startsWith("minikeydb_requests_total") && count > 0)
+      .map(([name, count]) => `${name.slice(name.indexOf("{"))} ${count}`);
+    assert.deepEqual(counted.toSorted(), [
+      '{keyspace="",family="other",outcome="ok"} 1',
+      '{keyspace="k1",family="read",outcome="ok"} 2',
+      '{keyspace="k1",family="write",outcome="client_error"} 1',
+      '{keyspace="k1",family="write",outcome="ok"} 1',
+    ]);
+  });
+
   it("is for a user who may see the cluster, and nothing else", async (t) => {
     const clock = systemClock();
     const database = new MemoryDatabase({ clock });

@@ -22,6 +22,14 @@ function meterAt(startMs = 0) {
 }
 
 describe("the meter of requests", () => {
+  it("takes EXEC for a write of its keyspace, and a range of a stream for what may take long", () => {
+    const { meter } = meterAt();
+    const of = (name: string) => meter.of(COMMANDS.byName(name)!, keyspaceId(3));
+    assert.deepEqual([of("EXEC").family, of("EXEC").keyspace], ["write", 3]);
+    assert.deepEqual([of("SPUBLISH").family, of("SPUBLISH").keyspace], ["other", 0]);
+    assert.deepEqual([of("XRANGE").isQuick, of("XADD").isQuick], [false, true]);
+  });
+
   it("counts a command in its keyspace, with its time and what came of it", () => {
     const { clock, meter } = meterAt(100);
     const arrivedUs = toStamp(100);

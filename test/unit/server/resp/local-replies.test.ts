@@ -305,6 +305,34 @@ for (const protocol of [2, 3] as const) {
       assert.equal((await ask(`CLUSTER GETKEYSINSLOT ${slot} -1`)).type, "-");
     });
 
+    it("INFO counts reads of collections, too", async () => {
+      const { plain } = await openDoor(protocol);
+      for (const line of ["HSET h f v", "RPUSH l f", "SADD s f", "ZADD z 0 f", "XADD x 1-1 f v"])
+        await plain(line);
+      const reads = [
+        ...["HGET h f", "HMGET h g f", "HGETALL h", "HSCAN h 0", "LRANGE l 0 -1", "LPOS l f", "SMEMBERS s"],
+        ...["SISMEMBER s f", "ZSCORE z f", "ZRANK z f", "ZRANGE z 0 -1 WITHSCORES", "XRANGE x - +", "XLEN x"],
+      ];
+      const counts = async () => {
+        const stats = linesOf(await plain("INFO stats"));
+        return [Number(stats.get("keyspace_hits")), Number(stats.get("keyspace_misses"))];
+      };
+      for (const line of reads) await plain(line);
+      assert.deepEqual(await counts(), [reads.length, 0]);
+      for (const line of reads) await plain(line.replace(" ", " no-"));
+      assert.deepEqual(await counts(), [reads.length, reads.length]);
+    });
+
+    it("HOTKEYS sees the keys of scripts, transactions and blocking commands, and no channels", async () => {
+      const { plain } = await openDoor(protocol);
+      // A key that a script does not declare is not seen.
+      const script = "EVAL redis.call('RPUSH','blocked','x') 1 scripted";
+      const lines = [script, "MULTI", "INCR queued", "EXEC", "BLPOP blocked 0"];
+      for (const line of [...lines, "SPUBLISH channel x"]) await plain(line);
+      const names = JSON.stringify(await plain("HOTKEYS")).match(/scripted|queued|blocked|channel/g);
+      assert.deepEqual(names?.toSorted(), ["blocked", "queued", "scripted"]);
+    });
+
     it("INFO counts the keys that reads found, and those that they did not", async () => {
       const { plain, database } = await openDoor(protocol);
       await plain("SET a 1");

@@ -71,6 +71,25 @@ describe("the log of slow commands", () => {
     assert.equal(await call("SLOWLOG LEN"), ":30\r\n");
   });
 
+  it("has a blocking command for the time of its work, and not of its wait", async (t) => {
+    const { call, clock, take, waiting } = await start(t);
+    await take(1, "RPUSH jobs a");
+    await take(30, "BLPOP jobs 0");
+    assert.match(await call("SLOWLOG GET"), /^\*1\r\n.*:30000\r\n\*3\r\n\$5\r\nBLPOP/s);
+    await call("SLOWLOG RESET");
+    let isOver = false;
+    const timedOut = call("BLPOP jobs 5").finally(() => {
+      isOver = true;
+    });
+    await waitFor("its time is over", () => {
+      if (waiting.length === 0) clock.advance(1_000);
+      for (const reply of waiting.splice(0)) reply();
+      return isOver;
+    });
+    await timedOut;
+    assert.equal(await call("SLOWLOG LEN"), ":0\r\n");
+  });
+
   it("shows no secrets", async (t) => {
     // A login takes its time by the clock.
     const call = await connectTo(t, await startMemoryServer());
