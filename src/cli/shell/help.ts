@@ -1,6 +1,7 @@
 /** `help` and the names that Tab completes, from the command table. */
 import { COMMANDS } from "../../commands/table.js";
 import type { CommandSpec } from "../../commands/types.js";
+import { describeArity, USAGE } from "../../commands/usage.js";
 
 const GROUPS: readonly (readonly [CommandSpec["group"], string])[] = [
   ["string", "Strings"],
@@ -20,24 +21,6 @@ const SHELL_COMMANDS: readonly (readonly [string, string])[] = [
   ["HELP [command]", "this list, or what one command does"],
   ["EXIT", "leave the shell (also QUIT, or Ctrl-D)"],
 ];
-
-/** Of commands with a language of their own. */
-const USAGE: Readonly<Record<string, readonly string[] | undefined>> = {
-  QUERY: [
-    "QUERY key[.field …]   the rest of the line is the path; fields by name, positions of lists by number",
-    "",
-    "QUERY person2.address.number",
-    'QUERY "city:AD:El Tarter".location.lat   quotes around what holds a dot or a quote',
-  ],
-  COMPUTE: [
-    "COMPUTE formula [WHERE name = QUERY path [AND name = QUERY path …]] [DEGREES | RADIANS]",
-    "",
-    "COMPUTE 2*(x+3) WHERE x = QUERY person2.address.number",
-    'COMPUTE cos(a) - b WHERE a = QUERY "a key".angle AND b = QUERY list.0 DEGREES',
-    "",
-    "+ - * / ^ ( )   sin cos tan asin acos atan log (base 10) ln exp sqrt abs min max floor ceil round   pi e",
-  ],
-};
 
 const listed = (): CommandSpec[] =>
   COMMANDS.specs.filter((spec) => !spec.internal).sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -69,14 +52,6 @@ function overview(): string {
   }
   lines.push("Shell", ...SHELL_COMMANDS.map(([name, text]) => `  ${name.padEnd(16)} ${text}`));
   return lines.join("\n");
-}
-
-/** Redis's arity counts the name itself. */
-function describeArity(arity: number): string {
-  const count = Math.abs(arity) - 1;
-  const many = `${count} argument${count === 1 ? "" : "s"}`;
-  if (arity >= 0) return count === 0 ? "no arguments" : many;
-  return count === 0 ? "any number of arguments" : `${many} or more`;
 }
 
 function wrap(words: readonly string[], width: number): string[] {

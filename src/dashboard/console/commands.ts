@@ -5,10 +5,13 @@ export interface CommandHelp {
   /** In capitals; `ACL LIST` for what is inside another. */
   readonly name: string;
   readonly summary: string;
+  /** Lines that say what it takes. */
+  readonly usage: readonly string[];
 }
 
 interface Documented {
   readonly summary: string;
+  readonly usage: readonly string[];
   readonly subcommands?: Readonly<Record<string, Documented>>;
 }
 
@@ -17,7 +20,7 @@ export async function loadCommands(): Promise<readonly CommandHelp[]> {
   const commands = Object.entries(reply as unknown as Readonly<Record<string, Documented>>);
   const inner = commands.flatMap(([, { subcommands = {} }]) => Object.entries(subcommands));
   return [...commands, ...inner]
-    .map(([name, { summary }]) => ({ name: name.replace("|", " ").toUpperCase(), summary }))
+    .map(([name, { summary, usage }]) => ({ name: name.replace("|", " ").toUpperCase(), summary, usage }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 

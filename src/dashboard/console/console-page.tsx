@@ -13,6 +13,7 @@ interface Done {
   readonly line: string;
   readonly tookMs: number;
   readonly reply?: Reply;
+  readonly isDocument?: boolean;
   readonly problem?: string;
 }
 
@@ -38,11 +39,12 @@ export function ConsolePage({ keyspaces }: { keyspaces: ClusterAnswer["keyspaces
     if (line.trim() === "") return;
     setBusy(true);
     const startMs = performance.now();
-    let outcome: Pick<Done, "reply" | "problem">;
+    let outcome: Pick<Done, "reply" | "isDocument" | "problem">;
     try {
       const words = wordsOf(line);
       const reply = await tryCommand(words, keyspace);
-      outcome = { reply: /^\s*query\s/i.test(line) ? fieldsOf(reply) : reply };
+      const isDocument = typeof reply === "string" && /^\s*query\s/i.test(line);
+      outcome = { reply: isDocument ? fieldsOf(reply) : reply, isDocument };
     } catch (error) {
       outcome = { problem: explain(error) };
     }
@@ -82,12 +84,16 @@ export function ConsolePage({ keyspaces }: { keyspaces: ClusterAnswer["keyspaces
             Any command of Redis and of MinikeyDB: GET hello, QUERY person.address.city, KEYSPACE LIST …
           </p>
         )}
-        {done.map(({ id, line, reply, problem, tookMs }) => (
+        {done.map(({ id, line, reply, isDocument = false, problem, tookMs }) => (
           <article key={id}>
             <h2>
               <code>{line}</code> <small>{tookMs.toFixed(0)} ms</small>
             </h2>
-            {problem === undefined ? <ReplyView reply={reply ?? null} /> : <p class="problem">{problem}</p>}
+            {problem === undefined ? (
+              <ReplyView reply={reply ?? null} isDocument={isDocument} />
+            ) : (
+              <p class="problem">{problem}</p>
+            )}
           </article>
         ))}
         <div ref={end} />
@@ -116,7 +122,7 @@ export function ConsolePage({ keyspaces }: { keyspaces: ClusterAnswer["keyspaces
           Run
         </button>
         <p id="help" class="quiet">
-          {help === undefined ? "" : `${help.name}: ${help.summary}`}
+          {help === undefined ? "" : [`${help.name}: ${help.summary}`, ...help.usage].join("\n")}
         </p>
       </form>
     </section>

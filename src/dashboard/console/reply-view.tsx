@@ -1,5 +1,5 @@
 /** A reply as people read it: lists numbered, maps and lists of alike maps as tables. */
-import type { Reply } from "../parts/api.js";
+import { isBytes, isRefusal, type Reply } from "../parts/api.js";
 import { Table, Wide } from "../parts/table.js";
 
 type Members = { readonly [name: string]: Reply };
@@ -20,12 +20,21 @@ export function fieldsOf(reply: Reply): Reply {
   }
 }
 
-export function ReplyView({ reply }: { reply: Reply }) {
+interface ReplyProps {
+  readonly reply: Reply;
+  /** What `fieldsOf` has made: all objects in it are data, whatever their shape. */
+  readonly isDocument: boolean;
+}
+
+export function ReplyView({ reply, isDocument }: ReplyProps) {
+  if (!isDocument && isBytes(reply)) return <code>{reply.base64} (base64)</code>;
+  if (!isDocument && isRefusal(reply)) return <span class="problem">{reply.error}</span>;
   if (reply === null) return <span class="nil">nothing</span>;
   if (typeof reply !== "object") return <pre>{String(reply)}</pre>;
-  if (isMembers(reply)) return <MembersView members={reply} />;
+  if (isMembers(reply)) return <MembersView members={reply} isDocument={isDocument} />;
   if (reply.length === 0) return <span class="nil">an empty list</span>;
-  const columns = columnsOf(reply);
+  const isData = isDocument || !(isBytes(reply[0]) || isRefusal(reply[0]));
+  const columns = isData ? columnsOf(reply) : undefined;
   if (columns !== undefined) {
     return (
       <Table titles={columns}>
@@ -33,7 +42,7 @@ export function ReplyView({ reply }: { reply: Reply }) {
           <tr key={i}>
             {columns.map((name) => (
               <td key={name}>
-                <ReplyView reply={row[name]} />
+                <ReplyView reply={row[name]} isDocument={isDocument} />
               </td>
             ))}
           </tr>
@@ -45,7 +54,7 @@ export function ReplyView({ reply }: { reply: Reply }) {
     <ol>
       {reply.map((item, i) => (
         <li key={i}>
-          <ReplyView reply={item} />
+          <ReplyView reply={item} isDocument={isDocument} />
         </li>
       ))}
     </ol>
@@ -61,9 +70,7 @@ function columnsOf(reply: readonly Reply[]): readonly string[] | undefined {
   return reply.every(isAlike) ? names : undefined;
 }
 
-function MembersView({ members }: { members: Members }) {
-  if (typeof members["base64"] === "string") return <code>{members["base64"]} (base64)</code>;
-  if (typeof members["error"] === "string") return <span class="problem">{members["error"]}</span>;
+function MembersView({ members, isDocument }: { members: Members; isDocument: boolean }) {
   return (
     <Wide>
       <table>
@@ -72,7 +79,7 @@ function MembersView({ members }: { members: Members }) {
             <tr key={name}>
               <th scope="row">{name}</th>
               <td>
-                <ReplyView reply={value} />
+                <ReplyView reply={value} isDocument={isDocument} />
               </td>
             </tr>
           ))}

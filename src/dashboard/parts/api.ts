@@ -60,6 +60,18 @@ export type Word = string | number | { readonly base64: string };
 
 export type Reply = string | number | boolean | null | readonly Reply[] | { readonly [name: string]: Reply };
 
+/** The node sends no map of exactly these names as an object: `reply-json.ts`. */
+const hasShape = (reply: Reply, ...names: readonly string[]): boolean =>
+  typeof reply === "object" &&
+  reply !== null &&
+  names.every((name) => Object.hasOwn(reply, name)) &&
+  Object.keys(reply).length === names.length;
+
+export const isRefusal = (reply: Reply): reply is { readonly error: string; readonly code: string } =>
+  hasShape(reply, "error", "code");
+
+export const isBytes = (reply: Reply): reply is { readonly base64: string } => hasShape(reply, "base64");
+
 const commandPath = (keyspace: string | undefined): string =>
   keyspace === undefined ? "command" : `keyspaces/${encodeURIComponent(keyspace)}/command`;
 
@@ -71,9 +83,8 @@ export async function runCommand(words: readonly Word[], keyspace?: string): Pro
 /** As {@link runCommand}, for what people type: that it is refused is no failure of the page, which the browser would log. */
 export async function tryCommand(words: readonly Word[], keyspace: string): Promise<Reply> {
   const [reply] = await runCommands([words], keyspace);
-  const refusal = reply as { readonly error?: unknown; readonly code?: unknown } | null;
-  if (typeof refusal?.error !== "string" || typeof refusal.code !== "string") return reply;
-  throw new RequestError(sentence(refusal.error), refusal.code, 200);
+  if (isRefusal(reply)) throw new RequestError(sentence(reply.error), reply.code, 200);
+  return reply;
 }
 
 /** Replies in the order of the commands; a refused one is `{error, code}`. */

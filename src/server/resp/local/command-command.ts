@@ -9,12 +9,13 @@ import { MapReply, type Reply, SetReply, Slice, Status } from "../../../commands
 import { isWord, NO_KEYS } from "../../../commands/spec.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { Args, type CommandSpec, type KeyPositions } from "../../../commands/types.js";
+import { describeArity, USAGE } from "../../../commands/usage.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { LocalHandler } from "./services.js";
 import { type Container, container } from "./subcommands.js";
 
 /** By name: what commands contain. */
-export type Containers = ReadonlyMap<string, Pick<Container, "subcommands">>;
+export type Containers = ReadonlyMap<string, Pick<Container, "subcommands" | "syntax">>;
 
 const LISTED = COMMANDS.specs.filter((spec) => !spec.internal);
 
@@ -164,11 +165,20 @@ function describe(containers: Containers, spec: CommandSpec): Reply {
   ];
 }
 
+/** Its syntax where that is written down, else how many arguments it takes. */
+function usageOf(containers: Containers, { name, arity }: CommandSpec): readonly string[] {
+  const [outer] = name.split("|");
+  if (outer === name) return USAGE[name] ?? [describeArity(arity)];
+  // The arity of a subcommand counts both words.
+  return [containers.get(outer)?.syntax?.get(name) ?? describeArity(arity - Math.sign(arity))];
+}
+
 function document(containers: Containers, spec: CommandSpec): [Reply, Reply] {
   const subcommands = containers.get(spec.name)?.subcommands ?? [];
   const facts: [Reply, Reply][] = [
     ["summary", spec.summary],
     ["group", spec.group],
+    ["usage", usageOf(containers, spec)],
   ];
   if (subcommands.length > 0) {
     facts.push(["subcommands", new MapReply(subcommands.map((one) => document(containers, one)))]);
@@ -243,7 +253,7 @@ export function commandCommand(others: Containers): Container {
     args.count === 1
       ? LISTED.map((spec) => describe(containers, spec))
       : subcommands.run(services, client, args);
-  const command = { run, subcommands: subcommands.subcommands };
+  const command = { ...subcommands, run };
   containers.set("COMMAND", command);
   return command;
 }

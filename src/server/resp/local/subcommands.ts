@@ -23,6 +23,8 @@ export interface Container {
   readonly run: LocalHandler;
   /** Named `CLIENT|LIST`. */
   readonly subcommands: readonly CommandSpec[];
+  /** By these names: the subcommand with what it takes. */
+  readonly syntax?: ReadonlyMap<string, string>;
 }
 
 /** For those who run the node. */
@@ -61,7 +63,13 @@ export function container(
     if (args.count > countMax) throw tooManyArguments(name, word);
     return run(services, client, args);
   };
-  return { run, subcommands: [...specs.values()] };
+  const syntax = new Map(
+    Object.entries(all).map(([word, { help }]) => [
+      `${name}|${word}`,
+      `${name} ${word} ${splitHelp(help)[0]}`.trimEnd(),
+    ]),
+  );
+  return { run, subcommands: [...specs.values()], syntax };
 }
 
 function specOf(name: string, word: string, subcommand: Subcommand, facts: Facts): CommandSpec {
