@@ -9,7 +9,7 @@ import { Client } from "../../client/client.js";
 import { type EndpointFlags, readEndpoints } from "../endpoints.js";
 import { ExitError } from "../failure.js";
 import { onStopSignals } from "../stop-signals.js";
-import type { Summary } from "./latencies.js";
+import { COLUMNS, describeAnswered, rowsOf } from "./figures.js";
 import { Load, type Result } from "./load.js";
 import { renderPage } from "./page.js";
 
@@ -60,7 +60,7 @@ export async function runBench(flags: BenchFlags): Promise<void> {
     say("");
     if (json === true) process.stdout.write(`${JSON.stringify({ ...flagsOf(flags), ...result })}\n`);
     else process.stdout.write(`${words}\n${tableOf(result)}\n`);
-    if (html !== undefined) await writeFile(html, renderPage("minikey bench", words, result));
+    if (html !== undefined) await writePage(html, renderPage("minikey bench", words, result));
     if (result.all.count === 0) throw new ExitError("nothing was answered");
   } finally {
     load.stop();
@@ -72,6 +72,14 @@ export async function runBench(flags: BenchFlags): Promise<void> {
       forget();
       await Promise.all(clients.map((client) => client.close()));
     }
+  }
+}
+
+async function writePage(file: string, page: string): Promise<void> {
+  try {
+    await writeFile(file, page);
+  } catch (error) {
+    throw new ExitError(`the page is not written: ${(error as Error).message}`);
   }
 }
 
@@ -94,21 +102,7 @@ async function removeKeys(client: Client, keyOf: (i: number) => string, keys: nu
 const milliseconds = (value: number): string => value.toFixed(value < 10 ? 2 : 1);
 
 function tableOf(result: Result): string {
-  const head = ["", "a second", "min", "mean", "p50", "p95", "p99", "p99.9", "max"];
-  const table = new Table({ head, style: { head: [], border: [] } });
-  for (const name of ["all", "reads", "writes"] as const)
-    table.push([name, ...cellsOf(result[name], result)]);
-  const { all, failed, errors } = result;
-  const share = (100 * all.count) / Math.max(1, all.count + failed);
-  const named = Object.entries(errors).map(([code, count]) => `${count} ${code}`);
-  const reasons = named.length === 0 ? "" : ` (${named.join(", ")})`;
-  return `${table.toString()}\nmilliseconds from request to answer · ${share.toFixed(failed === 0 ? 0 : 3)} % answered${reasons}`;
-}
-
-function cellsOf(
-  { count, minMs, meanMs, p50Ms, p95Ms, p99Ms, p999Ms, maxMs }: Summary,
-  { seconds }: Result,
-): string[] {
-  const times = [minMs, meanMs, p50Ms, p95Ms, p99Ms, p999Ms, maxMs].map(milliseconds);
-  return [Math.round(count / seconds).toLocaleString("en"), ...times];
+  const table = new Table({ head: [...COLUMNS], style: { head: [], border: [] } });
+  table.push(...rowsOf(result, milliseconds));
+  return `${table.toString()}\nmilliseconds from request to answer · ${describeAnswered(result)}`;
 }

@@ -1,5 +1,5 @@
 /** A result as one page, with nothing to load: the figures, and the curves of its seconds. */
-import type { Summary } from "./latencies.js";
+import { COLUMNS, describeAnswered, rowsOf } from "./figures.js";
 import type { Result, Second } from "./load.js";
 
 const WIDTH = 720;
@@ -13,8 +13,8 @@ svg { width: 100%; height: auto; } polyline { fill: none; stroke-width: 2; }
 .a { stroke: #0f9488; } .b { stroke: #d97706; } text { font-size: 12px; fill: currentcolor; } line { stroke: #8884; }`;
 
 export function renderPage(title: string, words: string, result: Result): string {
-  const { curve, all, reads, writes } = result;
-  const rows = [rowOf("all", all, result), rowOf("reads", reads, result), rowOf("writes", writes, result)];
+  const { curve } = result;
+  const rows = rowsOf(result, (ms) => `${ms.toFixed(2)} ms`).map(rowOf);
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -24,8 +24,12 @@ export function renderPage(title: string, words: string, result: Result): string
 <h1>${escapeHtml(title)}</h1>
 <p>${escapeHtml(words)}</p>
 <table><tr>${COLUMNS.map((name) => `<th>${name}</th>`).join("")}</tr>${rows.join("")}</table>
-<h2>Requests a second</h2>
-${chart(curve, [["a", (second) => second.answered]])}
+<p>${escapeHtml(describeAnswered(result))}</p>
+<h2>Requests a second: answered (green), failed (orange)</h2>
+${chart(curve, [
+  ["b", ({ failed }) => failed],
+  ["a", ({ answered }) => answered],
+])}
 <h2>Milliseconds: half within (green), 99 % within (orange)</h2>
 ${chart(curve, [
   ["a", ({ p50Ms }) => p50Ms],
@@ -35,14 +39,8 @@ ${chart(curve, [
 `;
 }
 
-const COLUMNS = ["", "a second", "mean", "p50", "p95", "p99", "p99.9", "max"];
-
-function rowOf(name: string, summary: Summary, { seconds }: Result): string {
-  const { count, meanMs, p50Ms, p95Ms, p99Ms, p999Ms, maxMs } = summary;
-  const times = [meanMs, p50Ms, p95Ms, p99Ms, p999Ms, maxMs].map((ms) => `${ms.toFixed(2)} ms`);
-  const cells = [name, Math.round(count / seconds).toLocaleString("en"), ...times];
-  return `<tr>${cells.map((cell) => `<td>${cell}</td>`).join("")}</tr>`;
-}
+const rowOf = (cells: readonly string[]): string =>
+  `<tr>${cells.map((cell) => `<td>${cell}</td>`).join("")}</tr>`;
 
 function chart(
   curve: readonly Second[],

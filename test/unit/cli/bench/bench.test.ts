@@ -59,6 +59,14 @@ describe("minikey bench", () => {
     };
     const page = renderPage("bench", "<script>", { ...result, curve: [second, second] });
     assert.ok(page.includes("&lt;script&gt;") && !page.includes("<script"));
-    assert.equal(page.match(/<polyline/g)?.length, 3);
+    assert.equal(page.match(/<polyline/g)?.length, 4);
+  });
+
+  it("says in its page what failed, and never 100 % then", () => {
+    const all = { ...new Latencies().summary(), count: 10_000_000, minMs: 0.25 };
+    const result = { seconds: 1, all, reads: all, writes: all, failed: 1, errors: { TIMEOUT: 1 }, curve: [] };
+    const page = renderPage("bench", "", result);
+    assert.match(page, /99\.999 % answered \(1 TIMEOUT\)/);
+    assert.match(page, /<th>a second<\/th><th>min<\/th>.*<td>10,000,000<\/td><td>0\.25 ms</);
   });
 });
