@@ -1,5 +1,5 @@
 /** Asks before something is done, and says what it will do. */
-import type { ComponentChildren } from "preact";
+import { Component, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { explain } from "./api.js";
 import { begin, type Fields, fieldsOf } from "./task.js";
@@ -22,6 +22,17 @@ interface DialogProps {
   readonly question: Question;
   readonly onDone: (() => void) | undefined;
   readonly onClose: () => void;
+}
+
+/** Drawn once for a question: drawing an input again would put its first `value` back in the place of what was typed. */
+class TypedFields extends Component<{ readonly children: ComponentChildren }> {
+  override shouldComponentUpdate({ children }: { readonly children: ComponentChildren }): boolean {
+    return children !== this.props.children;
+  }
+
+  override render(): ComponentChildren {
+    return this.props.children;
+  }
 }
 
 function Dialog({ question, onDone, onClose }: DialogProps) {
@@ -55,7 +66,7 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
       <form onSubmit={(event) => begin(onSubmit(event))}>
         <h2 id="dialog-title">{title}</h2>
         {text !== undefined && <div class="text">{text}</div>}
-        {fields}
+        <TypedFields>{fields}</TypedFields>
         {typed !== undefined && (
           <label>
             Type <b>{typed}</b> to go on
