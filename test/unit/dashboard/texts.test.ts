@@ -18,6 +18,11 @@ describe("a document's text", () => {
     assert.equal(layOut(laidOut), laidOut);
   });
 
+  it("may be one string of 8 MiB", () => {
+    const text = JSON.stringify("x".repeat(8 * 1024 * 1024 - 2));
+    assert.ok(layOut(text) === text);
+  });
+
   it("means the same, whatever it is", () => {
     prove(
       property(jsonValue(), (value) =>
