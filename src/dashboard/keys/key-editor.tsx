@@ -1,5 +1,5 @@
 /** One key: its value to be changed, what a change does, and what somebody else has saved meanwhile. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { explain, RequestError } from "../parts/api.js";
 import { useDialog } from "../parts/dialog.js";
 import { begin } from "../parts/task.js";
@@ -8,7 +8,7 @@ import { Changes } from "./changes.js";
 import { type Draft, draftOf, fromFile, isChanged, rebase, showAs, ttlOf } from "./draft.js";
 import { idOf, type KeyName, labelOf } from "./key-name.js";
 import { isLong, LongValue } from "./long-value.js";
-import { deleteKeys, readKey, type Stored, writeKey } from "./store.js";
+import { deleteKeys, isSameValue, type NewValue, readKey, type Stored, writeKey } from "./store.js";
 import { VALUE_KINDS } from "./value-kinds.js";
 
 const CONFLICTS: ReadonlySet<number> = new Set([409, 412]);
@@ -36,10 +36,13 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
   const [fileBytes, setFileBytes] = useState(() => unsaved.get(id)?.text.length ?? 0);
   const [said, setSaid] = useState("");
   const [theirs, setTheirs] = useState<Draft>();
+  /** What was sent to be saved and not confirmed: it may be there, under a version that this page does not know. */
+  const unconfirmed = useRef<NewValue | undefined>(undefined);
   const { ask, dialog } = useDialog();
 
   const load = async () => {
     unsaved.delete(id);
+    unconfirmed.current = undefined;
     setProblem(undefined);
     setTheirs(undefined);
     setReviewed(false);
@@ -68,13 +71,17 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
   const write = async (): Promise<boolean> => {
     const value = { type: kind.storedAs, bytes: kind.toBytes(text), ttlSeconds: ttlOf(draft) };
     // An eventual keyspace promises no condition: it is looked at right before.
-    const now = isEventual ? await readKey(keyspace, name) : undefined;
-    if (isEventual && now?.version !== stored?.version) {
+    const sent = unconfirmed.current;
+    const now = isEventual || sent !== undefined ? await readKey(keyspace, name) : stored;
+    const isOwn = now !== undefined && sent !== undefined && isSameValue(now, sent);
+    if (now?.version !== stored?.version && !isOwn) {
       setTheirs(draftOf(now));
       return false;
     }
-    const written = await writeKey(keyspace, name, value, isEventual ? undefined : (stored?.version ?? 0));
+    unconfirmed.current = value;
+    const written = await writeKey(keyspace, name, value, isEventual ? undefined : (now?.version ?? 0));
     const version = isEventual ? ((await readKey(keyspace, name))?.version ?? 0) : written;
+    unconfirmed.current = undefined;
     unsaved.delete(id);
     // What was typed meanwhile stays.
     setDraft(

@@ -12,6 +12,10 @@ export interface Stored {
 
 export type NewValue = Pick<Stored, "type" | "bytes" | "ttlSeconds">;
 
+/** Whatever time they have left. */
+export const isSameValue = (a: NewValue, b: NewValue): boolean =>
+  a.type === b.type && a.bytes.length === b.bytes.length && a.bytes.every((byte, at) => byte === b.bytes[at]);
+
 const OCTETS = "application/octet-stream";
 
 /** Undefined for a key that is not there. */
