@@ -1,67 +1,14 @@
 /** The dashboard in a browser, on a real cluster, with real clicks. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { after, before, test } from "node:test";
-import axe from "axe-core";
-import type { Browser, Page } from "playwright-core";
-import { browserMissing, complaintsOf, openBrowser } from "../support/browser.js";
-import { type Cluster, clusterOfFile } from "../support/cluster.js";
-import { skipWithout } from "../support/requirement.js";
+import { test } from "node:test";
+import { clusterOfFile } from "../support/cluster.js";
+import { barriers, dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
 
-const skip = skipWithout("browser", browserMissing);
+const { skip, open } = dashboardOfFile();
 const onCluster = clusterOfFile();
 const TEXT = '<img src=x onerror="document.title=1">';
-let browser: Browser;
-
-before(async () => {
-  if (skip === false) browser = await openBrowser();
-});
-after(async () => {
-  if (skip === false) await browser.close();
-});
-
-interface Opened {
-  readonly page: Page;
-  /** Fails when the page has logged an error, but for what is expected, or asked another host. */
-  readonly finish: (expected?: RegExp) => Promise<void>;
-}
-
-async function open(
-  cluster: Cluster,
-  hash = "",
-  options: Parameters<Browser["newPage"]>[0] = {},
-): Promise<Opened> {
-  const page = await browser.newPage(options);
-  page.setDefaultTimeout(60_000);
-  const origin = cluster.http("n1");
-  const complaints = complaintsOf(page, origin);
-  await page.goto(`${origin}/${hash}`);
-  return {
-    page,
-    async finish(expected) {
-      await page.close();
-      assert.deepEqual(
-        complaints.filter((text) => expected?.test(text) !== true),
-        [],
-      );
-    },
-  };
-}
-
-interface Barriers {
-  readonly violations: readonly {
-    readonly id: string;
-    readonly nodes: readonly { readonly html: string }[];
-  }[];
-}
-
-/** What keeps people with a screen reader, or without a mouse, from using it. */
-async function barriers(page: Page): Promise<readonly string[]> {
-  await page.evaluate(axe.source);
-  const { violations } = await page.evaluate<Barriers>("axe.run()");
-  return violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(" ")}`);
-}
 
 test("every page can be used by everybody, on a phone and in the dark, too", { skip }, async () => {
   await onCluster(async (cluster) => {
