@@ -3,7 +3,8 @@
  * under load all the time; n1 is asked for its metrics, or shown by ten dashboards, for every other slice of it. Its
  * processor time a request, with and without, says what that took.
  *
- * `memory` keeps a page open for an hour (`--minutes`), and so runs only when it is named.
+ * Two parts take long, and run only when they are named: `memory` keeps a page open for an hour (`--minutes`); `tree` loads a
+ * million keys (`--keys`) into one folder, and opens it.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,21 +13,23 @@ import type { Browser, Page } from "playwright-core";
 import { browserMissing, openBrowser } from "../../test/support/browser.js";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { redisBenchmark } from "../compare/redis.js";
+import { loadFolder, timeTree } from "./tree.js";
 
-const PARTS = ["metrics", "dashboards", "view", "memory"] as const;
+const PARTS = ["metrics", "dashboards", "view", "memory", "tree"] as const;
 
 const { values, positionals } = parseArgs({
   options: {
     pairs: { type: "string", default: "8" },
     requests: { type: "string", default: "60000" },
     minutes: { type: "string", default: "60" },
+    keys: { type: "string", default: "1000000" },
   },
   allowPositionals: true,
 });
 const unknown = positionals.find((word) => !PARTS.some((part) => part === word));
 if (unknown !== undefined) throw new Error(`there is no part ${unknown}: ${PARTS.join(", ")}`);
 const isWanted = (part: (typeof PARTS)[number]): boolean =>
-  (positionals.length === 0 && part !== "memory") || positionals.includes(part);
+  (positionals.length === 0 && part !== "memory" && part !== "tree") || positionals.includes(part);
 
 const TICK_MS = 10;
 /** So often that it can be seen; the figure is for Prometheus's usual interval. */
@@ -163,6 +166,19 @@ async function pageMemory(cluster: Cluster, browser: Browser): Promise<string> {
   return `${first} after a minute; ${await measure()} after ${values.minutes}`;
 }
 
+async function tree(cluster: Cluster, browser: Browser): Promise<readonly (readonly [string, string])[]> {
+  const keys = Number(values.keys);
+  await loadFolder(cluster, keys);
+  const times = await timeTree(cluster, browser);
+  const told = (tookMs: readonly number[]) =>
+    `${Math.round(median(tookMs))} ms (slowest ${Math.round(Math.max(...tookMs))})`;
+  return [
+    [`the tree, with ${keys.toLocaleString("en")} keys in one folder`, told(times.tree)],
+    ["that folder's first hundred", told(times.folder)],
+    ["its next hundred", told(times.more)],
+  ];
+}
+
 if (browserMissing !== undefined) console.error(`Left out: ${browserMissing}.`);
 await withCluster({}, async (cluster) => {
   const print = (what: string, figure: string) => console.log(`| ${what} | ${figure} |`);
@@ -175,6 +191,7 @@ await withCluster({}, async (cluster) => {
     if (isWanted("dashboards"))
       print("ten open dashboards of a busy node", await dashboards(cluster, browser));
     if (isWanted("memory")) print("the page's heap", await pageMemory(cluster, browser));
+    if (isWanted("tree")) for (const [what, figure] of await tree(cluster, browser)) print(what, figure);
   } finally {
     await browser.close();
   }
