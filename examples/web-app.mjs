@@ -1,13 +1,13 @@
 /**
- * A web application of which three instances run, and share sessions, a cache and a lock. The database is inside of them:
+ * An Express application of which three instances run, and share sessions, a cache and a lock. The database is inside of them:
  * there is no server beside.
  *
- * Run, each in a terminal: node examples/web-app.mjs 1, … 2, … 3 (in a clone: after npm run build)
+ * Run, each in a terminal: node examples/web-app.mjs 1, … 2, … 3 (after npm install express; in a clone: after npm run build)
  * Then open http://127.0.0.1:3001, …:3002 and …:3003, and end one of the three. npx minikey status --http 127.0.0.1:8011
  * shows the cluster.
  */
 import { randomUUID } from "node:crypto";
-import { createServer } from "node:http";
+import express from "express";
 import { startNode } from "minikeydb";
 
 const instance = Number(process.argv[2] ?? 1);
@@ -75,20 +75,21 @@ function makeReport(blockMs) {
   return number;
 }
 
-async function answer(request, response) {
-  const url = new URL(request.url, "http://localhost");
-  const session = await openSession(request, response);
-  const body =
-    url.pathname === "/report"
-      ? await readReport(Number(url.searchParams.get("ms") ?? 200))
-      : { instance, visits: session.visits };
-  response.setHeader("content-type", "application/json").end(JSON.stringify(body));
-}
-
-const server = createServer((request, response) => {
-  answer(request, response).catch((error) => response.writeHead(503).end(`${error.code}: ${error.message}`));
+const app = express();
+app.use(async (request, response, next) => {
+  response.locals.session = await openSession(request, response);
+  next();
 });
-server.listen(webPort + instance, "127.0.0.1", () => {
+app.get("/", (_request, response) => response.json({ instance, visits: response.locals.session.visits }));
+app.get("/report", async (request, response) =>
+  response.json(await readReport(Number(request.query.ms ?? 200))),
+);
+app.use((error, _request, response, _next) =>
+  response.status(503).type("text").send(`${error.code}: ${error.message}`),
+);
+
+const server = app.listen(webPort + instance, "127.0.0.1", (error) => {
+  if (error !== undefined) throw error;
   console.log(`instance ${instance} is at http://127.0.0.1:${webPort + instance}`);
 });
 

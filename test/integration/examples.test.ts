@@ -18,7 +18,8 @@ const examples = join(project, "examples");
 cpSync(join(packageRoot, "examples"), examples, { recursive: true });
 mkdirSync(join(project, "node_modules"));
 symlinkSync(packageRoot, join(project, "node_modules/minikeydb"));
-symlinkSync(join(repositoryRoot, "node_modules/ioredis"), join(project, "node_modules/ioredis"));
+for (const name of ["express", "ioredis"])
+  symlinkSync(join(repositoryRoot, "node_modules", name), join(project, "node_modules", name));
 
 /** Runs an example to its end; fails unless it ends well. */
 async function runExample(name: string, environment: Readonly<Record<string, string>>): Promise<string> {
