@@ -1,12 +1,14 @@
 /**
  * `npm run bench -- members`: a node that was started alone becomes one of five, one of them is killed and comes back, and
  * all but the last leave, while 1,000 clients read and write over HTTP. Prints how long each step took and what requests
- * were like meanwhile; fails when something that was answered is lost or old. `--keys 10000000` loads so many first.
+ * were like meanwhile; fails when something that was answered is lost or old.
+ * `--keys 10000000` loads so many first. Each step is followed by some seconds at rest, to compare its p99 with.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import type { ClusterAnswer } from "../../src/server/http/cluster-answer.js";
 import type { ClusterNode } from "../../test/support/cluster.js";
 import { GrowingCluster, joining } from "../../test/support/growing-cluster.js";
 import { Requests } from "../../test/support/http-requests.js";
@@ -28,12 +30,15 @@ const { values: flags } = parseArgs({
 const STEP_MS_MIN = 5_000;
 /** How long a step may take: 10,000,000 keys move in it. */
 const STEP_MS_MAX = 3_600_000;
+const WATCH_MS = 250;
 const REPLICAS = 3;
 const MIB = 1 << 20;
 
 const endings: (() => void | Promise<void>)[] = [];
-const table = ["| step | took | requests | failed | mean read | mean write | p99 | its memory | its data |"];
-table.push(`|${" --- |".repeat(9)}`);
+const table = [
+  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest after it | moved | its memory | its data |",
+];
+table.push(`|${" --- |".repeat(11)}`);
 let [asked, failed] = [0, 0];
 
 /** Whether every partition has its replicas, and none of them is still being filled or about to go. */
@@ -51,19 +56,51 @@ async function isSettled(cluster: GrowingCluster, node: ClusterNode, holders: nu
   );
 }
 
-async function measure(what: string, requests: Requests, step: () => Promise<ClusterNode>): Promise<void> {
-  requests.take();
+/** What requests were like since the last time; all of them count in the end. */
+function take(requests: Requests): ReturnType<Requests["take"]> {
+  const taken = requests.take();
+  asked += taken.reads + taken.writes + taken.failed;
+  failed += taken.failed;
+  return taken;
+}
+
+/** The size of each replica that is to be made. A node that is down says nothing of them. */
+async function noteCopies(httpPort: number, copies: Map<string, number>): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${httpPort}/cluster`).catch(() => undefined);
+  const answer = (await response?.json().catch(() => undefined)) as ClusterAnswer | undefined;
+  for (const { keyspace, partition, to, bytes } of answer?.moves?.copies ?? [])
+    copies.set(`${keyspace} ${partition} ${to}`, bytes);
+}
+
+/** `balance`: has clients go to all members. */
+async function measureStep(
+  what: string,
+  requests: Requests,
+  balance: () => void,
+  step: () => Promise<ClusterNode>,
+): Promise<void> {
   const startMs = performance.now();
-  const node = await step();
+  const copies = new Map<string, number>();
+  const watcher = setInterval(() => void noteCopies(requests.ports[0], copies), WATCH_MS);
+  const node = await step().finally(() => clearInterval(watcher));
   const tookMs = performance.now() - startMs;
   await sleep(STEP_MS_MIN - tookMs);
-  const { reads, writes, failed: lost, meanReadMs, meanWriteMs, p99Ms } = requests.take();
-  asked += reads + writes + lost;
-  failed += lost;
+  const { reads, writes, failed: lost, meanReadMs, meanWriteMs, p99Ms } = take(requests);
+  const sizes = [
+    [...copies.values()].reduce((sum, bytes) => sum + bytes, 0) / MIB,
+    residentMib(node),
+    dataMib(node),
+  ];
+  balance();
+  // A node that is new has yet to compile what answers clients.
+  await sleep(STEP_MS_MIN);
+  take(requests);
+  await sleep(STEP_MS_MIN);
+  const atRest = take(requests);
   const cells = [
     ...[what, `${(tookMs / 1_000).toFixed(1)} s`, reads + writes + lost, lost],
-    ...[meanReadMs, meanWriteMs, p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
-    ...[`${residentMib(node)} MiB`, `${dataMib(node)} MiB`],
+    ...[meanReadMs, meanWriteMs, p99Ms, atRest.p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
+    ...sizes.map((mib) => `${Math.round(mib)} MiB`),
   ];
   table.push(`| ${cells.join(" | ")} |`);
   console.error(table.at(-1));
@@ -102,20 +139,22 @@ async function run(cluster: GrowingCluster): Promise<void> {
     });
   };
 
-  await measure("one node", requests, async () => first);
+  const measure = async (what: string, step: () => Promise<ClusterNode>) =>
+    await measureStep(what, requests, balance, step);
+
+  await measure("one node", async () => first);
   while (members.length < Number(flags.nodes)) {
     const id = `n${members.length + 1}`;
-    await measure(`${id} joins`, requests, async () => {
+    await measure(`${id} joins`, async () => {
       const node = await cluster.add(id, "--id", id, ...joining(first));
       await cluster.waitReady(node);
       members.push(node);
-      balance();
       await settled(`${id} has its share`);
       return node;
     });
   }
   const victim = members[1] ?? first;
-  await measure(`\`kill -9\` of ${victim.id}, and its return`, requests, async () => {
+  await measure(`\`kill -9\` of ${victim.id}, and its return`, async () => {
     await victim.end("SIGKILL");
     await sleep(1_000);
     cluster.start(victim);
@@ -125,7 +164,7 @@ async function run(cluster: GrowingCluster): Promise<void> {
   while (members.length > 1) {
     const [node, next] = members;
     if (node === undefined || next === undefined) break;
-    await measure(`${node.id} leaves`, requests, async () => {
+    await measure(`${node.id} leaves`, async () => {
       const connect = ["--connect", `127.0.0.1:${next.respPort}`];
       const force = members.length <= REPLICAS ? ["--force"] : [];
       const drained = await runMinikey(["node", "drain", node.id, ...force, ...connect]);
