@@ -28,8 +28,8 @@ const PAGES = [
 
 const askCluster = () => getJson<ClusterAnswer>("cluster");
 
-function Dashboard() {
-  const cluster = usePolled(askCluster, CLUSTER_MS);
+function Dashboard({ first }: { first: ClusterAnswer | undefined }) {
+  const cluster = usePolled(askCluster, CLUSTER_MS, first);
   const { page, parameters } = useRoute();
   const [path, title] = PAGES.find(([name]) => name === page) ?? PAGES[0];
   const nodeId = cluster.value?.nodeId;
@@ -89,5 +89,7 @@ function Unreachable({ cluster: { value, error } }: { cluster: Polled<ClusterAns
   );
 }
 
+// What the page came with stays until there is more to show. A failure is told when it is asked again, which is at once.
+const first = await askCluster().catch(() => undefined);
 document.body.replaceChildren();
-render(<Dashboard />, document.body);
+render(<Dashboard first={first} />, document.body);

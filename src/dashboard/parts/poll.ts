@@ -11,9 +11,9 @@ export interface Polled<Value> {
   readonly again: () => void;
 }
 
-/** `ask` is to stay the same function as long as it asks the same. */
-export function usePolled<Value>(ask: () => Promise<Value>, everyMs: number): Polled<Value> {
-  const [value, setValue] = useState<Value>();
+/** `ask` is to stay the same function as long as it asks the same. `first`: an answer that is there already. */
+export function usePolled<Value>(ask: () => Promise<Value>, everyMs: number, first?: Value): Polled<Value> {
+  const [value, setValue] = useState(first);
   const [error, setError] = useState<unknown>();
   const [round, setRound] = useState(0);
   useEffect(() => {
