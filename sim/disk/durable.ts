@@ -10,6 +10,7 @@ import { type GroupId, type LogIndex, logIndex, replicaId, term } from "../../sr
 import type {
   AppliedState,
   DiskRoom,
+  EngineSizes,
   GroupInstall,
   GroupSnapshot,
   GroupStore,
@@ -292,8 +293,9 @@ export class SimEngine implements StorageEngine {
     return { usedBytes: sizeOfGroups(this.#open, isMeant).meant, freeBytes: this.freeBytes };
   }
 
-  roomBytes(): number {
-    return this.freeBytes;
+  sizes(): EngineSizes {
+    const ofGroups = new Map(Array.from(this.#open, ([group, store]) => [group, store.sizeBytes]));
+    return { ofGroups, freeBytes: this.freeBytes };
   }
 
   memoryBytes(): number {
@@ -377,6 +379,13 @@ export class SimStore implements GroupStore {
     this.#onChange();
     this.#sorted.delete(table);
     this.#tables[table].clear();
+  }
+
+  get sizeBytes(): number {
+    let sizeBytes = 0;
+    for (const table of Object.values(this.#tables))
+      for (const [key, value] of table) sizeBytes += key.length + value.length;
+    return sizeBytes;
   }
 
   count(table: TableName): number {

@@ -158,7 +158,7 @@ export function inspected(engine: StorageEngine): InspectedEngine {
     uncheckpointedBytes: () => BYTES_COUNTED_AS * engine.uncheckpointedBytes(),
     unsavedBytes: () => BYTES_COUNTED_AS * engine.unsavedBytes(),
     diskRoom: (isMeant) => engine.diskRoom(isMeant),
-    roomBytes: () => engine.roomBytes(),
+    sizes: () => engine.sizes(),
     memoryBytes: () => engine.memoryBytes(),
     close: () => engine.close(),
   };

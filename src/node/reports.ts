@@ -10,7 +10,7 @@ import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
-import { OwnSizes, type SizedReplica } from "./cluster/own-sizes.js";
+import { OwnSizes } from "./cluster/own-sizes.js";
 import type { NotificationSetting } from "./notifications/notification-setting.js";
 import { encodeNoteFrame } from "./protocol/peer-frames.js";
 import { ClusterTime } from "./replication/cluster-time.js";
@@ -38,8 +38,8 @@ export interface ReportsParts {
   readonly time: ClusterTime;
   readonly versions: LogVersions;
   readonly groups: Groups;
-  readonly eventual: { all(): Iterable<SizedReplica> };
-  readonly diskEngine: Pick<StorageEngine, "roomBytes">;
+  readonly diskEngine: Pick<StorageEngine, "sizes">;
+  readonly memoryEngine: Pick<StorageEngine, "sizes">;
   readonly reconciler: MapReconciler;
   readonly requests: Requests;
   readonly notifications: Pick<NotificationSetting, "version" | "follow" | "onTold">;
@@ -60,7 +60,7 @@ export class Reports {
   constructor(parts: ReportsParts) {
     this.#parts = parts;
     this.#watch = new SlowWatch(parts);
-    this.#sizes = new OwnSizes(parts.clock);
+    this.#sizes = new OwnSizes(parts);
     parts.notifications.follow(() => this.reportSoon());
   }
 
@@ -136,27 +136,13 @@ export class Reports {
       logVersion: versions.own,
       mapEpoch: reconciler.map.epoch,
     };
-    const report = { ...view.report(groups, state), ...this.#ofDisk() };
+    const report = { ...view.report(groups, state), ...this.#sizes.news() };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(
       JSON.stringify(notifyVersion === 0 ? report : { ...report, notifyVersion }),
     );
     for (const member of reconciler.map.members) if (member.id !== self) transport.send(member.id, frame);
-  }
-
-  #ofDisk(): Pick<Report, "sizes" | "freeBytes"> {
-    const { groups, eventual, diskEngine } = this.#parts;
-    const strong = Array.from(groups.all(), ({ id, store, receivedBytes }) => ({
-      group: id,
-      store,
-      receivedBytes,
-    }));
-    const freeBytes = diskEngine.roomBytes();
-    return {
-      sizes: this.#sizes.news([...strong, ...eventual.all()]),
-      freeBytes: Number.isFinite(freeBytes) ? freeBytes : undefined,
-    };
   }
 
   #balance(): void {

@@ -49,8 +49,8 @@ export interface StorageEngine {
   unsavedBytes(): number;
   /** About what the open groups of that kind take on disk, and what is free for more. */
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom;
-  /** The latter alone, which costs less. */
-  roomBytes(): number;
+  /** Rougher than that, and cheap: hardly anything is read. */
+  sizes(): EngineSizes;
   /** Memory that its data takes: all of it, or what is not on disk yet. */
   memoryBytes(): number;
   close(): Promise<void>;
@@ -59,6 +59,13 @@ export interface StorageEngine {
 export interface DiskRoom {
   readonly usedBytes: number;
   /** On the disk, and in files that are there; infinite where nobody can tell. */
+  readonly freeBytes: number;
+}
+
+export interface EngineSizes {
+  /** About the bytes of the keys and values of each open group. */
+  readonly ofGroups: ReadonlyMap<GroupId, number>;
+  /** As of `DiskRoom`. */
   readonly freeBytes: number;
 }
 

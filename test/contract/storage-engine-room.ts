@@ -1,7 +1,7 @@
 /** What every `StorageEngine` says of the room that its data take. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { groupId } from "../../src/core/ids.js";
+import { groupId, groupOf, keyspaceId, partitionId } from "../../src/core/ids.js";
 import type { StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, storedValue } from "../support/engine-model.js";
 import { makeTempDir } from "../support/temp-dir.js";
@@ -29,7 +29,25 @@ export function diskRoomContract(open: (directory: string) => Promise<StorageEng
     look();
     await engine.checkpoint();
     look();
-    assert.ok(engine.diskRoom(() => true).freeBytes > 0 && engine.roomBytes() > 0);
+    assert.ok(engine.diskRoom(() => true).freeBytes > 0);
+  });
+
+  it("tells the sizes of groups, and takes no huge value for the rule", async (t) => {
+    const engine = await open(makeTempDir(t));
+    t.after(() => engine.close());
+    const groups = [0, 1, 2].map((partition) => groupOf(keyspaceId(1), partitionId(partition)));
+    for (const [i, group] of groups.entries()) {
+      const store = await engine.openGroup(group);
+      store.onCheckpoint(() => appliedState(1));
+      if (i === 0) store.put("data", "a blob", storedValue("x".repeat(300_000)));
+      for (let key = 0; key < 1_000 * 2 ** i; key += 1)
+        store.put("data", `key ${key}`, storedValue("x".repeat(200)));
+    }
+    assert.ok((engine.sizes().ofGroups.get(groups[2]) ?? 0) > 700_000, "also what is not saved");
+    await engine.checkpoint();
+    const { ofGroups, freeBytes } = engine.sizes();
+    const shares = groups.map((group, i) => (ofGroups.get(group) ?? 0) / (200_000 * 2 ** i));
+    assert.ok(shares.every((share) => share > 0.9 && share < 1.2) && freeBytes > 0, shares.join());
   });
 
   it("counts the pages of large collections, too", async (t) => {

@@ -117,7 +117,7 @@ function* newCopies({ moves }: ClusterAnswer): Iterable<Finding> {
     yield {
       weight: "warning",
       text: `The disk of ${node} has no room for a copy that it is to hold.`,
-      advice: "Free some there, or add a node: the copy is made as soon as it can be.",
+      advice: `Free some there, or have others hold its copies: minikey node drain ${node}`,
     };
   }
   const leftBytes = copies.reduce((sum, copy) => sum + copy.bytes - copy.copiedBytes, 0);

@@ -24,6 +24,7 @@ import type { Logger } from "../../ports/logger.js";
 import type {
   AppliedState,
   DiskRoom,
+  EngineSizes,
   GroupInstall,
   GroupSnapshot,
   GroupStore,
@@ -36,6 +37,7 @@ import { BlockPool } from "../../storage/overlay/block-pool.js";
 import { KeyHash } from "../../storage/overlay/key-hash.js";
 import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { ValueCopies } from "../../storage/overlay/value-copies.js";
+import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { type LmdbModule, type LmdbStore, MAP_BYTES, openStore } from "./binding.js";
 import { checkEnvironment, hasAddressSpace, makeEnvironment } from "./environment.js";
@@ -113,6 +115,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #overlayParts: OverlayParts;
+  readonly #estimates = new SizeEstimates();
   readonly #stores = new Map<GroupId, LmdbGroupStore>();
   /** Checkpoints, and all that replaces or removes a group's content. */
   readonly #exclusive = new Exclusive();
@@ -180,14 +183,20 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom {
     const { all, meant } = sizeOfGroups(this.#stores, isMeant);
-    const { usedBytes } = this.#reader.pages();
+    const { usedBytes, freeBytes } = this.#reader.pages();
     // What was written a moment ago is in no page yet.
     const share = all === 0 ? 0 : meant / all;
-    return { usedBytes: Math.max(usedBytes, all) * share, freeBytes: this.roomBytes() };
+    return { usedBytes: Math.max(usedBytes, all) * share, freeBytes: freeBytes + freeBytesAt(this.#path) };
   }
 
-  roomBytes(): number {
-    return this.#reader.pages().freeBytes + freeBytesAt(this.#path);
+  sizes(): EngineSizes {
+    const { usedBytes, freeBytes } = this.#reader.pages();
+    // Pages are hardly ever less than a third full.
+    const ofGroups = this.#estimates.of(this.#stores.values(), {
+      bytesMin: usedBytes / 3,
+      bytesMax: usedBytes,
+    });
+    return { ofGroups, freeBytes: freeBytes + freeBytesAt(this.#path) };
   }
 
   memoryBytes(): number {

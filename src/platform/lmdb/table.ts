@@ -23,6 +23,7 @@ import {
   TOMBSTONE,
 } from "../../storage/overlay/overlay.js";
 import { rangeBounds } from "../../storage/range-bounds.js";
+import type { TableOutline } from "../../storage/size-estimates.js";
 import { KEY_BYTES_MAX } from "../../storage/tables.js";
 import type { HeldRead } from "./binding.js";
 import type { TreeState } from "./layout.js";
@@ -149,6 +150,18 @@ export class LmdbTable {
   count(): number {
     if (this.#active.isEmpty && this.#frozen === undefined) return this.#treeCount;
     return this.#active.count(this.#countBelow(), this.#belowActive);
+  }
+
+  /** Of the tree alone: to count the overlays, or to go through them, takes time. */
+  outline(): TableOutline {
+    const overlays = [this.#active, this.#frozen].filter((overlay) => overlay?.isEmpty === false);
+    const isCleared = overlays.some((overlay) => overlay?.cleared === true);
+    const bounds = rangeBounds(undefined);
+    return {
+      count: isCleared ? 0 : this.#treeCount,
+      unsavedBytes: overlays.reduce((sum, overlay) => sum + (overlay?.sizeBytes ?? 0), 0),
+      entries: () => new TableRange(this, [], this.#reader.cursor(this.#tree, bounds), bounds),
+    };
   }
 
   range(options: RangeOptions | undefined): TableRange {

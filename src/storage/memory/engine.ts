@@ -14,6 +14,7 @@ import type { Logger } from "../../ports/logger.js";
 import type {
   AppliedState,
   DiskRoom,
+  EngineSizes,
   GroupInstall,
   GroupSnapshot,
   GroupStore,
@@ -22,6 +23,7 @@ import type {
 import { EngineGroup, type GroupHost } from "../engine-group.js";
 import { Exclusive } from "../exclusive.js";
 import { sizeOfGroups } from "../group-sizes.js";
+import { SizeEstimates } from "../size-estimates.js";
 import { ChunkReader } from "../snapshot-chunk.js";
 import { ChunkStream } from "../snapshot-chunk-stream.js";
 import { TABLES } from "../tables.js";
@@ -58,6 +60,7 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
   readonly #clock: Clock;
   readonly #files: SnapshotStore;
   readonly #memory: TrieMemory;
+  readonly #estimates = new SizeEstimates();
   readonly #groups = new Map<GroupId, MemoryGroup>();
   /** Checkpoints, and all that replaces or removes a group's files. */
   readonly #exclusive = new Exclusive();
@@ -106,11 +109,12 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
 
   /** Its files are written anew each time. */
   diskRoom(isMeant: (group: GroupId) => boolean): DiskRoom {
-    return { usedBytes: sizeOfGroups(this.#groups, isMeant).meant, freeBytes: this.roomBytes() };
+    return { usedBytes: sizeOfGroups(this.#groups, isMeant).meant, freeBytes: Number.POSITIVE_INFINITY };
   }
 
-  roomBytes(): number {
-    return Number.POSITIVE_INFINITY;
+  sizes(): EngineSizes {
+    const ofGroups = this.#estimates.of(this.#groups.values(), { bytesMin: 0, bytesMax: this.memoryBytes() });
+    return { ofGroups, freeBytes: Number.POSITIVE_INFINITY };
   }
 
   memoryBytes(): number {

@@ -1,10 +1,12 @@
 /** One table of a group in memory: a trie, and the count of its writes. */
+
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
 import type { EngineTable } from "../engine-group.js";
 import { rangeBounds } from "../range-bounds.js";
+import type { TableOutline } from "../size-estimates.js";
 import type { EntryCursor } from "../snapshot-chunk-stream.js";
 import { Arena } from "./arena.js";
 import { Leaves } from "./leaf.js";
@@ -83,6 +85,10 @@ export class MemoryTable implements EngineTable {
   /** Nodes and leaves that ranges of the engine looked at so far: for tests. */
   get visits(): number {
     return this.#memory.visits;
+  }
+
+  outline(): TableOutline {
+    return { count: this.count(), unsavedBytes: 0, entries: () => this.range(undefined) };
   }
 
   count(): number {
