@@ -146,6 +146,11 @@ export function decodeReply(bytes: Bytes, start = 0, end = bytes.length): Reply 
   return reply;
 }
 
+/** Of bytes that this process has encoded itself: however deep it is, as that of a script may be. */
+export function decodeOwnReply(bytes: Bytes): Reply {
+  return decodeReplyFrom(new ByteReader(bytes, "reply"), Number.NEGATIVE_INFINITY);
+}
+
 /** As {@link decodeReply}, from where `reader` stands; `reader` stands behind the reply afterwards. */
 export function decodeReplyFrom(reader: ByteReader, depth = 0): Reply {
   const tag = reader.u8();

@@ -41,14 +41,14 @@ export function executeArgs(
         onAnswer?.(reply);
         if (reply instanceof MinikeyError) reject(reply);
         else if (bytesMax < Number.POSITIVE_INFINITY && estimateReplyBytes(reply) > bytesMax)
-          reject(tooLong());
+          reject(replyTooLong());
         else resolve(copyReply(reply));
       },
     });
   });
 }
 
-const tooLong = (): MinikeyError =>
+export const replyTooLong = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
     "the reply is too long: ask for less at a time, as with SCAN or GETRANGE",

@@ -9,7 +9,7 @@ import { runMinikey } from "../support/run-minikey.js";
 
 const onCluster = clusterOfFile({ nodes: 1 });
 /** More keys than one `DEL` takes away. */
-const LOAD = ["--time", "1s", "--keys", "1001", "--at-once", "20", "--writes", "50"];
+const LOAD = ["--time", "3s", "--keys", "1001", "--at-once", "20", "--writes", "50"];
 
 const bench = (cluster: Cluster, ...flags: string[]) =>
   runMinikey(["bench", "--connect", cluster.addresses[0], ...LOAD, ...flags]);
@@ -38,7 +38,7 @@ test("--json prints the load and the result, and keys go also when the page cann
     const { status, out, err } = await bench(cluster, "--json", "--html", file);
     const { keys, writesPercent, all, reads, writes, failed, curve } = JSON.parse(out) as Result &
       Record<"keys" | "writesPercent", number>;
-    assert.deepEqual([keys, writesPercent, failed, curve.length], [1001, 50, 0, 1]);
+    assert.deepEqual([keys, writesPercent, failed, curve.length], [1001, 50, 0, 3]);
     assert.equal(all.count, reads.count + writes.count);
     assert.ok(all.minMs > 0 && all.minMs <= all.p50Ms && all.p50Ms <= all.maxMs);
     assert.equal(status, 1);

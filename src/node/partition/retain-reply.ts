@@ -1,7 +1,7 @@
 /** Replies that are kept for longer than the turn in which they came. */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { LongList, type Reply, Slice, Status } from "../../commands/reply.js";
-import { decodeReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
+import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
 import { copyBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
@@ -18,5 +18,5 @@ export function retainReply(reply: Reply): Reply {
   if (isAlone || reply instanceof LongList || reply instanceof MinikeyError) return reply;
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES));
   encodeReply(writer, reply);
-  return decodeReply(writer.toBytes());
+  return decodeOwnReply(writer.toBytes());
 }

@@ -9,7 +9,8 @@ import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceInfo } from "../../node/protocol/database.js";
-import { toArgs } from "../execute.js";
+import { replyTooLong, toArgs } from "../execute.js";
+import { familyOf } from "../metrics/family.js";
 import { unknownCommand } from "../resp/bad-requests.js";
 import type { Connections } from "../resp/connections.js";
 import { estimateReplyBytes } from "../resp/reply-size.js";
@@ -26,6 +27,7 @@ import {
   askArgs,
   countCommand,
   demand,
+  demandRoom,
   type HttpServices,
   keyspaceOf,
   queryOf,
@@ -109,12 +111,12 @@ async function carryOut(
   const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
   if (spec === undefined || spec.internal) throw unknownCommand(args);
   if (ABOUT_CONNECTIONS.has(spec.name)) throw needsConnection(spec.name);
-  const context = (spec.access === "write" ? writeContext : readContext)(keyspace, level);
-  if (spec.routing !== "local") {
-    // A write is done by the time that it is answered: its reply is told, however long it is.
-    const boundBytes = spec.access === "read" ? bytesMax : undefined;
-    return await askArgs(services, request, context, args, boundBytes);
-  }
+  const family = familyOf(spec);
+  const context = (family === "write" ? writeContext : readContext)(keyspace, level);
+  // A write is done by the time that it is answered: its reply is told, however long it is.
+  const boundBytes = family === "write" || family === "other" ? undefined : bytesMax;
+  if (spec.routing !== "local") return await askArgs(services, request, context, args, boundBytes);
+  if (family !== "other") demandRoom(services);
   demand(services, request, args, context);
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
   const principal = services.logins.principalOf(request);
@@ -123,6 +125,7 @@ async function carryOut(
   const reply = (await connections.answerWithout(client, spec, args)) ?? null;
   onAnswer(reply);
   if (reply instanceof MinikeyError) throw reply;
+  if (boundBytes !== undefined && estimateReplyBytes(reply) > boundBytes) throw replyTooLong();
   return reply;
 }
 

@@ -68,12 +68,16 @@ export function askArgs(
   args: Args,
   bytesMax?: number,
 ): Promise<Reply> {
-  const { database, limits } = services;
+  demandRoom(services);
+  const onAnswer = countCommand(services, demand(services, request, args, context), args, context);
+  return executeArgs(services.database, context, args, onAnswer, bytesMax);
+}
+
+/** For one more request to the data; throws `OVERLOADED`. */
+export function demandRoom({ database, limits }: HttpServices): void {
   if (database.pendingRequests >= limits.pendingRequestsMax) {
     throw new MinikeyError("OVERLOADED", "the node has too many requests under way; try again");
   }
-  const onAnswer = countCommand(services, demand(services, request, args, context), args, context);
-  return executeArgs(database, context, args, onAnswer, bytesMax);
 }
 
 /** A command begins now; what is returned is to be told its reply, errors included. */

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
+import { silentLogger } from "../../../../src/platform/logger.js";
+import { accessTo } from "../../../../src/server/access-to.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startHarness } from "./harness.js";
 
@@ -47,6 +49,28 @@ describe("POST /command", () => {
     const script = ["EVAL", "return redis.call('INCR', KEYS[1])", 1, "n"];
     const answer = await send("POST", "/command", { body: { commands: [script, script] } });
     assert.deepEqual(answer.json(), { replies: [1, 2] });
+  });
+
+  it("holds a script to its user's rights, its level and the bound on replies, and takes a deep one", async (t) => {
+    const clock = systemClock();
+    const database = new MemoryDatabase({ clock });
+    const { send } = await startHarness(t, { database, clock });
+    const run = async (words: readonly string[], query = "", headers = {}) =>
+      (await send("POST", `/command${query}`, { headers, body: { command: [...words, "0"] } })).text;
+    const deep = await run(["EVAL", "local t = {} for i = 1, 40 do t = {t} end return t"]);
+    assert.equal(deep, `{"reply":${"[".repeat(41)}${"]".repeat(41)}}`);
+    assert.match(await run(["EVAL_RO", "return string.rep('x', 3e6)"]), /VALUE_TOO_LARGE/);
+    const submit = t.mock.method(database, "submit");
+    await run(["EVAL", "return redis.call('SET', 'secret', 1)"], "?consistency=all");
+    assert.equal(submit.mock.calls[0].arguments[1].writeLevel, "all");
+
+    const access = accessTo({ database, clock, logger: silentLogger });
+    await access.setUser("app", ["on", ">p", "+eval", "+get", "~app:*"]);
+    const asApp = async (call: string) =>
+      await run(["EVAL", `return redis.call(${call})`], "", { authorization: `Basic ${btoa("app:p")}` });
+    assert.equal(await asApp("'GET', 'app:1'"), '{"reply":null}');
+    for (const call of ["'GET', 'secret'", "'SET', 'app:1', 'x'"])
+      assert.match(await asApp(call), /"error":.*(?:permission|can't)/);
   });
 
   it("refuses what it cannot do, and says why", async (t) => {
