@@ -1,19 +1,19 @@
 /**
- * `npm test`: set-up, then every check and every test, from the quickest to the slowest. Prints one line a
+ * `npm test`: set-up, then every check and the tests, from the quickest to the slowest. Prints one line a
  * stage, failures in full, skipped tests with their reason, and last one line `N passed, N failed`.
  *
- * `npm test -- raft wal` builds and runs only the tests whose path contains one of the words.
+ * `npm test -- --all` runs the long tests, too. `npm test -- raft wal` builds and runs only the tests whose path contains one of the words.
  */
 import "./lib/node-version.mjs";
 import { setMaxListeners } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkLayers } from "./checks/layers.mjs";
 import { checkTidy } from "./checks/tidy.mjs";
 import { installPackage } from "./lib/installed-package.mjs";
 import { compile, install, root, runMain, runTool, withLock } from "./lib/setup.mjs";
-import { listFiles } from "./lib/source.mjs";
+import { LONG_FILES, SUITES, testFiles } from "./lib/suites.mjs";
 
 const SECOND_MS = 1000;
 
@@ -26,42 +26,8 @@ const CHECKS = [
   ["tidy", () => problems(checkTidy(root))],
 ];
 
-/**
- * The tests, by folder. What a process loads and compiles for one file serves the next. Those of users' programs run what
- * users install (`ofPackage`).
- */
-const SUITES = [
-  // One process more than cores: some files wait for processes that they start.
-  { name: "unit", folders: ["test/unit"], concurrency: 3, filesPerProcess: 10, timeoutMs: 300 * SECOND_MS },
-  { name: "contract", folders: ["test/contract"], concurrency: 2, timeoutMs: 300 * SECOND_MS },
-  { name: "simulation", folders: ["sim", "test/sim"], concurrency: 2, timeoutMs: 300 * SECOND_MS },
-  {
-    name: "integration",
-    folders: ["test/integration", "test/apps", "test/compat"],
-    // Much of it is waiting: for elections, expiry, processes that start.
-    concurrency: 3,
-    timeoutMs: 300 * SECOND_MS,
-    ofPackage: true,
-  },
-];
-
-/** They take longest, so they begin: else one of them would run alone at the end. */
-const LONG = new RegExp(
-  `/(?:${[
-    ...["test-run", "load", "log-and-engine-crash", "storage-engine-lmdb"],
-    ...["smoke", "mutants", "eventual", "regressions"],
-    ...[
-      "workload",
-      "git-install",
-      "interface",
-      "kill-leader",
-      "bad-start",
-      "grow-and-shrink",
-      "differential",
-    ],
-    ...["dashboard", "command-line", "cluster-clients", "rolling-upgrade", "first-secret", "data"],
-  ].join("|")})\\.test\\.`,
-);
+/** Of one process with tests. */
+const TIMEOUT_MS = 600 * SECOND_MS;
 
 /** So many of the files that took longest are named at the end. */
 const SLOWEST = 12;
@@ -83,19 +49,9 @@ function runCheck([name, check]) {
   return status === 0;
 }
 
-/** Compiled tests of a suite, as long as their source exists. */
-function testFiles({ folders }, words) {
-  return folders
-    .filter((folder) => existsSync(join(root, folder)))
-    .flatMap((folder) => listFiles(root, folder))
-    .filter((path) => path.endsWith(".test.ts"))
-    .filter((path) => words.length === 0 || words.some((word) => path.includes(word)))
-    .sort((a, b) => Number(LONG.test(b)) - Number(LONG.test(a)))
-    .map((path) => join(root, "dist", path.replace(/\.ts$/, ".js")));
-}
-
 await runMain(async () => {
-  const words = process.argv.slice(2);
+  const isAll = process.argv.includes("--all");
+  const words = process.argv.slice(2).filter((word) => word !== "--all");
   /** @type {{ passed: number, failed: number, skipped: string[] }} */
   const totals = { passed: 0, failed: 0, skipped: [] };
   /** @type {[file: string, tookMs: number][]} */
@@ -135,7 +91,7 @@ await runMain(async () => {
   process.env.MINIKEYDB_TEST_REGISTRY_CA = process.env.NODE_EXTRA_CA_CERTS ?? "";
   delete process.env.NODE_EXTRA_CA_CERTS;
   for (const suite of SUITES) {
-    const files = testFiles(suite, words);
+    const files = testFiles(root, suite, { words, isAll });
     if (files.length === 0) continue;
     const startMs = performance.now();
     if (!compiled) {
@@ -148,7 +104,13 @@ await runMain(async () => {
       await installPackage(project);
       process.env.MINIKEYDB_TEST_PROJECT = project;
     }
-    const result = await runTests(files, { root, write, signal: stopping.signal, ...suite });
+    const result = await runTests(files, {
+      root,
+      write,
+      signal: stopping.signal,
+      timeoutMs: TIMEOUT_MS,
+      ...suite,
+    });
     if (stopping.signal.aborted) return;
     totals.passed += result.passed;
     totals.failed += result.failed;
@@ -165,6 +127,7 @@ await runMain(async () => {
   const slowest = took.sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
   const named = slowest.map(([file, ms]) => `${file} ${Math.round(ms / SECOND_MS)} s`);
   if (words.length === 0) write(`slowest: ${named.join(", ")}\n`);
+  if (words.length === 0 && !isAll) write(`${LONG_FILES} long files are left to: npm test -- --all\n`);
   for (const skipped of totals.skipped) write(`skipped: ${skipped}\n`);
   const tail = totals.skipped.length > 0 ? `, ${totals.skipped.length} skipped` : "";
   write(`${totals.passed} passed, ${totals.failed} failed${tail}\n`);

@@ -17,6 +17,8 @@ import { startedProcesses } from "./started-processes.mjs";
 
 /** @param {{ url: string, source: string }[]} files where each is, compiled, and what it is called */
 export async function runFiles(files) {
+  // The flags of this process are not for those that tests fork.
+  process.execArgv.length = 0;
   const wanted = process.env.MINIKEYDB_TEST_SEED ?? "1";
   if (wanted !== "random") configureGlobal({ ...readConfigureGlobal(), seed: Number(wanted) });
   for (const event of ["uncaughtException", "unhandledRejection"]) {

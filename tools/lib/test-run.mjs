@@ -21,12 +21,13 @@ const TOTALS = /^(?:tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [
 
 /**
  * @param {string[]} files absolute paths of compiled tests
- * @param {{ root: string, concurrency: number, timeoutMs: number, filesPerProcess?: number, signal?: AbortSignal, write: (text: string) => void }} options
+ * @param {{ root: string, concurrency: number, timeoutMs: number, filesPerProcess?: number, nodeFlags?: string[], signal?: AbortSignal, write: (text: string) => void }} options
  *   `timeoutMs` bounds each process; `signal` ends those that run and starts no more
  * @returns {Promise<{ passed: number, failed: number, skipped: string[], notes: string[], tookMs: Map<string, number> }>}
  *   `tookMs`: of each file
  */
-export async function runTests(files, { root, concurrency, timeoutMs, filesPerProcess = 1, signal, write }) {
+export async function runTests(files, options) {
+  const { root, concurrency, timeoutMs, filesPerProcess = 1, nodeFlags = [], signal, write } = options;
   const result = { passed: 0, failed: 0, skipped: [], notes: [], tookMs: new Map() };
   const waiting = [...files];
   const directory = mkdtempSync(join(tmpdir(), "minikey-run-"));
@@ -43,9 +44,12 @@ export async function runTests(files, { root, concurrency, timeoutMs, filesPerPr
       await runProcess(script, sources, { timeoutMs, signal, write, result });
     }
   };
+  // Node.js 20 starts them with this process's flags, and knows no other way.
+  const ownFlags = process.execArgv.splice(0, process.execArgv.length, ...process.execArgv, ...nodeFlags);
   try {
     await Promise.all(Array.from({ length: concurrency }, (_, worker) => work(worker)));
   } finally {
+    process.execArgv.splice(0, process.execArgv.length, ...ownFlags);
     rmSync(directory, { recursive: true });
   }
   return result;

@@ -33,9 +33,7 @@ test("clients use an eventual keyspace on a node that has lost its majority", as
     await admin.call("KEYSPACE", "CREATE", "orders");
     await waitFor("the new keyspace takes writes", async () => {
       const redis = new Redis(cluster.nodes[0].respPort, { db: 2 });
-      await redis.set("k", "v");
-      await redis.quit();
-      return true;
+      return (await redis.set("k", "v").finally(() => redis.disconnect())) === "OK";
     });
     await admin.call("KEYSPACE", "DROP", "orders");
     assert.deepEqual(await stopWatching(), [], "every node stays ready while keyspaces are made and dropped");

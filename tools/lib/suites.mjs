@@ -1,0 +1,80 @@
+/** Which tests there are, how they are run, and which of them `npm test` leaves to `npm test -- --all`. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { SetupError } from "./setup.mjs";
+import { listFiles } from "./source.mjs";
+
+/** Simulated clusters make much garbage that dies young. */
+const FOR_SIMULATIONS = ["--single-threaded-gc", "--min-semi-space-size=32", "--max-semi-space-size=64"];
+
+/**
+ * By folder. What a process loads and compiles for one file serves the next. Those of users' programs run what users install
+ * (`ofPackage`).
+ */
+export const SUITES = [
+  // One process more than cores: some files wait for processes that they start.
+  { name: "unit", folders: ["test/unit"], concurrency: 3, filesPerProcess: 25, nodeFlags: FOR_SIMULATIONS },
+  { name: "contract", folders: ["test/contract"], concurrency: 2 },
+  {
+    name: "simulation",
+    folders: ["sim", "test/sim"],
+    concurrency: 2,
+    filesPerProcess: 2,
+    nodeFlags: FOR_SIMULATIONS,
+  },
+  // Much of it is waiting: for elections, expiry, processes that start.
+  {
+    name: "integration",
+    folders: ["test/integration", "test/apps", "test/compat"],
+    concurrency: 3,
+    ofPackage: true,
+  },
+];
+
+const filesIn = (folder, names) => names.map((name) => `test/${folder}/${name}.test.ts`);
+
+/** They take minutes together, mostly to try more seeds, more faults or more clients of what other files try, too. */
+const LONG = [
+  ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
+  ...filesIn("unit", ["commands/json/work", "tools/build", "tools/test-run"]),
+  ...filesIn("sim", ["regressions", "eventual", "command"]),
+  ...filesIn("integration", ["git-install", "fresh-clone", "deploy", "examples", "workload", "torture"]),
+  ...filesIn("integration/faults", ["kill-leader", "catch-up", "kill-all", "disk-full"]),
+  ...filesIn("integration/faults", ["rolling-restart", "hand-over"]),
+  ...filesIn("compat", ["interface", "rolling-upgrade", "first-secret"]),
+  ...filesIn("integration", ["dashboard-actions", "cluster-clients", "command-line", "bad-start"]),
+  ...filesIn("integration", ["grow-and-shrink", "load-memory", "differential-cluster", "exactly-once"]),
+  ...filesIn("integration", ["system4", "eventual-surfaces", "cluster-secret", "rotate-secret"]),
+];
+
+/** Of the others, these take longest. */
+const SLOW = [
+  ...filesIn("unit", ["cli/load/load"]),
+  ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb"]),
+  ...filesIn("sim", ["smoke"]),
+  ...filesIn("integration", ["dashboard", "differential"]),
+  ...filesIn("compat", ["data"]),
+];
+
+/** They begin: else one of them would run alone at the end. */
+const FIRST = [...LONG, ...SLOW];
+
+/**
+ * The compiled tests of a suite, as long as their source exists.
+ *
+ * @param {{ words: string[], isAll: boolean }} wanted with words, those whose path has one, long or not
+ */
+export function testFiles(root, { folders }, { words, isAll }) {
+  const gone = FIRST.find((path) => !existsSync(join(root, path)));
+  if (gone !== undefined) throw new SetupError(`tools/lib/suites.mjs names ${gone}, which is not there.`);
+  const isWanted = (path) =>
+    words.length === 0 ? isAll || !LONG.includes(path) : words.some((word) => path.includes(word));
+  return folders
+    .filter((folder) => existsSync(join(root, folder)))
+    .flatMap((folder) => listFiles(root, folder))
+    .filter((path) => path.endsWith(".test.ts") && isWanted(path))
+    .sort((a, b) => Number(FIRST.includes(b)) - Number(FIRST.includes(a)))
+    .map((path) => join(root, "dist", path.replace(/\.ts$/, ".js")));
+}
+
+export const LONG_FILES = LONG.length;
