@@ -1,5 +1,5 @@
 /**
- * Seeds that once showed a mistake, with what it was. Each is lived again by `npm test`, in the scenario that found
+ * Seeds that once showed a mistake, with what it was. Each is lived again by `npm test -- --all`, in the scenario that found
  * it. A seed means another life when the simulator changes: then the mistake's own test guards it, and the seed here
  * is only one more life.
  */

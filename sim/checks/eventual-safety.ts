@@ -363,7 +363,11 @@ export class EventualSafety {
     const parts = partsOf(record);
     for (const holder of this.#settings.holdersOf(group, node)) {
       const known = seen.disks.get(holder)?.known.get(key);
-      const missing = known === undefined ? undefined : parts.find((part) => !known.covers(part));
+      if (known === undefined) continue;
+      // A new replica has a counter without the deletion before it, when it is filled by one that has dropped that.
+      const isSpared = (part: Part) =>
+        known.base === undefined && part.kind === "base" && seen.hasDropped(key, part);
+      const missing = parts.find((part) => !known.covers(part) && !isSpared(part));
       if (missing === undefined) continue;
       const text = `drops ${partText(missing)} to ${key}, which ${holder} does not have`;
       this.#report("deletions end everywhere", `${node}: group ${group} ${text}`);

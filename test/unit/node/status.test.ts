@@ -23,9 +23,15 @@ test("a member is active while it is heard from, then suspect, then inactive", a
   assert.deepEqual(states(), ["active", "inactive", "inactive"]);
   source.view.onHeard(N2);
   assert.deepEqual(states(), ["active", "active", "inactive"]);
-  await replica.pass(1_600);
+  // As a node that runs: it looks twice a second.
+  const listen = async (timeMs: number) => {
+    for (let leftMs = timeMs; leftMs > 0; leftMs -= 500) await replica.pass(500).then(states);
+  };
+  await listen(1_500);
+  assert.deepEqual(states(), ["active", "active", "inactive"]);
+  await listen(1_000);
   assert.deepEqual(states(), ["active", "suspect", "inactive"]);
-  await replica.pass(5_000);
+  await listen(3_000);
   assert.deepEqual(states(), ["active", "inactive", "inactive"]);
 });
 
