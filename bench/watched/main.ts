@@ -123,15 +123,26 @@ async function dashboards(cluster: Cluster, browser: Browser): Promise<string> {
   return `${(perSecond / 10).toFixed(1)} % of a core`;
 }
 
+/**
+ * By the page's own clock, which begins with the navigation, once the frame with the state is drawn. Asking from outside would
+ * add the time of the scripts that the driver puts into the page, and of its pauses between two looks.
+ */
+const TELL_WHEN_SHOWN = `new MutationObserver((_, observer) => {
+  if (document.getElementById("health") === null) return;
+  observer.disconnect();
+  requestAnimationFrame(() => setTimeout(() => console.log(performance.now())));
+}).observe(document, { childList: true, subtree: true });`;
+
 /** From the click on a link to the state of the cluster, in a browser that has never been there. */
 async function firstView(cluster: Cluster, browser: Browser): Promise<string> {
   const tookMs: number[] = [];
   for (let view = 0; view < VIEWS; view += 1) {
     const page = await browser.newPage();
-    const startMs = performance.now();
+    const shown = new Promise<string>((resolve) => page.once("console", (line) => resolve(line.text())));
+    await page.addInitScript(TELL_WHEN_SHOWN);
     await page.goto(`${cluster.http("n1")}/`, { waitUntil: "commit" });
+    tookMs.push(Number(await shown));
     await showsCluster(page);
-    tookMs.push(performance.now() - startMs);
     await page.close();
   }
   return `${Math.round(median(tookMs))} ms (slowest ${Math.round(Math.max(...tookMs))})`;

@@ -3,7 +3,7 @@ import { useCallback } from "preact/hooks";
 import { explain, runCommand } from "../parts/api.js";
 import { usePolled } from "../parts/poll.js";
 import { Table } from "../parts/table.js";
-import { bytes, counted } from "../parts/units.js";
+import { bytes, counted, short } from "../parts/units.js";
 import { idOf, type KeyName, labelOf } from "./key-name.js";
 
 const HOT_MS = 5_000;
@@ -30,7 +30,7 @@ export function TopKeys({ keyspace, onChoose }: TopKeysProps) {
       <h2>Asked for most</h2>
       <p class="quiet">By the clients of this node, in the last minutes.</p>
       <Listed
-        {...{ ...hot, onChoose, show: perSecond }}
+        {...{ ...hot, onChoose, show: short }}
         title="Requests a second"
         nothing="Nothing has been asked for lately."
       />
@@ -40,9 +40,6 @@ export function TopKeys({ keyspace, onChoose }: TopKeysProps) {
     </>
   );
 }
-
-const RATE = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
-const perSecond = (amount: number): string => RATE.format(amount);
 
 const useCommand = (name: string, keyspace: string) =>
   useCallback(async () => (await runCommand([name], keyspace)) as unknown as Top, [name, keyspace]);

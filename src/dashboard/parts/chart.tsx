@@ -1,6 +1,7 @@
 /** Lines over the last minutes. */
-import { useEffect, useRef } from "preact/hooks";
-import UPlot from "uplot";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type UPlot from "uplot";
+import { begin } from "./task.js";
 
 export interface ChartProps {
   /** What it shows, for those who cannot see it. */
@@ -17,7 +18,17 @@ const HEIGHT = 170;
 const colour = (name: string): string =>
   getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 
+/** The library is set up when there is something to draw: until then it would only hold the page's first view up. */
+function useLibrary(isNeeded: boolean): typeof UPlot | undefined {
+  const [library, setLibrary] = useState<{ readonly Plot: typeof UPlot }>();
+  useEffect(() => {
+    if (isNeeded) begin(import("uplot").then(({ default: Plot }) => setLibrary({ Plot })));
+  }, [isNeeded]);
+  return library?.Plot;
+}
+
 export function Chart({ label, times, lines, show }: ChartProps) {
+  const Plot = useLibrary(times.length > 0);
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | undefined>(undefined);
   const data = [times, ...lines.map(({ values }) => values)] as unknown as UPlot.AlignedData;
@@ -25,7 +36,7 @@ export function Chart({ label, times, lines, show }: ChartProps) {
   latest.current = data;
   useEffect(() => {
     const { current: parent } = place;
-    if (parent === null) return undefined;
+    if (parent === null || Plot === undefined) return undefined;
     const draw = () => {
       plot.current?.destroy();
       const axis: UPlot.Axis = {
@@ -50,7 +61,7 @@ export function Chart({ label, times, lines, show }: ChartProps) {
           })),
         ],
       };
-      plot.current = new UPlot(options, latest.current, parent);
+      plot.current = new Plot(options, latest.current, parent);
     };
     draw();
     const watcher = new ResizeObserver(() =>
@@ -64,7 +75,7 @@ export function Chart({ label, times, lines, show }: ChartProps) {
       dark.removeEventListener("change", draw);
       plot.current?.destroy();
     };
-  }, []);
+  }, [Plot]);
   useEffect(() => plot.current?.setData(data));
   return <div ref={place} class="chart" role="img" aria-label={label} />;
 }

@@ -1,9 +1,11 @@
 /** Numbers for people. */
 
-const WHOLE = new Intl.NumberFormat("en");
-const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
+/** A page's first format takes the browser long to set up: small numbers need none. */
+export const count = (value: number): string =>
+  Number.isInteger(value) && Math.abs(value) < 1000 ? `${value}` : value.toLocaleString("en");
 
-export const count = (value: number): string => WHOLE.format(value);
+/** In three digits. */
+export const short = (value: number): string => count(Number(value.toPrecision(3)));
 
 /** `1 node`, `3 nodes`. */
 export const counted = (value: number, noun: string, plural = `${noun}s`): string =>
@@ -14,7 +16,7 @@ export function bytes(size: number): string {
   let value = size;
   let unit = 0;
   for (; value >= 1024 && unit < units.length - 1; unit += 1) value /= 1024;
-  return `${SHORT.format(value)} ${units[unit]}`;
+  return `${short(value)} ${units[unit]}`;
 }
 
 const UNITS = [

@@ -62,6 +62,7 @@ export function renderFrontPage(front: Front): string {
 <link rel="icon" href="data:image/svg+xml,${encodeURIComponent(ICON)}">
 <style>${STYLE}</style>
 <link rel="stylesheet" href="${DASHBOARD_STYLE}">
+<link rel="preload" href="cluster" as="fetch" crossorigin>
 <script type="module" src="${DASHBOARD_SCRIPT}"></script>
 </head>
 <body>
