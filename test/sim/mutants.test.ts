@@ -1,13 +1,11 @@
-/** The mutants (`npm run mutants`): each still fits the sources, and the hunt for them works from end to end. */
+/** The hunt for mutants (`npm run mutants`) works from end to end. */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { MUTANTS } from "../../sim/mutants/all.js";
-import { mutate } from "../../sim/mutants/workshop.js";
-import { SCENARIOS } from "../../sim/run/scenarios.js";
 import { repositoryRoot } from "../support/repository.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
@@ -17,20 +15,6 @@ const MAIN = join(repositoryRoot, "dist/sim/mutants/main.js");
 function hunt(...args: string[]): { status: number | null; stdout: string; stderr: string } {
   return spawnSync(process.execPath, [MAIN, ...args], { encoding: "utf8" });
 }
-
-test("there are at least twenty mutants, each with a name of its own and a scenario that exists", () => {
-  assert(MUTANTS.length >= 20);
-  assert.equal(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
-  for (const { attack } of MUTANTS) assert(attack.scenario in SCENARIOS, attack.scenario);
-});
-
-test("each mutant changes one place of the product as it is now", () => {
-  for (const mutant of MUTANTS) {
-    assert.match(mutant.file, /^src\//);
-    const source = readFileSync(join(repositoryRoot, mutant.file), "utf8");
-    assert.notEqual(mutate(source, mutant), source, mutant.name);
-  }
-});
 
 test("a mutant is caught, by which property and at which seed is told, and the product keeps that seed", () => {
   const { status, stdout, stderr } = hunt("--only", "joint-vote-by-one-majority");

@@ -33,27 +33,64 @@ export const SUITES = [
 
 const filesIn = (folder, names) => names.map((name) => `test/${folder}/${name}.test.ts`);
 
-/** They take minutes together, mostly to try more seeds, more faults or more clients of what other files try, too. */
+/** They mostly try more seeds, more faults or more clients of what other files try, too. */
 const LONG = [
   ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
-  ...filesIn("unit", ["commands/json/work", "tools/build", "tools/test-run"]),
-  ...filesIn("sim", ["regressions", "eventual", "command"]),
-  ...filesIn("integration", ["git-install", "fresh-clone", "deploy", "examples", "workload", "torture"]),
-  ...filesIn("integration/faults", ["kill-leader", "catch-up", "kill-all", "disk-full"]),
-  ...filesIn("integration/faults", ["rolling-restart", "hand-over"]),
-  ...filesIn("compat", ["interface", "rolling-upgrade", "first-secret"]),
-  ...filesIn("integration", ["dashboard-actions", "cluster-clients", "command-line", "bad-start"]),
-  ...filesIn("integration", ["grow-and-shrink", "load-memory", "differential-cluster", "exactly-once"]),
-  ...filesIn("integration", ["system4", "eventual-surfaces", "cluster-secret", "rotate-secret"]),
+  ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/bootstrap-lives"]),
+  ...filesIn("unit/tools", ["build", "test-run"]),
+  ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb-crash"]),
+  ...filesIn("sim", ["regressions", "eventual", "command", "mutants"]),
+  // Installing and starting.
+  ...filesIn("integration", [
+    "git-install",
+    "fresh-clone",
+    "deploy",
+    "examples",
+    "other-programs",
+    "bad-start",
+  ]),
+  // Faults under load.
+  ...filesIn("integration/faults", [
+    "kill-leader",
+    "catch-up",
+    "kill-all",
+    "disk-full",
+    "rolling-restart",
+    "hand-over",
+  ]),
+  ...filesIn("integration", [
+    "torture",
+    "workload",
+    "grow-and-shrink",
+    "exactly-once",
+    "placement",
+    "move-streams",
+  ]),
+  ...filesIn("compat", ["data", "interface", "rolling-upgrade", "first-secret"]),
+  // Clients and commands.
+  ...filesIn("integration", [
+    "dashboard-actions",
+    "cluster-clients",
+    "differential-cluster",
+    "differential-events",
+  ]),
+  ...filesIn("integration", [
+    "command-line",
+    "shell-documents",
+    "shell-servers",
+    "load-memory",
+    "system4",
+    "databases",
+  ]),
+  ...filesIn("integration", ["eventual-keyspaces", "eventual-surfaces"]),
+  ...filesIn("integration", ["cluster-secret", "rotate-secret", "client-tls", "user-command"]),
 ];
 
 /** Of the others, these take longest. */
 const SLOW = [
-  ...filesIn("unit", ["cli/load/load"]),
-  ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb"]),
+  ...filesIn("contract", ["storage-engine-lmdb"]),
   ...filesIn("sim", ["smoke"]),
-  ...filesIn("integration", ["dashboard", "differential"]),
-  ...filesIn("compat", ["data"]),
+  ...filesIn("integration", ["dashboard", "differential", "faults/kill-any-node"]),
 ];
 
 /** They begin: else one of them would run alone at the end. */
