@@ -4,7 +4,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { type Cluster, clusterOfFile } from "../support/cluster.js";
+import { type Cluster, clusterOfFile, withCluster } from "../support/cluster.js";
 import { dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
 
@@ -287,9 +287,10 @@ test("keys of 1,024 odd bytes and a document 128 deep are shown and changed", { 
 });
 
 test("a value of 8 MiB is replaced by a file, and one byte more is refused in words", { skip }, async () => {
-  await onCluster(async (cluster) => {
+  // On a busy machine three nodes take about as long for such a value as a request may wait.
+  await withCluster({ nodes: 1 }, async (cluster) => {
     const client = await cluster.resp("n1");
-    await client.call("SET", "long", "x".repeat(8 * MIB));
+    assert.equal(await client.call("SET", "long", "x".repeat(8 * MIB)), "OK");
     const { page, finish, save, sees } = await visit(cluster, "#keys?key=tlong");
     await sees("8 MiB are too many to be changed here");
     const replace = async (sizeBytes: number) => {

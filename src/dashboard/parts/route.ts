@@ -1,5 +1,5 @@
 /** Which page is shown: `#keys?keyspace=default&key=a` names it and what it shows, so that a link leads there. */
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 export interface Route {
   readonly page: string;
@@ -22,7 +22,8 @@ export function goTo(page: string, parameters: Readonly<Record<string, string>> 
 
 export function useRoute(): Route {
   const [route, setRoute] = useState(currentRoute);
-  useEffect(() => {
+  // At once: what is chosen before the page is drawn would be missed.
+  useLayoutEffect(() => {
     const onChange = () => setRoute(currentRoute());
     addEventListener("hashchange", onChange);
     return () => removeEventListener("hashchange", onChange);
