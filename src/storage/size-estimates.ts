@@ -1,7 +1,7 @@
 /**
  * About how large each open group of an engine is, cheaply enough to be asked twice a second: the number of its entries, by
  * the size that is typical of its keyspace. That is the median of a few entries of several partitions, so that some huge
- * values are not taken for the rule; it is looked up again when the keyspace has grown or shrunk by half.
+ * values are not taken for the rule; it is looked up again when the keyspace has grown or shrunk by half, and from time to time.
  */
 import type { Key } from "../core/bytes.js";
 import { type GroupId, keyspaceOf } from "../core/ids.js";
@@ -40,16 +40,29 @@ const READ_BYTES_MAX = 1024 * 1024;
 /** Until it has been looked up. */
 const ASSUMED_BYTES = 100;
 const LOOK_AGAIN_TIMES = 1.5;
+const LOOK_AGAIN_CALLS = 120;
+
+interface Typical {
+  readonly bytes: number;
+  /** When it was looked up: the entries of its kind, and the calls so far. */
+  readonly count: number;
+  readonly call: number;
+}
 
 export class SizeEstimates {
-  #typical = new Map<string, { readonly count: number; readonly bytes: number }>();
+  #typical = new Map<string, Typical>();
+  #calls = 0;
   #readBytes = 0;
 
   of(groups: Iterable<OutlinedGroup>, { bytesMin, bytesMax }: SizeBounds): Map<GroupId, number> {
     const kinds = kindsOf(groups);
     this.#lookUp(kinds);
     const parts = [...kinds].flatMap(([name, kind]) => {
-      const typicalBytes = this.#typical.get(name)?.bytes ?? ASSUMED_BYTES;
+      // One that is taken far too large is not to make nothing of the others.
+      const typicalBytes = Math.min(
+        this.#typical.get(name)?.bytes ?? ASSUMED_BYTES,
+        bytesMax / Math.max(1, kind.count),
+      );
       return kind.parts.map(({ group, outline }) => ({
         group,
         outline,
@@ -68,15 +81,21 @@ export class SizeEstimates {
     const before = this.#typical;
     this.#typical = new Map();
     this.#readBytes = 0;
+    this.#calls += 1;
     for (const [name, kind] of kinds) {
       const { count } = kind;
       if (count === 0) continue;
       let known = before.get(name);
-      const counts = [count, known?.count ?? 0];
-      const isDue = Math.max(...counts) > LOOK_AGAIN_TIMES * Math.min(...counts);
-      if (isDue && this.#readBytes < READ_BYTES_MAX) known = { count, bytes: this.#medianOf(kind) };
+      const isDue = known === undefined || this.#isOutdated(known, count);
+      if (isDue && this.#readBytes < READ_BYTES_MAX)
+        known = { count, call: this.#calls, bytes: this.#medianOf(kind) };
       if (known !== undefined) this.#typical.set(name, known);
     }
+  }
+
+  #isOutdated(known: Typical, count: number): boolean {
+    const isOther = Math.max(count, known.count) > LOOK_AGAIN_TIMES * Math.min(count, known.count);
+    return isOther || this.#calls - known.call >= LOOK_AGAIN_CALLS;
   }
 
   #medianOf({ parts }: Kind): number {

@@ -123,6 +123,8 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   #nextTree: number;
   /** Dead trees, marked as such on disk. */
   readonly #garbage: number[];
+  /** Those that are under way, and some that were. */
+  #installs: readonly LmdbInstall[] = [];
   #collecting: Promise<void> | undefined;
   #closing = false;
 
@@ -191,11 +193,10 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   sizes(): EngineSizes {
     const { usedBytes, freeBytes } = this.#reader.pages();
+    const hasOtherTrees = this.#garbage.length > 0 || this.#installs.some(({ isOpen }) => isOpen);
     // Pages are hardly ever less than a third full.
-    const ofGroups = this.#estimates.of(this.#stores.values(), {
-      bytesMin: usedBytes / 3,
-      bytesMax: usedBytes,
-    });
+    const bytesMin = hasOtherTrees ? 0 : usedBytes / 3;
+    const ofGroups = this.#estimates.of(this.#stores.values(), { bytesMin, bytesMax: usedBytes });
     return { ofGroups, freeBytes: freeBytes + freeBytesAt(this.#path) };
   }
 
@@ -225,7 +226,15 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
         this.#exclusive.run(() => this.#commitInstall(store, applied, trees, marked)),
       abandonTrees: (trees: readonly TreeState[]) => this.#addGarbage(trees.map(({ tree }) => tree)),
     };
-    return new LmdbInstall(host, this.#writer, this.#clock, this.#overlayParts.pool, this.#newTrees());
+    const install = new LmdbInstall(
+      host,
+      this.#writer,
+      this.#clock,
+      this.#overlayParts.pool,
+      this.#newTrees(),
+    );
+    this.#installs = [...this.#installs.filter(({ isOpen }) => isOpen), install];
+    return install;
   }
 
   closeGroup(store: LmdbGroupStore): Promise<void> {

@@ -46,6 +46,10 @@ export class LmdbInstall implements GroupInstall {
     this.#trees = emptyTrees;
   }
 
+  get isOpen(): boolean {
+    return !this.#ended;
+  }
+
   async write(chunk: Bytes): Promise<void> {
     assert(!this.#ended, "an installation that has ended takes no chunk");
     const tables = await this.#readChunk(chunk);
