@@ -13,7 +13,7 @@ import { checkLayers } from "./checks/layers.mjs";
 import { checkTidy } from "./checks/tidy.mjs";
 import { installPackage } from "./lib/installed-package.mjs";
 import { compile, install, root, runMain, runTool, withLock } from "./lib/setup.mjs";
-import { LONG_FILES, SUITES, testFiles } from "./lib/suites.mjs";
+import { LONG_FILES, SUITES, takesLong, testFiles } from "./lib/suites.mjs";
 
 const SECOND_MS = 1000;
 
@@ -109,6 +109,7 @@ await runMain(async () => {
       write,
       signal: stopping.signal,
       timeoutMs: TIMEOUT_MS,
+      takesLong,
       ...suite,
     });
     if (stopping.signal.aborted) return;

@@ -364,7 +364,7 @@ export class EventualSafety {
     for (const holder of this.#settings.holdersOf(group, node)) {
       const known = seen.disks.get(holder)?.known.get(key);
       if (known === undefined) continue;
-      // A new replica has a counter without the deletion before it, when it is filled by one that has dropped that.
+      // Who has a counter alone has no value to bring back: so is a replica that is filled by one that has dropped the deletion.
       const isSpared = (part: Part) =>
         known.base === undefined && part.kind === "base" && seen.hasDropped(key, part);
       const missing = parts.find((part) => !known.covers(part) && !isSpared(part));

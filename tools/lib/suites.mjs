@@ -19,7 +19,7 @@ export const SUITES = [
     name: "simulation",
     folders: ["sim", "test/sim"],
     concurrency: 2,
-    filesPerProcess: 2,
+    filesPerProcess: 3,
     nodeFlags: FOR_SIMULATIONS,
   },
   // Much of it is waiting: for elections, expiry, processes that start.
@@ -113,5 +113,9 @@ export function testFiles(root, { folders }, { words, isAll }) {
     .sort((a, b) => Number(FIRST.includes(b)) - Number(FIRST.includes(a)))
     .map((path) => join(root, "dist", path.replace(/\.ts$/, ".js")));
 }
+
+/** Whether a compiled test is to have a process of its own. */
+export const takesLong = (file) =>
+  FIRST.some((path) => file.replaceAll("\\", "/").endsWith(path.replace(/\.ts$/, ".js")));
 
 export const LONG_FILES = LONG.length;

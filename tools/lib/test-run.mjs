@@ -21,13 +21,22 @@ const TOTALS = /^(?:tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [
 
 /**
  * @param {string[]} files absolute paths of compiled tests
- * @param {{ root: string, concurrency: number, timeoutMs: number, filesPerProcess?: number, nodeFlags?: string[], signal?: AbortSignal, write: (text: string) => void }} options
+ * @param {{ root: string, concurrency: number, timeoutMs: number, filesPerProcess?: number, takesLong?: (file: string) => boolean, nodeFlags?: string[], signal?: AbortSignal, write: (text: string) => void }} options
  *   `timeoutMs` bounds each process; `signal` ends those that run and starts no more
  * @returns {Promise<{ passed: number, failed: number, skipped: string[], notes: string[], tookMs: Map<string, number> }>}
  *   `tookMs`: of each file
  */
 export async function runTests(files, options) {
-  const { root, concurrency, timeoutMs, filesPerProcess = 1, nodeFlags = [], signal, write } = options;
+  const {
+    root,
+    concurrency,
+    timeoutMs,
+    filesPerProcess = 1,
+    takesLong,
+    nodeFlags = [],
+    signal,
+    write,
+  } = options;
   const result = { passed: 0, failed: 0, skipped: [], notes: [], tookMs: new Map() };
   const waiting = [...files];
   const directory = mkdtempSync(join(tmpdir(), "minikey-run-"));
@@ -36,7 +45,7 @@ export async function runTests(files, options) {
     while (waiting.length > 0 && signal?.aborted !== true) {
       // Fewer and fewer, so that all end at about the same time.
       const fair = Math.ceil(waiting.length / (2 * concurrency - 1));
-      const next = waiting.splice(0, Math.min(filesPerProcess, fair));
+      const next = waiting.splice(0, takesLong?.(waiting[0]) ? 1 : Math.min(filesPerProcess, fair));
       const sources = next.map((file) => sourceOf(file, root));
       const named = next.map((file, i) => ({ url: pathToFileURL(file).href, source: sources[i] }));
       const call = `await runFiles(${JSON.stringify(named)});`;
