@@ -2,12 +2,14 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { clusterOfFile } from "../support/cluster.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { clusterOfFile, withCluster } from "../support/cluster.js";
 import { barriers, dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
 
 const { skip, open } = dashboardOfFile();
 const onCluster = clusterOfFile();
+const SLOW_MS = 1_000;
 const TEXT = '<img src=x onerror="document.title=1">';
 
 test("every page can be used by everybody, on a phone and in the dark, too", { skip }, async () => {
@@ -119,7 +121,14 @@ test("hashes, lists and sorted sets are changed item by item, however large", { 
     await button("Find").click();
     await button("Change field 1711").click();
     await page.getByLabel("Value").fill("other\nlines");
+    // However long the table takes to be read again, the row that is clicked next is the new one.
+    await page.route("**/command", async (route) => {
+      if (route.request().postData()?.includes("HSCAN") === true) await sleep(SLOW_MS);
+      await route.continue();
+    });
     await saved("Save");
+    assert.match(await page.locator("tbody").innerText(), /other/);
+    await page.unroute("**/command");
     assert.equal(String(await client.call("HGET", "app:hash", "field 1711")), "other\nlines");
     await button("Remove field 1711").click();
     await saved("Remove");
@@ -251,7 +260,7 @@ test("the console carries out commands, and remembers them", { skip }, async () 
 test("a login is asked for; when it has ended, that is said, and what was typed stays", {
   skip,
 }, async () => {
-  await onCluster(async (cluster) => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
     const client = await cluster.resp("n1");
     await client.call("SET", "mine", "before");
     await client.call("ACL", "SETUSER", "ada", "on", ">first", "allcommands", "allkeys");
@@ -263,19 +272,19 @@ test("a login is asked for; when it has ended, that is said, and what was typed 
     await page.getByRole("button", { name: "Review changes" }).click();
     await client.call("ACL", "SETUSER", "ada", "resetpass", ">second");
     await page.getByRole("button", { name: "Save" }).click();
-    await page.getByText("Your login has ended").first().waitFor();
+    await page.locator(".editor").getByText("Your login has ended").waitFor();
     assert.equal(await value.inputValue(), "typed");
     await client.call("ACL", "SETUSER", "ada", ">first");
     await page.getByRole("button", { name: "Save" }).click();
     await page.getByText("Saved.").waitFor();
-    await client.call("ACL", "SETUSER", "default", "nopass");
+    await client.call("AUTH", "root");
     assert.equal(String(await client.call("GET", "mine")), "typed");
     await finish(/status of 401/);
   });
 });
 
 test("a value that is too long for a page is changed as a file", { skip }, async () => {
-  await onCluster(async (cluster) => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
     const client = await cluster.resp("n1");
     const text = "0123456789abcde\n".repeat(2 ** 17);
     await client.call("SET", "long", text);
@@ -308,6 +317,6 @@ test("a node that dies while the page is open is named, with what to do", { skip
     // This page's own node is gone: others show the same.
     await cluster.kill("n1");
     await page.getByRole("alert").getByRole("link", { name: "n2" }).waitFor();
-    await finish(/ERR_CONNECTION_REFUSED|ERR_EMPTY_RESPONSE|ERR_CONNECTION_RESET/);
+    await finish(/ERR_(CONNECTION_(REFUSED|RESET)|EMPTY_RESPONSE|CONTENT_LENGTH_MISMATCH)/);
   });
 });

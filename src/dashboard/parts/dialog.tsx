@@ -18,9 +18,12 @@ export interface Question {
   readonly run: (field: Fields, isOver: () => boolean) => Promise<void>;
 }
 
+/** After what was asked for is done. The dialog stays until then, so that nobody acts on what the page has shown before. */
+type OnDone = () => Promise<void> | void;
+
 interface DialogProps {
   readonly question: Question;
-  readonly onDone: (() => void) | undefined;
+  readonly onDone: OnDone | undefined;
   readonly onClose: () => void;
 }
 
@@ -54,7 +57,7 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
     setBusy(true);
     try {
       await run(fieldsOf(form), () => !isOpen.current);
-      onDone?.();
+      await onDone?.();
       if (isOpen.current) onClose();
     } catch (error) {
       setProblem(explain(error));
@@ -95,8 +98,8 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
   );
 }
 
-/** `ask` opens a dialog, which `dialog` shows. `onDone`: after what was asked for is done. */
-export function useDialog(onDone?: () => void): {
+/** `ask` opens a dialog, which `dialog` shows. */
+export function useDialog(onDone?: OnDone): {
   readonly ask: (question: Question) => void;
   readonly dialog: ComponentChildren;
 } {

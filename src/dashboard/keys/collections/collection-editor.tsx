@@ -49,7 +49,7 @@ export function CollectionEditor({
       if (own === latest.current) setProblem(explain(error));
     }
   };
-  const { ask, dialog } = useDialog(() => begin(load(places, pattern)));
+  const { ask, dialog } = useDialog(() => load(places, pattern));
   useEffect(() => begin(load(["0"], "")), []);
 
   /** After a refusal the table shows what is there now. */
@@ -71,7 +71,7 @@ export function CollectionEditor({
       run: async (field) => {
         const reply = await changeItem(keyspace, kind.add(name, valuesOf(kind, field)));
         if (reply === 0) throw new Error(`There is this ${one} already.`);
-        if (page?.isThere === false) onListed();
+        if (page?.isThere !== true) onListed();
       },
     });
   const askToChange = (row: Row) =>
