@@ -20,7 +20,10 @@ function residentMib(node: ClusterNode, field: string): number {
   return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)?.[1]) / KIB_PER_MIB;
 }
 
-/** Writes `keys` keys of 16 bytes to the keyspace with that number. */
+/** Of 16 bytes. */
+export const keyOf = (number: number): string => `key:${String(number).padStart(12, "0")}`;
+
+/** Writes `keys` keys to the keyspace with that number. */
 export async function loadKeys(
   cluster: Pick<Cluster, "ids" | "resp">,
   keys: number,
@@ -35,11 +38,7 @@ export async function loadKeys(
       const first = next;
       next += PIPELINE;
       const count = Math.min(PIPELINE, keys - first);
-      const commands = Array.from({ length: count }, (_, i) => [
-        "SET",
-        `key:${`${first + i}`.padStart(12, "0")}`,
-        value,
-      ]);
+      const commands = Array.from({ length: count }, (_, i) => ["SET", keyOf(first + i), value]);
       for (const reply of await client.pipeline(commands)) {
         if (reply !== "OK") throw new Error(`SET was answered with ${String(reply)}`);
       }

@@ -6,7 +6,6 @@ import { onStopSignals } from "../stop-signals.js";
 import { type Beginning, KeyspaceReader } from "./keyspace-reader.js";
 import { OutputFile } from "./output-file.js";
 import { recordLine } from "./record-line.js";
-import { mapInOrder } from "./streams.js";
 
 export interface ExportFlags extends EndpointFlags {
   readonly keyspace?: string;
@@ -16,8 +15,6 @@ export interface ExportFlags extends EndpointFlags {
   readonly timeout: number;
 }
 
-/** Groups of keys whose values are on their way. */
-const GROUPS_AT_ONCE = 8;
 /** Short lines are written together. Long ones are not: a text has an end, and takes memory. */
 const TEXT_CHARACTERS = 64 * 1024;
 
@@ -65,14 +62,13 @@ async function writeAll(reader: KeyspaceReader, output: OutputFile, prefix: stri
     () => count,
     process.stderr,
   );
-  const groups = reader.groups(utf8ToBytes(prefix));
   try {
-    for await (const entries of mapInOrder(groups, GROUPS_AT_ONCE, (keys) => reader.beginnings(keys))) {
+    for await (const entries of reader.all(utf8ToBytes(prefix))) {
       // Those that are gone since they were listed are left out.
       const found = entries.filter((entry): entry is Beginning => entry !== undefined);
       count += found.length;
       for (const beginning of found) {
-        for await (const entry of reader.whole(beginning)) {
+        for (const entry of beginning.isCut ? await reader.whole(beginning) : [beginning]) {
           text += recordLine(entry);
           if (text.length < TEXT_CHARACTERS) continue;
           await output.write(text);

@@ -20,13 +20,4 @@ export class GroupSize {
   note(valueBytes: number): void {
     this.#valueBytes = Math.max(valueBytes, this.#valueBytes * 0.99, 1);
   }
-
-  /** The keys in groups of the size that is right when each begins. */
-  *split<T>(keys: readonly T[]): Generator<readonly T[], void, undefined> {
-    for (let start = 0; start < keys.length; ) {
-      const end = start + this.keys;
-      yield keys.slice(start, end);
-      start = end;
-    }
-  }
 }

@@ -18,6 +18,7 @@ import { Target, type TargetOptions } from "../load/target.js";
 import { hasItems, itemsCommand, readCollection } from "./collection-parts.js";
 import { GroupSize } from "./group-size.js";
 import { readAhead } from "./streams.js";
+import { GLANCE_BYTES, type Pages, UNSEEN, valuesInOrder } from "./values-in-order.js";
 import { bytesOf } from "./wire-bytes.js";
 
 export interface Entry {
@@ -65,11 +66,6 @@ export class KeyspaceReader {
     return expectNumber(await this.#ask(this.#target.channel, ["DBSIZE"]));
   }
 
-  /** All keys with a prefix, in groups whose values may be read at once. */
-  async *groups(prefix: Bytes): AsyncGenerator<readonly Bytes[], void, undefined> {
-    for await (const keys of readAhead(this.pages(prefix))) yield* this.#groupSize.split(keys);
-  }
-
   /** All keys with a prefix, thousands at a time and at least one. */
   async *pages(prefix: Bytes): AsyncGenerator<readonly Bytes[], void, undefined> {
     let after: Bytes | "" = "";
@@ -85,39 +81,57 @@ export class KeyspaceReader {
     }
   }
 
+  /** What all keys with a prefix hold, in their order. */
+  all(prefix: Bytes): AsyncGenerator<readonly (Beginning | undefined)[], void, undefined> {
+    return this.beginnings(readAhead(this.pages(prefix)));
+  }
+
   /** What the keys hold, in their order; undefined for those that are not there. Of large collections the first part. */
-  async beginnings(keys: readonly Bytes[]): Promise<(Beginning | undefined)[]> {
-    return await Promise.all(keys.map((key) => this.#beginning(key)));
+  beginnings(pages: Pages<Bytes>): AsyncGenerator<readonly (Beginning | undefined)[], void, undefined> {
+    return valuesInOrder(pages, {
+      glance: (key) => this.#glance(key),
+      read: (key) => this.#beginning(key),
+      groupSize: this.#groupSize,
+    });
+  }
+
+  async #glance(key: Bytes): Promise<Beginning | undefined | typeof UNSEEN> {
+    const reply = await this.#askForItems(key, ["KV.ITEMS", key, 0, GLANCE_BYTES, "STRICT"]);
+    if (reply === undefined) return UNSEEN;
+    if (reply === null) return undefined;
+    const [, , , value, next] = expectArray(reply);
+    return value === null || next !== 0 ? UNSEEN : beginningOf(key, reply);
   }
 
   async #beginning(key: Bytes): Promise<Beginning | undefined> {
-    const channel = this.#channelOf(key);
-    // Another key's answer may change `#knowsItems` while this one waits.
-    const asksForItems = this.#knowsItems;
-    let reply: WireReply;
-    try {
-      reply = await this.#ask(channel, asksForItems ? itemsCommand(key, 0) : ["KV.GET", key]);
-    } catch (error) {
-      if (!asksForItems || !isUnknown(error)) throw error;
-      this.#knowsItems = false;
-      return await this.#beginning(key);
-    }
+    let reply = await this.#askForItems(key, itemsCommand(key, 0));
+    if (reply === undefined) reply = await this.#ask(this.#channelOf(key), ["KV.GET", key]);
     if (reply === null) return undefined;
-    const [, , , , next = 0] = expectArray(reply);
-    return { ...this.#entryOf(key, reply), isCut: next !== 0 };
+    const beginning = beginningOf(key, reply);
+    this.#groupSize.note(beginning.value.length);
+    return beginning;
   }
 
-  /** All of it: of a large collection in several entries. Nothing when it is gone. */
-  async *whole({ isCut, ...entry }: Beginning): AsyncGenerator<Entry, void, undefined> {
-    const { key, type } = entry;
-    if (!isCut || !isCollection(type)) {
-      yield entry;
-      return;
+  /** Undefined where the nodes do not know the command. */
+  async #askForItems(key: Bytes, args: readonly Argument[]): Promise<WireReply | undefined> {
+    if (!this.#knowsItems) return undefined;
+    try {
+      return await this.#ask(this.#channelOf(key), args);
+    } catch (error) {
+      if (!isUnknown(error)) throw error;
+      this.#knowsItems = false;
+      return undefined;
     }
+  }
+
+  /** All of a collection that is cut, in several entries. Nothing when it is gone. */
+  async whole(beginning: Beginning): Promise<readonly Entry[]> {
+    const { key, type, isCut } = beginning;
+    if (!isCut || !isCollection(type)) return [beginning];
     const found = await readCollection((args) => this.#ask(this.#channelOf(key), args), key, type);
-    if (found === undefined) return;
+    if (found === undefined) return [];
     const { parts, expiresAtMs } = found;
-    for (const part of parts) yield { key, type, expiresAtMs, ...part };
+    return parts.map((part) => ({ key, type, expiresAtMs, ...part }));
   }
 
   /** Whether its key has that value, which is one of the same type. A large collection is compared part by part. */
@@ -131,18 +145,6 @@ export class KeyspaceReader {
   async remove(keys: readonly Bytes[]): Promise<number> {
     const replies = await Promise.all(keys.map((key) => this.#ask(this.#channelOf(key), ["DEL", key])));
     return replies.reduce<number>((sum, reply) => sum + expectNumber(reply), 0);
-  }
-
-  #entryOf(key: Bytes, reply: WireReply): Entry {
-    const [type, , expiresAtMs, value] = expectArray(reply);
-    const bytes = bytesOf(value);
-    this.#groupSize.note(bytes.length);
-    return {
-      key,
-      type: expectText(type) as ValueType,
-      value: bytes,
-      expiresAtMs: expectNumber(expiresAtMs),
-    };
   }
 
   #channelOf(key: Bytes): Channel {
@@ -163,6 +165,17 @@ export class KeyspaceReader {
       await sleep(RETRY_AFTER_MS);
     }
   }
+}
+
+function beginningOf(key: Bytes, reply: WireReply): Beginning {
+  const [type, , expiresAtMs, value, next = 0] = expectArray(reply);
+  return {
+    key,
+    type: expectText(type) as ValueType,
+    value: bytesOf(value),
+    expiresAtMs: expectNumber(expiresAtMs),
+    isCut: next !== 0,
+  };
 }
 
 /** Nodes of earlier versions do not know a command, or not all nodes of a cluster do. */

@@ -163,10 +163,13 @@ export class ImportRun {
 
   async #compare(page: SourcePage): Promise<Compared> {
     if (!this.#isCompared) return { page, changed: page.entries };
-    const present = await this.#reader.beginnings(page.entries.map(({ key }) => key));
     const changed: Entry[] = [];
-    for (const [i, entry] of page.entries.entries()) {
-      if (!(await this.#isSame(entry, present[i]))) changed.push(entry);
+    let at = 0;
+    for await (const found of this.#reader.beginnings([page.entries.map(({ key }) => key)])) {
+      for (const present of found) {
+        const entry = page.entries[at++];
+        if (!(await this.#isSame(entry, present))) changed.push(entry);
+      }
     }
     return { page, changed };
   }

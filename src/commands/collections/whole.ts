@@ -3,14 +3,16 @@
  *
  * | command | arguments | reply |
  * | --- | --- | --- |
- * | `KV.ITEMS` | key after bytes | null or [type, version, expiresAtMs, value, after] |
+ * | `KV.ITEMS` | key after bytes [`STRICT`] | null or [type, version, expiresAtMs, value, after] |
  * | `KV.FILL` | key type condition version expiresAtMs-or-ttl after items | as `KV.PUT` |
  *
  * `KV.ITEMS` answers as `KV.GET`, but of a large collection no more than about so many bytes, from the item on that has
- * `after` others before it; then it says where to go on, and 0 at the end. `KV.FILL` puts such items in the place of what
- * the key holds, or, with `after`, behind the first so many. It may be sent again.
+ * `after` others before it; then it says where to go on, and 0 at the end. With `STRICT` the value is null
+ * where it would have more than those bytes. `KV.FILL` puts such items in the place of what the key holds, or, with `after`,
+ * behind the first so many. It may be sent again.
  */
 import { checkLeaf, itemsOf } from "../../collections/items.js";
+import type { Span } from "../../collections/node.js";
 import { partAt } from "../../collections/parts.js";
 import { itemsOfWhole, itemTree } from "../../collections/record.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -27,7 +29,11 @@ import { collectionName } from "./read-by.js";
 /** Of what one answer holds of a collection: a millisecond or two of work. */
 export const PART_BYTES_MAX = 1024 * 1024;
 
+const STRICT_ARG = 4;
+
 function checkItems(args: Args): void {
+  const isStrict = args.count === STRICT_ARG + 1 && isWord(args, STRICT_ARG, "STRICT");
+  if (args.count > STRICT_ARG && !isStrict) throw syntaxError();
   countArg(args, 2);
   if (countArg(args, 3, 1) > PART_BYTES_MAX) {
     throw new MinikeyError("OUT_OF_RANGE", `KV.ITEMS tells ${PART_BYTES_MAX} bytes at once at most`);
@@ -39,12 +45,15 @@ function runItems(view: KeyValueView, args: Args): Reply {
   if (entry === undefined) return null;
   const { type, version, expiresAtMs } = entry;
   if (!isCollection(type) || view.collections === undefined) {
-    return [type, version, expiresAtMs, new Slice(entry.bytes, entry.start, entry.end), 0];
+    return [type, version, expiresAtMs, valueReply(entry, args), 0];
   }
   const pages = view.collections.pagesOf(args.key(1));
   const { leaf, next } = partAt(type, entry, pages, numberArg(args, 2), numberArg(args, 3));
-  return [type, version, expiresAtMs, new Slice(leaf.bytes, leaf.start, leaf.end), next];
+  return [type, version, expiresAtMs, valueReply(leaf, args), next];
 }
+
+const valueReply = ({ bytes, start, end }: Span, args: Args): Reply =>
+  args.count > STRICT_ARG && end - start > numberArg(args, 3) ? null : new Slice(bytes, start, end);
 
 const AFTER_ARG = 6;
 const ITEMS_ARG = 7;
@@ -125,7 +134,7 @@ export const WHOLE_COMMANDS: readonly CommandSpec[] = [
   command({
     name: "KV.ITEMS",
     opcode: 180,
-    arity: 4,
+    arity: -4,
     keys: ONE_KEY,
     routing: "single",
     access: "read",

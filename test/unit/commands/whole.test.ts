@@ -118,6 +118,20 @@ test("what is no list of items is refused before it is written", async () => {
   assert.equal(await client.run("EXISTS", "k"), 0);
 });
 
+test("KV.ITEMS with STRICT tells no value that has more than the bytes asked for", async () => {
+  const client = new Client();
+  await client.run("SET", "text", "x".repeat(100));
+  await client.run("RPUSH", "list", "x".repeat(100));
+  for (const key of ["text", "list"]) {
+    const whole = (await client.run("KV.ITEMS", key, "0", "99")) as Reply[];
+    assert.ok(whole[3] instanceof Slice);
+    assert.deepEqual(await client.run("KV.ITEMS", key, "0", "99", "STRICT"), whole.with(3, null));
+    assert.deepEqual(await client.run("KV.ITEMS", key, "0", "110", "strict"), whole);
+  }
+  await assert.rejects(client.run("KV.ITEMS", "text", "0", "99", "LOOSE"), /syntax error/);
+  await assert.rejects(client.run("KV.ITEMS", "text", "0", "99", "STRICT", "STRICT"), /syntax error/);
+});
+
 test("a path does not lead into a hash, and the error names the command that reads it", async () => {
   const client = new Client();
   await client.run("HSET", "h", "f", "1");

@@ -11,6 +11,7 @@ import { readAhead } from "../../export/streams.js";
 import { ExitError } from "../../failure.js";
 import type { Source, SourcePage } from "../source.js";
 import { EtcdError, EtcdGateway, type Fields, TooMuch } from "./gateway.js";
+import { behindKey, KeyRanges } from "./key-ranges.js";
 
 const PAGE_KEYS_MAX = 2_000;
 const PAGE_KEYS_FIRST = 100;
@@ -20,7 +21,6 @@ const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 /** A lease is told in whole seconds, and the answer takes a while. */
 const LEASE_TOLERANCE_MS = 2_000;
 const LEASES_AT_ONCE = 32;
-const END = Buffer.from([0]);
 
 interface KeyValue {
   readonly key: Bytes;
@@ -33,8 +33,7 @@ export class EtcdSource implements Source {
   readonly database = 0;
   readonly expiryToleranceMs = LEASE_TOLERANCE_MS;
   readonly #gateway: EtcdGateway;
-  readonly #first: Buffer;
-  readonly #end: Buffer;
+  readonly #prefix: Buffer;
   /** Lease → when it ends. */
   readonly #leases = new Map<string, number>();
   #revision = "";
@@ -44,8 +43,7 @@ export class EtcdSource implements Source {
   private constructor(gateway: EtcdGateway, prefix: string) {
     this.#gateway = gateway;
     this.name = gateway.name;
-    this.#first = prefix === "" ? END : Buffer.from(prefix);
-    this.#end = prefix === "" ? END : behindPrefix(this.#first);
+    this.#prefix = Buffer.from(prefix);
   }
 
   /** Fails with one line when it does not answer, or does not let the user in. */
@@ -56,7 +54,8 @@ export class EtcdSource implements Source {
   }
 
   async count(): Promise<number> {
-    const answer = await this.#range(this.#first, this.#end, { count_only: true });
+    const { first, end } = new KeyRanges(this.#prefix);
+    const answer = await this.#range(first, end, { count_only: true });
     return Number(answer["count"] ?? 0);
   }
 
@@ -70,25 +69,25 @@ export class EtcdSource implements Source {
   }
 
   async *#walk(): AsyncGenerator<readonly KeyValue[], void, undefined> {
-    let first = this.#first;
-    for (;;) {
-      const answer = await this.#page(first);
+    const ranges = new KeyRanges(this.#prefix);
+    while (!ranges.isOver) {
+      const answer = await this.#page(ranges);
       if (answer === undefined) continue;
       this.#revision ||= String((answer["header"] as Fields)["revision"]);
       const page = keyValuesOf(answer);
       if (page.length > 0) yield page;
       const last = page.at(-1);
-      if (answer["more"] !== true || last === undefined) return;
-      first = Buffer.concat([last.key, END]);
+      if (answer["more"] !== true || last === undefined) ranges.widen();
+      else ranges.goOn(page[0].key, last.key, Number(answer["count"]));
     }
   }
 
   /** Undefined when it is to be asked for again, in another way. */
-  async #page(first: Buffer): Promise<Fields | undefined> {
+  async #page({ first, end }: KeyRanges): Promise<Fields | undefined> {
     const limit = this.#pageKeys;
     const revision = this.#revision === "" ? {} : { revision: this.#revision };
     try {
-      const answer = await this.#range(first, this.#end, { limit, ...revision }, ANSWER_BYTES_MAX);
+      const answer = await this.#range(first, end, { limit, ...revision }, ANSWER_BYTES_MAX);
       const page = keyValuesOf(answer);
       const bytes = page.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
       const fitting = Math.floor((PAGE_BYTES / bytes) * Math.max(1, page.length));
@@ -150,15 +149,15 @@ export class EtcdSource implements Source {
 
   async has(keys: readonly Uint8Array[]): Promise<readonly boolean[]> {
     const found = new Set<string>();
-    let first = Buffer.from(keys[0]);
-    const end = Buffer.concat([keys[keys.length - 1], END]);
+    let first: Buffer = Buffer.from(keys[0]);
+    const end = behindKey(keys[keys.length - 1]);
     for (;;) {
       const answer = await this.#range(first, end, { keys_only: true, limit: PAGE_KEYS_MAX });
       const page = keyValuesOf(answer);
       for (const { key } of page) found.add(key.latin1Slice());
       const last = page.at(-1);
       if (answer["more"] !== true || last === undefined) break;
-      first = Buffer.concat([last.key, END]);
+      first = behindKey(last.key);
     }
     return keys.map((key) => found.has(asBytes(key).latin1Slice()));
   }
@@ -178,17 +177,6 @@ const keyValuesOf = (answer: Fields): KeyValue[] =>
   );
 
 const unpacked = (text: string): Bytes => asBytes(Buffer.from(text, "base64"));
-
-/** The first key behind all that begin with the prefix. */
-function behindPrefix(prefix: Buffer): Buffer {
-  const end = Buffer.from(prefix);
-  for (let i = end.length - 1; i >= 0; i -= 1) {
-    if (end[i] === 0xff) continue;
-    end[i] += 1;
-    return end.subarray(0, i + 1);
-  }
-  return END;
-}
 
 function explained({ message, isLogin }: EtcdError): string {
   if (/user name is empty/.test(message)) return "it asks for a login: http://user:password@host:port";

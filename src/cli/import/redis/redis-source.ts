@@ -16,7 +16,8 @@ import { MinikeyError } from "../../../core/errors.js";
 import { isCollection } from "../../../core/value-types.js";
 import { GroupSize } from "../../export/group-size.js";
 import type { Entry } from "../../export/keyspace-reader.js";
-import { mapInOrder, readAhead } from "../../export/streams.js";
+import { readAhead } from "../../export/streams.js";
+import { GLANCE_BYTES, UNSEEN, valuesInOrder } from "../../export/values-in-order.js";
 import { ExitError } from "../../failure.js";
 import type { LeftOut, Source, SourcePage } from "../source.js";
 import { parseRedisUrl, RedisServers } from "./redis-servers.js";
@@ -24,11 +25,15 @@ import { isElsewhere } from "./redis-slots.js";
 import { REDIS_TYPES, type RedisType, STRING, VALUE_BYTES_MAX } from "./redis-types.js";
 
 const PAGE_KEYS = 1_000;
-const GROUPS_AT_ONCE = 8;
 /** Between the answer of `PTTL` and the look at the clock. */
 const PTTL_TOLERANCE_MS = 1_000;
 
+/** Has one byte more than a glance brings, when the string is longer. */
+const STRING_BEGINNING: RedisType = { ...STRING, command: (key) => ["GETRANGE", key, 0, GLANCE_BYTES] };
+
 type Found = Entry | LeftOut | undefined;
+
+const isEntry = (found: Found): found is Entry => found !== undefined && "value" in found;
 
 export class RedisSource implements Source {
   readonly name: string;
@@ -89,33 +94,38 @@ export class RedisSource implements Source {
     this.#layout = await this.#servers.layout();
     await this.#servers.locate();
     this.#identity = await this.#servers.identity();
-    yield* mapInOrder(readAhead(this.#groups()), GROUPS_AT_ONCE, (keys) => this.#read(keys));
+    const groups = valuesInOrder(readAhead(this.#keys()), {
+      glance: (key) => this.#glance(key),
+      read: (key) => this.#read(key),
+      groupSize: this.#groupSize,
+    });
+    for await (const found of groups) {
+      const entries = found.filter(isEntry);
+      const leftOut = found.filter((one): one is LeftOut => one !== undefined && !isEntry(one));
+      yield { entries, leftOut };
+    }
   }
 
-  async *#groups(): AsyncGenerator<readonly Buffer[], void, undefined> {
+  async *#keys(): AsyncGenerator<readonly Buffer[], void, undefined> {
     const pattern = `${this.#prefix.replaceAll(/[*?[\]\\]/g, "\\$&")}*`;
     for (const server of this.#servers.all) {
       let cursor = "0";
       do {
         const page = await requestOf(server, ["SCAN", cursor, "MATCH", pattern, "COUNT", PAGE_KEYS]);
         const [next, items] = expectArray(page);
-        yield* this.#groupSize.split(expectArray(items).map((item) => expectBytes(item)!));
+        yield expectArray(items).map((item) => expectBytes(item)!);
         cursor = expectText(next);
       } while (cursor !== "0");
     }
   }
 
-  async #read(keys: readonly Buffer[]): Promise<SourcePage> {
-    const found = await Promise.all(keys.map((key) => this.#readKey(key)));
-    const entries = found.filter((one): one is Entry => one !== undefined && "value" in one);
-    const leftOut = found.filter((one): one is LeftOut => one !== undefined && !("value" in one));
-    return { entries, leftOut };
+  /** Most keys are short strings. */
+  async #glance(key: Buffer): Promise<Found | typeof UNSEEN> {
+    const found = await this.#readAs(key, STRING_BEGINNING);
+    return found === "other" || (isEntry(found) && found.value.length > GLANCE_BYTES) ? UNSEEN : found;
   }
 
-  /** Most keys are strings: what is none says so, and is asked for its type. */
-  async #readKey(key: Buffer): Promise<Found> {
-    const found = await this.#readAs(key, STRING);
-    if (found !== "other") return found;
+  async #read(key: Buffer): Promise<Found> {
     const answer = await answerOf(this.#servers.of(key), ["TYPE", key]);
     if (this.#isMissed(answer)) return undefined;
     if (answer instanceof MinikeyError) throw answer;
@@ -123,7 +133,9 @@ export class RedisSource implements Source {
     if (name === "none") return undefined;
     const type = REDIS_TYPES.get(name);
     const again = type === undefined ? "other" : await this.#readAs(key, type);
-    return again === "other" ? { key, kind: name } : again;
+    if (again === "other") return { key, kind: name };
+    if (isEntry(again)) this.#groupSize.note(again.value.length);
+    return again;
   }
 
   async #readAs(key: Buffer, type: RedisType): Promise<Found | "other"> {
@@ -145,7 +157,6 @@ export class RedisSource implements Source {
     if (expiresAtMs === undefined || value === null) return undefined;
     if (value.length > VALUE_BYTES_MAX && !isCollection(type.type))
       return { key, reason: "the value is longer than 64 MiB" };
-    this.#groupSize.note(value.length);
     return { key: asBytes(key), type: type.type, value: asBytes(value), expiresAtMs };
   }
 
