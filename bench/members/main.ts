@@ -2,7 +2,9 @@
  * `npm run bench -- members`: a node that was started alone becomes one of five, one of them is killed and comes back, and
  * all but the last leave, while 1,000 clients read and write over HTTP. Prints how long each step took and what requests
  * were like meanwhile; fails when something that was answered is lost or old.
- * `--keys 10000000` loads so many first. Each step is followed by some seconds at rest, to compare its p99 with.
+ *
+ * `--keys`: so many are loaded first. `--from`, `--nodes`: the fewest and the most nodes. `--rate`: requests a second.
+ * `--rest`: seconds at rest before each step, to compare its p99 with.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -20,9 +22,11 @@ import { loadKeys } from "../compare/large.js";
 const { values: flags } = parseArgs({
   options: {
     keys: { type: "string", default: "100000" },
+    from: { type: "string", default: "1" },
     nodes: { type: "string", default: "5" },
     clients: { type: "string", default: "1000" },
     rate: { type: "string", default: "1000" },
+    rest: { type: "string", default: "10" },
   },
 });
 
@@ -30,13 +34,14 @@ const { values: flags } = parseArgs({
 const STEP_MS_MIN = 5_000;
 /** How long a step may take: 10,000,000 keys move in it. */
 const STEP_MS_MAX = 3_600_000;
-const WATCH_MS = 250;
+const WARM_UP_MS = 10_000;
+const WATCH_MS = 1_000;
 const REPLICAS = 3;
 const MIB = 1 << 20;
 
 const endings: (() => void | Promise<void>)[] = [];
 const table = [
-  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest after it | moved | its memory | its data |",
+  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest before | moved | its memory | its data |",
 ];
 table.push(`|${" --- |".repeat(11)}`);
 let [asked, failed] = [0, 0];
@@ -79,6 +84,12 @@ async function measureStep(
   balance: () => void,
   step: () => Promise<ClusterNode>,
 ): Promise<void> {
+  balance();
+  // A node that is new has yet to compile what answers clients.
+  await sleep(WARM_UP_MS);
+  take(requests);
+  await sleep(1_000 * Number(flags.rest));
+  const atRest = take(requests);
   const startMs = performance.now();
   const copies = new Map<string, number>();
   const watcher = setInterval(() => void noteCopies(requests.ports[0], copies), WATCH_MS);
@@ -91,12 +102,6 @@ async function measureStep(
     residentMib(node),
     dataMib(node),
   ];
-  balance();
-  // A node that is new has yet to compile what answers clients.
-  await sleep(STEP_MS_MIN);
-  take(requests);
-  await sleep(STEP_MS_MIN);
-  const atRest = take(requests);
   const cells = [
     ...[what, `${(tookMs / 1_000).toFixed(1)} s`, reads + writes + lost, lost],
     ...[meanReadMs, meanWriteMs, p99Ms, atRest.p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
@@ -122,37 +127,32 @@ function dataMib({ dataDir }: ClusterNode): number {
 async function run(cluster: GrowingCluster): Promise<void> {
   const first = await cluster.add("n1");
   await cluster.waitReady(first);
+  const members = [first];
+  const fewest = Number(flags.from);
+  const addNode = async (): Promise<ClusterNode> => {
+    const id = `n${members.length + 1}`;
+    const node = await cluster.add(id, "--id", id, ...joining(first));
+    await cluster.waitReady(node);
+    members.push(node);
+    await waitFor(`${id} has its share`, () => isSettled(cluster, node, members.length), {
+      timeoutMs: STEP_MS_MAX,
+      everyMs: WATCH_MS,
+    });
+    return node;
+  };
+  while (members.length < fewest) await addNode();
   await loadKeys(
     { ids: ["n1"], resp: (_, options) => RespClient.connect(first.respPort, options) },
     Number(flags.keys),
   );
-  const members = [first];
   const requests = new Requests([first.httpPort], Number(flags.clients), Number(flags.rate));
   const balance = (): void => {
     requests.ports = members.map(({ httpPort }) => httpPort);
   };
-  const settled = async (what: string): Promise<void> => {
-    const last = members.at(-1) ?? first;
-    await waitFor(what, () => isSettled(cluster, last, members.length), {
-      timeoutMs: STEP_MS_MAX,
-      everyMs: 100,
-    });
-  };
-
   const measure = async (what: string, step: () => Promise<ClusterNode>) =>
     await measureStep(what, requests, balance, step);
 
-  await measure("one node", async () => first);
-  while (members.length < Number(flags.nodes)) {
-    const id = `n${members.length + 1}`;
-    await measure(`${id} joins`, async () => {
-      const node = await cluster.add(id, "--id", id, ...joining(first));
-      await cluster.waitReady(node);
-      members.push(node);
-      await settled(`${id} has its share`);
-      return node;
-    });
-  }
+  while (members.length < Number(flags.nodes)) await measure(`n${members.length + 1} joins`, addNode);
   const victim = members[1] ?? first;
   await measure(`\`kill -9\` of ${victim.id}, and its return`, async () => {
     await victim.end("SIGKILL");
@@ -161,7 +161,7 @@ async function run(cluster: GrowingCluster): Promise<void> {
     await cluster.waitReady(victim);
     return victim;
   });
-  while (members.length > 1) {
+  while (members.length > fewest) {
     const [node, next] = members;
     if (node === undefined || next === undefined) break;
     await measure(`${node.id} leaves`, async () => {
@@ -178,6 +178,7 @@ async function run(cluster: GrowingCluster): Promise<void> {
     });
   }
   await requests.stop();
+  take(requests);
 
   const [last] = members;
   const client = await cluster.connect(last ?? first);

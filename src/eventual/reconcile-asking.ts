@@ -11,6 +11,7 @@ import {
   PAGES_MAX,
   type SessionCounts,
   type SessionOutcome,
+  type SessionPace,
   SILENCE_MS,
   type TreeHost,
 } from "./reconcile.js";
@@ -37,6 +38,8 @@ export class AskingSession {
   outcome: SessionOutcome | undefined;
   readonly #host: TreeHost;
   readonly #onOver: (session: AskingSession) => void;
+  readonly #pace: SessionPace | undefined;
+  #isResting = false;
   /** The partner's number for the session, and how it stood when it began. */
   #theirs = 0;
   #partnerStanding: Standing | undefined;
@@ -50,8 +53,15 @@ export class AskingSession {
   #isFinishing = false;
   #newsMs: number;
 
-  constructor(host: TreeHost, partner: ReplicaId, nowMs: number, onOver: (session: AskingSession) => void) {
+  constructor(
+    host: TreeHost,
+    partner: ReplicaId,
+    nowMs: number,
+    onOver: (session: AskingSession) => void,
+    pace?: SessionPace,
+  ) {
     this.partner = partner;
+    this.#pace = pace;
     this.#host = host;
     this.#onOver = onOver;
     this.#newsMs = nowMs;
@@ -140,11 +150,22 @@ export class AskingSession {
   /** Does what can be done now. */
   #advance(): void {
     if (this.outcome !== undefined || this.#partnerStanding === undefined || this.#isFinishing) return;
-    while (this.#todo.length > 0 && this.#pages.size + this.#takes < PAGES_MAX) this.#ask();
+    const pace = this.#pace;
+    while (pace === undefined && this.#todo.length > 0 && this.#pages.size + this.#takes < PAGES_MAX)
+      this.#ask();
     while (this.#wanted.length > 0 && this.#gives.size < GIVES_MAX) this.#give();
-    const isWorking =
-      this.#todo.length + this.#pages.size + this.#takes + this.#wanted.length + this.#gives.size > 0;
-    if (!isWorking) this.#finish(this.#partnerStanding);
+    const isUnderWay = this.#pages.size + this.#takes + this.#wanted.length + this.#gives.size > 0;
+    if (isUnderWay || this.#isResting) return;
+    if (this.#todo.length === 0) this.#finish(this.#partnerStanding);
+    else if (pace !== undefined) this.#askAfterRest(pace);
+  }
+
+  #askAfterRest(pace: SessionPace): void {
+    this.#isResting = true;
+    pace.rest(() => {
+      this.#isResting = false;
+      if (this.outcome === undefined) this.#ask();
+    });
   }
 
   #ask(): void {

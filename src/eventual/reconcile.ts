@@ -75,6 +75,12 @@ export interface TreeHost {
   send(to: ReplicaId, message: SyncMessage): number;
 }
 
+/** For a session that is in no hurry: it has one page under way, and rests after each. */
+export interface SessionPace {
+  /** All that the last page brought is merged, on both sides. Calls back when the next may be asked for. */
+  rest(ask: () => void): void;
+}
+
 /** Records of this replica, gathered into one batch. */
 export interface RecordCollector {
   readonly sizeBytes: number;

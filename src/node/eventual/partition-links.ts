@@ -153,6 +153,13 @@ export class PartitionLinks implements Peers {
     return this.#host.isUp(replica);
   }
 
+  isSpare(replica: ReplicaId): boolean {
+    const { counted, wanted, retired } = this.membership;
+    const isAnyLost = counted.length < wanted.length && retired.length > 0;
+    const isAnyAway = counted.some((member) => member !== this.replica.self && !this.isUp(member));
+    return !counted.includes(replica) && !isAnyLost && !isAnyAway;
+  }
+
   standingOf(replica: ReplicaId): Standing | undefined {
     return this.#peers.get(replica)?.standing;
   }

@@ -92,6 +92,8 @@ export interface Peers {
   /** That are gone, and of which something may be left elsewhere. */
   readonly openRetired: readonly ReplicaId[];
   isUp(replica: ReplicaId): boolean;
+  /** It is being filled for the first time, and not to make up for one that was lost. */
+  isSpare(replica: ReplicaId): boolean;
   standing(): Standing;
   standingOf(replica: ReplicaId): Standing | undefined;
   /** It lacks writes of this replica of which there are no hints. */

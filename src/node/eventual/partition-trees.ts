@@ -15,6 +15,7 @@ import type { SessionCounts } from "../../eventual/reconcile.js";
 import { AnsweringSession } from "../../eventual/reconcile-answering.js";
 import { AskingSession } from "../../eventual/reconcile-asking.js";
 import type { SyncMessage } from "../../eventual/sync-message.js";
+import { FillPace } from "./fill-pace.js";
 import type { LinkHost, Peers } from "./partition-parts.js";
 import { ReplicaTree } from "./replica-tree.js";
 
@@ -124,7 +125,11 @@ export class PartitionTrees {
 
   #ask(partner: ReplicaId, nowMs: number): void {
     this.#startedMs = nowMs;
-    this.#asking = new AskingSession(this.#tree, partner, nowMs, (session) => this.#onOver(session));
+    const pace =
+      this.#peers.isSpare(partner) || this.#peers.isSpare(this.#peers.replica.self)
+        ? new FillPace(this.#host.clock)
+        : undefined;
+    this.#asking = new AskingSession(this.#tree, partner, nowMs, (session) => this.#onOver(session), pace);
   }
 
   #onBegin(

@@ -89,6 +89,8 @@ export class GroupReplica {
   #checkpointed: SnapshotMeta | undefined;
   #trimmedTo: LogIndex = logIndex(0);
   #nextRead = 1;
+  /** The most voters that the group was seen to have, since this replica was opened. */
+  #votersMost: number;
   /** The latest correction of the partition's time that was proposed here. */
   #correction: { readonly term: Term; readonly index: LogIndex } = { term: term(0), index: logIndex(0) };
   /** Wait for the next append to be durable. */
@@ -105,6 +107,7 @@ export class GroupReplica {
     this.machine = machine;
     this.store = store;
     this.#isBlank = core.configuration.voters.length === 0;
+    this.#votersMost = core.configuration.voters.length;
     this.#host = host;
     const snapshotGroup: SnapshotGroup = {
       id,
@@ -112,7 +115,7 @@ export class GroupReplica {
       machine,
       store,
       logger: host.logger,
-      isSpare: (member) => this.isFull && !this.core.configuration.voters.includes(member),
+      isSpare: (member) => !this.#hasLostVoters && !this.core.configuration.voters.includes(member),
       awaitTurn: async (...turn) => await host.awaitSnapshotTurn(...turn),
       wake: () => host.wake(this),
       onInstalled: () => this.#onInstalled(),
@@ -259,6 +262,11 @@ export class GroupReplica {
     return this.core.configuration.voters.length >= this.#host.replicasOf(this.id);
   }
 
+  /** A group that grows lacks voters, too, but is as safe as it ever was. */
+  get #hasLostVoters(): boolean {
+    return !this.isFull && this.core.configuration.voters.length < this.#votersMost;
+  }
+
   /** Called by the store at the start of a checkpoint. */
   capture(): AppliedState {
     this.#receiver.adoptInstalled();
@@ -301,6 +309,7 @@ export class GroupReplica {
   /** From time to time: snapshots are let go of that nobody waits for any more, and the time is kept right. */
   sweep(): void {
     this.#sender.sweep();
+    this.#votersMost = Math.max(this.#votersMost, this.core.configuration.voters.length);
     this.#correctTime(this.#host.nowMs());
     if (this.core.hasReady()) this.#host.wake(this);
   }

@@ -11,7 +11,7 @@ export interface SnapshotGroup {
   readonly machine: PartitionMachine;
   readonly store: GroupStore;
   readonly logger: Logger;
-  /** The group has all its replicas without that member, which is to take the place of another. */
+  /** That member is to take the place of another, or to be one more: it makes up for none that was lost. */
   isSpare(member: ReplicaId): boolean;
   /** As `SnapshotPace` has it. */
   awaitTurn(sizeBytes: number, restTimes: number, beforeMs: number | undefined): Promise<number>;

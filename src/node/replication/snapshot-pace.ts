@@ -1,6 +1,6 @@
 /**
- * How fast a node sends snapshots to replicas that are to take the place of others: there is time, and clients are to
- * notice little. What makes up for a replica that is missing goes as fast as it can.
+ * How fast a node sends snapshots to replicas that are to take the place of others, or to be more: there is time, and
+ * clients are to notice little. What makes up for a replica that was lost goes as fast as it can.
  *
  * - All groups of the node share a fixed rate.
  * - After each chunk the sender rests for some times as long as the chunk took, with its way to the other disk and back:
