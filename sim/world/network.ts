@@ -224,12 +224,22 @@ export class Network {
   }
 
   #release(path: Path): void {
-    const waiting = this.#waiting.get(path);
-    if (waiting === undefined) return;
-    this.#waiting.delete(path);
+    if (!this.#waiting.has(path)) return;
     const atMs = this.#world.nowMs + this.#random.unit();
     path.lastMs = Math.max(atMs, path.lastMs);
-    for (const arrive of waiting) this.#world.scheduleAt(atMs, arrive);
+    this.#arriveInTurn(path, atMs);
+  }
+
+  /** One after the other, until none waits. Those that come meanwhile wait behind them. */
+  #arriveInTurn(path: Path, atMs: number): void {
+    this.#world.scheduleAt(atMs, () => {
+      const waiting = this.#waiting.get(path);
+      if (waiting === undefined || path.stalls.size > 0) return;
+      const handOver = waiting.shift();
+      if (waiting.length === 0) this.#waiting.delete(path);
+      else this.#arriveInTurn(path, atMs);
+      handOver?.();
+    });
   }
 
   /** Whether `a` can send to `b`. */
@@ -361,7 +371,8 @@ export class Network {
       if (link.isUp && link.generation === generation) hand(events);
     };
     const arrive = () => {
-      if (path.stalls.size > 0) this.#wait(path, arrive);
+      if (path.stalls.size > 0 || this.#waiting.has(path))
+        this.#wait(path, () => this.#tell(path.to, handOver));
       else this.#tell(path.to, handOver);
     };
     let atMs = this.#world.nowMs + this.#delayMs(link);
