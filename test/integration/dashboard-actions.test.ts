@@ -247,7 +247,7 @@ test("keyspaces, users and the slow log are managed, each after a question", { s
     await sees("n1 has logged no slow command.");
     await sees("Requests over HTTP");
     // The refused split; and the page counts the keys of a keyspace while that has no leaders yet, or is being dropped.
-    await finish(/status of (400|404|503|504)/);
+    await finish(/status of 400|status of (404|503|504).*keyspaces\/shop\/command/);
   });
 });
 

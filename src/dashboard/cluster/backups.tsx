@@ -9,7 +9,13 @@ type Schedule = NonNullable<ClusterAnswer["backups"]>;
 const DAILY = { directory: "", everySeconds: 86_400, keep: 7 };
 const HOUR_SECONDS = 3_600;
 
-export function Backups({ cluster: { backups }, again }: { cluster: ClusterAnswer; again: () => void }) {
+export function Backups({
+  cluster: { backups },
+  again,
+}: {
+  cluster: ClusterAnswer;
+  again: () => Promise<void>;
+}) {
   const { ask, dialog } = useDialog(again);
   return (
     <section aria-labelledby="backups">

@@ -18,7 +18,7 @@ const run = async (...words: readonly string[]): Promise<void> => {
   await runCommand(words);
 };
 
-export function Nodes({ cluster, again }: { cluster: ClusterAnswer; again: () => void }) {
+export function Nodes({ cluster, again }: { cluster: ClusterAnswer; again: () => Promise<void> }) {
   const { ask, dialog } = useDialog(again);
   const askToAdd = () =>
     ask({

@@ -19,7 +19,7 @@ export interface Question {
 }
 
 /** After what was asked for is done. The dialog stays until then, so that nobody acts on what the page has shown before. */
-type OnDone = () => Promise<void> | void;
+type OnDone = () => Promise<void>;
 
 interface DialogProps {
   readonly question: Question;

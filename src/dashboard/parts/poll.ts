@@ -1,5 +1,5 @@
 /** Asks again and again while the page can be seen. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { begin } from "./task.js";
 
 export interface Polled<Value> {
@@ -7,8 +7,8 @@ export interface Polled<Value> {
   readonly value: Value | undefined;
   /** Why there has been no newer one. */
   readonly error: unknown;
-  /** Asks now. */
-  readonly again: () => void;
+  /** Asks now; resolves when that is over, with an answer or without. */
+  readonly again: () => Promise<void>;
 }
 
 /** `ask` is to stay the same function as long as it asks the same. `first`: an answer that is there already. */
@@ -16,7 +16,9 @@ export function usePolled<Value>(ask: () => Promise<Value>, everyMs: number, fir
   const [value, setValue] = useState(first);
   const [error, setError] = useState<unknown>();
   const [round, setRound] = useState(0);
+  const waiting = useRef<(() => void)[]>([]);
   useEffect(() => {
+    const askers = waiting.current.splice(0);
     let timer: number | undefined;
     let isOver = false;
     const next = async () => {
@@ -40,12 +42,21 @@ export function usePolled<Value>(ask: () => Promise<Value>, everyMs: number, fir
       begin(next());
     };
     document.addEventListener("visibilitychange", onShown);
-    begin(next());
+    begin(
+      next().then(() => {
+        for (const resolve of askers) resolve();
+      }),
+    );
     return () => {
       isOver = true;
       clearTimeout(timer);
       document.removeEventListener("visibilitychange", onShown);
     };
   }, [ask, everyMs, round]);
-  return { value, error, again: () => setRound((last) => last + 1) };
+  const again = () =>
+    new Promise<void>((resolve) => {
+      waiting.current.push(resolve);
+      setRound((last) => last + 1);
+    });
+  return { value, error, again };
 }
