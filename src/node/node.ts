@@ -26,6 +26,7 @@ import type { Identity } from "./cluster/identity.js";
 import { Keyspaces, keyspaceInfo } from "./cluster/keyspaces.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import { MemberKeys, requireSecret } from "./cluster/member-keys.js";
+import { hasLostDisks } from "./cluster/members.js";
 import { Membership } from "./cluster/membership.js";
 import { MetadataDocument } from "./cluster/metadata-document.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
@@ -161,6 +162,7 @@ export class MinikeyNode implements Database {
       scheduleTurn: () => this.#scheduleTurn(),
       nodeOfMember: (number) => this.#membership.listenerOf(number),
       replicasOf: (group) => this.#reconciler.wantedOn(group).length,
+      hasLostReplicas: () => hasLostDisks(this.#reconciler.map),
     });
     this.#eventual = new EventualNode({
       ...parts,

@@ -176,6 +176,11 @@ export function hasLeft({ members, nextMember = 0 }: ClusterMap, number: number)
   return number < nextMember && !members.some((member) => member.number === number);
 }
 
+/** Whether a member has ever been removed, or has come back with another disk. */
+export function hasLostDisks({ members, removed = [] }: ClusterMap): boolean {
+  return removed.length > 0 || members.some(({ incarnation }) => incarnation > 1);
+}
+
 /** Whether a member of that name has left, and no other has it now, as far as the map knows. */
 export function isRemoved(map: ClusterMap, id: NodeId): boolean {
   return map.removed?.some((one) => one.id === id) === true && memberNamed(map, id) === undefined;

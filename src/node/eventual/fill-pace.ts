@@ -1,30 +1,42 @@
 /**
  * How fast a new replica is filled while its partition lacks none: as a strong one is (replication/snapshot-pace.ts). After
- * each page the comparison rests for some times as long as the page took.
+ * each page the comparison rests for some times as long as the page took, beyond its way there and back.
  */
 import { type SessionPace, SILENCE_MS } from "../../eventual/reconcile.js";
-import type { Clock } from "../../ports/clock.js";
 
 const REST_TIMES = 4;
 /** Of a page with its rest: neither side is to take that for silence. */
 const ROUND_MS_MAX = SILENCE_MS / 3;
 
-export class FillPace implements SessionPace {
-  readonly #clock: Pick<Clock, "monotonicMs" | "after">;
-  #askedMs: number | undefined;
+export interface FillHost {
+  nowMs(): number;
+  after(delayMs: number, run: () => void): void;
+  /** A replica is missing by now: there is no time for rests. */
+  isUrgent(): boolean;
+}
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "after">) {
-    this.#clock = clock;
+/** To be made when its session begins. */
+export class FillPace implements SessionPace {
+  readonly #host: FillHost;
+  #askedMs: number;
+  /** How long the partner took to answer the beginning, which is hardly any work. */
+  #wayMs: number | undefined;
+
+  constructor(host: FillHost) {
+    this.#host = host;
+    this.#askedMs = host.nowMs();
   }
 
   rest(ask: () => void): void {
-    const tookMs = this.#askedMs === undefined ? 0 : this.#clock.monotonicMs() - this.#askedMs;
-    const restMs = Math.min(REST_TIMES * tookMs, ROUND_MS_MAX - tookMs);
+    const host = this.#host;
+    const tookMs = host.nowMs() - this.#askedMs;
+    this.#wayMs ??= tookMs;
+    const restMs = Math.min(REST_TIMES * (tookMs - this.#wayMs), ROUND_MS_MAX - tookMs);
     const askNow = (): void => {
-      this.#askedMs = this.#clock.monotonicMs();
+      this.#askedMs = host.nowMs();
       ask();
     };
-    if (restMs > 0) this.#clock.after(restMs, askNow);
+    if (restMs > 0 && !host.isUrgent()) host.after(restMs, askNow);
     else askNow();
   }
 }

@@ -253,6 +253,12 @@ export class EventualLinks implements LinkHost, Copies {
     this.#parts.scheduleTurn();
   }
 
+  whileOpen(replica: LinkedReplica, delayMs: number, run: () => void): void {
+    this.clock.after(delayMs, () => {
+      if (this.#parts.replica(replica.group) === replica) run();
+    });
+  }
+
   mayAsk(): boolean {
     return this.#count((links) => links.trees.isAsking) < this.#parts.limits.sessionsMax;
   }

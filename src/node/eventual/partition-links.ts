@@ -156,8 +156,11 @@ export class PartitionLinks implements Peers {
   isSpare(replica: ReplicaId): boolean {
     const { counted, wanted, retired } = this.membership;
     const isAnyLost = counted.length < wanted.length && retired.length > 0;
-    const isAnyAway = counted.some((member) => member !== this.replica.self && !this.isUp(member));
-    return !counted.includes(replica) && !isAnyLost && !isAnyAway;
+    const isWell = (member: ReplicaId): boolean =>
+      member === this.replica.self
+        ? this.replica.isComplete
+        : this.isUp(member) && this.standingOf(member)?.isComplete !== false;
+    return !counted.includes(replica) && !isAnyLost && counted.every(isWell);
   }
 
   standingOf(replica: ReplicaId): Standing | undefined {

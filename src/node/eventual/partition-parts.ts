@@ -79,6 +79,8 @@ export interface LinkHost {
   isUp(replica: ReplicaId): boolean;
   /** Calls `flush` of the partition's links at the end of this turn. */
   wake(group: GroupId): void;
+  /** Calls `run` after the delay, unless the replica has been closed by then. */
+  whileOpen(replica: LinkedReplica, delayMs: number, run: () => void): void;
   /** Whether the node may begin, or answer, one more session. */
   mayAsk(): boolean;
   mayAnswer(): boolean;

@@ -125,11 +125,20 @@ export class PartitionTrees {
 
   #ask(partner: ReplicaId, nowMs: number): void {
     this.#startedMs = nowMs;
-    const pace =
-      this.#peers.isSpare(partner) || this.#peers.isSpare(this.#peers.replica.self)
-        ? new FillPace(this.#host.clock)
-        : undefined;
+    const pace = this.#paceWith(partner);
     this.#asking = new AskingSession(this.#tree, partner, nowMs, (session) => this.#onOver(session), pace);
+  }
+
+  /** Undefined for a comparison that goes as fast as it can. */
+  #paceWith(partner: ReplicaId): FillPace | undefined {
+    const { replica } = this.#peers;
+    const isUrgent = (): boolean => !this.#peers.isSpare(partner) && !this.#peers.isSpare(replica.self);
+    if (isUrgent()) return undefined;
+    return new FillPace({
+      isUrgent,
+      nowMs: () => this.#host.clock.monotonicMs(),
+      after: (delayMs, run) => this.#host.whileOpen(replica, delayMs, run),
+    });
   }
 
   #onBegin(

@@ -51,6 +51,8 @@ export interface GroupHost {
   awaitSnapshotTurn(sizeBytes: number, restTimes: number, beforeMs: number | undefined): Promise<number>;
   /** How many replicas the group is to have. */
   replicasOf(group: GroupId): number;
+  /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
+  hasLostReplicas(): boolean;
   /** The group has something to do in this turn. */
   wake(group: GroupReplica): void;
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void;
@@ -89,8 +91,6 @@ export class GroupReplica {
   #checkpointed: SnapshotMeta | undefined;
   #trimmedTo: LogIndex = logIndex(0);
   #nextRead = 1;
-  /** The most voters that the group was seen to have, since this replica was opened. */
-  #votersMost: number;
   /** The latest correction of the partition's time that was proposed here. */
   #correction: { readonly term: Term; readonly index: LogIndex } = { term: term(0), index: logIndex(0) };
   /** Wait for the next append to be durable. */
@@ -107,7 +107,6 @@ export class GroupReplica {
     this.machine = machine;
     this.store = store;
     this.#isBlank = core.configuration.voters.length === 0;
-    this.#votersMost = core.configuration.voters.length;
     this.#host = host;
     const snapshotGroup: SnapshotGroup = {
       id,
@@ -115,7 +114,7 @@ export class GroupReplica {
       machine,
       store,
       logger: host.logger,
-      isSpare: (member) => !this.#hasLostVoters && !this.core.configuration.voters.includes(member),
+      isSpare: (member) => this.#isSpare(member),
       awaitTurn: async (...turn) => await host.awaitSnapshotTurn(...turn),
       wake: () => host.wake(this),
       onInstalled: () => this.#onInstalled(),
@@ -263,8 +262,12 @@ export class GroupReplica {
   }
 
   /** A group that grows lacks voters, too, but is as safe as it ever was. */
-  get #hasLostVoters(): boolean {
-    return !this.isFull && this.core.configuration.voters.length < this.#votersMost;
+  #isSpare(member: ReplicaId): boolean {
+    const { configuration, progress } = this.core.status();
+    const { voters } = configuration;
+    const isAnyLost = !this.isFull && this.#host.hasLostReplicas();
+    const isAnyAway = progress.some(({ id, recentlyActive }) => voters.includes(id) && !recentlyActive);
+    return !voters.includes(member) && !isAnyLost && !isAnyAway;
   }
 
   /** Called by the store at the start of a checkpoint. */
@@ -309,7 +312,6 @@ export class GroupReplica {
   /** From time to time: snapshots are let go of that nobody waits for any more, and the time is kept right. */
   sweep(): void {
     this.#sender.sweep();
-    this.#votersMost = Math.max(this.#votersMost, this.core.configuration.voters.length);
     this.#correctTime(this.#host.nowMs());
     if (this.core.hasReady()) this.#host.wake(this);
   }

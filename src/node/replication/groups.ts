@@ -37,6 +37,8 @@ export interface GroupEvents {
   nodeOfMember(memberNumber: number): NodeId | undefined;
   /** How many replicas the group is to have. */
   replicasOf(group: GroupId): number;
+  /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
+  hasLostReplicas(): boolean;
 }
 
 export interface GroupsParts {
@@ -172,6 +174,10 @@ export class Groups implements GroupHost {
 
   async awaitSnapshotTurn(...turn: Parameters<GroupHost["awaitSnapshotTurn"]>): Promise<number> {
     return await this.#pace.awaitTurn(...turn);
+  }
+
+  hasLostReplicas(): boolean {
+    return this.#events.hasLostReplicas();
   }
 
   replicasOf(group: GroupId): number {

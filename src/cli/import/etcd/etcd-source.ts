@@ -89,8 +89,9 @@ export class EtcdSource implements Source {
     try {
       const answer = await this.#range(first, end, { limit, ...revision }, ANSWER_BYTES_MAX);
       const page = keyValuesOf(answer);
+      if (page.length === 0) return answer;
       const bytes = page.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
-      const fitting = Math.floor((PAGE_BYTES / bytes) * Math.max(1, page.length));
+      const fitting = Math.floor((PAGE_BYTES / bytes) * page.length);
       this.#pageKeys = Math.max(1, Math.min(PAGE_KEYS_MAX, fitting, limit * 4));
       return answer;
     } catch (error) {

@@ -80,6 +80,7 @@ export class LoneReplica {
       mayCorrectTime: () => true,
       awaitSnapshotTurn: async () => await Promise.resolve(0),
       replicasOf: () => 3,
+      hasLostReplicas: () => false,
       sendMessage: (_, message) => this.sent.push(message),
       wake: (group) => {
         process.later(0, () => {
