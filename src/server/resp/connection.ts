@@ -537,6 +537,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     while (pending !== undefined) {
       const next: PendingReply | undefined = pending.next;
       pending.next = undefined;
+      pending.task?.abandon();
+      pending.task = undefined;
       pending = next;
     }
     this.#head = undefined;

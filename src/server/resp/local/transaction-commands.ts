@@ -91,21 +91,7 @@ const exec =
     if (watched.size > 0 && watchedNumber !== selectedNumber(services.database, context))
       throw ofOneKeyspace();
     const { bundle, answers } = prepare(services, client, { watched, commands }, runLocal);
-    const abandon = (): void => {
-      for (const answer of answers) if ("at" in answer) answer.evaluation?.abandon();
-    };
-    const finish = (reply: Reply): Reply => {
-      if (!Array.isArray(reply)) {
-        abandon();
-        if (reply === null) return NO_LIST;
-        return reply instanceof MinikeyError ? reply : malformedAnswer();
-      }
-      return answers.map((answer) => {
-        if (!("at" in answer)) return answer.make();
-        const own = (reply as readonly Reply[])[answer.at];
-        return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
-      });
-    };
+    const finish = (reply: Reply): Reply => repliesOf(answers, reply);
     const carryOut = () => (bundle.isEmpty ? [] : ask(services, context, ...bundle.words));
     const absent = [...watched].filter(([, version]) => !("version" in version));
     if (absent.length > 0) {
@@ -114,15 +100,43 @@ const exec =
       );
     }
     if (commands.every(({ spec }) => spec.routing !== "local" || isEvaluation(spec))) {
-      return bundle.isEmpty ? finish([]) : new Forwarded(makeArgs(bundle.words), finish, abandon);
+      return bundle.isEmpty
+        ? finish([])
+        : new Forwarded(makeArgs(bundle.words), finish, () => abandon(answers));
     }
     // Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it.
     let reply: Reply = null;
     const ready = Promise.resolve(carryOut()).then((replies) => {
       reply = replies;
     });
-    return new InTurn(() => finish(reply), ready);
+    // What has been written is told, also when its client has gone.
+    const telling = answers.filter(
+      (answer, i) => "at" in answer || commands[i].spec.name.endsWith("PUBLISH"),
+    );
+    return new InTurn(
+      () => finish(reply),
+      ready,
+      bundle.isEmpty ? undefined : () => repliesOf(telling, reply),
+    );
   };
+
+/** `reply`: of the data, to the commands that are theirs. */
+function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
+  if (!Array.isArray(reply)) {
+    abandon(answers);
+    if (reply === null) return NO_LIST;
+    return reply instanceof MinikeyError ? reply : malformedAnswer();
+  }
+  return answers.map((answer) => {
+    if (!("at" in answer)) return answer.make();
+    const own = (reply as readonly Reply[])[answer.at];
+    return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
+  });
+}
+
+function abandon(answers: readonly Answer[]): void {
+  for (const answer of answers) if ("at" in answer) answer.evaluation?.abandon();
+}
 
 /** For a node's first script: until it can be run. */
 const whenScriptsAreReady =

@@ -69,6 +69,25 @@ describe("PUBLISH", () => {
     assert.deepEqual(answers, ["+OK\r\n", ":1\r\n", "+OK\r\n", ":1\r\n", ":1\r\n"]);
   });
 
+  it("in a transaction leaves with its writes, also when the connection breaks before they are answered", async () => {
+    const waiting: (() => void)[] = [];
+    const running = await start((reply) => waiting.push(reply));
+    const subscriber = await client(running, "SUBSCRIBE", "c");
+    const publisher = await client(running);
+    const id = (await text(publisher.call("CLIENT", "ID"))).slice(1).trim();
+    publisher.send(pipeline("MULTI", "SET a 1", "PUBLISH c written", "EXEC"));
+    await waitFor("the write is under way", () => waiting.length === 1);
+    const other = await client(running);
+    assert.equal(await text(other.call("CLIENT", "KILL", "ID", id)), ":1\r\n");
+    await other.call("PUBLISH", "c", "before");
+    waiting[0]();
+    await other.call("PING");
+    await other.call("PUBLISH", "c", "after");
+    for (const body of ["before", "written", "after"]) {
+      assert.equal(await text(subscriber.reply()), message("c", body));
+    }
+  });
+
   it("to a channel with too long a name is refused, from a script as well", async () => {
     const running = await start();
     const publisher = await client(running);
