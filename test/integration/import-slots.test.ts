@@ -8,7 +8,7 @@ import { skipWithoutRedis } from "../support/redis-server.js";
 const TIMEOUT_MS = 30_000;
 const MASTERS = 3;
 /** Of each master more than are read ahead. */
-const KEYS = 1_500;
+const KEYS = 15_000;
 
 const masterOf = (key: string): number => Math.floor((slotOf(key) * MASTERS) / 16_384);
 

@@ -19,8 +19,8 @@ export interface FillHost {
 export class FillPace implements SessionPace {
   readonly #host: FillHost;
   #askedMs: number;
-  /** How long the partner took to answer the beginning, which is hardly any work. */
-  #wayMs: number | undefined;
+  /** The shortest round; mostly the first, whose answer is hardly any work. */
+  #wayMs = Number.POSITIVE_INFINITY;
 
   constructor(host: FillHost) {
     this.#host = host;
@@ -30,7 +30,7 @@ export class FillPace implements SessionPace {
   rest(ask: () => void): void {
     const host = this.#host;
     const tookMs = host.nowMs() - this.#askedMs;
-    this.#wayMs ??= tookMs;
+    this.#wayMs = Math.min(this.#wayMs, tookMs);
     const restMs = Math.min(REST_TIMES * (tookMs - this.#wayMs), ROUND_MS_MAX - tookMs);
     const askNow = (): void => {
       this.#askedMs = host.nowMs();
