@@ -19,6 +19,8 @@ export interface ScriptRun {
   /** The script's SHA-1, in hexadecimal. */
   readonly name: string;
   readonly isReadOnly: boolean;
+  /** Where `KEYS` has an empty text, as programs give it for a key that they do not need. `SCRIPT.RUN` has the others. */
+  readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
 }
@@ -34,7 +36,7 @@ export interface Scripts {
   has(name: string): boolean;
   /** Forgets all scripts. */
   flush(): void;
-  /** Returns the run's number. Throws `NO_SCRIPT`. */
+  /** Returns the run's number. Throws `NO_SCRIPT`, and `BAD_REQUEST` for one that says it writes where it may not. */
   begin(run: ScriptRun): number;
   /** Carries the run out, to its end; again when an entry was missing. */
   carryOut(run: number, view: KeyValueView, args: Args): Reply;

@@ -68,6 +68,7 @@ function packUnsigned(writer: Writer, value: number): void {
 function packString(writer: Writer, stack: LuaStack): void {
   const { bytes, start, end } = stack.stringAt(-1);
   const length = end - start;
+  stack.count(length);
   if (length < 32) writer.head(0xa0 | length);
   else if (length < 2 ** 8) writer.head(0xd9, length, 1);
   else if (length < 2 ** 16) writer.head(0xda, length, 2);

@@ -15,18 +15,20 @@ import { sha1 } from "../core/sha1.js";
 import { BIT } from "./bit.js";
 import { decodeJson, encodeJson } from "./cjson.js";
 import { pack, unpack } from "./cmsgpack.js";
-import { formatInteger } from "./format-integer.js";
+import { formatInteger, parseInteger } from "./format-integer.js";
+import { boundPatterns } from "./patterns.js";
 import { PRELUDE } from "./prelude.js";
 import { Lrand48 } from "./random.js";
 import { type Protocol, popReply, pushError, pushReply } from "./replies.js";
+import { readShebang } from "./shebang.js";
 import { GLOBALS, type LuaFunction, LuaStack, REGISTRY, TYPES } from "./state.js";
 import { packStruct, sizeOfStruct, unpackStruct } from "./struct.js";
 import { addFunction, LuaEnded, loadLua } from "./wasm.js";
 
 /** The event loop stands still for as long as a script runs: peers take a node for dead after some seconds. */
 export const RUN_MS_MAX = 1_000;
-/** Of Lua's instructions, between two looks at the clock: a fraction of a millisecond. */
-const INSTRUCTIONS_A_LOOK = 20_000;
+/** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
+const INSTRUCTIONS_A_LOOK = 200;
 const MASK_COUNT = 8;
 /** What `lua_gc` is asked for. */
 const GC = { restart: 1, collect: 2, kilobytes: 3 } as const;
@@ -65,6 +67,17 @@ export interface RunOptions {
 
 class ScriptStopped extends Error {}
 
+function stopScript(): never {
+  throw new ScriptStopped();
+}
+
+interface Kept {
+  /** In the registry, compiled. */
+  readonly place: number;
+  readonly sizeBytes: number;
+  readonly mayWrite: boolean | undefined;
+}
+
 /** What a command threw. */
 class Thrown {
   readonly cause: unknown;
@@ -81,8 +94,8 @@ export class LuaEngine {
   readonly #handler: number;
   /** In the registry: the table of what scripts see. */
   readonly #shown: number;
-  /** By SHA-1, compiled: its place in the registry. */
-  readonly #scripts = new Map<string, { readonly place: number; readonly sizeBytes: number }>();
+  /** By SHA-1. */
+  readonly #scripts = new Map<string, Kept>();
   #call: ScriptCall = () => new MinikeyError("INTERNAL", "no script runs");
   #mayCall: RunOptions["mayCall"] = () => false;
   #protocol: Protocol = 2;
@@ -110,6 +123,7 @@ export class LuaEngine {
       lua.lua_pushcclosure(stack.state, addFunction(lua, open, 1, 1), 0);
       lua.lua_pcall(stack.state, 0, 0, 0);
     }
+    boundPatterns(stack, stopScript);
     this.#pushHost();
     stack.setField(GLOBALS, "host");
     this.#compile(latin1ToBytes(PRELUDE), "=prelude");
@@ -127,10 +141,11 @@ export class LuaEngine {
   load(source: Bytes): string {
     const name = hex(sha1(source));
     if (this.#scripts.has(name)) return name;
-    this.#compile(source, CHUNK);
+    const { source: code, mayWrite } = readShebang(source);
+    this.#compile(code, CHUNK);
     const place = this.#stack.lua.luaL_ref(this.#stack.state, REGISTRY);
     const sizeBytes = source.length + SCRIPT_BYTES;
-    this.#scripts.set(name, { place, sizeBytes });
+    this.#scripts.set(name, { place, sizeBytes, mayWrite });
     this.#sourceBytes += sizeBytes;
     for (const oldest of this.#scripts.keys()) {
       if (this.#sourceBytes <= SOURCE_BYTES_MAX || oldest === name) break;
@@ -149,6 +164,11 @@ export class LuaEngine {
 
   has(name: string): boolean {
     return this.#scripts.has(name);
+  }
+
+  /** As its first line says; undefined when that says nothing. */
+  mayWrite(name: string): boolean | undefined {
+    return this.#scripts.get(name)?.mayWrite;
   }
 
   flush(): void {
@@ -245,7 +265,7 @@ export class LuaEngine {
   }
 
   #look(): undefined {
-    if (performance.now() > this.#untilMs) throw new ScriptStopped();
+    if (performance.now() > this.#untilMs) stopScript();
     return undefined;
   }
 
@@ -263,6 +283,10 @@ export class LuaEngine {
       acl_check_cmd: () => this.#checkRights(),
       integer: () => {
         stack.pushLatin1(formatInteger(stack.latin1At(1), stack.latin1At(2), stack.numberAt(3)));
+        return 1;
+      },
+      in_base: () => {
+        stack.pushNumber(parseInteger(stack.latin1At(1), stack.numberAt(2)));
         return 1;
       },
       random: () => {
@@ -357,6 +381,7 @@ export class LuaEngine {
       texts.push(text);
       sizeBytes += text.end - text.start;
     }
+    stack.count(sizeBytes);
     // What the command writes refers to these bytes.
     const args = new Args(allocUnsafeBytes(sizeBytes));
     let at = 0;

@@ -36,3 +36,10 @@ function prefixOf(kind: string, marks: string): string {
   if (!marks.includes("#") || kind === "u") return "";
   return kind === "o" ? "0" : `0${kind}`;
 }
+
+/** As C's `strtoul` reads it with 64 bits, of a text that it takes for a number. */
+export function parseInteger(text: string, base: number): number {
+  const [, sign, digits = ""] = (base === 16 ? /([-+]?)(?:0x)?(\w+)/i : /([-+]?)(\w+)/).exec(text) ?? [];
+  const size = Math.min(2 ** 64, Number.parseInt(digits, base));
+  return sign === "-" && size > 0 && size < 2 ** 64 ? 2 ** 64 - size : size;
+}

@@ -62,10 +62,23 @@ function load(f, name)
   return loadstring(concat(parts), name)
 end
 
+-- C has integers of 32 bits here, where Redis has 64.
+local raw_tonumber, modf = tonumber, math.modf
+function tonumber(...)
+  local number, text, base = raw_tonumber(...), ...
+  if base == nil or number == nil or raw_tonumber(base) == 10 then return number end
+  return host.in_base(text, base)
+end
+
+local function bound(value, place)
+  local number = raw_tonumber(value)
+  if number then return (modf(number)) end
+  error("bad argument #" .. place .. " to 'random' (number expected, got " .. type(value) .. ")", 3)
+end
 function math.random(low, high)
   local r = host.random()
   if low == nil then return r end
-  if high == nil then low, high = 1, low end
+  if high == nil then low, high = 1, bound(low, 1) else low, high = bound(low, 1), bound(high, 2) end
   if low > high then error("bad argument #1 to 'random' (interval is empty)", 2) end
   return floor(r * (high - low + 1)) + low
 end
@@ -85,9 +98,12 @@ function string.rep(text, count)
   return raw_rep(text, count)
 end
 
--- C has integers of 32 bits here, where Redis has 64.
+-- Of 32 bits, too.
 local raw_format, gsub, find = string.format, string.gsub, string.find
-local function is_large(value) return type(value) == "number" and (value >= 2^31 or value < -2^31) end
+local function is_large(value)
+  local number = value and raw_tonumber(value)
+  return number and (number >= 2^31 or number < -2^31)
+end
 function string.format(pattern, ...)
   local count, any = select("#", ...), false
   for i = 1, count do any = any or is_large((select(i, ...))) end

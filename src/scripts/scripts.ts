@@ -1,5 +1,5 @@
 /** The scripts of a node, and the commands that they ask for. Source: Redis 7.2, `eval.c`, `script.c`. */
-import type { Span } from "../collections/node.js";
+import { type Span, spanOf } from "../collections/node.js";
 import { checkCommand } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
@@ -9,7 +9,7 @@ import { StagedView } from "../commands/staged-view.js";
 import { COMMANDS } from "../commands/table.js";
 import { outsideTransactions, runInTransaction } from "../commands/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
-import { type Bytes, copyBytes } from "../core/bytes.js";
+import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { LuaEngine } from "./engine.js";
 import { LuaEnded } from "./wasm.js";
@@ -17,12 +17,16 @@ import { LuaEnded } from "./wasm.js";
 interface Run extends ScriptRun {
   /** The same each time that it is carried out. */
   readonly seed: number;
+  /** The seed that its last command was given. */
+  drawn: number;
   publications: Publication[];
 }
 
 /** The largest seed, and a prime that goes through all of them. */
 const SEEDS = 2 ** 31 - 1;
 const NEXT_SEED = 48_271;
+/** Another factor that does: a script does not draw what the next one will. */
+const NEXT_DRAW = 16_807;
 
 export class LuaScripts implements Scripts {
   #engine: LuaEngine | undefined;
@@ -70,11 +74,17 @@ export class LuaScripts implements Scripts {
     this.#use((lua) => lua.flush());
   }
 
-  begin({ name, isReadOnly, refusal }: ScriptRun): number {
+  begin(run: ScriptRun): number {
+    const { name } = run;
     if (!this.has(name)) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
+    const mayWrite = this.#use((lua) => lua.mayWrite(name));
+    if (run.isReadOnly && mayWrite === true) {
+      throw new MinikeyError("BAD_REQUEST", "Can not execute a script with write flag using *_ro command.");
+    }
+    const isReadOnly = run.isReadOnly || mayWrite === false;
     this.#latest += 1;
     this.#seed = (this.#seed * NEXT_SEED) % SEEDS;
-    this.#runs.set(this.#latest, { name, isReadOnly, refusal, seed: this.#seed, publications: [] });
+    this.#runs.set(this.#latest, { ...run, isReadOnly, seed: this.#seed, drawn: 0, publications: [] });
     return this.#latest;
   }
 
@@ -89,14 +99,16 @@ export class LuaScripts implements Scripts {
     if (run === undefined)
       return giveUp(view, new MinikeyError("BAD_REQUEST", "the script's client has gone"));
     run.publications = [];
+    run.drawn = run.seed;
     const keyCount = numberArg(args, 2);
     const spans: Span[] = [];
     for (let i = 3; i < args.count; i += 1) spans.push(spanArg(args, i));
+    const keys = withEmptyKeys(spans.slice(0, keyCount), run.emptyKeys);
     return withoutTraces(run, view, () =>
       this.#use((lua) =>
         lua.run({
           name: run.name,
-          keys: spans.slice(0, keyCount),
+          keys,
           args: spans.slice(keyCount),
           seed: run.seed,
           call: (asked) => callCommand(run, view, asked),
@@ -105,6 +117,22 @@ export class LuaScripts implements Scripts {
       ),
     );
   }
+}
+
+function withEmptyKeys(keys: readonly Span[], places: readonly number[]): readonly Span[] {
+  if (places.length === 0) return keys;
+  let [taken, empty] = [0, 0];
+  return Array.from({ length: keys.length + places.length }, (_, place) => {
+    if (places[empty] !== place) return keys[taken++];
+    empty += 1;
+    return spanOf(EMPTY_BYTES);
+  });
+}
+
+/** Another one for each command that chooses at random. */
+function draw(run: Run): number {
+  run.drawn = (run.drawn * NEXT_DRAW) % SEEDS;
+  return run.drawn;
 }
 
 /** A script that was stopped has said and written nothing, and neither has the transaction that it stands in. */
@@ -137,7 +165,7 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
       return new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
     }
     const { valueBytesMax, nowMs } = view;
-    const admitted = checkCommand(spec, args, { valueBytesMax, nowMs: () => nowMs, seed: () => run.seed });
+    const admitted = checkCommand(spec, args, { valueBytesMax, nowMs: () => nowMs, seed: () => draw(run) });
     const form = COMMANDS.lookup(admitted.bytes, admitted.start(0), admitted.end(0)) ?? spec;
     return runInTransaction(form, view, admitted);
   } catch (error) {

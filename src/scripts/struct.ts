@@ -99,7 +99,9 @@ export function packStruct(stack: LuaStack): number {
     const { bytes, start, end } = stack.stringAt(argument);
     if (kind === "c" && end - start < size)
       stack.fail(`bad argument #${argument} to 'pack' (string too short)`);
-    parts.push(copyBytes(bytes, start, kind === "c" ? start + size : end));
+    const length = kind === "c" ? size : end - start;
+    stack.count(length);
+    parts.push(copyBytes(bytes, start, start + length));
     if (kind === "s") parts.push(allocBytes(1));
   }
   const packed = concatBytes(parts);

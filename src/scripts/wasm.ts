@@ -86,6 +86,7 @@ type LuaFunction =
   | "lua_sethook"
   | "lua_settop"
   | "lua_toboolean"
+  | "lua_tocfunction"
   | "lua_tolstring"
   | "lua_tonumber"
   | "lua_touserdata"

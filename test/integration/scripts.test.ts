@@ -47,6 +47,12 @@ return {err='ERR é'}
 KEYS=nil return 1
 return string.format('%d %5.1f %s',2^33,1.25,'x')
 return string.format('%5.2f|%d|%s|%q',1.234,5,'x','y')
+return string.format('%d %x %s','1700000000000','1099511627776','1700000000000')
+return {tonumber('ffffffffff',16),tonumber(' 0xFF ',16),tonumber('zzzzzzzz',36),tonumber('12',10),tostring(tonumber('9',8))}
+return {math.random(ARGV[2])<=5,math.random(ARGV[2],'10')>=5,math.random(1.9)}
+return {string.find('a.b','.',1,true),string.match('k:12','(%a):(%d+)'),string.gsub('abc','%w',string.upper)}
+return string.find('a','[a')
+return string.gsub()
 return tostring(1e17)..' '..tostring(0.1)..' '..tonumber('0x10')
 return redis.call('incr')
 return redis.call('nosuch','k')
@@ -107,6 +113,40 @@ describe("scripts", () => {
       }
       for (const connection of connections) connection.close();
     }
+  });
+
+  it("take a first line with flags, and empty keys, as on redis-server", {
+    skip: skipWithoutRedis(),
+  }, async (t) => {
+    const redis: RedisServer = await startRedis(DEFAULT_VALUE_BYTES_MAX);
+    t.after(() => redis.stop());
+    const connections = [await RawConnection.open(redis.port), await RawConnection.open(server.port)];
+    const write = "return redis.call('set', 'flagged', 1)";
+    for (const command of [
+      ["EVAL", `#!lua\n${write}`, "0"],
+      ["EVAL", "#!lua flags=allow-oom,no-cluster\nerror('in line 2')", "0"],
+      ["EVAL", `#!lua flags=no-writes\n${write}`, "0"],
+      ["EVAL_RO", "#!lua flags=no-writes\nreturn 1", "0"],
+      ["EVAL_RO", "#!lua\nreturn 1", "0"],
+      ["SCRIPT", "LOAD", "#!lua flags=\nreturn 1"],
+      ...["#!lua", "#!js\n", "#!lua flags=some\n", "#!lua name=x\n"].map((source) => ["EVAL", source, "0"]),
+      ["EVAL", "return {KEYS, ARGV}", "4", "", "a", "", "b", "", "c"],
+    ]) {
+      const [expected, actual] = await Promise.all(
+        connections.map(async (one) => String(await one.call(...command))),
+      );
+      assert.equal(actual, expected, command.join(" "));
+    }
+    for (const connection of connections) connection.close();
+  });
+
+  it("draw another member each time", async () => {
+    const redis = new Redis(server.port);
+    await redis.sadd("lots", ...Array.from({ length: 100 }, (_, i) => i));
+    const drawing = "local t = {} for i = 1, 20 do t[i] = redis.call('SRANDMEMBER', KEYS[1]) end return t";
+    const drawn = (await redis.eval(drawing, 1, "lots")) as string[];
+    await redis.quit();
+    assert.ok(new Set(drawn).size > 8, drawn.join(" "));
   });
 
   it("of ioredis are sent by their names, take undeclared keys, and stand inside MULTI", async () => {

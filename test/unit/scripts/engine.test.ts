@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { before, describe, it, type TestContext } from "node:test";
 import { type Reply, Slice } from "../../../src/commands/reply.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { LuaEngine, type ScriptCall } from "../../../src/scripts/engine.js";
+
+/** For tests of what a slow machine takes more than a script's time for. A mock would keep each of its calls. */
+function stopClock(t: TestContext): void {
+  performance.now = () => 0;
+  t.after(() => Reflect.deleteProperty(performance, "now"));
+}
 
 describe("Lua", () => {
   let lua: LuaEngine;
@@ -48,10 +54,11 @@ describe("Lua", () => {
     );
   });
 
-  it("stops a script that never ends, and one that wants all memory", () => {
+  it("stops a script that never ends, and one that wants all memory", (t) => {
     for (const source of ["while true do end", "while true do pcall(function() while true do end end) end"]) {
       assert.throws(() => run(source), /ran for longer than/);
     }
+    stopClock(t);
     assert.match(errorOf("local s = 'x' while true do s = s .. s end"), /not enough memory/);
     assert.match(errorOf("return string.rep('x', 2000000000)"), /not enough memory|too large/);
     assert.equal(run("return 'well'"), "well");
@@ -69,7 +76,49 @@ describe("Lua", () => {
     assert(calls < 15);
   });
 
-  it("has its memory again after a script that filled it, or told the collector to stop", () => {
+  it("stops a script whose time goes in Lua's own functions", () => {
+    const searches = [
+      "match(s, '(.-)x')",
+      "gsub(s, 'a*b', '')",
+      "gmatch(s, '.-.-x')()",
+      "find(s, half .. 'b', 1, true)",
+    ];
+    const slow = [...searches.map((search) => `return string.${search}`), "while true do s:upper() end"];
+    for (const source of slow) {
+      const startMs = performance.now();
+      const texts = "local half = ('a'):rep(2e6) local s = half .. half";
+      assert.throws(() => run(`${texts} ${source}`), /ran for longer than/, source);
+      // Without a bound each takes minutes, or days.
+      assert.ok(performance.now() - startMs < 20_000, source);
+    }
+  });
+
+  it("lets a long search through that is quick", (t) => {
+    stopClock(t);
+    const words = "local s, n = ('one,two,'):rep(2000), 0 for _ in s:gmatch('[^,]+') do n = n + 1 end";
+    assert.equal(
+      run(`${words} return n + select(2, s:gsub('(%a+),(%a+)', '%2')) + s:find('t.-o', -5)`),
+      21_997,
+    );
+  });
+
+  it("lets no script copy gigabytes out of Lua", (t) => {
+    stopClock(t);
+    const many = "local s, t = ('x'):rep(1e7), {} for i = 1, 400 do t[i] = s end";
+    for (const copy of [
+      "cmsgpack.pack(t)",
+      "struct.pack(('s'):rep(400), unpack(t))",
+      "redis.call('RPUSH', 'k', unpack(t))",
+    ]) {
+      const fail = () => assert.fail("the command was carried out");
+      const before = process.resourceUsage().maxRSS;
+      assert.throws(() => run(`${many} return #${copy}`, fail), /more than 256 MiB/, copy);
+      assert.ok(process.resourceUsage().maxRSS - before < 2 ** 20, `${copy} took a gigabyte`);
+    }
+  });
+
+  it("has its memory again after a script that filled it, or told the collector to stop", (t) => {
+    stopClock(t);
     const filling = "local a = {} for i = 1, 14 do a[i] = string.rep(i .. 'x', 5000000) end";
     assert.match(errorOf(filling), /not enough memory/);
     const piling =

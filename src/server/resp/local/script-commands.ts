@@ -13,11 +13,13 @@ import { type Client, Forwarded, type LocalHandler, type LocalServices } from ".
 import { container } from "./subcommands.js";
 import { unsupported } from "./unsupported.js";
 
+const FIRST_KEY = 3;
+
 const bytesAt = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
 
 function checkKeyCount(args: Args): void {
   const count = numberArg(args, 2);
-  if (count > args.count - 3) {
+  if (count > args.count - FIRST_KEY) {
     throw new MinikeyError("BAD_REQUEST", "Number of keys can't be greater than number of args");
   }
   if (count < 0) throw new MinikeyError("BAD_REQUEST", "Number of keys can't be negative");
@@ -43,15 +45,21 @@ export function beginEvaluation(
   const isReadOnly = commandName.endsWith("_RO");
   const name = isSource ? scripts.load(bytesAt(args, 1)) : args.text(1).toLowerCase();
   const { principal, context } = session;
+  const keyCount = numberArg(args, 2);
+  const emptyKeys: number[] = [];
+  const given: Bytes[] = [];
+  for (let i = FIRST_KEY; i < args.count; i += 1) {
+    if (i < FIRST_KEY + keyCount && args.lengthBytes(i) === 0) emptyKeys.push(i - FIRST_KEY);
+    else given.push(args.bytes.subarray(args.start(i), args.end(i)));
+  }
   const run = scripts.begin({
     name,
     isReadOnly,
+    emptyKeys,
     refusal: (spec, asked) => access.refusal(principal, spec, asked, context),
   });
-  const words: (string | Bytes)[] = [SCRIPT_RUN.name, String(run)];
-  for (let i = 2; i < args.count; i += 1) words.push(args.bytes.subarray(args.start(i), args.end(i)));
   return {
-    args: makeArgs(words),
+    args: makeArgs([SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys.length), ...given]),
     finish(reply) {
       const publications = scripts.end(run);
       // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.

@@ -1,0 +1,100 @@
+/**
+ * `string.find`, `match`, `gmatch` and `gsub`, within a script's time.
+ *
+ * Lua looks for a pattern in one step that nothing interrupts, and `(.-)x` takes an hour in a megabyte without an x. So a
+ * search that may be long is first rehearsed here, where it can be stopped. Lua's own function then gives the result.
+ */
+import { Malformed, PatternSearch } from "./pattern-search.js";
+import { GLOBALS, type LuaStack, TYPES } from "./state.js";
+
+/** Of the worst case, as it is guessed from lengths: far more than any search really takes, a tenth of a second at most. */
+const GUESSED_STEPS_MAX = 1e8;
+/** What Lua does in about a second. */
+const STEPS_MAX = 2e8;
+const STEPS_A_LOOK = 100_000;
+/** Each may try as many ways as the text is long. */
+const CHOICES = /[-*+?]|%[b1-9]/g;
+/** `find` takes a pattern without them for a text. */
+const SPECIALS = /[$%(*+\-.?[^]/;
+
+const SEARCHES = ["find", "match", "gmatch", "gfind", "gsub"] as const;
+type Search = (typeof SEARCHES)[number];
+
+/** Replaces the functions of the table `string`. `stop` ends the script that runs. */
+export function boundPatterns(stack: LuaStack, stop: () => never): void {
+  const { lua } = stack;
+  stack.getField(GLOBALS, "string");
+  for (const name of SEARCHES) {
+    stack.getField(-1, name);
+    const pointer = lua.lua_tocfunction(stack.state, -1);
+    stack.pop();
+    if (pointer === 0) continue;
+    const search = lua.__indirect_function_table.get(pointer) as (state: number) => number;
+    stack.pushFunction(() => {
+      if (mayTakeLong(stack)) rehearse(stack, name, stepCounter(stack, stop));
+      return search(stack.state);
+    });
+    stack.setField(-2, name);
+  }
+  stack.pop();
+}
+
+const isText = (type: number): boolean => type === TYPES.string || type === TYPES.number;
+
+function mayTakeLong(stack: LuaStack): boolean {
+  if (!isText(stack.typeAt(1)) || !isText(stack.typeAt(2))) return false;
+  const { start, end } = stack.stringAt(1);
+  const pattern = stack.latin1At(2);
+  const choices = pattern.match(CHOICES)?.length ?? 0;
+  return (end - start + 1) ** (choices + 1) * pattern.length > GUESSED_STEPS_MAX;
+}
+
+function stepCounter(stack: LuaStack, stop: () => never): (count: number) => void {
+  let [steps, nextLook] = [0, STEPS_A_LOOK];
+  return (count) => {
+    steps += count;
+    if (steps < nextLook) return;
+    if (steps > STEPS_MAX) stop();
+    nextLook = steps + STEPS_A_LOOK;
+    stack.onWork();
+  };
+}
+
+function rehearse(stack: LuaStack, name: Search, onSteps: (count: number) => void): void {
+  const [text, whole] = [stack.latin1At(1), stack.latin1At(2)];
+  // For C it ends with the first zero.
+  const [pattern] = whole.split("\0", 1);
+  const isOnce = name === "find" || name === "match";
+  const from = isOnce ? startOf(Math.trunc(stack.numberAt(3)), text.length) : 0;
+  if (name === "find" && (stack.booleanAt(4) || !SPECIALS.test(pattern))) {
+    findText(text, whole, from, onSteps);
+    return;
+  }
+  const isAnchored = pattern.startsWith("^") && (isOnce || name === "gsub");
+  const search = new PatternSearch(text, isAnchored ? pattern.slice(1) : pattern, onSteps);
+  const isLimited = name === "gsub" && isText(stack.typeAt(4));
+  let wanted = isLimited ? stack.numberAt(4) : Number.POSITIVE_INFINITY;
+  try {
+    for (let at = from; at <= text.length && wanted > 0; ) {
+      const end = search.endOfMatch(at);
+      if (isAnchored || (isOnce && end !== undefined)) return;
+      if (end !== undefined) wanted -= 1;
+      at = Math.max(at + 1, end ?? 0);
+    }
+  } catch (error) {
+    if (!(error instanceof Malformed)) throw error;
+  }
+}
+
+/** Lua counts from 1, or back from the end. */
+const startOf = (position: number, length: number): number =>
+  Math.min(length, Math.max(0, position < 0 ? length + position : position - 1));
+
+function findText(text: string, sought: string, from: number, onSteps: (count: number) => void): void {
+  for (let at = from; at + sought.length <= text.length; at += 1) {
+    let same = 0;
+    while (same < sought.length && text.charCodeAt(at + same) === sought.charCodeAt(same)) same += 1;
+    if (same === sought.length) return;
+    onSteps(same + 1);
+  }
+}
