@@ -2,6 +2,7 @@
  * Goes the way that Lua goes when it looks for a pattern (Lua 5.1 Reference Manual, §5.4.1), and counts its steps.
  * What is wrong with a pattern ends the search: Lua will say what it is.
  */
+import type { Bytes } from "../core/bytes.js";
 
 const NO_MATCH = -1;
 /** Of a capture, in place of its end. */
@@ -39,16 +40,16 @@ interface Item {
   readonly known: (boolean | undefined)[];
 }
 
-/** Texts have a character a byte. */
+/** The pattern has a character a byte. */
 export class PatternSearch {
-  readonly #text: string;
+  readonly #text: Bytes;
   readonly #pattern: string;
   readonly #onSteps: (count: number) => void;
   readonly #items: (Item | undefined)[] = [];
   #captures: { readonly start: number; end: number }[] = [];
 
   /** `onSteps` ends the search by throwing. */
-  constructor(text: string, pattern: string, onSteps: (count: number) => void) {
+  constructor(text: Bytes, pattern: string, onSteps: (count: number) => void) {
     this.#text = text;
     this.#pattern = pattern;
     this.#onSteps = onSteps;
@@ -125,14 +126,14 @@ export class PatternSearch {
     if (name !== "f") return undefined;
     if (this.#pattern[place + 1] !== "[") throw new Malformed();
     const set = this.#itemAt(place + 1);
-    const [before, here] = [at - 1, at].map((i) => this.#has(set, this.#text.charCodeAt(i) || 0));
+    const [before, here] = [at - 1, at].map((i) => this.#has(set, this.#text[i] ?? 0));
     return [here && !before ? at : NO_MATCH, set.end];
   }
 
   #balanced(at: number, place: number): number {
     const text = this.#text;
-    const [open, close] = [this.#pattern[place], this.#pattern.at(place + 1)];
-    if (close === undefined) throw new Malformed();
+    if (place + 1 >= this.#pattern.length) throw new Malformed();
+    const [open, close] = [place, place + 1].map((i) => this.#pattern.charCodeAt(i));
     if (text[at] !== open) return NO_MATCH;
     for (let i = at + 1, depth = 1; i < text.length; i += 1) {
       this.#onSteps(1);
@@ -149,7 +150,9 @@ export class PatternSearch {
     const length = capture.end - capture.start;
     if (at + length > this.#text.length) return NO_MATCH;
     this.#onSteps(length);
-    return this.#text.startsWith(this.#text.slice(capture.start, capture.end), at) ? at + length : NO_MATCH;
+    return this.#text.subarray(at, at + length).equals(this.#text.subarray(capture.start, capture.end))
+      ? at + length
+      : NO_MATCH;
   }
 
   #itemAt(start: number): Item {
@@ -172,7 +175,7 @@ export class PatternSearch {
   }
 
   #fits(at: number, item: Item): boolean {
-    return at < this.#text.length && this.#has(item, this.#text.charCodeAt(at));
+    return at < this.#text.length && this.#has(item, this.#text[at]);
   }
 
   #has(item: Item, code: number): boolean {

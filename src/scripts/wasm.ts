@@ -87,6 +87,7 @@ type LuaFunction =
   | "lua_settop"
   | "lua_toboolean"
   | "lua_tocfunction"
+  | "lua_tointeger"
   | "lua_tolstring"
   | "lua_tonumber"
   | "lua_touserdata"

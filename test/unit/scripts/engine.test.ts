@@ -4,6 +4,7 @@ import { type Reply, Slice } from "../../../src/commands/reply.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { LuaEngine, type ScriptCall } from "../../../src/scripts/engine.js";
+import { LuaStack } from "../../../src/scripts/state.js";
 
 /** For tests of what a slow machine takes more than a script's time for. A mock would keep each of its calls. */
 function stopClock(t: TestContext): void {
@@ -77,20 +78,35 @@ describe("Lua", () => {
   });
 
   it("stops a script whose time goes in Lua's own functions", () => {
-    const searches = [
+    // Without a bound each takes hours.
+    for (const search of [
       "match(s, '(.-)x')",
+      "find(s, '(.-)x', 0/0)",
       "gsub(s, 'a*b', '')",
+      "gsub(s, '', ('%0'):rep(1e5))",
       "gmatch(s, '.-.-x')()",
       "find(s, half .. 'b', 1, true)",
-    ];
-    const slow = [...searches.map((search) => `return string.${search}`), "while true do s:upper() end"];
-    for (const source of slow) {
-      const startMs = performance.now();
-      const texts = "local half = ('a'):rep(2e6) local s = half .. half";
-      assert.throws(() => run(`${texts} ${source}`), /ran for longer than/, source);
-      // Without a bound each takes minutes, or days.
-      assert.ok(performance.now() - startMs < 20_000, source);
+    ]) {
+      const source = `local half = ('a'):rep(1e3):rep(1e3) local s = half .. half return string.${search}`;
+      assert.throws(() => run(source), /ran for longer than/, search);
     }
+  });
+
+  it("looks at the clock within a hundred calls of those, and before each search that may be long", (t) => {
+    const looks = t.mock.method(performance, "now", () => 0).mock;
+    run("for i = 1, 1000 do ('a'):upper() end");
+    assert.ok(looks.callCount() >= 10, `${looks.callCount()} looks`);
+    looks.resetCalls();
+    run("local s = ('a'):rep(1e5) for i = 1, 20 do s:find('a.b') end");
+    assert.ok(looks.callCount() >= 20, `${looks.callCount()} looks`);
+  });
+
+  it("copies no long text to look at a few of its bytes", (t) => {
+    stopClock(t);
+    const copies = t.mock.method(LuaStack.prototype, "latin1At").mock;
+    const fields = "local s, at, n = ('one,two,'):rep(2000), 1, 0 while at < #s do";
+    assert.equal(run(`${fields} at = select(2, s:find('[^,]+', at)) + 2 n = n + 1 end return n`), 4_000);
+    assert.ok(copies.calls.every(({ result = "" }) => result.length < 100));
   });
 
   it("lets a long search through that is quick", (t) => {

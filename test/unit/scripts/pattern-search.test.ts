@@ -18,7 +18,7 @@ const joined = (pieces: readonly string[], maxLength: number) =>
 
 function rehearsed(text: string, pattern: string): number | "malformed" {
   try {
-    return new PatternSearch(text, pattern, () => undefined).endOfMatch(0) ?? -1;
+    return new PatternSearch(latin1ToBytes(text), pattern, () => undefined).endOfMatch(0) ?? -1;
   } catch (error) {
     if (error instanceof Malformed) return "malformed";
     throw error;
