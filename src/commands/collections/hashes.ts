@@ -1,4 +1,5 @@
 /** Hashes. Source: Redis 7.0, `t_hash.c`. */
+
 import { type Span, spanOf } from "../../collections/node.js";
 import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
@@ -12,7 +13,8 @@ import { integerArg, isWord, seedOf } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
-import { choosePositions, randomCountArg } from "./random-items.js";
+import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
@@ -133,9 +135,11 @@ function runRandom(view: KeyValueView, seededArgs: Args): Reply {
   const hash = read(view, args);
   const size = hash?.size ?? 0;
   const count = args.count > 2 ? randomCountArg(args, 2) : 1;
-  const items = choosePositions(size, count, seed).map((position) => itemAt(hash, position));
+  const items = itemsAt(choosePositions(size, count, seed), (position) => itemAt(hash, position));
   if (args.count === 2) return items.length === 0 ? null : items[0][0];
-  if (args.count === 3) return items.map(([field]) => field);
+  const fields = items.map(([field]) => field);
+  checkReplySize(args.count === 3 ? fields : items);
+  if (args.count === 3) return fields;
   return new ProtocolReply(items.flat(), items);
 }
 

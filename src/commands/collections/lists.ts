@@ -1,4 +1,5 @@
 /** Lists. Source: Redis 7.0, `t_list.c`. */
+
 import { compareSpans, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
@@ -11,6 +12,7 @@ import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removeAt } from "./positions.js";
+import { checkReplySize } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
@@ -57,9 +59,11 @@ function popFrom({ before, tree }: TreeEdit, end: End, count: number): Slice[] {
   assert(before !== undefined, "there is a list to pop from");
   const { size } = before;
   const popped = Math.min(count, size);
+  const taken = end === "LEFT" ? elements(before, 0, popped) : elements(before, size - 1, popped, -1);
+  checkReplySize(taken);
   if (end === "LEFT") tree.removeRange(0, popped);
   else tree.removeRange(size - popped, size);
-  return end === "LEFT" ? elements(before, 0, popped) : elements(before, size - 1, popped, -1);
+  return taken;
 }
 
 const checkPop =

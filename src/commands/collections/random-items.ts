@@ -35,3 +35,13 @@ export function choosePositions(size: number, count: number, seed: number): read
   }
   return [...chosen].sort((a, b) => a - b);
 }
+
+/** An item that is chosen again is not read again: each reading may copy its page. */
+export function itemsAt<Item>(positions: readonly number[], read: (position: number) => Item): Item[] {
+  const known = new Map<number, Item>();
+  return positions.map((position) => {
+    const item = known.get(position) ?? read(position);
+    known.set(position, item);
+    return item;
+  });
+}

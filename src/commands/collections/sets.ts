@@ -1,4 +1,5 @@
 /** Sets. Source: Redis 7.0, `t_set.c`. */
+
 import { type Span, spanOf } from "../../collections/node.js";
 import { wholeOfKeys } from "../../collections/record.js";
 import type { Tree } from "../../collections/tree.js";
@@ -12,7 +13,8 @@ import { type CollectionFields, collectionCommand, randomCommand } from "./comma
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removeAt } from "./positions.js";
-import { choosePositions, randomCountArg } from "./random-items.js";
+import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
@@ -87,10 +89,12 @@ const checkRandom =
   };
 
 function membersAt(set: Tree, positions: readonly number[]): Slice[] {
-  return positions.map((position) => {
+  const members = itemsAt(positions, (position) => {
     const [member] = membersOf(set, position);
     return spanReply(member);
   });
+  checkReplySize(members);
+  return members;
 }
 
 function pop(view: KeyValueView, seededArgs: Args): Reply {

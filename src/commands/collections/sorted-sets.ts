@@ -1,4 +1,5 @@
 /** Sorted sets, one at a time. Source: Redis 7.2, `t_zset.c`. */
+
 import type { SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
@@ -11,7 +12,8 @@ import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg } from "./count-args.js";
 import { readSortedSet, SortedSetEdit, spanArg } from "./open.js";
-import { choosePositions, randomCountArg } from "./random-items.js";
+import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanSortedSet } from "./scan-items.js";
 import {
   limited,
@@ -180,6 +182,7 @@ export function popMembers(
     ? { from: Math.max(0, size - count), to: size }
     : { from: 0, to: Math.min(count, size) };
   const popped = membersIn(set, range, isHighest);
+  checkReplySize(popped.map(memberReply));
   const edit = new SortedSetEdit(view, key);
   edit.set.removeRange(range.from, range.to);
   edit.save();
@@ -234,12 +237,14 @@ function runRandom(view: KeyValueView, seededArgs: Args): Reply {
   const { seed, rest: args } = seedOf(seededArgs);
   const set = read(view, args);
   const wanted = args.count > 2 ? randomCountArg(args, 2) : 1;
-  const chosen = choosePositions(set?.size ?? 0, wanted, seed).map((from) => {
+  const chosen = itemsAt(choosePositions(set?.size ?? 0, wanted, seed), (from) => {
     assert(set !== undefined, "there are no positions without a set");
     return membersIn(set, { from, to: from + 1 })[0];
   });
   if (args.count === 2) return chosen.length === 0 ? null : memberReply(chosen[0]);
-  return args.count === 3 ? chosen.map(memberReply) : scoredReply(chosen);
+  const members = chosen.map(memberReply);
+  checkReplySize(members);
+  return args.count === 3 ? members : scoredReply(chosen);
 }
 
 // --- Ranges ---

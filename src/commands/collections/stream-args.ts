@@ -83,22 +83,26 @@ export interface EntriesAsked {
   readonly first: StreamId;
   readonly last: StreamId;
   readonly countMax: number;
+  /** No entry follows the one with which their fields have so many bytes. */
+  readonly bytesMax?: number;
   readonly direction?: 1 | -1;
 }
 
 /** Calls `onEntry` with the id of each. */
 export function entriesReply(
   stream: Stream,
-  { first, last, countMax, direction = 1 }: EntriesAsked,
+  { first, last, countMax, bytesMax = Number.POSITIVE_INFINITY, direction = 1 }: EntriesAsked,
   onEntry?: (id: StreamId) => void,
 ): Reply[] {
   const entries: Reply[] = [];
   if (countMax === 0) return entries;
+  let sizeBytes = 0;
   for (const walk of stream.entries(first, last, direction)) {
     const id = idOf(walk);
     entries.push(entryReply(id, { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd }));
     onEntry?.(id);
-    if (entries.length === countMax) break;
+    sizeBytes += walk.valueEnd - walk.valueStart;
+    if (entries.length === countMax || sizeBytes >= bytesMax) break;
   }
   return entries;
 }

@@ -120,6 +120,9 @@ function read(view: KeyValueView, args: Args): Reply {
 
 /** Stands for `>`, what no consumer of the group has got yet, as in Redis. */
 const NEW_ONES = ID_MAX;
+/** What a consumer gets of one stream at a time: every replica makes the reply, and keeps it for a while. */
+const PORTION_ENTRIES = 100_000;
+const PORTION_BYTES = 8 * 1024 * 1024;
 
 function checkGroup(view: KeyValueView, args: Args, i: number, groupAt: number): void {
   if (readStream(view, args.key(i))?.group(spanArg(args, groupAt)) !== undefined) return;
@@ -156,16 +159,18 @@ function readAgain(
   countMax: number,
 ): Reply {
   const entries: Reply[] = [];
+  let sizeBytes = 0;
   for (const { id, pending } of before.pendingFrom(group, nextId(after) ?? ID_MAX, consumer)) {
     const fields = before.entry(id);
     // An entry that was deleted meanwhile has no fields.
     if (fields === undefined) entries.push([idText(id), NO_LIST]);
     else {
       entries.push(entryReply(id, fields));
+      sizeBytes += fields.end - fields.start;
       const again = { ...pending, deliveredMs: nowMs, deliveries: plus(pending.deliveries, 1) };
       stream.putPending(group, id, again, pending);
     }
-    if (entries.length === countMax) break;
+    if (entries.length === countMax || sizeBytes >= PORTION_BYTES) break;
   }
   return entries;
 }
@@ -183,7 +188,8 @@ function readNew(reader: Reader, { name, countMax, needsNoAck }: NewOnes): Reply
   if (first === undefined) return undefined;
   const extent = new StreamExtent(before);
   let { lastId, entriesRead } = group;
-  const entries = entriesReply(before, { first, last: ID_MAX, countMax }, (id) => {
+  const asked = { first, last: ID_MAX, countMax, bytesMax: PORTION_BYTES };
+  const entries = entriesReply(before, asked, (id) => {
     entriesRead = extent.readWith({ entriesRead, lastId }, id);
     lastId = id;
     if (needsNoAck) return;
@@ -197,7 +203,8 @@ function readNew(reader: Reader, { name, countMax, needsNoAck }: NewOnes): Reply
 }
 
 function readGroup(view: KeyValueView, args: Args): Reply {
-  const { countMax, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
+  const { countMax: wanted, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
+  const countMax = Math.min(wanted, PORTION_ENTRIES);
   const after = Array.from({ length: streams }, (_, i) => {
     checkGroup(view, args, first + i, groupAt);
     return groupAfterArg(args, first + streams + i);

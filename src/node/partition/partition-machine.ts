@@ -39,8 +39,9 @@ const STATE_FORMAT = 3;
 export const SPLIT_STATE_FORMAT = 4;
 /** As 3, and then the pages made for collections, and whether a part in a split follows: written once there are any. */
 const PAGES_STATE_FORMAT = 5;
-/** Pages of collections that are gone, removed with each batch. */
+/** Pages of collections that are gone, removed with each batch: so many, and two for each that it has made. */
 const SWEPT_PAGES = 64;
+const SWEPT_PAGES_MAX = 65_536;
 
 /** Finds a command by the number it has in the log. */
 export type OpcodeLookup = (opcode: number) => CommandSpec | NodeCommandSpec | undefined;
@@ -192,9 +193,11 @@ export class PartitionMachine {
     session.lastSequence = sequence;
     const replies: Reply[] = [];
     const entered = places?.enter(id, sequence) === true ? places : undefined;
+    const { pages } = this.view;
+    const madeBefore = pages.made;
     const complete = this.#runCommands(entry, replies, entered);
     entered?.leave(replies.length, complete);
-    this.view.pages.sweep(SWEPT_PAGES);
+    pages.sweep(Math.min(SWEPT_PAGES_MAX, SWEPT_PAGES + 2 * Math.max(0, pages.made - madeBefore)));
     session.replies.set(sequence, replies);
     if (!complete) this.sessions.closeOrigin(id, session);
     return { session: id, sequence, level, status: complete ? "applied" : "blocked", replies };

@@ -45,6 +45,7 @@ const DELETE_SETS = 256;
 /** Somebody waits for something to come to some of the partition's keys. */
 export interface AwaitedKeys {
   noteWrite(key: Key): void;
+  noteAllWritten(): void;
 }
 
 /** What the partition's split needs to know. */
@@ -296,6 +297,7 @@ export class StoreView implements KeyValueView {
     this.#revision += 1;
     this.#noteAllDeleted();
     this.changes?.noteCleared(this.#revision);
+    this.awaited?.noteAllWritten();
   }
 
   count(): number {

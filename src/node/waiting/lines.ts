@@ -57,6 +57,10 @@ class GroupLines implements AwaitedKeys {
     this.#onWritten();
   }
 
+  noteAllWritten(): void {
+    for (const key of this.keys.keys()) this.noteWrite(key);
+  }
+
   /** Whether readers of the stream may find something that they did not when this was asked last. */
   hasAdvanced(key: Key): boolean {
     const before = this.#progress.get(key);
@@ -182,7 +186,9 @@ export class Lines {
   /** Those who wait for a stream: what is written there is for all of them, or for one whom only the stream knows. */
   #callReaders({ keys, view }: GroupLines, key: Key): void {
     const line = keys.get(key)?.get("stream");
-    if (line === undefined || view.get(key)?.type !== "stream") return;
+    // Consumers of a stream that is gone are told so.
+    const type = view.get(key)?.type ?? "stream";
+    if (line === undefined || type !== "stream") return;
     for (const waiter of line.callAll(this.#host.monotonicMs())) this.#host.call(waiter);
   }
 
@@ -198,8 +204,7 @@ export class Lines {
 
   /** All of the partition's data has been replaced. */
   onReplaced(id: GroupId): void {
-    const group = this.#groups.get(id);
-    if (group !== undefined) for (const key of group.keys.keys()) group.noteWrite(key);
+    this.#groups.get(id)?.noteAllWritten();
   }
 
   /** From time to time: partitions that are gone, and clients that do not come when they are called. */

@@ -195,7 +195,12 @@ export class BlockedCommand {
     this.#isAsking = true;
     this.#begunMs = this.#host.clock.monotonicMs();
     const onReply = (reply: Reply) => this.#onReply(reply);
-    this.#host.database.submit(args, this.#client.context, { onReply });
+    const { context } = this.#client;
+    const { readLevel } = context;
+    // It is called once for what the leader has, which the replica here may not have yet.
+    if (this.#wait !== undefined) context.readLevel = "linearizable";
+    this.#host.database.submit(args, context, { onReply });
+    context.readLevel = readLevel;
   }
 
   #onReply(reply: Reply): void {

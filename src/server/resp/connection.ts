@@ -476,8 +476,9 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #resume(): void {
     this.#paused = false;
     this.#parser.resume();
-    // The commands held back may have been too many again.
-    if (!this.#paused && !this.#closed) this.#socket.resume();
+    // The commands held back may have been too many again. Of a client that waits it has to be noticed when it goes.
+    const isWatched = this.session.blocked !== undefined && this.inputBytes <= BLOCKED_BYTES_MAX;
+    if ((!this.#paused || isWatched) && !this.#closed) this.#socket.resume();
   }
 
   /** Replies not taken by the client yet, in bytes. */

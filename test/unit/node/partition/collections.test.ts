@@ -67,6 +67,19 @@ test("the pages of a collection go when it is deleted, replaced or has expired, 
   }
 });
 
+test("a queue that is filled and emptied in large steps keeps no more pages than a few of those have", async () => {
+  const store = await newStore();
+  const machine = machineOn(store);
+  const elements = Array.from({ length: 500 }, () => "x".repeat(1_000));
+  write(machine, ["RPUSH", "q", ...elements]);
+  const pagesOfStep = store.count("meta");
+  for (let i = 0; i < 30; i += 1) {
+    write(machine, ["LPOP", "q", "500"]);
+    write(machine, ["RPUSH", "q", ...elements]);
+  }
+  assert.ok(store.count("meta") < 5 * pagesOfStep, `${store.count("meta")} pages, ${pagesOfStep} in use`);
+});
+
 test("what is written to a collection whose time has come begins anew, and leaves no pages of the old one", async () => {
   const store = await newStore();
   const machine = machineOn(store);

@@ -4,20 +4,28 @@ import { test } from "node:test";
 import { newContext, plain } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import type { Message } from "../../../../src/codec/raft-types.js";
 import { ProtocolReply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { memberNumberOf } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";
 import { ask, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 /** As a connection does it. */
-function wait(sim: SimNode, words: readonly string[], onAnswer: (answer: unknown) => void): BlockedCommand {
+function wait(
+  sim: SimNode,
+  words: readonly string[],
+  onAnswer: (answer: unknown) => void,
+  context = newContext(),
+): BlockedCommand {
   const { node, process } = sim;
   const spec = COMMANDS.byName(words[0]);
   assert(node !== undefined && process !== undefined && spec?.waits !== undefined);
   const host = { database: node, clock: process.clock, putBack: () => assert.fail("nobody has gone") };
   const blocked = new BlockedCommand(host, {
-    ...{ spec, waits: spec.waits, args: makeArgs(words), context: newContext() },
+    ...{ spec, waits: spec.waits, args: makeArgs(words), context },
     answer: (reply) => {
       if (process.isAlive) onAnswer(reply === undefined ? "left" : plain(reply));
     },
@@ -88,6 +96,48 @@ test("while leaders die each element goes to one client, and nobody is forgotten
   await until(cluster, "the last ones are taken", () => taken.length >= pushed.length);
   await pass(cluster, 2_000);
   assert.deepEqual(taken.toSorted(), pushed.toSorted());
+});
+
+test("a consumer is told when its stream is deleted, and a reader waits on", async () => {
+  for (const removal of [["DEL", "s"], ["FLUSHDB"]]) {
+    const cluster = await startedCluster();
+    const [first, second, third] = cluster.nodes;
+    await ask(cluster, first, ["XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"]);
+    const [consumed, read]: unknown[][] = [[], []];
+    wait(second, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >".split(" "), (answer) => consumed.push(answer));
+    wait(third, "XREAD BLOCK 0 STREAMS s $".split(" "), (answer) => read.push(answer));
+    await pass(cluster, 2_000);
+    await ask(cluster, first, removal);
+    await pass(cluster, 500);
+    assert.match(String(consumed[0]), /No such key 's' or consumer group 'g'/, removal[0]);
+    assert.deepEqual(read, []);
+    await ask(cluster, first, ["XADD", "s", "1-1", "a", "b"]);
+    await until(cluster, "the reader gets it", () => read.length === 1);
+  }
+});
+
+test("a reader at a level that lets it lag misses no entry", async (t) => {
+  const cluster = await startedCluster({ distanceMs: 5 });
+  const leader = leaderOf(cluster, "s");
+  const reader = cluster.nodes.find((sim) => sim !== leader)!;
+  const context = newContext({ readLevel: "stale" });
+  const read: unknown[] = [];
+  wait(reader, "XREAD BLOCK 0 STREAMS s $".split(" "), (answer) => read.push(answer), context);
+  await pass(cluster, 2_000);
+  const { step } = GroupReplica.prototype as { step: (this: GroupReplica, message: Message) => void };
+  const number = cluster.newestMap?.members.find(({ id }) => id === reader.id)?.number;
+  const lagging = t.mock.method(
+    GroupReplica.prototype,
+    "step",
+    function (this: GroupReplica, message: Message) {
+      if (memberNumberOf(message.to) !== number || message.type !== "append") step.call(this, message);
+    },
+  );
+  await ask(cluster, leader, ["XADD", "s", "1-1", "a", "b"]);
+  await pass(cluster, 100);
+  lagging.mock.restore();
+  await until(cluster, "the reader gets it", () => read.length === 1, 5_000);
+  assert.equal(context.readLevel, "stale");
 });
 
 test("whoever finds that others were faster waits on", async () => {

@@ -81,6 +81,18 @@ test("CLIENT UNBLOCK ends a wait, and CLIENT KILL the client", async () => {
   assert.equal(await ask("LLEN", "a"), ":1\r\n");
 });
 
+test("that a client goes is noticed also when its wait stood behind a command that takes time", async () => {
+  const { open, ask, blockedCount } = await start();
+  const client = await open();
+  client.send(Buffer.concat([encodeRequest(["INFO"]), encodeRequest(["BLPOP", "q", "0"])]));
+  await client.reply();
+  await waitFor("it waits", async () => (await blockedCount()) === 1);
+  client.close();
+  await waitFor("it has gone", async () => (await blockedCount()) === 0);
+  await ask("RPUSH", "q", "job");
+  assert.equal(await ask("LLEN", "q"), ":1\r\n");
+});
+
 test("who asks for too much, or wrongly, does not wait", async () => {
   const { ask } = await start();
   const keys = Array.from({ length: 1_001 }, (_, i) => `k${i}`);
