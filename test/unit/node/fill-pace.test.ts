@@ -110,6 +110,8 @@ for (const [when, isResting, fault] of FAULTS) {
     await partition.pass(100);
     for (let i = 0; i < keys; i += 1) a.write(["SET", `k${i}`, "v".repeat(10_000)], () => undefined);
     await partition.until(() => b.content.size === keys && partition.isEqual, 5_000, "equal");
+    // Until no hint is left, by which the new one would get the keys.
+    await partition.pass(15_000);
     await fault(partition, c);
     partition.place(a, b, d);
     await partition.until(() => d.isHolding && d.content.size === keys, 20_000, "filled");
