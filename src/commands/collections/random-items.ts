@@ -38,6 +38,8 @@ export function choosePositions(size: number, count: number, seed: number): read
 
 /** An item that is chosen again is not read again: each reading may copy its page. */
 export function itemsAt<Item>(positions: readonly number[], read: (position: number) => Item): Item[] {
+  // So many are all different, and would be too many for a map.
+  if (positions.length > REPEATED_MAX) return positions.map((position) => read(position));
   const known = new Map<number, Item>();
   return positions.map((position) => {
     const item = known.get(position) ?? read(position);

@@ -6,7 +6,7 @@ import { type GroupId, groupOf, keyspaceOf, partitionId } from "../../core/ids.j
 import { partitionTable } from "../../sharding/partitions.js";
 import type { BatchLevel } from "../partition/batch.js";
 import type { RequestContext } from "../protocol/database.js";
-import { type EventualLevels, eventualLevels, type ReadGuarantee } from "../protocol/levels.js";
+import { type EventualLevels, eventualLevels, isStaleLevel, type ReadGuarantee } from "../protocol/levels.js";
 import { type ClusterMap, type Keyspace, numberOf } from "./cluster-map.js";
 import { isPublic } from "./split-map.js";
 
@@ -135,9 +135,4 @@ function makeRoute(routed: RoutedKeyspace, { readLevel, writeLevel }: RequestCon
   byWriteLevel.set(writeLevel, route);
   routed.routes.set(readLevel, byWriteLevel);
   return route;
-}
-
-/** On a strong keyspace one replica is enough for `one`, and what one replica has may be old. */
-export function isStaleLevel(level: RequestContext["readLevel"]): boolean {
-  return level === "stale" || level === "one";
 }

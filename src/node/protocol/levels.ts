@@ -13,6 +13,11 @@ export interface EventualLevels {
   readonly write: EventualLevel;
 }
 
+/** On a strong keyspace one replica is enough for `one`, and what one replica has may be old. */
+export function isStaleLevel(level: ReadLevel | "default"): boolean {
+  return level === "stale" || level === "one";
+}
+
 /** `stale` counts as `one`: what one replica has may be old. */
 export function eventualLevels(read: ReadLevel | "default", write: WriteLevel | "default"): EventualLevels {
   return {

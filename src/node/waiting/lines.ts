@@ -118,8 +118,8 @@ export class Lines {
     places.set(number, place);
     group.lineOf(place).add(place);
     const holds = group.view.get(key)?.type;
-    // What a stream has may be old to whoever waits for it: only trying tells.
-    if (type === "stream" && (isNew || holds === type)) this.#host.call(place);
+    // What a stream has may be old to whoever waits for it, and one that is gone may be missed: only trying tells.
+    if (type === "stream" && (isNew || (holds ?? type) === type)) this.#host.call(place);
     else if (holds === type) this.#callFor(group, key);
     else if (holds !== undefined && isNew) this.#host.call(place);
   }

@@ -10,10 +10,10 @@ import { idText } from "../../collections/stream-id.js";
 import type { Key } from "../../core/bytes.js";
 import type { StoreView } from "../partition/store-view.js";
 
-/** Equal texts mean that a reader who found nothing would find nothing again. Empty where the key holds no stream. */
+/** Equal texts mean that a reader who found nothing would find nothing again. */
 export function streamProgress(view: StoreView, key: Key): string {
   const entry = view.get(key);
-  if (entry?.type !== "stream") return "";
+  if (entry?.type !== "stream") return entry?.type ?? "";
   const stream = new Stream(itemTree("stream", entry, view.pages));
   const groups = Array.from(stream.groups(), ({ value }) => `${value.number}:${idText(value.lastId)}`);
   return [idText(stream.facts.lastId), stream.length, ...groups].join(" ");

@@ -13,6 +13,7 @@ import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { makeArgs } from "../../node/partition/node-commands.js";
 import type { Database, RequestContext } from "../../node/protocol/database.js";
+import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import { goesByItself } from "./leaving.js";
@@ -198,7 +199,8 @@ export class BlockedCommand {
     const { context } = this.#client;
     const { readLevel } = context;
     // It is called once for what the leader has, which the replica here may not have yet.
-    if (this.#wait !== undefined) context.readLevel = "linearizable";
+    const isCalled = this.#wait !== undefined && this.#last === undefined;
+    if (isCalled && isStaleLevel(readLevel)) context.readLevel = "linearizable";
     this.#host.database.submit(args, context, { onReply });
     context.readLevel = readLevel;
   }

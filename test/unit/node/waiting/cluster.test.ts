@@ -99,7 +99,7 @@ test("while leaders die each element goes to one client, and nobody is forgotten
 });
 
 test("a consumer is told when its stream is deleted, and a reader waits on", async () => {
-  for (const removal of [["DEL", "s"], ["FLUSHDB"]]) {
+  for (const removal of [["DEL s"], ["FLUSHDB"], ["SET s x", "DEL s"]]) {
     const cluster = await startedCluster();
     const [first, second, third] = cluster.nodes;
     await ask(cluster, first, ["XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"]);
@@ -107,8 +107,10 @@ test("a consumer is told when its stream is deleted, and a reader waits on", asy
     wait(second, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >".split(" "), (answer) => consumed.push(answer));
     wait(third, "XREAD BLOCK 0 STREAMS s $".split(" "), (answer) => read.push(answer));
     await pass(cluster, 2_000);
-    await ask(cluster, first, removal);
-    await pass(cluster, 500);
+    for (const command of removal) {
+      await ask(cluster, first, command.split(" "));
+      await pass(cluster, 500);
+    }
     assert.match(String(consumed[0]), /No such key 's' or consumer group 'g'/, removal[0]);
     assert.deepEqual(read, []);
     await ask(cluster, first, ["XADD", "s", "1-1", "a", "b"]);
