@@ -46,9 +46,12 @@ const table = [
 table.push(`|${" --- |".repeat(11)}`);
 let [asked, failed] = [0, 0];
 
-/** Whether every partition has its replicas, and none of them is still being filled or about to go. */
+/** Whether every partition has its replicas, and none is still to be made, being filled, or about to go. */
 async function isSettled(cluster: GrowingCluster, node: ClusterNode, holders: number): Promise<boolean> {
-  const { partitions } = await cluster.view(node);
+  const view = await cluster.view(node);
+  const { partitions } = view;
+  // Between two moves, all partitions look settled.
+  if (((view as Partial<Pick<ClusterAnswer, "moves">>).moves?.copies.length ?? 0) > 0) return false;
   const nodes = new Set(partitions.flatMap(({ replicas }) => replicas.map((replica) => replica.node)));
   return (
     nodes.size === holders &&
