@@ -3,7 +3,7 @@ import { type Bytes, copyBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 
 /** The others are about a Redis that is full, stale, or one of a cluster: they change nothing here. */
-const FLAGS = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
+const FLAGS = new Set(["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"]);
 const FLAGS_OPTION = "flags=";
 const NEWLINE = 0x0a;
 
@@ -27,7 +27,7 @@ export function readShebang(source: Bytes): Declared {
     if (!option.startsWith(FLAGS_OPTION)) throw refusal(`Unknown lua shebang option: ${option}`);
     return option === FLAGS_OPTION ? [] : option.slice(FLAGS_OPTION.length).split(",");
   });
-  const unknown = flags.find((flag) => !FLAGS.includes(flag));
+  const unknown = flags.find((flag) => !FLAGS.has(flag));
   if (unknown !== undefined) throw refusal(`Unexpected flag in script shebang: ${unknown}`);
   const commented = copyBytes(source, 0, source.length);
   commented.latin1Write("--", 0, 2);

@@ -131,7 +131,7 @@ export class KeyspaceReader {
     const found = await readCollection((args) => this.#ask(this.#channelOf(key), args), key, type);
     if (found === undefined) return [];
     const { parts, expiresAtMs } = found;
-    return parts.map((part) => ({ key, type, expiresAtMs, ...part }));
+    return parts.map(({ value, after }) => ({ key, type, expiresAtMs, value, after }));
   }
 
   /** Whether its key has that value, which is one of the same type. A large collection is compared part by part. */
