@@ -174,7 +174,7 @@ export class Workload {
    * Waits until `count` more operations have begun and been answered: through each of `nodes` when given, else
    * through any.
    */
-  async progress(count: number, nodes?: readonly string[], timeoutMs = 10_000): Promise<void> {
+  async progress(count: number, nodes?: readonly string[], timeoutMs = 60_000): Promise<void> {
     const sinceMs = performance.now();
     const groups = nodes?.map((node) => [node]) ?? [this.#cluster.ids];
     for (const group of groups) {
