@@ -18,7 +18,6 @@ import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
 
 const ROUNDS_A_PHASE = 10;
-const TIMEOUT_MS = 20_000;
 /** What a majority of the replicas has is read, in eventual keyspaces too. */
 const QUORUM = { consistency: "quorum" } as const;
 const HOUR_AHEAD = "const { now } = Date; Date.now = () => now() + 3_600_000;";
@@ -69,10 +68,7 @@ class Worker {
 
   async hasGoneOn(): Promise<void> {
     const enough = this.rounds + ROUNDS_A_PHASE;
-    await Promise.race([
-      waitFor(`${this.#name} goes on`, () => this.rounds >= enough, { timeoutMs: TIMEOUT_MS }),
-      this.#ended,
-    ]);
+    await Promise.race([waitFor(`${this.#name} goes on`, () => this.rounds >= enough), this.#ended]);
   }
 
   async stop(): Promise<void> {
@@ -109,7 +105,7 @@ async function checkLogs(cluster: Cluster, upgraded: string): Promise<void> {
     (await cluster.view(upgraded)).partitions.some(
       ({ keyspace, leader }) => keyspace === 0 && leader === upgraded,
     );
-  await waitFor(`${upgraded} leads a partition`, isLeading, { timeoutMs: TIMEOUT_MS });
+  await waitFor(`${upgraded} leads a partition`, isLeading);
   for (const key of KEYS) assert.equal(await ask(cluster, upgraded, 0, "SET", key, upgraded), "OK");
   for (const key of KEYS) assert.equal(await ask(cluster, "n3", 0, "GET", key), upgraded);
 }
@@ -175,7 +171,7 @@ test("a cluster of the first release is upgraded node by node, in use: nothing i
     assert.equal(await ask(cluster, "n1", 0, "KEYSPACE", "DROP", "dropped"), "OK");
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "shared", "CONSISTENCY", "EVENTUAL"), "OK");
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "quick", "STORAGE", "MEMORY"), "OK");
-    const options = { timeoutMs: TIMEOUT_MS };
+    const options = { timeoutMs: 20_000 };
     const reversed = cluster.addresses.toReversed();
     const clients = [
       release.library.connect(cluster.addresses, options),

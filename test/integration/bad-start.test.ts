@@ -11,7 +11,7 @@ import { type Cluster, clusterOfFile, withCluster } from "../support/cluster.js"
 import { minikeyPath } from "../support/repository.js";
 import { skipWithout } from "../support/requirement.js";
 import { makeTempDir } from "../support/temp-dir.js";
-import { waitFor } from "../support/wait.js";
+import { PATIENCE_MS, waitFor } from "../support/wait.js";
 
 /** Runs `minikey start` to its end; a node that starts after all is ended, and its status is null. */
 async function start(args: readonly string[]): Promise<{ code: number | null; stderr: string }> {
@@ -22,7 +22,7 @@ async function start(args: readonly string[]): Promise<{ code: number | null; st
   child.stderr.on("data", (chunk: Buffer) => {
     stderr += chunk.toString();
   });
-  const giveUp = setTimeout(() => child.kill("SIGKILL"), 20_000);
+  const giveUp = setTimeout(() => child.kill("SIGKILL"), PATIENCE_MS);
   const code = await new Promise<number | null>((resolve) => {
     child.once("close", resolve);
   });
@@ -76,7 +76,7 @@ test("a full disk is named by the data directory, with what to do", {
   const [file, ...inside] = [...namespaces.command, "--mount", "sh", "-ec", script];
   const { status, stderr } = spawnSync(file, [...inside, directory, process.execPath, minikeyPath], {
     encoding: "utf8",
-    timeout: 20_000,
+    timeout: PATIENCE_MS,
   });
   assert.equal(status, 1, stderr);
   assert.match(
@@ -141,10 +141,8 @@ test("--rebuild throws nothing away before the others can do without it, and Ctr
     const before = rebuilding.map((id) => filesOf(cluster.node(id).dataDir));
     for (const id of rebuilding) cluster.startNode(id, ["--rebuild"]);
     for (const id of rebuilding) {
-      await waitFor(
-        `${id} says what it waits for`,
-        () => /"waitingFor":"n1: the cluster map has no leader/.test(cluster.node(id).log),
-        { timeoutMs: 20_000 },
+      await waitFor(`${id} says what it waits for`, () =>
+        /"waitingFor":"n1: the cluster map has no leader/.test(cluster.node(id).log),
       );
       cluster.node(id).signal("SIGINT");
       assert.deepEqual(await cluster.node(id).exited, { code: 0, signal: null });

@@ -70,7 +70,7 @@ test("a client whose node is restarted waits on by itself", async () => {
     await waitFor("it waits", isWaiting);
     await cluster.stop(second.id);
     await cluster.restart(second.id);
-    await waitFor("it waits again", isWaiting, { timeoutMs: 60_000 });
+    await waitFor("it waits again", isWaiting);
     await open(first).rpush("after", "element");
     assert.deepEqual(await waiting, ["after", "element"]);
   });

@@ -103,10 +103,11 @@ test("a node that cannot be trusted ends the calls at once, with what is wrong",
   const untrusted = async (tls: true | TlsOptions, message: RegExp, certificate = authority.issue()) => {
     const server = await startSecureRedis(t, { authority, certificate });
     const client = open(t, [server.tlsAddress], { password: PASSWORD, tls });
+    const startMs = performance.now();
     await assert.rejects(client.command("GET", "k"), { code: "UNTRUSTED_CERTIFICATE", message });
+    assert.ok(performance.now() - startMs < 5_000, "nothing was tried again");
     await server.stop();
   };
-  const startMs = performance.now();
   await untrusted(true, /authority that is not among those of ca/);
   await untrusted({ ca: new Authority().cert }, /authority that is not among those of ca/);
   await untrusted({ ca: new Authority("Another").cert }, /authority that is not among those of ca/);
@@ -116,7 +117,6 @@ test("a node that cannot be trusted ends the calls at once, with what is wrong",
     /Host: 127\.0\.0\.1|IP: 127\.0\.0\.1/,
     authority.issue({ hosts: ["other.example"] }),
   );
-  assert.ok(performance.now() - startMs < 5_000, "nothing was tried again");
 });
 
 test("another node is used when one cannot be trusted", { skip }, async (t) => {

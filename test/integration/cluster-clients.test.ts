@@ -293,7 +293,7 @@ test("clients of a cluster go on, with the object that they have, when any node 
       for (const [name, loop] of loops) {
         // The pass that was under way may have been through the keys of that node.
         const hasGoneOn = () => loop.passes() >= before.get(name)! + 2;
-        await waitFor(`${name} goes on ${when}`, hasGoneOn, { timeoutMs: 60_000 });
+        await waitFor(`${name} goes on ${when}`, hasGoneOn);
       }
     };
     const lose = async (id: string): Promise<void> => {

@@ -223,7 +223,7 @@ test("nodes whose cluster process was killed stop by themselves", async (t) => {
   const pids = await Promise.all(["n1", "n2", "n3"].map((id) => readPid(args[2], id)));
   cluster.child.kill("SIGKILL");
   await cluster.ended;
-  await waitFor("the nodes are gone", () => pids.every((pid) => !isRunning(pid)), { timeoutMs: 20_000 });
+  await waitFor("the nodes are gone", () => pids.every((pid) => !isRunning(pid)));
 });
 
 /** The process of a node: its lock names it. */

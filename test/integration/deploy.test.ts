@@ -30,7 +30,7 @@ for (const [platform, count] of [
     const { stdout, stderr, status } = spawnSync(
       "unshare",
       [...OWN_MACHINE, process.execPath, program, platform, makeTempDir(t), secret],
-      { encoding: "utf8", timeout: 90_000, killSignal: "SIGKILL" },
+      { encoding: "utf8", timeout: 300_000, killSignal: "SIGKILL" },
     );
     assert.equal(status, 0, stderr);
     assert.deepEqual(JSON.parse(stdout) as Deployed, {

@@ -51,8 +51,8 @@ describe("DUMP and RESTORE", { skip: skipWithoutRedis() }, () => {
     const future = `${Date.now() + 100_000}`;
     for (const connection of [theirs, own]) {
       assert.equal(String(await connection.call("RESTORE", "k", "0", given)), busy);
-      assert.equal(String(await connection.call("RESTORE", "brief", "5000", given)), "+OK\r\n");
-      assert.match(String(await connection.call("PTTL", "brief")), /^:[45]\d\d\d\r/);
+      assert.equal(String(await connection.call("RESTORE", "brief", "500000", given)), "+OK\r\n");
+      assert.match(String(await connection.call("PTTL", "brief")), /^:(?:49\d{4}|500000)\r/);
       assert.equal(String(await connection.call("RESTORE", "until", future, given, "ABSTTL")), "+OK\r\n");
       assert.match(String(await connection.call("TTL", "until")), /^:(?:9\d|100)\r/);
     }

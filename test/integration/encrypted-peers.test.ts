@@ -23,7 +23,7 @@ test("what nodes say to each other from machine to machine cannot be read on the
   assert.ok("command" in namespaces);
   const [file, ...args] = namespaces.command;
   const program = fileURLToPath(new URL("../support/three-machines.js", import.meta.url));
-  const options = { encoding: "utf8", timeout: 60_000 } as const;
+  const options = { encoding: "utf8", timeout: 180_000 } as const;
   const { stdout, stderr, status } = spawnSync(
     file,
     [...args, "--mount", process.execPath, program, makeTempDir(t)],

@@ -15,9 +15,10 @@ import { RespClient } from "../support/resp-client.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
 
-/** It compiles first. */
-const START_TIMEOUT_MS = 120_000;
+/** Only against a hang: it compiles first, with what other tests leave it of the machine. */
+const START_TIMEOUT_MS = 420_000;
 const NODES = 3;
+const TABLE = /redis-cli -p/;
 
 /** `npm start` in `directory`, in a process group of its own, as a terminal would run it. */
 class Started {
@@ -37,8 +38,7 @@ class Started {
       this.#child.once("close", (status, signal) => resolve(status ?? signal));
     });
     t.after(async () => {
-      const { exitCode, signalCode } = this.#child;
-      if (exitCode === null && signalCode === null) this.interrupt();
+      if (!this.#hasEnded) this.interrupt();
       await this.ended;
     });
   }
@@ -47,11 +47,16 @@ class Started {
     await waitFor(
       "the table of where to connect",
       () => {
-        if (this.#child.exitCode !== null) throw new Error(`it ended: ${this.output}`);
-        return this.output.includes("redis-cli -p");
+        assert.ok(this.#hasEnded || TABLE.test(this.output), `so far it has said: ${this.output}`);
+        return true;
       },
       { timeoutMs: START_TIMEOUT_MS, everyMs: 100 },
     );
+    assert.match(this.output, TABLE);
+  }
+
+  get #hasEnded(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
   /** Ctrl-C: the terminal sends it to npm and to the cluster, and npm sends it to the cluster once more. */

@@ -55,12 +55,12 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     );
     assert.ok(isRunning(pid));
     child.kill(signal);
-    await waitFor("the node has ended", () => !isRunning(pid), { timeoutMs: 20_000 });
+    await waitFor("the node has ended", () => !isRunning(pid));
   });
 }
 
 test("a node that an npm script runs beside other commands ends with npm", async (t) => {
   const { child, pid } = await start(t, "npm", () => ["run", "background"], "data");
   child.kill("SIGTERM");
-  await waitFor("the node has ended", () => !isRunning(pid), { timeoutMs: 20_000 });
+  await waitFor("the node has ended", () => !isRunning(pid));
 });

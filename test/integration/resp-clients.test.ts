@@ -85,7 +85,7 @@ describe("clients", () => {
       const client = createClient({ url: `redis://127.0.0.1:${server.port}/2`, RESP });
       client.on("error", assert.fail);
       await client.connect();
-      assert.equal(await client.set("a", "1", { expiration: { type: "PX", value: 5_000 } }), "OK");
+      assert.equal(await client.set("a", "1", { expiration: { type: "PX", value: 500_000 } }), "OK");
       assert.equal(await client.incrByFloat("a", 0.5), "1.5");
       assert.ok((await client.pTTL("a")) > 0);
       await client.mSet({ x: "1", y: "2" });

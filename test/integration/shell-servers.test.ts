@@ -48,7 +48,7 @@ class PipedShell {
     this.#shown = "";
     const mark = `answered ${++this.#asked}\n`;
     this.#child.stdin?.write(`${line}\nECHO "${mark.trimEnd()}"\n`);
-    await waitFor(`the answer to ${line}`, () => this.#shown.endsWith(mark), { timeoutMs: 20_000 });
+    await waitFor(`the answer to ${line}`, () => this.#shown.endsWith(mark));
     return this.#shown.slice(0, -mark.length);
   }
 
@@ -122,7 +122,6 @@ test("with fewer than k down answers are proven; from k on they carry the warnin
     await waitFor(
       "n1 is noticed, and the warning gone",
       async () => !(await shell.ask("GET person1")).startsWith(WARNING),
-      { timeoutMs: 20_000 },
     );
     // What was refused has not been done.
     for (const [line, answer] of ANSWERS) assert.equal(await shell.ask(line), answer);

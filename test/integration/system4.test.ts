@@ -242,7 +242,7 @@ describe("the examples of the Trie store, on three processes", () => {
     const grown = async (by: number): Promise<void> => {
       const [writes, computed] = [counts.writes + by, counts.computed + by];
       const isDone = (): boolean => counts.writes >= writes && counts.computed >= computed;
-      await waitFor(`${by} more writes and formulas`, () => Promise.resolve(isDone()), { timeoutMs: 30_000 });
+      await waitFor(`${by} more writes and formulas`, () => Promise.resolve(isDone()));
     };
     const working = Promise.all([write(), ...readers.map(read)]);
     // What goes wrong with them is thrown below.

@@ -79,7 +79,7 @@ setHosts("10.77.0.3");
 machines[0].run("sh", "-ec", `umask 077; ${process.execPath} ${minikeyPath} secret > ${secretFile}`);
 const nodes = machines.map((machine, i) => start(machine, i + 1, i === 2 ? "0.0.0.0" : "::"));
 for (const number of NUMBERS) {
-  await waitFor(`n${number} is ready`, () => isReady(`10.77.0.${number}`), { timeoutMs: 60_000 });
+  await waitFor(`n${number} is ready`, () => isReady(`10.77.0.${number}`));
 }
 
 const raw = await RawConnection.open(6380, "10.77.0.1");
@@ -102,7 +102,7 @@ machines[2].run("ip", "addr", "flush", "dev", "eth0", "scope", "global");
 machines[2].run("sh", "-ec", "ip -6 addr add fd77::13/64 dev eth0 nodad");
 setHosts("fd77::13");
 start(machines[2], 3, "::");
-await waitFor("n3 is ready elsewhere", () => isReady("fd77::13"), { timeoutMs: 60_000 });
+await waitFor("n3 is ready elsewhere", () => isReady("fd77::13"));
 await client.put("k", "there");
 values.push(await readAt("[fd77::13]"));
 

@@ -333,7 +333,7 @@ export class Cluster {
 
   /** What a node knows of the cluster: `GET /cluster`. */
   async view(id: string): Promise<ClusterView> {
-    const response = await fetch(`${this.http(id)}/cluster`, { signal: AbortSignal.timeout(3000) });
+    const response = await fetch(`${this.http(id)}/cluster`, { signal: AbortSignal.timeout(10_000) });
     if (response.status !== 200) throw new Error(`GET /cluster answered ${response.status}`);
     return (await response.json()) as ClusterView;
   }

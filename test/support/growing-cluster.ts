@@ -86,7 +86,7 @@ export class GrowingCluster {
   }
 
   async #get(node: ClusterNode, path: string): Promise<Response> {
-    return await fetch(`http://127.0.0.1:${node.httpPort}${path}`, { signal: AbortSignal.timeout(3_000) });
+    return await fetch(`http://127.0.0.1:${node.httpPort}${path}`, { signal: AbortSignal.timeout(10_000) });
   }
 
   #printLogs(): void {

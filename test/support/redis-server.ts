@@ -81,7 +81,7 @@ async function startOnce(
       rmSync(directory, { recursive: true, force: true });
       return undefined;
     }
-    if (tries > 200) throw new Error("redis-server does not answer");
+    if (tries > 2_400) throw new Error("redis-server does not answer");
     await sleep(25);
   }
   return {

@@ -44,9 +44,7 @@ export class TerminalCommand {
 
   /** Waits until this has been shown since the last call, and forgets it. */
   async sees(text: string): Promise<void> {
-    await waitFor(`the terminal shows ${JSON.stringify(text)}`, () => this.#shown.includes(text), {
-      timeoutMs: 20_000,
-    });
+    await waitFor(`the terminal shows ${JSON.stringify(text)}`, () => this.#shown.includes(text));
     this.#shown = this.#shown.slice(this.#shown.indexOf(text) + text.length);
   }
 }

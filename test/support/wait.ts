@@ -1,6 +1,9 @@
 /** Waiting in tests: for a condition, with a bound, and with a failure that says what did not happen. */
 import { setTimeout as sleep } from "node:timers/promises";
 
+/** Only against a hang: tests share a machine, which may be slow. One that promises a time names its own. */
+export const PATIENCE_MS = 60_000;
+
 export interface WaitOptions {
   readonly timeoutMs?: number;
   readonly everyMs?: number;
@@ -13,7 +16,7 @@ export interface WaitOptions {
 export async function waitFor<T>(
   what: string,
   condition: () => T | Promise<T>,
-  { timeoutMs = 10_000, everyMs = 20 }: WaitOptions = {},
+  { timeoutMs = PATIENCE_MS, everyMs = 20 }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const deadlineMs = performance.now() + timeoutMs;
   let lastError: unknown;

@@ -40,9 +40,7 @@ test("after SIGTERM a node's groups have other leaders before it ends, and who w
     for (let stop = 0; stop < STOPS; stop += 1) {
       const victim = cluster.ids[stop % 3] ?? "";
       const via = cluster.others(victim)[0]?.id ?? "";
-      await waitFor(`${victim} leads`, async () => (await ledBy(cluster, victim, via)) > 0, {
-        timeoutMs: 20_000,
-      });
+      await waitFor(`${victim} leads`, async () => (await ledBy(cluster, victim, via)) > 0);
       const workload = new Workload(cluster, { clients: 2, nodes: [via], name: `stop ${stop}` });
       await workload.progress(20, [via]);
 

@@ -75,6 +75,7 @@ test("with two of three nodes down, writes and linearizable reads are refused, s
     assert.equal(((await answer.json()) as { value: string }).value, `before ${keys[0] ?? ""}`);
 
     cluster.startNode("n2");
+    await waitFor("n2 has started", async () => (await fetch(`${cluster.http("n2")}/health`)).ok);
     for (const key of keys) {
       await waitFor(`the connection of before writes ${key} again`, () => client.call("SET", key, "after"), {
         timeoutMs: RECOVERED_WITHIN_MS,

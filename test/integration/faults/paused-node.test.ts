@@ -92,8 +92,10 @@ test("a node stopped with SIGSTOP for 10 s and continued never answers a lineari
     const before = registers.map((register) => register.answered);
     cluster.pause(victim);
     const pausedMs = performance.now();
-    await waitFor("the others went on without the stopped node", () =>
-      registers.every((register, i) => register.answered > (before[i] ?? 0) + 5),
+    await waitFor(
+      "the others went on without the stopped node",
+      () => registers.every((register, i) => register.answered > (before[i] ?? 0) + 5),
+      { timeoutMs: PAUSE_MS },
     );
     const reading = registers.flatMap((register) => [readOn(register), readOn(register)]);
     const allRead = Promise.all(reading);
@@ -103,9 +105,7 @@ test("a node stopped with SIGSTOP for 10 s and continued never answers a lineari
     await sleep(PAUSE_MS - (performance.now() - pausedMs));
     cluster.resume(victim);
 
-    await waitFor(`${READS_WANTED} reads were answered`, () => answered >= READS_WANTED || isStopped, {
-      timeoutMs: 15_000,
-    });
+    await waitFor(`${READS_WANTED} reads were answered`, () => answered >= READS_WANTED || isStopped);
     isStopped = true;
     await allRead;
     await writing;

@@ -217,7 +217,7 @@ describe("TLS for clients", () => {
     };
     await waitFor("both are counted", isRefused);
     first.destroy();
-    await waitFor("there is room again", async () => !(await isRefused()));
+    await waitFor("there is room again", async () => !(await isRefused()), { timeoutMs: 10_000 });
   });
 
   it("is refused in TLS's own words by a node without a certificate, which says so once a port", async (t) => {
