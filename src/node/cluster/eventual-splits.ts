@@ -36,9 +36,12 @@ export function checkEventualSplit(
     ({ coming = [], leaving, left }) => coming.length + leaving.length + left.length > 0,
   );
   if (!isMoving) return;
+  const from = new Set(Object.values(moved).flatMap(({ leaving, left }) => [...leaving, ...left]));
+  const ifGone = `. They leave ${[...from].join(", ")}: a node that is away for good has to be removed first`;
   throw new MinikeyError(
     "CONFLICT",
-    `replicas of '${name}' are moving to other nodes: try again when 'minikey status' shows none that does`,
+    `replicas of '${name}' are moving to other nodes: try again when 'minikey status' shows none that does` +
+      (from.size > 0 ? ifGone : ""),
   );
 }
 

@@ -57,17 +57,18 @@ export class MemberChanges {
     options: { readonly isDraining: boolean; readonly isForced: boolean },
   ): Promise<void> {
     this.#requireMoves();
-    await this.#parts.reconciler.editor.update((map) => withDraining(map, id, options));
+    const rules = { ...options, isActive: this.#isActive };
+    await this.#parts.reconciler.editor.update((map) => withDraining(map, id, rules));
   }
 
   /** Resolves when the node is no member any more. A removal that is refused leaves the node as it was. */
   async remove(id: NodeId, isForced: boolean): Promise<void> {
-    const { self, reconciler, versions, view } = this.#parts;
+    const { reconciler, versions, view } = this.#parts;
     // Died during an upgrade. What moves votes is not written while it is a member: so it goes in one step, votes and all.
     const isLost = isForced && versions.unawareOf(MOVES).includes(id);
     if (isLost && view.stateOf(id) === "active") throw isOldAndThere(id);
     this.#requireMoves(isLost ? id : undefined);
-    const isActive = (node: NodeId) => node === self || view.stateOf(node) === "active";
+    const isActive = this.#isActive;
     const votersOf = (keyspace: Keyspace, partition: number) => this.#votersOf(keyspace, partition);
     const rules = { isForced, isActive, votersOf };
     // Somebody else may remove it meanwhile, and another node join under its name: that one stays.
@@ -80,7 +81,7 @@ export class MemberChanges {
         if (number !== undefined && !isMeant(map)) throw hasComeAnew(id);
         number = memberNamed(map, id)?.number;
         // Whoever votes on the map gives that up first: without him his vote would be waited for.
-        const next = withDraining(map, id, { isDraining: true, isForced: true });
+        const next = withDraining(map, id, { isDraining: true, isForced: true, isActive });
         isMarked = next !== map;
         return next;
       };
@@ -96,9 +97,10 @@ export class MemberChanges {
   }
 
   async #unmark(id: NodeId, isMeant: (map: ClusterMap) => boolean): Promise<void> {
+    const rules = { isDraining: false, isForced: false, isActive: this.#isActive };
     try {
       await this.#parts.reconciler.editor.update((map) =>
-        isMeant(map) ? withDraining(map, id, { isDraining: false, isForced: false }) : map,
+        isMeant(map) ? withDraining(map, id, rules) : map,
       );
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
@@ -109,6 +111,9 @@ export class MemberChanges {
       );
     }
   }
+
+  readonly #isActive = (node: NodeId): boolean =>
+    node === this.#parts.self || this.#parts.view.stateOf(node) === "active";
 
   /** As the group's leader has said last. */
   #votersOf(keyspace: Keyspace, partition: number): readonly (NodeId | undefined)[] {

@@ -53,26 +53,38 @@ export function withMember(map: ClusterMap, { id, disk, peerAddress }: Newcomer)
   return { ...map, nextMember: number + 1, members: [...map.members, member] };
 }
 
+export interface DrainRules {
+  readonly isDraining: boolean;
+  /** Also when too few nodes are left for all replicas. */
+  readonly isForced: boolean;
+  readonly isActive: (node: NodeId) => boolean;
+}
+
 /** Its replicas and leaders are to move to other nodes, or may come back. */
-export function withDraining(
-  map: ClusterMap,
-  id: NodeId,
-  { isDraining, isForced }: { readonly isDraining: boolean; readonly isForced: boolean },
-): ClusterMap {
+export function withDraining(map: ClusterMap, id: NodeId, rules: DrainRules): ClusterMap {
+  const { isDraining } = rules;
   const member = requireMember(map, id);
   if ((member.isDraining === true) === isDraining) return map;
-  const left = map.members.filter((other) => other !== member && other.isDraining !== true).length;
-  if (isDraining && left === 0) throw refusal(`no other node could take what ${id} holds: add one first`);
-  const tooMany = map.keyspaces.find(({ replicas }) => left < replicas && left + 1 >= replicas);
-  if (isDraining && !isForced && tooMany !== undefined) {
-    throw refusal(
-      `the keyspace '${tooMany.name}' has ${tooMany.replicas} replicas, and ${left} nodes would be left: ` +
-        "add one first, or take --force for fewer replicas",
-    );
-  }
+  if (isDraining) requireOthers(map, id, rules);
   const { isDraining: _, ...rest } = member;
   const next: Member = isDraining ? { ...rest, isDraining } : rest;
   return { ...map, members: map.members.map((one) => (one === member ? next : one)) };
+}
+
+/** Throws unless other nodes can take what `id` holds. */
+function requireOthers({ members, keyspaces }: ClusterMap, id: NodeId, rules: DrainRules): void {
+  const left = members.filter((other) => other.id !== id && other.isDraining !== true).map((one) => one.id);
+  if (left.length === 0) throw refusal(`no other node could take what ${id} holds: add one first`);
+  const away = left.filter((node) => !rules.isActive(node));
+  const short = keyspaces.find(({ replicas }) => replicas > left.length - away.length);
+  if (rules.isForced || short === undefined) return;
+  const nodes = left.length === 1 ? "1 node" : `${left.length} nodes`;
+  const wanted = `the keyspace '${short.name}' has ${short.replicas} replicas, and ${nodes} would be left`;
+  throw refusal(
+    away.length === 0
+      ? `${wanted}: add one first, or take --force for fewer replicas`
+      : `${wanted}, but nothing is heard of ${away.join(", ")}: start what is down, or add a node first`,
+  );
 }
 
 export interface RemovalRules {

@@ -55,10 +55,9 @@ export class MoveWatch {
 
   #underWay({ keyspaces }: ClusterMap): CopyInfo[] {
     return keyspaces.filter(isPublic).flatMap((keyspace) =>
-      Object.entries(keyspace.moved ?? {}).flatMap(([name, { coming = [] }]) => {
+      Object.keys(keyspace.moved ?? {}).flatMap((name) => {
         const partition = Number(name);
-        const group = groupOf(keyspace.id, partitionId(partition));
-        const nodes = keyspace.consistency === "eventual" ? coming : this.#parts.planner.comingTo(group);
+        const nodes = this.#parts.planner.comingTo(groupOf(keyspace.id, partitionId(partition)));
         return (nodes ?? []).map((to) => this.#describe({ keyspace, partition, to }, true));
       }),
     );

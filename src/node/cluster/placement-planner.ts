@@ -5,7 +5,7 @@
  * - A few at a time: so many that each node receives, and each leader sends, at once. What is under way is waited for,
  *   unless it cannot end since a node that was to receive it is gone, or is to be emptied itself; or unless it would end
  *   with an even number of votes, and further nodes can join in.
- * - No node is given a partition that its disk has no room for.
+ * - No node is given a partition that its disk has no room for. A copy that is lacking goes to another one meanwhile.
  * - The ring gives the same places for the same members, so that a plan never goes back and forth.
  */
 import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
@@ -43,7 +43,8 @@ export function planMoves(map: ClusterMap, view: PlannerView, places = new Place
   if (changes.length === 0) return map;
   const traffic = new Traffic(map, view);
   let next = map;
-  for (const change of changes) {
+  for (const wanted of changes) {
+    const change = withStandIns(map, wanted, view);
     const { keyspace, partition, nodes } = change;
     if (!isDue(map, change, view) || !traffic.admit(change)) continue;
     next = withPlacement(next, keyspace.id, partition, nodes);
@@ -111,6 +112,26 @@ interface Change {
   readonly nodes: readonly NodeId[];
 }
 
+/** While copies are lacking, nodes without room are passed over: for one that has a copy, or one in a zone without. */
+function withStandIns(map: ClusterMap, change: Change, view: PlannerView): Change {
+  const { keyspace, partition, nodes } = change;
+  const there = keyspace.placement[partition].filter((node) => !view.isGone(node));
+  if (there.length >= nodes.length) return change;
+  const group = groupOf(keyspace.id, partitionId(partition));
+  const full = newNodesOf(change).filter((node) => !view.hasRoom(node, group));
+  if (full.length === 0) return change;
+  const chosen = nodes.filter((node) => !full.includes(node));
+  const zones = new Set(chosen.map((node) => memberNamed(map, node)?.zone));
+  const rankOf = ({ id, zone }: Member) => (there.includes(id) ? 0 : zones.has(zone) ? 2 : 1);
+  const standIns = map.members
+    .filter((member) => takesPart(member, view) && !nodes.includes(member.id))
+    .filter(({ id }) => there.includes(id) || (view.isActive(id) && view.hasRoom(id, group)))
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .slice(0, full.length);
+  const others = [...chosen, ...standIns.map(({ id }) => id)];
+  return others.length > there.length ? { keyspace, partition, nodes: others } : change;
+}
+
 function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: PlannerView): boolean {
   const before = keyspace.placement[partition];
   const moved = keyspace.moved?.[partition];
@@ -124,9 +145,13 @@ function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: Pl
   const coming = view.comingTo(group);
   // Without a leader nothing would happen but that more nodes had to be heard.
   if (coming === undefined) return false;
-  const isUnderWay = coming.length > 0 || (moved?.leaving.length ?? 0) > 0;
-  if (!isUnderWay || coming.some((node) => !takesPart(memberNamed(map, node), view))) return true;
-  return coming.length > 0 && keyspace.consistency === "strong" && isJoinedBy(before, nodes);
+  const leaving = moved?.leaving ?? [];
+  const isStrong = keyspace.consistency === "strong";
+  // An eventual replica leaves by itself, so not while its node is gone; and when all that are to stay have what it has.
+  const isUnderWay = coming.length > 0 || leaving.some((node) => isStrong || !view.isGone(node));
+  const awaited = isStrong || leaving.length === 0 ? coming : before;
+  if (!isUnderWay || awaited.some((node) => !takesPart(memberNamed(map, node), view))) return true;
+  return coming.length > 0 && isStrong && isJoinedBy(before, nodes);
 }
 
 /**
@@ -192,14 +217,13 @@ function wantedPlacement(
   if (members.length === 0) return keyspace.placement;
   const wanted = places.of(members, keyspace);
   if (members.length >= keyspace.replicas) return wanted;
-  // Nobody can take the place of those that are gone: they keep it.
-  const isWaitedFor = (node: NodeId) => {
-    const member = memberNamed(map, node);
-    return member !== undefined && member.isDraining !== true && view.isGone(node);
-  };
+  // Nobody can take the place of members that are away: those that are drained wait for them, and they keep their own.
+  const staying = map.members.filter(({ isDraining }) => isDraining !== true).map(({ id }) => id);
   return wanted.map((nodes, partition) => {
-    const gone = keyspace.placement[partition].filter((node) => !nodes.includes(node) && isWaitedFor(node));
-    return [...nodes, ...gone].slice(0, keyspace.replicas);
+    const others = keyspace.placement[partition].filter((node) => !nodes.includes(node));
+    const drained = others.filter((node) => !staying.includes(node) && !view.isGone(node));
+    const gone = others.filter((node) => staying.includes(node) && view.isGone(node));
+    return [...nodes, ...drained, ...gone].slice(0, Math.min(keyspace.replicas, staying.length));
   });
 }
 

@@ -277,16 +277,11 @@ export class ReplicaMoves {
     const place = reconciler.placeOf(group);
     if (place === undefined) return undefined;
     const { keyspace, partition } = place;
-    const nodes = keyspace.placement[partition];
-    if (keyspace.consistency === "eventual") {
-      const { coming = [], leaving = [] } = keyspace.moved?.[partition] ?? {};
-      // Nobody leaves before all that are to stay have what it has.
-      return leaving.length > 0 ? nodes : coming;
-    }
+    if (keyspace.consistency === "eventual") return keyspace.moved?.[partition]?.coming ?? [];
     const led = view.presentLeaderOf(group) === undefined ? undefined : view.led(group);
     const isVoter = (node: NodeId) =>
       led?.voters.some((voter) => voter === reconciler.replicaOn(node, group));
-    return led && nodes.filter((node) => isVoter(node) !== true);
+    return led && keyspace.placement[partition].filter((node) => isVoter(node) !== true);
   }
 }
 

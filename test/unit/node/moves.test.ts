@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import { META_GROUP } from "../../../src/core/ids.js";
-import { ask, keysApart, startedCluster, until } from "./scenario.js";
+import { ask, keysApart, outcomeOf, startedCluster, until } from "./scenario.js";
 
 const groupsOn = ({ diskEngine }: SimNode): number[] =>
   [...(diskEngine?.groups.keys() ?? [])].filter((group) => group !== META_GROUP);
@@ -72,4 +72,41 @@ test("a node that was down while its partitions moved away deletes what it has, 
   assert.deepEqual(groupsOn(second), heldBefore);
   for (const key of keys)
     assert.equal(await ask(cluster, second, ["GET", key], { readLevel: "stale" }), "new");
+});
+
+test("an eventual keyspace that waits for a dead node holds up neither other copies nor its own next moves", async () => {
+  const cluster = await startedCluster({ nodes: 5, partitions: 6, replaceAfterMs: 2_000 });
+  const [first, second, , , last] = cluster.nodes;
+  const options = { name: "shared", consistency: "eventual", storage: "disk", partitions: 6 } as const;
+  await outcomeOf(cluster, "there is an eventual keyspace", first.node?.createKeyspace(options));
+  const keyspaces = () => first.node?.clusterMap.keyspaces ?? [];
+  assert.equal(keyspaces().length, 2);
+  const haveCopiesWithout = (...away: SimNode[]) =>
+    keyspaces().every(
+      ({ placement, moved = {} }) =>
+        placement.every((nodes) => nodes.length === 3 && away.every(({ id }) => !nodes.includes(id))) &&
+        Object.values(moved).every(({ coming = [] }) => coming.length === 0),
+    );
+  cluster.crash(last);
+  await until(cluster, "others hold what it held", () => haveCopiesWithout(last));
+  const split = await outcomeOf(cluster, "a split is refused", first.node?.splitKeyspace("shared", 12));
+  assert.match(String(split), /They leave n5: a node that is away for good has to be removed first/);
+
+  const altered = first.node?.alterKeyspace("shared", { replicas: 4 });
+  await outcomeOf(cluster, "it is to have four copies", altered);
+  await until(cluster, "it has them", () => keyspaces()[1].placement.every((nodes) => nodes.length === 4));
+  assert.equal(await ask(cluster, second, ["SET", "k", "v"]), "OK");
+});
+
+test("a cluster of twenty takes a last node in and lets another go", async () => {
+  const cluster = await startedCluster({ nodes: 20, newcomers: 1, partitions: 20 });
+  const [first, second] = cluster.nodes;
+  const last = cluster.nodes[19];
+  const keys = keysApart(20, 20);
+  for (const key of keys) assert.equal(await ask(cluster, first, ["SET", key, key]), "OK");
+  cluster.startSoon(last);
+  await until(cluster, "it has its share", () => cluster.isReady && cluster.isInPlace);
+  assert(groupsOn(last).length > 0);
+  await drain(cluster, second);
+  for (const key of keys) assert.equal(await ask(cluster, last, ["GET", key]), key);
 });

@@ -31,6 +31,7 @@ const join = (map: ClusterMap, id: string, disk = `disk of ${id}`): ClusterMap =
 const numbersIn = ({ members }: ClusterMap) => members.map(({ id, number }) => `${id}=${number}`);
 const votersOf = holdersIn;
 const all = { isForced: false, isActive: () => true, votersOf };
+const DRAIN = { isDraining: true, isForced: false, isActive: () => true };
 const forced = { ...all, isForced: true };
 const without = (...down: NodeId[]) => ({ ...forced, isActive: (id: NodeId) => !down.includes(id) });
 
@@ -67,14 +68,22 @@ describe("a member enters", () => {
 describe("a member leaves", () => {
   it("after it was drained, as long as enough nodes are left", () => {
     assert.throws(
-      () => withDraining(THREE, N3, { isDraining: true, isForced: false }),
+      () => withDraining(THREE, N3, DRAIN),
       /'default' has 3 replicas, and 2 nodes would be left/,
     );
-    const draining = withDraining(THREE, N3, { isDraining: true, isForced: true });
+    const draining = withDraining(THREE, N3, { ...DRAIN, isForced: true });
     assert.equal(draining.members[2]?.isDraining, true);
-    assert.deepEqual(withDraining(draining, N3, { isDraining: false, isForced: false }), THREE);
+    assert.deepEqual(withDraining(draining, N3, { ...DRAIN, isDraining: false }), THREE);
     const four = join(THREE, "n4");
-    assert.ok(withDraining(four, N3, { isDraining: true, isForced: false }) !== four);
+    assert.ok(withDraining(four, N3, DRAIN) !== four);
+    assert.throws(() => withDraining(mapOf(2, 3), N2, DRAIN), /has 3 replicas, and 1 node would be left/);
+  });
+
+  it("not when one of those that would be left is away", () => {
+    const four = join(THREE, "n4");
+    const rules = { ...DRAIN, isActive: (id: NodeId) => id !== N2 };
+    assert.throws(() => withDraining(four, N3, rules), /3 nodes would be left, but nothing is heard of n2/);
+    assert.notEqual(withDraining(four, N2, rules), four);
   });
 
   it("not while it holds replicas, unless that is wanted", () => {

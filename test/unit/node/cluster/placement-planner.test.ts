@@ -30,16 +30,17 @@ function withMember(map: ClusterMap, id: string, change: Partial<Member>): Clust
 interface Scene {
   readonly silent?: readonly string[];
   readonly gone?: readonly string[];
+  readonly full?: readonly string[];
   /** By partition: who has yet to catch up. */
   readonly coming?: ReadonlyMap<number, readonly NodeId[]>;
 }
 
-function viewOf({ silent = [], gone = [], coming = new Map() }: Scene = {}): PlannerView {
+function viewOf({ silent = [], gone = [], full = [], coming = new Map() }: Scene = {}): PlannerView {
   return {
     isActive: (node) => !silent.includes(node) && !gone.includes(node),
     isGone: (node) => gone.includes(node),
     canMove: () => true,
-    hasRoom: () => true,
+    hasRoom: (node) => !full.includes(node),
     leaderOf: () => undefined,
     comingTo: (group: GroupId) => coming.get(partitionOf(group)) ?? [],
   };
@@ -100,6 +101,24 @@ test("what a member holds is made anew elsewhere once it is gone, if there is ro
   assert.equal(planMoves(three, viewOf({ gone: ["n3"] })), three);
   // A metadata leader that has just started has not heard of it yet: that brings nothing back.
   assert.equal(planMoves(four, viewOf({ silent: ["n3"] })), four);
+});
+
+test("a copy that is lacking goes to a node with room, and to its own place when that has some", () => {
+  const five = clusterOf(5);
+  const healed = settle(five, { gone: ["n3"], full: ["n4"] }).map;
+  assert.equal(held(healed, "n3"), 0);
+  assert(held(healed, "n4") <= held(five, "n4"));
+  assert(healed.keyspaces[0].placement.every((nodes) => new Set(nodes).size === 3));
+  const sorted = ({ map }: { map: ClusterMap }) => map.keyspaces[0].placement.map((one) => one.toSorted());
+  assert.deepEqual(sorted(settle(healed, { gone: ["n3"] })), sorted(settle(five, { gone: ["n3"] })));
+});
+
+test("a drain gives up no copy for which a member that is away would be needed", () => {
+  const draining = withMember(clusterOf(4), "n3", { isDraining: true });
+  const { map } = settle(draining, { gone: ["n4"] });
+  assert.equal(held(map, "n3"), held(draining, "n3"));
+  assert(map.keyspaces[0].placement.every((nodes) => nodes.length === 3));
+  assert.equal(held(settle(map).map, "n3"), 0);
 });
 
 test("a partition under way is waited for, unless who is to receive it is gone", () => {
