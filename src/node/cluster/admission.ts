@@ -3,7 +3,7 @@
  * give it a place. Asked again for the same disk, it gives the same.
  *
  * A node that comes with a member's name has lost its disk, when that member is gone: then it gets the next incarnation, as
- * in readmission.ts. While the member is there, the name is taken.
+ * in readmission.ts. While the member is there, or has the only copy of a partition, the name is taken.
  */
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
@@ -15,7 +15,8 @@ import { type ClusterMap, foundersIn, type Member } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { Identity } from "./identity.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { hasLeft, memberNamed, withMember } from "./members.js";
+import { hasLeft, memberNamed, partitionsOf, withMember } from "./members.js";
+import { holdersIn } from "./moved-partitions.js";
 import type { PeerRegistry } from "./peer-registry.js";
 import { type ClusterAnswer, type ClusterQuestion, parseAnswer, parseQuestion } from "./questions.js";
 import { upgradeFirst } from "./upgrade.js";
@@ -127,6 +128,16 @@ export class Admission {
     // Its data would be given up for an empty disk.
     if (clock.monotonicMs() - this.#startedMs < HEARD_AFTER_MS) {
       return refused(`it has just been started, and may have yet to hear of the member ${id}`, false);
+    }
+    const alone = partitionsOf(reconciler.map, id).find(
+      ({ keyspace, partition }) => holdersIn(keyspace, partition).length === 1,
+    );
+    if (alone !== undefined) {
+      return refused(
+        `the member ${id} has the only copy of partition ${alone.partition} of '${alone.keyspace.name}': start it with ` +
+          "its data, or choose another --id; if they are lost, `minikey node recover` goes on without them",
+        false,
+      );
     }
     const reply = await reconciler.change({ do: "replace", id, disk, incarnation });
     if (!Array.isArray(reply)) {

@@ -16,11 +16,11 @@ function silently(): void {
   // Nobody reads it.
 }
 
-test("a member is not taken to be gone by a node that has just been started", async () => {
-  let nowMs = 0;
+/** The member n1, which has not heard n2: what it answers to an empty disk of that name, and the changes that it makes. */
+function memberWith(map: ClusterMap, monotonicMs: () => number) {
   const changes: unknown[] = [];
   const parts: AdmissionParts = {
-    clock: { monotonicMs: () => nowMs },
+    clock: { monotonicMs },
     logger: { debug: silently, info: silently, warn: silently, error: silently },
     transport: {
       ask: async (address) => {
@@ -32,7 +32,7 @@ test("a member is not taken to be gone by a node that has just been started", as
     peers: { isOwn: () => false },
     versions: { olderThan: () => [] },
     reconciler: {
-      map: MAP,
+      map,
       editor: { update: async () => await Promise.reject(new Error("it enters under its name")) },
       change: async (change: unknown) => {
         changes.push(change);
@@ -51,11 +51,26 @@ test("a member is not taken to be gone by a node that has just been started", as
   const admission = new Admission(parts);
   const ask = async () =>
     await admission.onQuestion(FROM, JSON.stringify({ ask: "join", id: N2, disk: "new", address: "n2:9" }));
+  return { ask, changes };
+}
+
+test("a member is not taken to be gone by a node that has just been started", async () => {
+  let nowMs = 0;
+  const { ask, changes } = memberWith(MAP, () => nowMs);
   assert.match(await ask(), /"refused".*it has just been started.*"isFinal":false/);
   assert.deepEqual(changes, []);
   nowMs = 6_000;
   assert.match(await ask(), /"joined".*"incarnation":2/);
   assert.equal(changes.length, 1);
+});
+
+test("the only copy of a partition is not given up for an empty disk with its member's name", async () => {
+  let nowMs = 0;
+  const single = foundingMap({ members: MEMBERS, replicas: 1, partitions: 4, valueBytesMax: 1 });
+  const { ask, changes } = memberWith(single, () => nowMs);
+  nowMs = 6_000;
+  assert.match(await ask(), /"refused".*n2 has the only copy of partition \d of 'default'.*node recover/);
+  assert.deepEqual(changes, []);
 });
 
 test("a member that was removed a moment ago is not refused for good by a node that lags behind", async () => {
