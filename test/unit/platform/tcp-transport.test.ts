@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
+import dns from "node:dns/promises";
 import { once } from "node:events";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { FrameReader } from "../../../src/codec/frame.js";
@@ -59,6 +61,24 @@ describe("the TCP transport, and a peer that comes and goes", () => {
     assert(!answer.isReached);
     assert.match(answer.problem, /it hung up/);
     assert.equal(answer.isLasting, false);
+  });
+
+  it("asks at every address that a name stands for, once", async (t) => {
+    const world = new TcpWorld(t);
+    const a = await world.start("a");
+    const b = await world.start("b");
+    const found = ["127.0.0.2", "127.0.0.1", "127.0.0.1"].map((address) => ({ address, family: 4 }));
+    const lookup = t.mock.method(dns, "lookup", async () => await Promise.resolve(found));
+    syncBuiltinESMExports();
+    t.after(() => {
+      lookup.mock.restore();
+      syncBuiltinESMExports();
+    });
+    const answers = await a.transport.ask(b.address.replace("127.0.0.1", "members.test"), "who?");
+    assert.deepEqual(
+      answers.map((answer) => answer.isReached && answer.from.nodeId),
+      [false, "b"],
+    );
   });
 
   it("holds no more than its bound for a stopped process, gives it up, and finds it again", async (t) => {
