@@ -232,6 +232,16 @@ const PLACES: readonly Mutant[] = [
     attack: { ...PIPELINES, seedsMax: 400 },
   },
   {
+    name: "repeat-sees-the-future",
+    mistake: "When writes are sent again, the reads among them give up their places and are asked for anew.",
+    file: "src/node/requests/partition-reader.ts",
+    text: "  onLeaderFound(): void {\n",
+    replacement: `  onLeaderFound(): void {
+    for (const batch of this.#asked) batch.next = batch.places.length;
+`,
+    attack: PIPELINES,
+  },
+  {
     name: "mget-before-own-writes",
     mistake: "A read of several partitions does not wait for the writes sent before it.",
     file: "src/node/requests/requests.ts",

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
+import { readBatchHeader } from "../../../../src/node/partition/batch.js";
 import { ask, pass, startedCluster, until } from "../scenario.js";
 
 const GROUP = groupOf(keyspaceId(0), partitionId(0));
@@ -51,6 +52,15 @@ async function setNearlyDue({ cluster, leader }: Roles): Promise<void> {
   const dueMs = cluster.world.nowMs + TTL_MS;
   assert.equal(await ask(cluster, leader, ["SET", "k", "v", "PX", `${TTL_MS}`]), "OK");
   await pass(cluster, dueMs - STALL_MS - cluster.world.nowMs);
+}
+
+/** How often the batch that is there most often stands in the node's log. */
+function copiesLogged({ durable }: SimNode): number {
+  const numbers = (durable.log.get(GROUP)?.entries ?? [])
+    .filter(({ kind }) => kind === "command")
+    .map(({ data }) => readBatchHeader(data))
+    .map(({ session, sequence }) => `${session}:${sequence}`);
+  return Math.max(...numbers.map((number) => numbers.filter((each) => each === number).length));
 }
 
 /** A read of `k` is sent while the key lives, behind a write that the leader stamps when it is due. */
@@ -112,4 +122,20 @@ test("a key that is not due at the entry's time is shown, however late the entry
   release();
   await until(cluster, "both are answered", () => !answers.includes(undefined));
   assert.deepEqual(answers, ["OK", "v"]);
+});
+
+test("a batch that is sent again answers its reads as at its first place, never with a later write", async () => {
+  const roles = await startRoles();
+  const { cluster, leader, origin, other } = roles;
+  // The batch is committed and overwritten, and its origin hears of neither before the leader dies.
+  cluster.world.network.stall(leader.id, origin.id);
+  const answers = pipeline(roles, ["SET k 1", "GET k", "INCR k", "GET k"]);
+  await until(cluster, "the batch is applied", () => isStored(other, "k"));
+  assert.equal(await ask(cluster, other, ["SET", "k", "later", "GET"]), "2");
+  assert.deepEqual(new Set(answers), new Set([undefined]));
+  cluster.crash(leader);
+  await until(cluster, "the batch is in the log twice", () => copiesLogged(origin) > 1);
+  await until(cluster, "all are answered", () => !answers.includes(undefined));
+  assert.deepEqual(answers, ["OK", "1", 2, "2"]);
+  assert.equal(await ask(cluster, origin, ["GET", "k"]), "later");
 });
