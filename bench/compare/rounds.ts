@@ -11,7 +11,7 @@ import { Figures, latency, perSecond, type Row } from "./report.js";
 
 const WRITES_TIMES_ETCD = 3.5;
 const READS_TIMES_ETCD = 4;
-const PIPELINED_TIMES_REDIS = 0.5;
+const PIPELINED_TIMES_REDIS = 0.6;
 
 async function runEtcd(program: string, plan: Plan, figures: Figures): Promise<void> {
   const etcd = new Etcd(program);
