@@ -17,11 +17,14 @@ import { measurePrefix } from "./prefix.js";
 import { measureProgram } from "./program.js";
 import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
+import { measureWriteCost } from "./write-cost.js";
+
+const PARTS = ["etcd", "redis", "program", "cost", "eventual", "large", "prefix", "cities"];
 
 const USAGE = `npm run bench -- compare [flags]
   --etcd PROGRAM     default: etcd, as found on the path
   --cities FILE      records for minikey load (also MINIKEYDB_BENCH_CITIES)
-  --only NAME,…      of: etcd, redis, program, eventual, large, prefix, cities
+  --only NAME,…      of: ${PARTS.join(", ")}
   --rounds N         default 3
   --scale X          of the number of requests and keys, default 1
   --out FILE         writes the tables there as well`;
@@ -52,7 +55,7 @@ function readOptions(): Options | undefined {
   return {
     etcd: values.etcd ?? "etcd",
     cities: values.cities ?? process.env["MINIKEYDB_BENCH_CITIES"],
-    only: values.only?.split(",") ?? ["etcd", "redis", "program", "eventual", "large", "prefix", "cities"],
+    only: values.only?.split(",") ?? PARTS,
     rounds: Number(values.rounds ?? 3),
     scale: Number(values.scale ?? 1),
     out: values.out,
@@ -82,6 +85,7 @@ async function main(): Promise<void> {
   const plan = planOf(options.scale);
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
+  if (options.only.includes("cost")) rows.push(...(await measureWriteCost(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));

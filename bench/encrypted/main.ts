@@ -4,17 +4,16 @@
  * this run, as if its nodes were on machines of their own. 256 clients ask them in turn, first one, then the other.
  */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { findNamespaces } from "../../torture/machine/namespaces.js";
+import { cpuMs } from "../compare/processor.js";
 import { benchmarkArgs, benchmarkCommand, type RedisBenchmark, runBenchmark } from "../compare/redis.js";
 
 const OWN_ADDRESS = "10.77.0.1";
 const PASSWORD = "bench";
 /** Set in the process that has the network. */
 const INSIDE = "MINIKEY_BENCH_NETWORK";
-const TICK_MS = 10;
 
 const { values } = parseArgs({
   options: { rounds: { type: "string", default: "40" }, requests: { type: "string", default: "30000" } },
@@ -29,15 +28,6 @@ interface Figures {
   readonly rps: number;
   /** Processor time of the three nodes together, in microseconds a request. */
   readonly cpuUs: number;
-}
-
-/** Processor time of all nodes so far. */
-function cpuMs({ nodes }: Cluster): number {
-  const ticks = nodes.map(({ pid }) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ");
-    return Number(fields[11]) + Number(fields[12]);
-  });
-  return TICK_MS * ticks.reduce((sum, each) => sum + each, 0);
 }
 
 async function measure({ cluster, host }: Side, load: RedisBenchmark): Promise<Figures> {
