@@ -12,6 +12,7 @@ import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
 import { measureLarge } from "./large.js";
+import { measureMset } from "./mset.js";
 import { planOf } from "./plan.js";
 import { measurePrefix } from "./prefix.js";
 import { measureProgram } from "./program.js";
@@ -19,7 +20,7 @@ import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
 import { measureWriteCost } from "./write-cost.js";
 
-const PARTS = ["etcd", "redis", "program", "cost", "eventual", "large", "prefix", "cities"];
+const PARTS = ["etcd", "redis", "program", "cost", "mset", "eventual", "large", "prefix", "cities"];
 
 const USAGE = `npm run bench -- compare [flags]
   --etcd PROGRAM     default: etcd, as found on the path
@@ -86,6 +87,7 @@ async function main(): Promise<void> {
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
   if (options.only.includes("cost")) rows.push(...(await measureWriteCost(options)));
+  if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));

@@ -20,7 +20,8 @@ export interface LoadFigures {
 }
 
 export interface RedisBenchmark {
-  readonly test: "set" | "get";
+  /** `mset` is of ten keys. */
+  readonly test: "set" | "get" | "mset";
   readonly clients: number;
   readonly requests: number;
   readonly pipeline?: number;
