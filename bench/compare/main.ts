@@ -12,6 +12,7 @@ import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
 import { measureLarge } from "./large.js";
+import { measureMegabytes } from "./megabytes.js";
 import { measureMset } from "./mset.js";
 import { planOf } from "./plan.js";
 import { measurePrefix } from "./prefix.js";
@@ -20,7 +21,18 @@ import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
 import { measureWriteCost } from "./write-cost.js";
 
-const PARTS = ["etcd", "redis", "program", "cost", "mset", "eventual", "large", "prefix", "cities"];
+const PARTS = [
+  "etcd",
+  "redis",
+  "program",
+  "cost",
+  "mset",
+  "megabytes",
+  "eventual",
+  "large",
+  "prefix",
+  "cities",
+];
 
 const USAGE = `npm run bench -- compare [flags]
   --etcd PROGRAM     default: etcd, as found on the path
@@ -88,6 +100,7 @@ async function main(): Promise<void> {
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
   if (options.only.includes("cost")) rows.push(...(await measureWriteCost(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
+  if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));
