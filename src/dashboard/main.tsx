@@ -10,8 +10,10 @@ import { SlowPage } from "./admin/slow-page.js";
 import { UsersPage } from "./admin/users-page.js";
 import { ClusterPage } from "./cluster/cluster-page.js";
 import { ConsolePage } from "./console/console-page.js";
+import { hasUnsavedDrafts } from "./keys/key-editor.js";
 import { KeysPage } from "./keys/keys-page.js";
 import { explain, getJson } from "./parts/api.js";
+import { useLeaveGuard } from "./parts/leave-guard.js";
 import { type Polled, usePolled } from "./parts/poll.js";
 import { linkTo, useRoute } from "./parts/route.js";
 
@@ -36,6 +38,7 @@ function Dashboard({ first }: { first: ClusterAnswer | undefined }) {
   useEffect(() => {
     document.title = `${title} · ${nodeId ?? "MinikeyDB"}`;
   }, [title, nodeId]);
+  useLeaveGuard(hasUnsavedDrafts);
   const keyspaces = cluster.value?.keyspaces ?? [];
   return (
     <>
@@ -72,16 +75,16 @@ function focusContent(event: Event): void {
   document.getElementById("content")?.focus();
 }
 
-/** What is shown may be old then; other nodes show the same. */
+/** What is shown may be old then; other nodes show the same. They open in a new tab, since this one may hold drafts. */
 function Unreachable({ cluster: { value, error } }: { cluster: Polled<ClusterAnswer> }) {
   if (error === undefined) return null;
   const others = (value?.members ?? []).filter(({ self, httpAddress }) => !self && httpAddress !== "");
   return (
     <p class="problem" role="alert">
       {explain(error)} {value !== undefined && "What is shown here is from before."}{" "}
-      {others.length > 0 && "Ask another: "}
+      {others.length > 0 && "Ask another, in a new tab: "}
       {others.map(({ id, httpAddress }) => (
-        <a key={id} href={`${location.protocol}//${httpAddress}/`}>
+        <a key={id} href={`${location.protocol}//${httpAddress}/`} target="_blank" rel="noreferrer">
           {id}
         </a>
       ))}

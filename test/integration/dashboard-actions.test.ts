@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Page } from "playwright-core";
+import type { Dialog, Page, Route } from "playwright-core";
 import { type Cluster, clusterOfFile, withCluster } from "../support/cluster.js";
 import { dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
@@ -38,6 +38,27 @@ async function visit(cluster: Cluster, hash: string, options = {}) {
 }
 
 const isWide = (page: Page) => page.evaluate("document.documentElement.scrollWidth > innerWidth");
+
+/** Reloads the page, unless the browser asks first: then it stays. */
+async function asksBeforeReload(page: Page): Promise<boolean> {
+  const events: (Dialog | Page)[] = [];
+  const onEvent = (event: Dialog | Page) => events.push(event);
+  page.on("dialog", onEvent).on("load", onEvent);
+  await page.evaluate("void setTimeout(() => location.reload())");
+  const first = await waitFor("the browser asks, or reloads", () => events[0]);
+  page.off("dialog", onEvent).off("load", onEvent);
+  if (!("dismiss" in first)) return false;
+  await first.dismiss();
+  return true;
+}
+
+/** Holds the next request to `url`, for which the page waits however long. The function returned waits for that request. */
+async function holdNext(page: Page, url: string | RegExp): Promise<() => Promise<Route>> {
+  const held: Route[] = [];
+  await page.evaluate("void (AbortSignal.timeout = () => new AbortController().signal)");
+  await page.route(url, (route) => held.push(route), { times: 1 });
+  return () => waitFor(`a request to ${url}`, () => held[0]);
+}
 
 async function command(
   cluster: Cluster,
@@ -355,6 +376,49 @@ test("a connection lost during Save is said, and the next Save tells its own wri
     await sees("somebody else has saved this key");
     assert.equal(await client.call("GET", "note"), "theirs");
     await finish(/ERR_CONNECTION_RESET|status of 412/);
+  });
+});
+
+test("unsaved changes outlive a visit to another node, and the browser asks before they are left", {
+  skip,
+}, async () => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    await client.call("SET", "draft", "before");
+    const { page, finish, click, confirm, dialog, goTo, save, sees } = await visit(
+      cluster,
+      "#keys?key=tdraft",
+    );
+    const value = page.getByLabel("Value");
+    await value.fill("typed");
+    await click("Review changes");
+    await page.getByRole("link", { name: "Console" }).click();
+    await value.waitFor({ state: "detached" });
+    assert.equal(await asksBeforeReload(page), true, "a draft that is not shown");
+
+    await goTo("#keys?key=tdraft");
+    await page.route("**/cluster", (route) => route.abort("connectionreset"));
+    const link = page.getByRole("alert").getByRole("link", { name: "n2" });
+    const [tab] = await Promise.all([page.waitForEvent("popup"), link.click()]);
+    await tab.waitForURL(`${cluster.http("n2")}/`, { waitUntil: "commit" });
+    await tab.close();
+    assert.equal(await value.inputValue(), "typed");
+
+    const saving = await holdNext(page, "**/kv/draft");
+    await save();
+    const held = await saving();
+    await value.fill("typed on");
+    await held.continue();
+    await sees("Saved.");
+    assert.equal(await asksBeforeReload(page), true, "what was typed while it was saved");
+    await save();
+    await sees("A string of 8 ");
+    await click("New…");
+    await dialog.getByLabel("Name").fill("half a na");
+    assert.equal(await asksBeforeReload(page), true, "what is typed in a dialog");
+    await confirm("Cancel");
+    assert.equal(await asksBeforeReload(page), false, "all is saved");
+    await finish(/ERR_CONNECTION_RESET/);
   });
 });
 

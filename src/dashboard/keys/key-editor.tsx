@@ -25,6 +25,9 @@ export interface EditorProps {
 /** Drafts that were left for another key, by keyspace and key: they are there when their key is opened again. */
 const unsaved = new Map<string, Draft>();
 
+/** Of any key, shown or not. */
+export const hasUnsavedDrafts = (): boolean => [...unsaved.values()].some(isChanged);
+
 export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: EditorProps) {
   const id = `${keyspace} ${idOf(name)}`;
   const [draft, setDraft] = useState<Draft | undefined>(() => unsaved.get(id));
@@ -82,16 +85,16 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
     const written = await writeKey(keyspace, name, value, isEventual ? undefined : (now?.version ?? 0));
     const version = isEventual ? ((await readKey(keyspace, name))?.version ?? 0) : written;
     unconfirmed.current = undefined;
-    unsaved.delete(id);
-    // What was typed meanwhile stays.
-    setDraft(
-      (latest) =>
-        latest && {
-          ...latest,
-          ...{ stored: { ...value, version }, before: text, readMs: performance.now() },
-          ttl: latest.ttl === ttl ? undefined : latest.ttl,
-        },
-    );
+    // What was typed meanwhile stays, and is still unsaved.
+    const afterSave = (latest: Draft): Draft => ({
+      ...latest,
+      ...{ stored: { ...value, version }, before: text, readMs: performance.now() },
+      ttl: latest.ttl === ttl ? undefined : latest.ttl,
+    });
+    const rest = afterSave(unsaved.get(id) ?? draft);
+    if (isChanged(rest)) unsaved.set(id, rest);
+    else unsaved.delete(id);
+    setDraft((latest) => latest && afterSave(latest));
     return true;
   };
   const save = async () => {

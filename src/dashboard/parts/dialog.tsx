@@ -2,6 +2,7 @@
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { explain } from "./api.js";
+import { useLeaveGuard } from "./leave-guard.js";
 import { begin, type Fields, fieldsOf } from "./task.js";
 
 export interface Question {
@@ -45,6 +46,8 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
   const [problem, setProblem] = useState<string>();
   const [word, setWord] = useState("");
   const isOpen = useRef(true);
+  const isEdited = useRef(false);
+  useLeaveGuard(() => fields !== undefined && isEdited.current);
   useEffect(() => {
     dialog.current?.showModal();
     return () => {
@@ -66,7 +69,12 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
   };
   return (
     <dialog ref={dialog} aria-labelledby="dialog-title" onClose={onClose}>
-      <form onSubmit={(event) => begin(onSubmit(event))}>
+      <form
+        onSubmit={(event) => begin(onSubmit(event))}
+        onInput={() => {
+          isEdited.current = true;
+        }}
+      >
         <h2 id="dialog-title">{title}</h2>
         {text !== undefined && <div class="text">{text}</div>}
         <TypedFields>{fields}</TypedFields>
