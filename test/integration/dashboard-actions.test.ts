@@ -422,6 +422,52 @@ test("unsaved changes outlive a visit to another node, and the browser asks befo
   });
 });
 
+test("an item of more than 2 MiB is said to be too large, and its key can be used all the same", {
+  skip,
+}, async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const client = await cluster.resp("n1");
+    const large = "x".repeat(2 * MIB + 1);
+    await client.call("RPUSH", "list", large, "behind");
+    await client.call("HSET", "hash", "large", large, "small", "beside");
+    await client.call("XADD", "stream", "1-1", "large", large);
+    const { page, finish, click, confirm, dialog, goTo, sees, row } = await visit(cluster, "#keys?key=tlist");
+    await sees("The element at this place is too large to be shown");
+    await click("Next page");
+    await row(/^1 behind/).waitFor();
+    await click("Previous page");
+    await sees("too large to be shown");
+    await click("Time left…");
+    await dialog.getByLabel("Seconds").fill("5000");
+    await confirm("Save");
+    await sees("A list of 2 elements, gone in");
+
+    await goTo("#keys?key=thash");
+    await sees("The field at this place is too large to be shown");
+    await page.getByLabel("Only fields like").fill("s*");
+    await click("Find");
+    await row(/^small beside/).waitFor();
+    // Fields come in the order of their hashes: of so many, some are behind the large one.
+    await client.call(
+      "HSET",
+      "hash",
+      ...Array.from({ length: 200 }, (_, i) => [`f${i}`, "y".repeat(100)]).flat(),
+    );
+    await page.getByLabel("Only fields like").fill("l*");
+    await click("Find");
+    await sees("too large to be shown");
+    await click("Next page");
+    await sees("None here.");
+
+    await goTo("#keys?key=tstream");
+    await sees("The entry at this place is too large to be shown");
+    await click("Delete…");
+    await confirm("Delete");
+    assert.equal(await client.call("EXISTS", "stream"), 0);
+    await finish();
+  });
+});
+
 test("the curves move, backups are planned, and a node is emptied and removed in the picture", {
   skip,
 }, async () => {

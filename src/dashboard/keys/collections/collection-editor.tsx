@@ -158,7 +158,7 @@ export function CollectionEditor({
       {page !== undefined && page.rows.length > 0 && (
         <Items {...{ kind, rows: page.rows, onChange: askToChange, onRemove: askToRemove }} />
       )}
-      {page !== undefined && isThere && page.rows.length === 0 && <p class="quiet">None here.</p>}
+      {page !== undefined && isThere && page.rows.length === 0 && <NoItems {...{ kind, page }} />}
       <div class="buttons">
         {isThere && (
           <>
@@ -187,6 +187,17 @@ export function CollectionEditor({
       {isThere && kind.type === "stream" && <StreamGroups {...{ keyspace, name, readWith: page }} />}
       {dialog}
     </section>
+  );
+}
+
+function NoItems({ kind, page }: { kind: CollectionKind; page: ShownPage }) {
+  if (page.isTooLarge !== true) return <p class="quiet">None here.</p>;
+  const [one, many] = kind.item;
+  return (
+    <p class="problem" role="alert">
+      The {one} at this place is too large to be shown: the limit is 2 MiB. A Redis client reads it.
+      {kind.hasPatterns && ` Other ${many} may be left out with it: a pattern finds them.`}
+    </p>
   );
 }
 

@@ -49,6 +49,8 @@ export interface CollectionKind {
   /** Asks for about `count` items. `from`: as the page before has it, "0" for the first. */
   readonly page: (key: KeyName, from: string, count: number, pattern: string) => Words;
   readonly read: (reply: Reply, from: string, count: number) => Page;
+  /** Where it goes on behind the one item at `from`, if that is known without reading the item. */
+  readonly skip?: (from: string) => string;
   readonly add: (key: KeyName, values: Readonly<Record<string, string>>) => Words;
   /** Absent where items are only added and removed. */
   readonly change?: (key: KeyName, row: Row, values: Readonly<Record<string, string>>) => Words;
@@ -83,3 +85,5 @@ export const between = (from: string, count: number): readonly [first: number, l
 /** Where the page behind these rows begins: perhaps there is none, which is seen there. */
 export const behind = (rows: readonly Row[], from: string, count: number): string | undefined =>
   rows.length < count ? undefined : String(Number(from) + count);
+
+export const nextPosition = (from: string): string => String(Number(from) + 1);

@@ -9,8 +9,15 @@ const PAGE_ITEMS = 100;
 /** A pattern that fits nothing is looked for in so many at a time, and so often before the page says how far it is. */
 const SOUGHT_ITEMS = 5_000;
 const SEARCHES_MAX = 20;
+/** A pattern that nothing fits: one character of none. */
+const NOTHING = "[]";
 
-export interface ShownPage extends Page {
+interface FoundPage extends Page {
+  /** The item at this place does not fit into an answer: there are no rows, and `next` leads past it where that can be. */
+  readonly isTooLarge?: boolean;
+}
+
+export interface ShownPage extends FoundPage {
   /** A stream is there without entries, too. */
   readonly isThere: boolean;
   /** Of the whole collection; 0 when the key is not there. */
@@ -33,7 +40,8 @@ export async function readPage(
     ttlSeconds: typeof ttlMs === "number" && ttlMs >= 0 ? ttlMs / 1000 : undefined,
   };
   let page = await readItems(keyspace, key, kind, from, pattern);
-  for (let i = 1; i < SEARCHES_MAX && page.rows.length === 0 && page.next !== undefined; i += 1) {
+  for (let i = 1; i < SEARCHES_MAX && page.next !== undefined; i += 1) {
+    if (page.rows.length > 0 || page.isTooLarge === true) break;
     page = await readItems(keyspace, key, kind, page.next, pattern);
   }
   return { ...facts, ...page };
@@ -45,15 +53,26 @@ async function readItems(
   kind: CollectionKind,
   from: string,
   pattern: string,
-): Promise<Page> {
+): Promise<FoundPage> {
   for (let count = pattern === "" ? PAGE_ITEMS : SOUGHT_ITEMS; ; count = Math.ceil(count / 10)) {
     try {
       return kind.read(await tryCommand(kind.page(key, from, count, pattern), keyspace), from, count);
     } catch (error) {
-      const isTooLong = error instanceof RequestError && error.code === "VALUE_TOO_LARGE";
-      if (!isTooLong || count === 1) throw error;
+      if (!(error instanceof RequestError && error.code === "VALUE_TOO_LARGE")) throw error;
     }
+    if (count === 1) return { rows: [], next: await skipItem(keyspace, key, kind, from), isTooLarge: true };
   }
+}
+
+/** A scan that finds nothing still tells its cursor. It moves by several items, so those stored beside this one are passed, too. */
+async function skipItem(
+  keyspace: string,
+  key: KeyName,
+  kind: CollectionKind,
+  from: string,
+): Promise<string | undefined> {
+  if (!kind.hasPatterns) return kind.skip?.(from);
+  return kind.read(await tryCommand(kind.page(key, from, 1, NOTHING), keyspace), from, 1).next;
 }
 
 export class ChangedMeanwhile extends Error {

@@ -1,6 +1,6 @@
 /** Lists: elements by their positions. */
 import type { KeyName } from "../key-name.js";
-import { behind, between, type CollectionKind } from "./collection-kind.js";
+import { behind, between, type CollectionKind, nextPosition } from "./collection-kind.js";
 
 const AT_START = "the start";
 const ELEMENT = { name: "element", label: "Element", isLong: true };
@@ -21,6 +21,7 @@ export const LIST: CollectionKind = {
     });
     return { rows, next: behind(rows, from, count) };
   },
+  skip: nextPosition,
   add: (key, { end, element }) => [end === AT_START ? "LPUSH" : "RPUSH", key, element],
   change: (key, { position = 0 }, { element }) => ["LSET", key, position, element],
   check: (key, { position = 0, values }) => [["LINDEX", key, position], values["element"]],

@@ -1,6 +1,6 @@
 /** Sorted sets: members by their scores. */
 import { idOf, type KeyName } from "../key-name.js";
-import { behind, between, type CollectionKind } from "./collection-kind.js";
+import { behind, between, type CollectionKind, nextPosition } from "./collection-kind.js";
 
 export const SORTED_SET: CollectionKind = {
   type: "zset",
@@ -22,6 +22,7 @@ export const SORTED_SET: CollectionKind = {
     }));
     return { rows, next: behind(rows, from, count) };
   },
+  skip: nextPosition,
   add: (key, { member, score }) => ["ZADD", key, "NX", score, member],
   change: (key, { values }, { score }) => ["ZADD", key, "XX", score, values["member"]],
   check: (key, { values }) => [["ZSCORE", key, values["member"]], values["score"]],
