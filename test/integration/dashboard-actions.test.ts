@@ -468,6 +468,32 @@ test("an item of more than 2 MiB is said to be too large, and its key can be use
   });
 });
 
+test("a folder is not deleted while it is counted, nor when it could not be", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    await client.call("SET", "old:1", "x");
+    const { page, finish, click, confirm, dialog, sees } = await visit(cluster, "#keys");
+    const askToDelete = async () => {
+      await click("Delete all keys in old:");
+      await dialog.getByLabel(/^Type old:/).fill("old:");
+    };
+    const isRefused = () => dialog.getByRole("button", { name: "Delete them" }).isDisabled();
+    const counting = await holdNext(page, /\/kv\?prefix=old/);
+    await askToDelete();
+    await sees("Counting: 0 so far");
+    assert.equal(await isRefused(), true, "while it is counted");
+    await (await counting()).abort("connectionreset");
+    await sees("They cannot be counted");
+    assert.equal(await isRefused(), true, "when it could not be counted");
+    await confirm("Cancel");
+    await askToDelete();
+    await sees("There is 1 key.");
+    await confirm("Delete them");
+    assert.equal(await client.call("EXISTS", "old:1"), 0);
+    await finish(/ERR_CONNECTION_RESET/);
+  });
+});
+
 test("the curves move, backups are planned, and a node is emptied and removed in the picture", {
   skip,
 }, async () => {

@@ -11,7 +11,7 @@ const AT_ONCE = 1_000;
 export function askToDelete(keyspace: string, prefix: string, onDone: () => void): Question {
   return {
     title: `Delete all keys in ${labelOf(prefix)}?`,
-    text: <Count keyspace={keyspace} prefix={prefix} />,
+    preview: (onCounted) => <Count {...{ keyspace, prefix, onCounted }} />,
     action: "Delete them",
     typed: labelOf(prefix),
     isDangerous: true,
@@ -28,7 +28,7 @@ export function askToDelete(keyspace: string, prefix: string, onDone: () => void
 }
 
 /** Counts as long as it is shown. */
-function Count({ keyspace, prefix }: { keyspace: string; prefix: string }) {
+function Count({ keyspace, prefix, onCounted }: { keyspace: string; prefix: string; onCounted: () => void }) {
   const [found, setFound] = useState(0);
   const [isWhole, setWhole] = useState(false);
   const [problem, setProblem] = useState<string>();
@@ -43,13 +43,20 @@ function Count({ keyspace, prefix }: { keyspace: string; prefix: string }) {
         setFound((before) => before + page.keys.length);
       } while (cursor !== null);
       setWhole(true);
+      onCounted();
     };
     countAll().catch((error: unknown) => setProblem(explain(error)));
     return () => {
       isOver = true;
     };
   }, [keyspace, prefix]);
-  if (problem !== undefined) return <p class="problem">They cannot be counted: {problem}</p>;
+  if (problem !== undefined) {
+    return (
+      <p class="problem" role="alert">
+        They cannot be counted, so they are not deleted: {problem} Cancel, and try again.
+      </p>
+    );
+  }
   return (
     <p role="status">
       {isWhole

@@ -8,6 +8,8 @@ import { begin, type Fields, fieldsOf } from "./task.js";
 export interface Question {
   readonly title: string;
   readonly text?: ComponentChildren;
+  /** Finds out and shows what the deed will touch. The button is disabled until it has called `onKnown`. */
+  readonly preview?: (onKnown: () => void) => ComponentChildren;
   /** What the button says: the deed. */
   readonly action: string;
   /** Has to be typed first, for what cannot be undone. */
@@ -40,11 +42,12 @@ class TypedFields extends Component<{ readonly children: ComponentChildren }> {
 }
 
 function Dialog({ question, onDone, onClose }: DialogProps) {
-  const { title, text, action, typed, isDangerous = false, fields, run } = question;
+  const { title, text, preview, action, typed, isDangerous = false, fields, run } = question;
   const dialog = useRef<HTMLDialogElement>(null);
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState<string>();
   const [word, setWord] = useState("");
+  const [isKnown, setKnown] = useState(preview === undefined);
   const isOpen = useRef(true);
   const isEdited = useRef(false);
   useLeaveGuard(() => fields !== undefined && isEdited.current);
@@ -77,6 +80,7 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
       >
         <h2 id="dialog-title">{title}</h2>
         {text !== undefined && <div class="text">{text}</div>}
+        {preview !== undefined && <div class="text">{preview(() => setKnown(true))}</div>}
         <TypedFields>{fields}</TypedFields>
         {typed !== undefined && (
           <label>
@@ -96,7 +100,7 @@ function Dialog({ question, onDone, onClose }: DialogProps) {
           <button
             type="submit"
             class={isDangerous ? "danger" : "main"}
-            disabled={isBusy || (typed !== undefined && word !== typed)}
+            disabled={isBusy || !isKnown || (typed !== undefined && word !== typed)}
           >
             {isBusy ? "…" : action}
           </button>
