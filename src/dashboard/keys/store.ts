@@ -1,4 +1,5 @@
 /** Keys as the pages read, list, write and delete them. */
+import type { ListAnswer, PutAnswer } from "../../server/http/schemas.js";
 import { getJson, inPieces, JSON_HEADERS, runCommand, runCommands, send } from "../parts/api.js";
 import { isText, type KeyName } from "./key-name.js";
 
@@ -64,7 +65,7 @@ export async function writeKey(
     // The document's own text: numbers stay as they are written.
     body: document === undefined ? bytes : `{"value":${document}}`,
   });
-  return ((await response.json()) as { readonly version: number }).version;
+  return ((await response.json()) as PutAnswer).version;
 }
 
 /** Returns how many were there. */
@@ -111,14 +112,6 @@ export interface KeyPage {
   readonly keys: readonly KeyName[];
   /** As folders: what keys begin with, up to the next colon. */
   readonly groups: readonly KeyName[];
-  readonly cursor: string | null;
-}
-
-interface ListAnswer {
-  readonly keys: readonly string[];
-  readonly keysBase64?: readonly string[];
-  readonly prefixes?: readonly string[];
-  readonly prefixesBase64?: readonly string[];
   readonly cursor: string | null;
 }
 

@@ -2,6 +2,7 @@
  * What the pages ask of the node that has served them. Addresses are relative to the page, for a proxy may serve it below
  * another path. The browser itself sends the login.
  */
+import type { ErrorAnswer } from "../../server/http/schemas.js";
 
 const home = (): URL => new URL(".", document.baseURI);
 const TIMEOUT_MS = 15_000;
@@ -21,11 +22,8 @@ export class RequestError extends Error {
   }
 }
 
-interface Refusal {
-  readonly error?: string;
-  readonly code?: string;
-  readonly outcome?: string;
-}
+/** A proxy may refuse, too, and in words of its own. */
+type Refusal = Partial<ErrorAnswer>;
 
 /** Throws `RequestError` for every answer that is none, and for 304. */
 export async function send(path: string, init: RequestInit = {}): Promise<Response> {
@@ -67,7 +65,7 @@ const hasShape = (reply: Reply, ...names: readonly string[]): boolean =>
   names.every((name) => Object.hasOwn(reply, name)) &&
   Object.keys(reply).length === names.length;
 
-export const isRefusal = (reply: Reply): reply is { readonly error: string; readonly code: string } =>
+export const isRefusal = (reply: Reply): reply is Pick<ErrorAnswer, "error" | "code"> =>
   hasShape(reply, "error", "code");
 
 export const isBytes = (reply: Reply): reply is { readonly base64: string } => hasShape(reply, "base64");

@@ -2,22 +2,39 @@
 
 export type Schema = Readonly<Record<string, unknown>>;
 
+/** The JSON that a schema describes, as a type; `unknown` for what takes more than `const`, `type`, `items` and `object`. */
+export type Described<Of> = Of extends { const: infer Value }
+  ? Value
+  : Of extends { type: "array"; items: infer Item }
+    ? readonly Described<Item>[]
+    : Of extends { properties: infer Properties; required: readonly (infer Needed)[] }
+      ? Members<Properties, Needed>
+      : Of extends { type: infer Type }
+        ? Scalar<Type extends readonly (infer Name)[] ? Name : Type>
+        : unknown;
+
+type Members<Properties, Needed> = {
+  readonly [Name in Extract<keyof Properties, Needed>]: Described<Properties[Name]>;
+} & { readonly [Name in Exclude<keyof Properties, Needed>]?: Described<Properties[Name]> };
+
+type Scalars = { string: string; integer: number; number: number; boolean: boolean; null: null };
+type Scalar<Name> = Name extends keyof Scalars ? Scalars[Name] : unknown;
+
 export const text = { type: "string" } as const;
 export const integer = { type: "integer" } as const;
 export const ref = (name: string): Schema => ({ $ref: `${name}#` });
-export const object = (
-  properties: Schema,
-  required: readonly string[] = Object.keys(properties),
-): Schema => ({
-  type: "object",
-  properties,
-  required,
-});
+export const object = <
+  const Properties extends Schema,
+  const Needed extends string = keyof Properties & string,
+>(
+  properties: Properties,
+  required: readonly Needed[] = Object.keys(properties) as Needed[],
+) => ({ type: "object", properties, required }) as const;
 export const withOptional = (schema: Schema, optional: Schema): Schema => ({
   ...schema,
   properties: { ...(schema["properties"] as Schema), ...optional },
 });
-export const status = (word: string): Schema => ({ type: "string", const: word });
+export const status = <Word extends string>(word: Word) => ({ type: "string", const: word }) as const;
 export const json = (description: string, schema: Schema): Schema => ({
   description,
   content: { "application/json": { schema } },

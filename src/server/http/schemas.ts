@@ -1,10 +1,11 @@
 /**
  * What OpenAPI says of each route. For people and generators only: requests are checked by the code that reads
- * them, which says more precisely what is wrong than a schema can.
+ * them, which says more precisely what is wrong than a schema can. The dashboard has the types of answers from here.
  */
 import { isCollection, VALUE_TYPES } from "../../core/value-types.js";
 import { READ_LEVELS, WRITE_LEVELS } from "../../node/protocol/database.js";
 import {
+  type Described,
   errors,
   integer,
   json,
@@ -19,19 +20,19 @@ import {
 
 const COLLECTION_TYPES = VALUE_TYPES.filter(isCollection);
 
+const errorAnswer = object(
+  {
+    error: { ...text, description: "For people" },
+    code: { ...text, description: "For programs; stable", examples: ["NOT_FOUND"] },
+    outcome: { const: "unknown", description: "Present when a write may or may not have happened" },
+  },
+  ["error", "code"],
+);
+export type ErrorAnswer = Described<typeof errorAnswer>;
+
 /** Shared by the routes; each has an `$id` that `ref` names. */
 export const SHARED_SCHEMAS: readonly Schema[] = [
-  {
-    $id: "Error",
-    ...object(
-      {
-        error: { ...text, description: "For people" },
-        code: { ...text, description: "For programs; stable", examples: ["NOT_FOUND"] },
-        outcome: { const: "unknown", description: "Present when a write may or may not have happened" },
-      },
-      ["error", "code"],
-    ),
-  },
+  { $id: "Error", ...errorAnswer },
   {
     $id: "Keyspace",
     ...object(
@@ -126,6 +127,10 @@ export const getKeySchema = (named: boolean): Schema => ({
   },
 });
 
+const updatedAnswer = object({ status: status("updated"), version: integer });
+const createdAnswer = object({ status: status("created"), version: integer });
+export type PutAnswer = Described<typeof updatedAnswer | typeof createdAnswer>;
+
 export const putKeySchema = (named: boolean): Schema => ({
   operationId: idOf("putKey", named),
   summary: "Create or replace a key",
@@ -163,8 +168,8 @@ export const putKeySchema = (named: boolean): Schema => ({
     },
   },
   response: {
-    200: json("Replaced", object({ status: status("updated"), version: integer })),
-    201: json("Created", object({ status: status("created"), version: integer })),
+    200: json("Replaced", updatedAnswer),
+    201: json("Created", createdAnswer),
     ...errors(...WRITE_ERRORS, 409, 413, 415),
   },
 });
@@ -178,6 +183,22 @@ export const deleteKeySchema = (named: boolean): Schema => ({
   headers: optional(ifMatch),
   response: { 200: json("Deleted", object({ status: status("deleted") })), ...errors(...WRITE_ERRORS) },
 });
+
+const listAnswer = object(
+  {
+    keys: { type: "array", items: text },
+    keysBase64: { type: "array", items: text, description: "Present when some keys are not UTF-8" },
+    prefixes: { type: "array", items: text, description: "With `delimiter`: the groups, each with it" },
+    prefixesBase64: {
+      type: "array",
+      items: text,
+      description: "Present when some groups are not UTF-8",
+    },
+    cursor: { type: ["string", "null"], description: "For the next page; null at the end" },
+  },
+  ["keys", "cursor"],
+);
+export type ListAnswer = Described<typeof listAnswer>;
 
 export const listKeysSchema = (named: boolean): Schema => ({
   operationId: idOf("listKeys", named),
@@ -196,23 +217,7 @@ export const listKeysSchema = (named: boolean): Schema => ({
     ...consistencyOfRead,
   }),
   response: {
-    200: json(
-      "A page",
-      object(
-        {
-          keys: { type: "array", items: text },
-          keysBase64: { type: "array", items: text, description: "Present when some keys are not UTF-8" },
-          prefixes: { type: "array", items: text, description: "With `delimiter`: the groups, each with it" },
-          prefixesBase64: {
-            type: "array",
-            items: text,
-            description: "Present when some groups are not UTF-8",
-          },
-          cursor: { type: ["string", "null"], description: "For the next page; null at the end" },
-        },
-        ["keys", "cursor"],
-      ),
-    ),
+    200: json("A page", listAnswer),
     ...errors(...READ_ERRORS),
   },
 });
