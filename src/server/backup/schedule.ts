@@ -1,5 +1,5 @@
 /** Backups that the cluster takes by itself, as all nodes know them: what is wanted, and how it went. */
-import { isAbsolute } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
 
@@ -26,19 +26,43 @@ const EVERY_SECONDS_MAX = 366 * 86_400;
 const KEEP_MAX = 10_000;
 const DIRECTORY_LENGTH_MAX = 1_024;
 
-export const scheduleIn = ({ text }: Pick<SharedDocument, "text">): BackupSchedule | undefined =>
-  text === undefined
-    ? undefined
-    : ((JSON.parse(text) as { schedule?: BackupSchedule }).schedule ?? undefined);
+/** The shared document. */
+interface Stored {
+  readonly schedule?: BackupSchedule;
+  readonly isRetryWanted?: boolean;
+}
 
-/** Undefined: the cluster takes none from now on. Rejects with `MinikeyError`. */
+const storedIn = (text: string | undefined): Stored =>
+  text === undefined ? {} : (JSON.parse(text) as Stored);
+
+export const scheduleIn = ({ text }: Pick<SharedDocument, "text">): BackupSchedule | undefined =>
+  storedIn(text).schedule ?? undefined;
+
+/** The schedule was given again since its last failure, whose cause may be mended: the next try does not wait. */
+export const isRetryWanted = ({ text }: Pick<SharedDocument, "text">): boolean =>
+  storedIn(text).isRetryWanted === true;
+
+/** Undefined when there is none, or one for another directory. */
+function scheduleFor(directory: string, text: string | undefined): BackupSchedule | undefined {
+  const schedule = scheduleIn({ text });
+  return schedule !== undefined && resolve(schedule.directory) === resolve(directory) ? schedule : undefined;
+}
+
+/**
+ * Undefined: the cluster takes none from now on. `last` and `failure` stay as long as the directory is the same.
+ * Rejects with `MinikeyError`.
+ */
 export async function setSchedule(
   document: SharedDocument,
   wanted: Pick<BackupSchedule, "directory" | "everySeconds" | "keep"> | undefined,
 ): Promise<void> {
   const problem = wanted && problemOf(wanted);
   if (problem !== undefined) throw new MinikeyError("BAD_REQUEST", problem);
-  await document.update(async () => JSON.stringify(wanted === undefined ? {} : { schedule: wanted }));
+  await document.update(async (text) => {
+    if (wanted === undefined) return "{}";
+    const schedule = { ...scheduleFor(wanted.directory, text), ...wanted };
+    return JSON.stringify({ schedule, isRetryWanted: schedule.failure !== undefined } satisfies Stored);
+  });
 }
 
 function problemOf({ directory, everySeconds, keep }: BackupSchedule): string | undefined {
@@ -51,16 +75,16 @@ function problemOf({ directory, everySeconds, keep }: BackupSchedule): string | 
   return keep >= 1 && keep <= KEEP_MAX ? undefined : `1 to ${KEEP_MAX} backups can be kept, not ${keep}`;
 }
 
-/** What became of a backup; nothing when the schedule has changed meanwhile. */
+/** What became of a backup; nothing when the schedule has ended meanwhile, or has another directory. */
 export async function noteResult(
   document: SharedDocument,
-  schedule: BackupSchedule,
+  { directory }: Pick<BackupSchedule, "directory">,
   result: Pick<BackupSchedule, "last" | "failure">,
 ): Promise<void> {
   await document.update(async (text) => {
-    const now = scheduleIn({ text });
-    if (now?.directory !== schedule.directory || now.everySeconds !== schedule.everySeconds) return undefined;
+    const now = scheduleFor(directory, text);
+    if (now === undefined) return undefined;
     const { failure: _, ...rest } = now;
-    return JSON.stringify({ schedule: { ...rest, ...result } });
+    return JSON.stringify({ schedule: { ...rest, ...result } } satisfies Stored);
   });
 }

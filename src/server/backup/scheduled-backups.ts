@@ -11,7 +11,7 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { BackupFileWriter } from "./file-blocks.js";
 import { NewFile } from "./new-file.js";
-import { type BackupSchedule, noteResult, scheduleIn } from "./schedule.js";
+import { type BackupSchedule, isRetryWanted, noteResult, scheduleIn } from "./schedule.js";
 
 export interface ScheduledBackupsParts {
   readonly database: Pick<Database, "backups" | "nowMs" | "status">;
@@ -56,7 +56,8 @@ export class ScheduledBackups {
     const { backups, nowMs } = this.#parts.database;
     if (this.#running !== undefined || this.#isStopped || !backups.isKeeper) return;
     const schedule = scheduleIn(backups.schedule);
-    if (schedule === undefined || nowMs() < dueMs(schedule)) return;
+    if (schedule === undefined) return;
+    if (nowMs() < dueMs(schedule) && !isRetryWanted(backups.schedule)) return;
     this.#running = this.#run(schedule).finally(() => {
       this.#running = undefined;
     });

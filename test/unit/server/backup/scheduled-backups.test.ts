@@ -1,11 +1,16 @@
 import assert from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { BackupControl, BackupReading } from "../../../../src/node/protocol/backup-control.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../src/platform/logger.js";
-import { scheduleIn, setSchedule } from "../../../../src/server/backup/schedule.js";
+import {
+  isRetryWanted,
+  noteResult,
+  scheduleIn,
+  setSchedule,
+} from "../../../../src/server/backup/schedule.js";
 import { dueMs, ScheduledBackups } from "../../../../src/server/backup/scheduled-backups.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -43,11 +48,21 @@ test("the node whose turn it is takes a backup, keeps the newest, and says what 
   await waitFor("the failure is known", () => scheduleIn(schedule)?.failure !== undefined);
   assert.match(scheduleIn(schedule)?.failure?.message ?? "", /no such directory/);
 
+  const mended = join(directory, "none");
+  mkdirSync(mended);
+  await setSchedule(schedule, { directory: mended, everySeconds: 60, keep: 2 });
+  await waitFor("the next try has come early", () => scheduleIn(schedule)?.failure === undefined);
+
   await setSchedule(schedule, { directory, everySeconds: 60, keep: 2 });
   await waitFor("a backup is there", () => scheduleIn(schedule)?.last !== undefined);
   assert.equal(scheduleIn(schedule)?.last?.file, join(directory, "minikey-20260102T030405Z.backup"));
-  await waitFor("the oldest is gone", () => readdirSync(directory).length === 3);
-  assert.deepEqual(readdirSync(directory).toSorted(), [old[1], "minikey-20260102T030405Z.backup", "notes"]);
+  await waitFor("the oldest is gone", () => readdirSync(directory).length === 4);
+  assert.deepEqual(readdirSync(directory).toSorted(), [
+    old[1],
+    "minikey-20260102T030405Z.backup",
+    "none",
+    "notes",
+  ]);
 });
 
 test("a node that stops does not wait for a backup that waits for others", async () => {
@@ -101,4 +116,44 @@ test("a schedule that cannot be is refused", async () => {
   assert.deepEqual(scheduleIn(document), wanted);
   await setSchedule(document, undefined);
   assert.equal(scheduleIn(document), undefined);
+});
+
+const HOURLY = { directory: "/b", everySeconds: 3_600, keep: 24 };
+const LAST = { takenAtMs: 1_000, node: "n1", file: "f", sizeBytes: 1, keys: 1 };
+
+test("a schedule keeps its last backup as long as its directory is the same", async () => {
+  const document = new MemoryDocument();
+  await setSchedule(document, HOURLY);
+  await noteResult(document, HOURLY, { last: LAST });
+  for (const wanted of [HOURLY, { ...HOURLY, everySeconds: 60, keep: 2 }, { ...HOURLY, directory: "/b/" }]) {
+    await setSchedule(document, wanted);
+    assert.deepEqual(scheduleIn(document), { ...wanted, last: LAST });
+    assert(!isRetryWanted(document));
+  }
+  await setSchedule(document, { ...HOURLY, directory: "/c" });
+  assert.deepEqual(scheduleIn(document), { ...HOURLY, directory: "/c" });
+});
+
+test("a schedule that is given again after a failure still shows it, and gets one try at once", async () => {
+  const document = new MemoryDocument();
+  const failure = { atMs: 3_601_000, node: "n1", message: "the disk is full" };
+  await setSchedule(document, HOURLY);
+  await noteResult(document, HOURLY, { last: LAST });
+  await noteResult(document, HOURLY, { failure });
+  assert(!isRetryWanted(document));
+  await setSchedule(document, HOURLY);
+  assert.deepEqual(scheduleIn(document), { ...HOURLY, last: LAST, failure });
+  assert(isRetryWanted(document));
+  await noteResult(document, HOURLY, { failure });
+  assert(!isRetryWanted(document));
+});
+
+test("a backup counts when the interval has changed meanwhile, but not for another directory", async () => {
+  const document = new MemoryDocument();
+  await setSchedule(document, { ...HOURLY, directory: "/c" });
+  await noteResult(document, HOURLY, { last: LAST });
+  assert.equal(scheduleIn(document)?.last, undefined);
+  await setSchedule(document, { ...HOURLY, everySeconds: 60 });
+  await noteResult(document, HOURLY, { last: LAST });
+  assert.deepEqual(scheduleIn(document)?.last, LAST);
 });
