@@ -75,16 +75,22 @@ function problemOf({ directory, everySeconds, keep }: BackupSchedule): string | 
   return keep >= 1 && keep <= KEEP_MAX ? undefined : `1 to ${KEEP_MAX} backups can be kept, not ${keep}`;
 }
 
-/** What became of a backup; nothing when the schedule has ended meanwhile, or has another directory. */
+/**
+ * Notes what became of a backup, and returns the schedule as it is by now. Undefined: it has ended meanwhile, or has another
+ * directory, and nothing is noted.
+ */
 export async function noteResult(
   document: SharedDocument,
   { directory }: Pick<BackupSchedule, "directory">,
   result: Pick<BackupSchedule, "last" | "failure">,
-): Promise<void> {
+): Promise<BackupSchedule | undefined> {
+  let now: BackupSchedule | undefined;
   await document.update(async (text) => {
-    const now = scheduleFor(directory, text);
+    now = scheduleFor(directory, text);
     if (now === undefined) return undefined;
     const { failure: _, ...rest } = now;
-    return JSON.stringify({ schedule: { ...rest, ...result } } satisfies Stored);
+    now = { ...rest, ...result };
+    return JSON.stringify({ schedule: now } satisfies Stored);
   });
+  return now;
 }

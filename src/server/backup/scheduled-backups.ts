@@ -66,11 +66,12 @@ export class ScheduledBackups {
   async #run(schedule: BackupSchedule): Promise<void> {
     const { database, logger } = this.#parts;
     const node = database.status().nodeId;
-    const { directory, keep } = schedule;
+    const { directory } = schedule;
     try {
       const last = { ...(await this.#write(directory)), node };
-      await noteResult(database.backups.schedule, schedule, { last });
-      await removeOld(directory, keep, Date.now());
+      // A backup takes long: what is to be kept may have changed since it began.
+      const current = await noteResult(database.backups.schedule, schedule, { last });
+      if (current !== undefined) await removeOld(directory, current.keep, Date.now());
       logger.info("a backup is taken", last);
     } catch (error) {
       if (this.#isStopped) return;

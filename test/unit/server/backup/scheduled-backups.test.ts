@@ -157,3 +157,38 @@ test("a backup counts when the interval has changed meanwhile, but not for anoth
   await noteResult(document, HOURLY, { last: LAST });
   assert.deepEqual(scheduleIn(document)?.last, LAST);
 });
+
+for (const [what, change, filesLeft] of [
+  ["is told to keep more", { keep: 3 }, 3],
+  ["is told to keep fewer", { keep: 1 }, 1],
+  ["is given another directory", { directory: "/elsewhere" }, 4],
+  ["is turned off", undefined, 4],
+] as const) {
+  test(`a schedule that ${what} during a backup leaves ${filesLeft} of 4 files`, async (t) => {
+    const directory = makeTempDir(t);
+    for (const year of [2020, 2021, 2022])
+      writeFileSync(join(directory, `minikey-${year}0101T000000Z.backup`), "");
+    const schedule = new MemoryDocument();
+    const wanted = { directory, everySeconds: 60, keep: 2 };
+    await setSchedule(schedule, wanted);
+    const take = async (): Promise<BackupReading> => {
+      await setSchedule(schedule, change && { ...wanted, ...change });
+      const manifest = { ...EMPTY, takenAtMs: Date.UTC(2026, 0, 1) };
+      return { manifest, next: async () => undefined, close: () => undefined };
+    };
+    const restore = async () => assert.fail("nothing is restored");
+    const clock = new HandClock();
+    const status = () => new MemoryDatabase({ clock }).status();
+    const database = { backups: { schedule, isKeeper: true, take, restore }, nowMs: () => 1, status };
+    let isTaken = false;
+    const info = (): void => {
+      isTaken = true;
+    };
+    const runner = new ScheduledBackups({ database, clock, logger: { ...silentLogger, info } });
+    runner.start();
+    t.after(async () => await runner.stop());
+    clock.advance(1_000);
+    await waitFor("the backup is taken", () => isTaken);
+    assert.equal(readdirSync(directory).length, filesLeft);
+  });
+}
