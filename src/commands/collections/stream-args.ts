@@ -19,6 +19,7 @@ import type { Reply } from "../reply.js";
 import { isWord } from "../spec.js";
 import type { Args } from "../types.js";
 import { spanArg, spanReply } from "./open.js";
+import type { Portion } from "./stream-portion.js";
 
 export const invalidId = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "Invalid stream ID specified as stream command argument");
@@ -83,26 +84,27 @@ export interface EntriesAsked {
   readonly first: StreamId;
   readonly last: StreamId;
   readonly countMax: number;
-  /** No entry follows the one with which their fields have so many bytes. */
-  readonly bytesMax?: number;
+  /** They are added to it, and none follows when it is full. */
+  readonly portion?: Portion;
   readonly direction?: 1 | -1;
 }
 
 /** Calls `onEntry` with the id of each. */
 export function entriesReply(
   stream: Stream,
-  { first, last, countMax, bytesMax = Number.POSITIVE_INFINITY, direction = 1 }: EntriesAsked,
+  { first, last, countMax, portion, direction = 1 }: EntriesAsked,
   onEntry?: (id: StreamId) => void,
 ): Reply[] {
   const entries: Reply[] = [];
   if (countMax === 0) return entries;
-  let sizeBytes = 0;
   for (const walk of stream.entries(first, last, direction)) {
+    if (portion?.isFull === true) break;
     const id = idOf(walk);
-    entries.push(entryReply(id, { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd }));
+    const fields = { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd };
+    entries.push(entryReply(id, fields));
     onEntry?.(id);
-    sizeBytes += walk.valueEnd - walk.valueStart;
-    if (entries.length === countMax || sizeBytes >= bytesMax) break;
+    portion?.add(fields);
+    if (entries.length === countMax) break;
   }
   return entries;
 }

@@ -4,7 +4,7 @@
  */
 import { type EditableStream, plus, type Stream } from "../../collections/stream.js";
 import { ID_MIN, idText, largerId, parseId, type StreamId } from "../../collections/stream-id.js";
-import type { Consumer, Group } from "../../collections/stream-layout.js";
+import type { Consumer, Group, Pending } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type Int64, parseInt64 } from "../../core/int64.js";
 import { syntaxError } from "../errors.js";
@@ -14,7 +14,9 @@ import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countArg, isOption } from "./count-args.js";
 import { readStream, StreamEdit, spanArg, spanReply } from "./open.js";
+import { checkReplyBytes } from "./reply-size.js";
 import { boundArg, entryReply, idArg, shownArg } from "./stream-args.js";
+import { PORTION_ENTRIES, Portion } from "./stream-portion.js";
 
 const GROUP = 2;
 const CONSUMER = 3;
@@ -104,6 +106,15 @@ interface ClaimTerms {
   readonly isForced?: boolean;
 }
 
+/** Of an entry that is in the stream. `old`: undefined when no consumer has it. */
+function mayClaim(
+  { idleMsMin, isForced = false }: ClaimTerms,
+  old: Pending | undefined,
+  nowMs: number,
+): boolean {
+  return old === undefined ? isForced : idleMsMin === 0 || nowMs - old.deliveredMs >= idleMsMin;
+}
+
 /** One consumer that takes over entries of its group. */
 class Claim {
   readonly #before: Stream;
@@ -114,6 +125,8 @@ class Claim {
   readonly #nowMs: number;
   readonly #terms: ClaimTerms;
   readonly claimed: Reply[] = [];
+  /** Of what is claimed. */
+  readonly portion = new Portion();
 
   constructor(edit: StreamEdit, before: Stream, group: Group, args: Args, nowMs: number, terms: ClaimTerms) {
     const name = spanArg(args, CONSUMER);
@@ -129,15 +142,14 @@ class Claim {
 
   /** Takes an entry over, if the terms allow it. Returns false when it is not in the stream any more: then nobody has it. */
   take(id: StreamId): boolean {
-    const { idleMsMin, deliveredMs, deliveries, onlyIds, isForced = false } = this.#terms;
+    const { deliveredMs, deliveries, onlyIds } = this.#terms;
     const old = this.#stream.pending(this.#group, id);
     const fields = this.#before.entry(id);
     if (fields === undefined) {
       if (old !== undefined) this.#stream.removePending(this.#group, id, old);
       return false;
     }
-    if (old === undefined && !isForced) return true;
-    if (old !== undefined && idleMsMin > 0 && this.#nowMs - old.deliveredMs < idleMsMin) return true;
+    if (!mayClaim(this.#terms, old, this.#nowMs)) return true;
     const before = old?.deliveries ?? 1;
     const pending = {
       consumer: this.#consumer.number,
@@ -146,6 +158,7 @@ class Claim {
     };
     this.#stream.putPending(this.#group, id, pending, old);
     this.claimed.push(onlyIds ? idText(id) : entryReply(id, fields));
+    this.portion.add(onlyIds ? undefined : fields);
     return true;
   }
 
@@ -224,10 +237,26 @@ function parseClaim(args: Args, nowMs: number): ClaimAsked {
   return { ids, terms: { idleMsMin, deliveredMs, deliveries, onlyIds, isForced }, lastId };
 }
 
+/** XCLAIM has no cursor with which to give a part: it refuses, before the stream is changed. */
+function checkClaimSize(stream: Stream, group: Group, { ids, terms }: ClaimAsked, nowMs: number): void {
+  if (terms.onlyIds) return;
+  let count = 0;
+  let sizeBytes = 0;
+  for (const id of ids) {
+    const fields = mayClaim(terms, stream.pending(group, id), nowMs) ? stream.entry(id) : undefined;
+    if (fields === undefined) continue;
+    count += 1;
+    sizeBytes += fields.end - fields.start;
+    checkReplyBytes(count, sizeBytes);
+  }
+}
+
 function claim(view: KeyValueView, args: Args): Reply {
   const { edit, before, group } = openGroup(view, args);
   const { nowMs } = view;
-  const { ids, terms, lastId } = parseClaim(args, nowMs);
+  const asked = parseClaim(args, nowMs);
+  checkClaimSize(before, group, asked, nowMs);
+  const { ids, terms, lastId } = asked;
   edit.stream.putGroup(spanArg(args, GROUP), { ...group, lastId: largerId(group.lastId, lastId) });
   const taker = new Claim(edit, before, group, args, nowMs, terms);
   for (const id of ids) taker.take(id);
@@ -257,7 +286,7 @@ function parseAutoClaim(args: Args) {
     } else if (isWord(args, i, "JUSTID")) onlyIds = true;
     else throw syntaxError();
   }
-  return { idleMsMin, first, countMax, onlyIds };
+  return { idleMsMin, first, countMax: Math.min(countMax, PORTION_ENTRIES), onlyIds };
 }
 
 function claimIdle(view: KeyValueView, args: Args): Reply {
@@ -269,7 +298,7 @@ function claimIdle(view: KeyValueView, args: Args): Reply {
   let attempts = countMax * ATTEMPTS;
   let next = ID_MIN;
   for (const { id } of before.pendingFrom(group, first)) {
-    if (attempts === 0 || taker.claimed.length + deleted.length === countMax) {
+    if (attempts === 0 || taker.portion.isFull || taker.claimed.length + deleted.length === countMax) {
       next = id;
       break;
     }

@@ -18,6 +18,7 @@ import { isOption } from "./count-args.js";
 import { readStream, StreamEdit, spanArg } from "./open.js";
 import { entriesReply, entryReply, idArg, shownArg } from "./stream-args.js";
 import { StreamExtent } from "./stream-extent.js";
+import { Portion } from "./stream-portion.js";
 
 /** Keys follow the word STREAMS, and then an id for each. */
 const streamKeys = (earliest: number): KeyPositions => ({
@@ -120,9 +121,6 @@ function read(view: KeyValueView, args: Args): Reply {
 
 /** Stands for `>`, what no consumer of the group has got yet, as in Redis. */
 const NEW_ONES = ID_MAX;
-/** What a consumer gets of one stream at a time: every replica makes the reply, and keeps it for a while. */
-const PORTION_ENTRIES = 100_000;
-const PORTION_BYTES = 8 * 1024 * 1024;
 
 function checkGroup(view: KeyValueView, args: Args, i: number, groupAt: number): void {
   if (readStream(view, args.key(i))?.group(spanArg(args, groupAt)) !== undefined) return;
@@ -150,27 +148,32 @@ interface Reader {
   readonly group: Group;
   readonly consumer: Consumer;
   readonly nowMs: number;
+  /** Shared by all streams of the command. */
+  readonly portion: Portion;
 }
 
-/** What the consumer has got already, and has yet to acknowledge: it counts as delivered once more. */
+/**
+ * What the consumer has got already, and has yet to acknowledge: it counts as delivered once more. Undefined when the portion
+ * has room for none of it: no entries would say that nothing is pending.
+ */
 function readAgain(
-  { before, stream, group, consumer, nowMs }: Reader,
+  { before, stream, group, consumer, nowMs, portion }: Reader,
   after: StreamId,
   countMax: number,
-): Reply {
+): Reply | undefined {
   const entries: Reply[] = [];
-  let sizeBytes = 0;
   for (const { id, pending } of before.pendingFrom(group, nextId(after) ?? ID_MAX, consumer)) {
+    if (portion.isFull) return entries.length === 0 ? undefined : entries;
     const fields = before.entry(id);
+    portion.add(fields);
     // An entry that was deleted meanwhile has no fields.
     if (fields === undefined) entries.push([idText(id), NO_LIST]);
     else {
       entries.push(entryReply(id, fields));
-      sizeBytes += fields.end - fields.start;
       const again = { ...pending, deliveredMs: nowMs, deliveries: plus(pending.deliveries, 1) };
       stream.putPending(group, id, again, pending);
     }
-    if (entries.length === countMax || sizeBytes >= PORTION_BYTES) break;
+    if (entries.length === countMax) break;
   }
   return entries;
 }
@@ -181,14 +184,14 @@ interface NewOnes {
   readonly needsNoAck: boolean;
 }
 
-/** Undefined when there are none. */
+/** Undefined when there are none, or the portion is full. */
 function readNew(reader: Reader, { name, countMax, needsNoAck }: NewOnes): Reply | undefined {
-  const { before, stream, group, consumer, nowMs } = reader;
+  const { before, stream, group, consumer, nowMs, portion } = reader;
   const first = nextId(group.lastId);
   if (first === undefined) return undefined;
   const extent = new StreamExtent(before);
   let { lastId, entriesRead } = group;
-  const asked = { first, last: ID_MAX, countMax, bytesMax: PORTION_BYTES };
+  const asked = { first, last: ID_MAX, countMax, portion };
   const entries = entriesReply(before, asked, (id) => {
     entriesRead = extent.readWith({ entriesRead, lastId }, id);
     lastId = id;
@@ -203,14 +206,14 @@ function readNew(reader: Reader, { name, countMax, needsNoAck }: NewOnes): Reply
 }
 
 function readGroup(view: KeyValueView, args: Args): Reply {
-  const { countMax: wanted, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
-  const countMax = Math.min(wanted, PORTION_ENTRIES);
+  const { countMax, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
   const after = Array.from({ length: streams }, (_, i) => {
     checkGroup(view, args, first + i, groupAt);
     return groupAfterArg(args, first + streams + i);
   });
   const [name, consumerName] = [spanArg(args, groupAt), spanArg(args, groupAt + 1)];
   const { nowMs } = view;
+  const portion = new Portion();
   const found: StreamEntries[] = [];
   for (const [i, id] of after.entries()) {
     const key = args.key(first + i);
@@ -221,7 +224,7 @@ function readGroup(view: KeyValueView, args: Args): Reply {
     const known = before.consumer(group, consumerName);
     if (known === undefined) view.noteStreamEvent?.(key, "xgroup-createconsumer");
     const consumer = known ?? stream.createConsumer(group, consumerName, nowMs);
-    const reader = { before, stream, group, consumer, nowMs };
+    const reader = { before, stream, group, consumer, nowMs, portion };
     const isNew = compareIds(id, NEW_ONES) === 0;
     const entries = isNew ? readNew(reader, { name, countMax, needsNoAck }) : readAgain(reader, id, countMax);
     const isActive = isNew && entries !== undefined && !needsNoAck;

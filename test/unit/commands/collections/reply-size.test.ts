@@ -5,6 +5,7 @@ import { itemsAt } from "../../../../src/commands/collections/random-items.js";
 import { ProtocolReply, type Reply } from "../../../../src/commands/reply.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { execute } from "../../../../src/server/execute.js";
+import { plain } from "../../../support/commands.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 
@@ -66,4 +67,57 @@ test("a consumer gets a long stream in portions, and all of it", async () => {
   const counts: number[] = [];
   for (const id of [">", ">", ">", ">", "0", "9-0", "18-0"]) counts.push(await countFrom(id));
   assert.deepEqual(counts, [9, 9, 2, 0, 9, 9, 2]);
+});
+
+type Entries = readonly (readonly [id: string, fields: unknown])[];
+
+/** Streams with a group `g`, and so many entries of 1 MB each. Returns what runs a command, given as one text. */
+async function withStreams(lengths: Readonly<Record<string, number>>) {
+  const run = newClient();
+  for (const [key, length] of Object.entries(lengths)) {
+    await run("XGROUP", "CREATE", key, "g", "0", "MKSTREAM");
+    for (let i = 1; i <= length; i += 1) await run("XADD", key, `${i}-0`, "f", "x".repeat(1_000_000));
+  }
+  return async <T>(text: string): Promise<T> => plain(await run(...text.split(" "))) as T;
+}
+
+test("the streams of one XREADGROUP share a portion, and what does not fit comes later", async () => {
+  const run = await withStreams({ a: 6, b: 6, c: 6, d: 0 });
+  const counts = async (rest: string): Promise<string> => {
+    const streams = await run<[string, Entries][] | null>(`XREADGROUP GROUP g c ${rest}`);
+    return (streams ?? []).map(([key, entries]) => `${key}:${entries.length}`).join(" ");
+  };
+  assert.equal(await counts("STREAMS a b c > > >"), "a:6 b:3");
+  assert.equal(await counts("STREAMS a b c > > >"), "b:3 c:6");
+  assert.equal(await counts("STREAMS a b c > > >"), "");
+  // No entries would say that nothing is pending: that is so of d, and not of c.
+  assert.equal(await counts("STREAMS a b c d 0 0 0 0"), "a:6 b:3 d:0");
+  assert.equal(await counts("COUNT 2 STREAMS a b c 0 0 0"), "a:2 b:2 c:2");
+  for (const key of ["a", "b", "c"]) await run(`XGROUP SETID ${key} g 0`);
+  assert.equal(await counts("NOACK STREAMS a b c > > >"), "a:6 b:3");
+  assert.equal(await counts("NOACK STREAMS a b c > > >"), "b:3 c:6");
+});
+
+test("XAUTOCLAIM takes a portion, and its cursor says where to go on", async () => {
+  const run = await withStreams({ s: 12 });
+  for (let i = 0; i < 2; i += 1) await run("XREADGROUP GROUP g old STREAMS s >");
+  const claim = async (rest: string) => {
+    const [next, claimed] = await run<[string, Entries]>(`XAUTOCLAIM s g new 0 ${rest}`);
+    return [next, claimed.length];
+  };
+  assert.deepEqual(await claim("0"), ["10-0", 9]);
+  assert.deepEqual(await claim("10-0"), ["0-0", 3]);
+  assert.deepEqual(await claim("0 JUSTID"), ["0-0", 12]);
+});
+
+test("XCLAIM refuses what is too long for a reply, and changes nothing", async () => {
+  const run = await withStreams({ s: 2 });
+  await run("XREADGROUP GROUP g old STREAMS s >");
+  const ids = `${"1-0 ".repeat(68)}2-0`;
+  const groups = async () => [await run("XINFO GROUPS s"), await run("XPENDING s g - + 10")];
+  const before = await groups();
+  await assert.rejects(run(`XCLAIM s g new 0 ${ids} LASTID 9-0`), TOO_MUCH);
+  assert.deepEqual(await groups(), before);
+  assert.deepEqual(await run(`XCLAIM s g new 60000 ${ids}`), []);
+  assert.equal((await run<string[]>(`XCLAIM s g new 0 ${ids} JUSTID`)).length, 69);
 });

@@ -1,0 +1,24 @@
+/**
+ * What one command delivers to a consumer, of all its streams together. Every replica makes the reply and keeps it for a
+ * while, and what was delivered in a reply that is too long to be sent would be lost.
+ */
+import type { Span } from "../../collections/node.js";
+
+export const PORTION_ENTRIES = 100_000;
+const PORTION_BYTES = 8 * 1024 * 1024;
+
+/** The entry that fills it is part of it: so there is room for one of any size. */
+export class Portion {
+  #entries = 0;
+  #sizeBytes = 0;
+
+  get isFull(): boolean {
+    return this.#entries >= PORTION_ENTRIES || this.#sizeBytes >= PORTION_BYTES;
+  }
+
+  /** One entry; without `fields` when only its id is given. */
+  add(fields?: Span): void {
+    this.#entries += 1;
+    if (fields !== undefined) this.#sizeBytes += fields.end - fields.start;
+  }
+}
