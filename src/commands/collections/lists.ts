@@ -12,7 +12,7 @@ import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removeAt } from "./positions.js";
-import { checkReplySize } from "./reply-size.js";
+import { checkItemCount, checkReplySize } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
@@ -59,6 +59,7 @@ function popFrom({ before, tree }: TreeEdit, end: End, count: number): Slice[] {
   assert(before !== undefined, "there is a list to pop from");
   const { size } = before;
   const popped = Math.min(count, size);
+  checkItemCount(popped);
   const taken = end === "LEFT" ? elements(before, 0, popped) : elements(before, size - 1, popped, -1);
   checkReplySize(taken);
   if (end === "LEFT") tree.removeRange(0, popped);

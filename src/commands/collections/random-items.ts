@@ -3,21 +3,19 @@ import { MinikeyError } from "../../core/errors.js";
 import { nextRandom } from "../random-key.js";
 import { numberArg } from "../spec.js";
 import type { Args } from "../types.js";
-
-/** As many answers with repetitions as one command may have. */
-const REPEATED_MAX = 1_000_000;
+import { checkItemCount, REPLY_ITEMS_MAX } from "./reply-size.js";
 
 /** Argument i: so many different items, or, when it is negative, so many that may be the same. */
 export function randomCountArg(args: Args, i: number): number {
   const count = numberArg(args, i);
-  if (count >= -REPEATED_MAX) return count;
+  if (count >= -REPLY_ITEMS_MAX) return count;
   throw new MinikeyError(
     "OUT_OF_RANGE",
-    `value is out of range, value must between -${REPEATED_MAX} and 2^63 - 1`,
+    `value is out of range, value must between -${REPLY_ITEMS_MAX} and 2^63 - 1`,
   );
 }
 
-/** Positions below `size`; different ones, in order, unless `count` is negative. */
+/** Positions below `size`; different ones, in order, unless `count` is negative. Throws `VALUE_TOO_LARGE` for too many. */
 export function choosePositions(size: number, count: number, seed: number): readonly number[] {
   let state = seed;
   const below = (bound: number): number => {
@@ -26,6 +24,7 @@ export function choosePositions(size: number, count: number, seed: number): read
   };
   if (size === 0) return [];
   if (count < 0) return Array.from({ length: -count }, () => below(size));
+  checkItemCount(Math.min(count, size));
   if (count >= size) return Array.from({ length: size }, (_, i) => i);
   // Floyd's: each step adds one that is not there.
   const chosen = new Set<number>();
@@ -38,8 +37,6 @@ export function choosePositions(size: number, count: number, seed: number): read
 
 /** An item that is chosen again is not read again: each reading may copy its page. */
 export function itemsAt<Item>(positions: readonly number[], read: (position: number) => Item): Item[] {
-  // So many are all different, and would be too many for a map.
-  if (positions.length > REPEATED_MAX) return positions.map((position) => read(position));
   const known = new Map<number, Item>();
   return positions.map((position) => {
     const item = known.get(position) ?? read(position);

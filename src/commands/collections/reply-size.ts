@@ -5,6 +5,17 @@ import { valueBytesOf } from "../reply-encoding.js";
 
 const MIB = 1024 * 1024;
 const REPLY_BYTES_MAX = 64 * MIB;
+/** Every replica makes an object for each. */
+export const REPLY_ITEMS_MAX = 1_000_000;
+
+/** Of the items that a command would pop or draw, before any is read. Throws `VALUE_TOO_LARGE`. */
+export function checkItemCount(count: number): void {
+  if (count <= REPLY_ITEMS_MAX) return;
+  throw new MinikeyError(
+    "VALUE_TOO_LARGE",
+    `a command pops or draws at most ${REPLY_ITEMS_MAX} items: ask for fewer`,
+  );
+}
 
 /** Throws `VALUE_TOO_LARGE`: to be called before anything is saved. */
 export function checkReplySize(items: readonly Reply[]): void {

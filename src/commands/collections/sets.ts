@@ -16,6 +16,7 @@ import { removeAt } from "./positions.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
+import { checkUnionSize } from "./union-size.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
 
@@ -159,15 +160,15 @@ const subtract: Combine = ([first, ...others], countMax) =>
     : filterMembers(first, countMax, (member) => !others.some((set) => hasMember(set, member)));
 
 const unite: Combine = (sets, countMax) => {
+  const present = sets.filter((set) => set !== undefined);
+  checkUnionSize(present);
   const seen = new Set<Key>();
-  return sets
-    .filter((set) => set !== undefined)
-    .flatMap((set) =>
-      filterMembers(set, countMax, ({ bytes, start, end }) => {
-        const { size } = seen;
-        return seen.add(bytes.latin1Slice(start, end)).size > size;
-      }),
-    );
+  return present.flatMap((set) =>
+    filterMembers(set, countMax, ({ bytes, start, end }) => {
+      const { size } = seen;
+      return seen.add(bytes.latin1Slice(start, end)).size > size;
+    }),
+  );
 };
 
 const answer =

@@ -14,6 +14,7 @@ import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { readSortedSet, readTree } from "./open.js";
 import { membersIn, type Scored } from "./sorted-set-ranges.js";
 import { memberReply, pairReply, popMembers, scoredReply, storeMembers } from "./sorted-sets.js";
+import { checkUnionSize } from "./union-size.js";
 
 type Operation = "union" | "intersection" | "difference";
 
@@ -124,6 +125,7 @@ const bySize = (sources: readonly Weighed[]): readonly Weighed[] =>
   sources.toSorted((a, b) => a.source.size - b.source.size);
 
 function union(sources: readonly Weighed[], aggregate: Aggregate): readonly Scored[] {
+  checkUnionSize(sources.map(({ source }) => source));
   const scores = new Map<Key, number>();
   for (const { source, weight } of bySize(sources)) {
     for (const { member, score } of source.members()) {

@@ -13,7 +13,7 @@ import { type CollectionFields, collectionCommand, randomCommand } from "./comma
 import { countArg } from "./count-args.js";
 import { readSortedSet, SortedSetEdit, spanArg } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
-import { checkReplySize } from "./reply-size.js";
+import { checkItemCount, checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanSortedSet } from "./scan-items.js";
 import {
   limited,
@@ -181,6 +181,7 @@ export function popMembers(
   const range = isHighest
     ? { from: Math.max(0, size - count), to: size }
     : { from: 0, to: Math.min(count, size) };
+  checkItemCount(range.to - range.from);
   const popped = membersIn(set, range, isHighest);
   checkReplySize(popped.map(memberReply));
   const edit = new SortedSetEdit(view, key);

@@ -1,6 +1,7 @@
 /** Commands whose count asks for more than one reply should hold. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Tree } from "../../../../src/collections/tree.js";
 import { itemsAt } from "../../../../src/commands/collections/random-items.js";
 import { ProtocolReply, type Reply } from "../../../../src/commands/reply.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
@@ -121,3 +122,40 @@ test("XCLAIM refuses what is too long for a reply, and changes nothing", async (
   assert.deepEqual(await run(`XCLAIM s g new 60000 ${ids}`), []);
   assert.equal((await run<string[]>(`XCLAIM s g new 0 ${ids} JUSTID`)).length, 69);
 });
+
+/** A list, set, sorted set and hash of two items each. */
+async function withCollections(): Promise<(text: string) => Promise<Reply>> {
+  const run = newClient();
+  for (const text of ["RPUSH l a b", "SADD s a b", "ZADD z 1 a 2 b", "HSET h a 1 b 2"])
+    await run(...text.split(" "));
+  return (text) => run(...text.split(" "));
+}
+
+for (const text of [
+  "SPOP s 17000000",
+  "SPOP s 1000001",
+  "SRANDMEMBER s 1000001",
+  "HRANDFIELD h 1000001",
+  "ZRANDMEMBER z 1000001",
+  "LPOP l 1000001",
+  "LMPOP 1 l RIGHT COUNT 1000001",
+  "ZPOPMAX z 1000001",
+  "ZMPOP 1 z MIN COUNT 1000001",
+]) {
+  test(`${text} is refused for a collection that has so many, and takes all of a small one`, async (t) => {
+    const run = await withCollections();
+    const size = t.mock.getter(Tree.prototype, "size", () => 20_000_000);
+    await assert.rejects(run(text), { code: "VALUE_TOO_LARGE", message: /at most 1000000 items/ });
+    size.mock.restore();
+    const items = [plain(await run(text))].flat(3).filter((item) => item === "a" || item === "b");
+    assert.deepEqual(items.toSorted(), ["a", "b"]);
+  });
+}
+
+for (const text of ["SUNION s s", "SUNIONSTORE s s s", "ZUNION 2 z s", "ZUNIONSTORE z 2 z s"]) {
+  test(`${text} is refused for more members than a Set or a Map holds`, async (t) => {
+    const run = await withCollections();
+    t.mock.getter(Tree.prototype, "size", () => 9_000_000);
+    await assert.rejects(run(text), { code: "VALUE_TOO_LARGE", message: /at most 16000000 members/ });
+  });
+}
