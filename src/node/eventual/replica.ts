@@ -237,10 +237,12 @@ export class EventualReplica implements CommandReplica {
   /** A read of what was written here so far, on disk or not: answered once all that it may come of is. */
   readWritten(spec: CommandSpec, args: Args, done: WriteDone): number {
     this.#writeView.nowMs = this.#host.nowMs();
-    return this.#answerUnwritten(
-      this.#isClosed ? nodeStopping() : runCommand(spec, this.#writeView, args),
-      done,
-    );
+    const reply = this.#isClosed ? nodeStopping() : runCommand(spec, this.#writeView, args);
+    return this.#answerUnwritten(reply, (outcome, number) => {
+      // That is said of the writes that it waited for: a read changes nothing.
+      const isUnknown = outcome instanceof MinikeyError && outcome.outcome === "unknown";
+      done(isUnknown ? nodeStopping() : outcome, number);
+    });
   }
 
   /**

@@ -498,6 +498,16 @@ test("a replica that is closed answers what is under way as unknown, and refuses
   assert.equal(lone.written.length, 0);
 });
 
+test("a read behind a write that is under way is refused when the replica is closed, and is never unknown", async () => {
+  const lone = await started(A);
+  lone.write("SET", "a", "1");
+  lone.replicas.flush();
+  const replies: unknown[] = [];
+  lone.replica.readWritten(specOf(["GET"]), makeArgs(["GET", "a"]), (reply) => replies.push(reply));
+  await lone.replicas.remove(lone.replica.group);
+  assert.deepEqual(replies.map(codeOf), ["STOPPING"]);
+});
+
 test("a replica that came with an empty disk is incomplete until it is told otherwise, also after a restart", async () => {
   const lone = await started(A, new World(1), { isFounder: false });
   assert.equal(lone.replica.isComplete, false);
