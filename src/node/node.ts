@@ -293,7 +293,7 @@ export class MinikeyNode implements Database {
     });
     this.#abandoned = new AbandonedTransactions({
       ...{ clock, logger, groups: this.#groups, commits: this.#coordinator.transactions.commits },
-      isConnected: (node) => node === this.#self || transport.isUp(node),
+      ...{ self: this.#self, transport },
     });
     this.backups = new Backups({
       ...{ ...parts, ...options, self: this.#self, versions, groups: this.#groups, requests: this.#requests },

@@ -41,7 +41,7 @@ export interface PeerMessagesParts {
   readonly latches: Pick<Latches, "onFrame" | "onDown">;
   readonly reports: Reports;
   readonly checkpoints: Checkpoints;
-  readonly abandoned: Pick<AbandonedTransactions, "onDown">;
+  readonly abandoned: Pick<AbandonedTransactions, "onDown" | "onHeard">;
   readonly membership: Pick<Membership, "isGivenUp" | "onQuestion">;
   /** Nothing that is said is heard any more. */
   readonly isStopped: () => boolean;
@@ -57,6 +57,7 @@ export class PeerMessages implements TransportEvents {
   onFrame(from: NodeId, bytes: Bytes): void {
     const { peerRegistry, eventual, requests, logger, membership, isStopped } = this.#parts;
     if (isStopped() || membership.isGivenUp(from)) return;
+    this.#parts.abandoned.onHeard(from);
     try {
       const frame = decodeFrame(bytes);
       if (frame.type === "note") this.#onNote(from, frame.text);

@@ -2,20 +2,25 @@
  * Finishes transactions whose coordinator is gone: their locks are in everybody's way.
  *
  * A coordinator counts as gone from the moment that its connection to this node breaks, for what it has begun until
- * then, and after a while in any case: it may hang, or have been lost before this node saw the transaction. What this
- * node began before its last start, it finishes itself: when all nodes die together, nobody else knows. One that
- * lives all the same does no harm and comes to none: a partition that is asked for its vote first votes no for good,
- * and the coordinator tries again.
+ * then; while nothing at all has come from it for over a second; and after a while in any case: it may have been
+ * restarted before this node saw the transaction. What this node began before its last start, it finishes itself: when
+ * all nodes die together, nobody else knows. One that lives all the same does no harm and comes to none: a partition
+ * that is asked for its vote first votes no for good, and the coordinator tries again.
  */
 import { type GroupId, META_GROUP, type NodeId, nodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
+import type { Transport } from "../../ports/transport.js";
 import { coordinatorOf, type TransactionId, type Transactions } from "../partition/transactions.js";
 import type { Groups } from "../replication/groups.js";
 import type { TransactionCommits } from "./transaction-commits.js";
 
 /** Open for so long, a transaction's coordinator is taken for gone. */
 const ABANDONED_AFTER_MS = 4_000;
+/** Every node reports twice a second. Who waits for the locks has 2.5 s, and may need a fail-over, too. */
+const SILENT_MS_MAX = 1_200;
+/** Between two runs. More than that was not spent listening: this node stood still itself. */
+const STEP_MS_MAX = 500;
 /** Until the next try, when not all partitions could be asked or told. */
 const RETRY_AFTER_MS = 1_000;
 /** Finished at once by one node. */
@@ -25,7 +30,12 @@ const FINISHING_MAX = 64;
 interface Open {
   readonly seenMs: number;
   readonly isOwn: boolean;
+  readonly coordinator: NodeId;
   isLost: boolean;
+  /** Of its coordinator, since the transaction was seen. */
+  silentMs: number;
+  /** Of a frame that the coordinator was sending at the last run. */
+  arrivedBytes: number;
   triedMs: number;
 }
 
@@ -34,12 +44,16 @@ export interface AbandonedParts {
   readonly commits: TransactionCommits;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly isConnected: (node: NodeId) => boolean;
+  readonly self: NodeId;
+  readonly transport: Pick<Transport, "isUp" | "arrivedBytes">;
 }
 
 export class AbandonedTransactions {
   readonly #parts: AbandonedParts;
   readonly #open = new Map<TransactionId, Open>();
+  /** Since the last run. */
+  readonly #heard = new Set<NodeId>();
+  #ranMs = 0;
   #finishing = 0;
 
   constructor(parts: AbandonedParts) {
@@ -50,6 +64,7 @@ export class AbandonedTransactions {
   run(): void {
     const { groups, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
+    this.#noteSilences(nowMs);
     const ids = new Set<TransactionId>();
     for (const group of groups.all()) {
       if (group.id === META_GROUP) continue;
@@ -60,6 +75,25 @@ export class AbandonedTransactions {
       }
     }
     for (const id of this.#open.keys()) if (!ids.has(id)) this.#open.delete(id);
+  }
+
+  /** A frame of any kind has come from the node. */
+  onHeard(node: NodeId): void {
+    if (this.#open.size > 0) this.#heard.add(node);
+  }
+
+  #noteSilences(nowMs: number): void {
+    const { self, transport } = this.#parts;
+    const listenedMs = Math.min(nowMs - this.#ranMs, STEP_MS_MAX);
+    this.#ranMs = nowMs;
+    for (const open of this.#open.values()) {
+      if (open.coordinator === self) continue;
+      const arrivedBytes = transport.arrivedBytes(open.coordinator);
+      const isHeard = this.#heard.has(open.coordinator) || arrivedBytes !== open.arrivedBytes;
+      open.silentMs = isHeard ? 0 : open.silentMs + listenedMs;
+      open.arrivedBytes = arrivedBytes;
+    }
+    this.#heard.clear();
   }
 
   /** The connection to a node broke. Replicas note that, too: one of them may be the next leader. */
@@ -76,15 +110,18 @@ export class AbandonedTransactions {
   #see(id: TransactionId, nowMs: number): Open {
     const known = this.#open.get(id);
     if (known !== undefined) return known;
-    const isOwn = this.#parts.commits.isOfEarlierLife(id);
-    const isLost = isOwn || !this.#parts.isConnected(nodeId(coordinatorOf(id).name));
-    const open = { seenMs: nowMs, isOwn, isLost, triedMs: Number.NEGATIVE_INFINITY };
+    const { commits, self, transport } = this.#parts;
+    const coordinator = nodeId(coordinatorOf(id).name);
+    const isOwn = commits.isOfEarlierLife(id);
+    const isLost = isOwn || (coordinator !== self && !transport.isUp(coordinator));
+    const triedMs = Number.NEGATIVE_INFINITY;
+    const open = { seenMs: nowMs, isOwn, coordinator, isLost, silentMs: 0, arrivedBytes: 0, triedMs };
     this.#open.set(id, open);
     return open;
   }
 
-  #isDue({ seenMs, isLost, triedMs }: Open, nowMs: number): boolean {
-    const isAbandoned = isLost || nowMs - seenMs > ABANDONED_AFTER_MS;
+  #isDue({ seenMs, isLost, silentMs, triedMs }: Open, nowMs: number): boolean {
+    const isAbandoned = isLost || silentMs > SILENT_MS_MAX || nowMs - seenMs > ABANDONED_AFTER_MS;
     return isAbandoned && nowMs - triedMs > RETRY_AFTER_MS && this.#finishing < FINISHING_MAX;
   }
 

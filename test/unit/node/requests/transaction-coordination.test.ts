@@ -90,6 +90,38 @@ test("who meets the lock of a coordinator that has died waits for a moment, and 
   }
 });
 
+test("who meets the lock of a coordinator that has fallen silent is not refused either", async () => {
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const cluster = await startedCluster({ seed, requestTimeoutMs: 2_500 });
+    const [coordinator, other] = cluster.nodes;
+    const [a, b] = keysApart(3, 2);
+    cluster.submissions.submit(coordinator, ["MSET", a, "new", b, "new"], newContext(), () => undefined);
+    await until(cluster, "a key is held", () => lockedKeys(cluster).length > 0);
+    coordinator.process?.pause();
+    const answers: unknown[] = [];
+    for (const key of [a, b]) {
+      cluster.submissions.submit(other, ["SET", key, "mine"], newContext(), (reply) => answers.push(reply));
+    }
+    await until(cluster, "both are answered", () => answers.length === 2);
+    assert.deepEqual(answers, ["OK", "OK"], `seed ${seed}`);
+  }
+});
+
+test("a coordinator that is heard from keeps its slow transaction, also after a pause of who holds a part", async () => {
+  const { cluster, nodes, a, b } = await startedApart(1, 20_000);
+  const [coordinator, second, third] = nodes;
+  cluster.world.network.stall(coordinator.id, third.id);
+  cluster.submissions.submit(coordinator, ["MSET", a, "new", b, "new"], newContext(), () => undefined);
+  await until(cluster, "a part is prepared", () => lockedKeys(cluster).length > 0);
+  const open = openTransactions(cluster);
+  await pass(cluster, 1_500);
+  second.process?.pause();
+  await pass(cluster, 1_500);
+  second.process?.resume();
+  await pass(cluster, 500);
+  assert.deepEqual(openTransactions(cluster), open);
+});
+
 test("after all nodes have died at once, nobody waits for what was under way then", async () => {
   for (const nodes of [1, 3]) {
     for (let seed = 1; seed <= 6; seed += 1) {
