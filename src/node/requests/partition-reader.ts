@@ -9,7 +9,7 @@
  * the purge is a part of, and shows the key.
  *
  * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
- * may be at any time: but before a later write of its own connection is applied.
+ * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.
  */
 
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -26,6 +26,7 @@ import type { ReadGuarantee } from "../protocol/levels.js";
 import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import { KeptReplies } from "./kept-replies.js";
 import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
 import { ReadBatch } from "./read-batch.js";
 import type { ReplyBudget } from "./reply-budget.js";
@@ -52,7 +53,7 @@ export interface ReaderHost {
   purge(group: GroupId, args: Args, keyPosition: number, done: (reply: Reply) => void): void;
 }
 
-/** Waits until reads of a context are answered that came before it. */
+/** Waits until reads of a context are carried out that came before it. */
 interface Follower {
   readonly context: RequestContext;
   /** By batch, how many reads that had when the follower came. */
@@ -84,6 +85,7 @@ export class PartitionReader implements BatchPlaces {
   /** Asked for, or waiting to be. */
   #asked: ReadBatch[] = [];
   #open = 0;
+  readonly #kept: KeptReplies;
   #followers: Follower[] = [];
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
@@ -91,11 +93,12 @@ export class PartitionReader implements BatchPlaces {
   constructor(group: GroupId, host: ReaderHost) {
     this.group = group;
     this.#host = host;
+    this.#kept = new KeptReplies(host.replyBudget);
   }
 
   /** Reads not answered yet. */
   get pending(): number {
-    return this.#open;
+    return this.#open + this.#kept.count;
   }
 
   submit(
@@ -136,7 +139,7 @@ export class PartitionReader implements BatchPlaces {
     batch.add(spec, args, sink, context, this.writes, behind);
   }
 
-  /** Calls `run` once all reads that the context has asked for here so far are answered. */
+  /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */
   afterReadsOf(context: RequestContext, run: () => void): void {
     const counts = new Map<ReadBatch, number>();
     let open = 0;
@@ -279,7 +282,8 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     const reply = replica.machine.read(spec, this.#args, 0);
-    if (replyBudget.mayAnswer(reply) || this.#isOvertaken(batch, i)) this.#answer(batch, i, reply);
+    if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
+    else if (this.#isOvertaken(batch, i)) this.#answer(batch, i, reply, "later");
     else this.#putOff(batch, i);
   }
 
@@ -407,6 +411,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** Everything unanswered is answered. */
   close(refusal: MinikeyError): void {
+    this.#kept.answerAll();
     if (this.#gathering !== undefined) this.#asked.push(this.#gathering);
     this.#gathering = undefined;
     for (const batch of [...this.#asked]) {
@@ -550,11 +555,12 @@ export class PartitionReader implements BatchPlaces {
     }
   }
 
-  #answer(batch: ReadBatch, i: number, reply: Reply): void {
+  #answer(batch: ReadBatch, i: number, reply: Reply, when: "now" | "later" = "now"): void {
     const read = batch.take(i);
     if (read === undefined) return;
     this.#open -= 1;
-    answer(read.sink, read.context, "read", reply);
+    if (when === "now") answer(read.sink, read.context, "read", reply);
+    else this.#kept.answerLater(read.sink, read.context, reply);
     if (this.#followers.length > 0) this.#tellFollowers(batch, i);
   }
 

@@ -16,6 +16,8 @@ const READ_BYTES_MAX = 8 * 1024 * 1024;
 const LARGE_BYTES = 4 * 1024;
 
 export class ReplyBudget {
+  /** Of answers that are read and wait for their turn (kept-replies.ts). */
+  keptBytes = 0;
   readonly #atNextTurn: (run: () => void) => void;
   /** Read in this turn, of large answers. */
   #readBytes = 0;

@@ -428,8 +428,8 @@ test("a read that only waits for its turn is not refused with others of its batc
   assert.deepEqual(large, [[MEGABYTE], [MEGABYTE]]);
 });
 
-test("a read that is put off is carried out before the next write of its connection", async () => {
-  const { host, order, answered } = await withLargeReads(3);
+test("a read that is put off is carried out before the next write of its connection, and answered in its turn", async () => {
+  const { replica, host, order, answered } = await withLargeReads(3);
   const { reader } = host;
   reader.writes.given = 2;
   reader.writes.onSent(7, 1, 1, 2);
@@ -439,10 +439,19 @@ test("a read that is put off is carried out before the next write of its connect
   assert.equal(answered(), 1);
   order.noteWrite(GROUP, 2);
   reader.beforeCommand(1);
-  assert.equal(answered(), 3);
   reader.leave(2, true);
-  assert.equal(host.reader.pending, 0);
+  const write = batchOf({
+    session: 5,
+    sequence: 3,
+    commands: [["SET", "large", "y".repeat(MEGABYTE.length)]],
+  });
+  replica.append(1, { index: 2, term: 1 }, [commandEntry(3, write)], 3);
+  await replica.pass();
+  assert.deepEqual([answered(), reader.pending], [1, 2]);
   host.nextTurn();
+  assert.equal(answered(), 2);
+  host.nextTurn();
+  assert.deepEqual([answered(), reader.pending], [3, 0]);
 });
 
 test("a read that is put off and then meets a lock waits for its end, at its place among the writes", async () => {
