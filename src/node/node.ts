@@ -186,7 +186,7 @@ export class MinikeyNode implements Database {
       random,
       transport,
       requestTimeoutMs: options.requestTimeoutMs,
-      ...{ valueBytesMax: options.valueBytesMax, scripts: parts.scripts },
+      ...{ valueBytesMax: options.valueBytesMax, scripts: parts.scripts, versions },
       replica: (group) => this.#groups.serving(group),
       applyingReplica: (group) => this.#groups.applying(group),
       replicas: () => this.#groups.all(),

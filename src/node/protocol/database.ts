@@ -45,6 +45,10 @@ export interface RequestContext {
 
 /** Gets exactly one reply; errors are replies too (`MinikeyError`). `Slice`s in it are valid during the call only. */
 export interface ReplySink {
+  /** Of a read that is asked for without its context: whose it is. Reads of one owner take their turns in order. */
+  readonly owner?: object;
+  /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */
+  readonly isAbandoned?: boolean;
   onReply(reply: Reply): void;
 }
 

@@ -28,6 +28,8 @@ export const COLLECTIONS = 7;
 export const TRANSACTIONS = 7;
 /** The setting `notify-keyspace-events`: an earlier node would publish nothing for the partitions that it leads. */
 export const NOTIFICATIONS = 7;
+/** Forwarded reads that are answered in parts: an earlier node would wait 400 ms before it asks for the next. */
+export const PARTIAL_READS = 7;
 
 export interface LogVersionsHost {
   readonly self: NodeId;

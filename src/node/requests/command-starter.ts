@@ -113,7 +113,7 @@ export class CommandStarter {
   #startWithoutPlace({ spec, args, partition, kind, route, context, sink }: PlacedCommand): void {
     const onReply = (reply: Reply) => answer(sink, context, kind, reply);
     const group = groupIn(route.keyspace, partition);
-    this.#requests.read(group, spec, args, route.guarantee, { onReply }, undefined);
+    this.#requests.read(group, spec, args, route.guarantee, { onReply, owner: context }, undefined);
   }
 
   /** It comes after the writes before it. What follows need not wait, unless it is about the same slots. */
@@ -138,7 +138,7 @@ export class CommandStarter {
       else if (place === -1) this.#coordinator.run(spec, kept, now, onReply);
       else {
         const group = groupIn(now.keyspace, place);
-        this.#requests.read(group, spec, kept, now.guarantee, { onReply }, undefined);
+        this.#requests.read(group, spec, kept, now.guarantee, { onReply, owner: context }, undefined);
       }
     };
     this.#takeovers.whenOver(route, () => this.#requests.afterWrites(order, route.guarantee, read));

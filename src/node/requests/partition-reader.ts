@@ -12,8 +12,6 @@
  * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.
  */
 
-import { ByteWriter } from "../../codec/byte-writer.js";
-import { encodeCommand } from "../../commands/encoding.js";
 import type { Reply } from "../../commands/reply.js";
 import { type Args, Args as ArgsClass, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
@@ -26,6 +24,7 @@ import type { ReadGuarantee } from "../protocol/levels.js";
 import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import { ForwardedReads } from "./forwarded-reads.js";
 import { KeptReplies } from "./kept-replies.js";
 import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
 import { ReadBatch } from "./read-batch.js";
@@ -86,6 +85,10 @@ export class PartitionReader implements BatchPlaces {
   #asked: ReadBatch[] = [];
   #open = 0;
   readonly #kept: KeptReplies;
+  /** By owner, the latest request to another node whose answer it was given: that to an earlier one may show less. */
+  readonly #shownBy = new WeakMap<object, number>();
+  /** Such an answer was not taken: all is asked for again, in order, once the oldest batch is done. */
+  #isOutOfOrder = false;
   #followers: Follower[] = [];
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
@@ -297,6 +300,11 @@ export class PartitionReader implements BatchPlaces {
 
   #readLate(batch: ReadBatch, i: number): void {
     if (!batch.late.delete(i)) return;
+    if (batch.sinks[i]?.isAbandoned === true) {
+      this.#answer(batch, i, null);
+      this.#forgetIfDone(batch);
+      return;
+    }
     const replica = this.#host.replica(this.group);
     const isHere = replica !== undefined && !replica.isInstalling;
     if (isHere && this.#tryRead(batch, i, replica.machine, this.#host.nowMs())) {
@@ -330,36 +338,49 @@ export class PartitionReader implements BatchPlaces {
     }
   }
 
-  /** Another node has carried out the reads of `request`; without replies: it could not. */
+  /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
   onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
-    const batch = this.#asked.find((asked) => asked.request === request);
-    if (batch === undefined) return;
-    if (replies === undefined) {
+    const batch = this.#asked.find((asked) => asked.forwarded?.isAsked(request) === true);
+    if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
+    if (replies === undefined || replies.length === 0) {
       this.#askLater(batch, "unreachable");
       return;
     }
-    const count = Math.min(replies.length, batch.requested.length);
-    const waiting = this.#contextsBefore(batch);
-    for (let next = 0; next < count; next += 1) {
-      const i = batch.requested[next];
-      const context = batch.contexts[i];
-      if (context !== undefined && waiting.has(context)) continue;
+    const { forwarded } = batch;
+    const waiting = batch.ownersAhead(this.#asked);
+    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
+    reads.forEach((i, next) => {
+      if (batch.sinks[i] === undefined) return;
+      const owner = batch.ownerOf(i);
+      if (waiting.has(owner) || request < (this.#shownBy.get(owner) ?? 0)) {
+        this.#isOutOfOrder = true;
+        return;
+      }
+      this.#shownBy.set(owner, request);
       this.#answer(batch, i, this.#isOvertaken(batch, i) ? refusalError("unreachable") : replies[next]);
-    }
-    if (batch.open > 0) this.#askLater(batch, "unreachable");
-    else this.#forgetIfDone(batch);
+    });
+    if (forwarded.isInParts) this.#extendDeadlines(batch);
+    if (batch.open === 0) this.#onForwardedDone(batch);
+    else if (forwarded.isInParts) this.#ask(batch);
+    else this.#askLater(batch, "unreachable");
   }
 
-  /** Whose reads from before `batch` are open: these will show more than those of `batch` that were carried out. */
-  #contextsBefore(batch: ReadBatch): ReadonlySet<RequestContext> {
-    const contexts = new Set<RequestContext>();
-    for (const earlier of this.#asked) {
-      if (earlier === batch) break;
-      earlier.contexts.forEach((context, i) => {
-        if (context !== undefined && earlier.sinks[i] !== undefined) contexts.add(context);
-      });
+  /** Repeats one by one would each be behind a newer request, whose answer could not be taken either, without end. */
+  #onForwardedDone(batch: ReadBatch): void {
+    const isFirst = this.#asked[0] === batch;
+    this.#forgetIfDone(batch);
+    if (!isFirst || !this.#isOutOfOrder) return;
+    this.#isOutOfOrder = false;
+    for (const later of this.#asked.filter(({ forwarded }) => forwarded !== undefined)) {
+      later.forwarded?.forgetRequests();
+      this.#ask(later);
     }
-    return contexts;
+  }
+
+  /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
+  #extendDeadlines(batch: ReadBatch): void {
+    const deadlineMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
+    for (const each of this.#asked.slice(this.#asked.indexOf(batch))) each.deadlineMs = deadlineMs;
   }
 
   // --- When other partitions have taken over from this one (docs/adr/0024) ---
@@ -429,6 +450,8 @@ export class PartitionReader implements BatchPlaces {
       if (sending !== "sent" && batch.open > 0) this.#askLater(batch, sending);
       return;
     }
+    // What is read here from now on may show more than an answer that is on its way.
+    batch.forwarded = undefined;
     if (batch.guarantee === "stale") {
       this.#run(batch, replica);
       return;
@@ -454,21 +477,24 @@ export class PartitionReader implements BatchPlaces {
   }
 
   #askOther(batch: ReadBatch): Sending {
-    const commands = new ByteWriter(batch.bytes.length + 64);
-    batch.requested = [];
+    batch.forwarded ??= new ForwardedReads();
+    const { forwarded } = batch;
+    // Megabytes are not fetched in vain, while short answers are worth a try.
+    const waiting = batch.ownersAhead(forwarded.isInParts ? this.#asked : []);
+    const open: number[] = [];
     for (let i = 0; i < batch.sinks.length; i += 1) {
       if (this.#isOvertaken(batch, i)) this.#answer(batch, i, refusalError("unreachable"));
       if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
-      batch.load(i, this.#args);
-      encodeCommand(commands, batch.specs[i].opcode, this.#args);
-      batch.requested.push(i);
+      if (!waiting.has(batch.ownerOf(i))) open.push(i);
     }
-    if (batch.requested.length === 0) {
+    if (open.length === 0) {
       this.#forgetIfDone(batch);
       return "unreachable";
     }
-    batch.request = this.#host.newRequest(this);
-    return this.#host.sendReads(this.group, batch.request, batch.guarantee, commands.toBytes());
+    const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
+    const request = this.#host.newRequest(this);
+    forwarded.onAsked(request, reads);
+    return this.#host.sendReads(this.group, request, batch.guarantee, batch.encode(reads, this.#args));
   }
 
   /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */
@@ -491,21 +517,6 @@ export class PartitionReader implements BatchPlaces {
     this.#host.wakeReaderAfter(this, retryMs + 1);
   }
 
-  /** The first arguments of the commands from the i-th on: as a rule their keys. */
-  #prefetch(batch: ReadBatch, i: number, machine: PartitionMachine): void {
-    const spans = this.#spans;
-    const end = Math.min(i + PREFETCH_KEYS_MAX, batch.sinks.length);
-    let count = 0;
-    for (let next = i; next < end; next += 1) {
-      const first = batch.firsts[next] + 2;
-      if (first === batch.firsts[next + 1]) continue;
-      spans[2 * count] = batch.offsets[first];
-      spans[2 * count + 1] = batch.offsets[first + 1];
-      count += 1;
-    }
-    machine.prefetch(batch.bytes.bytes, spans, 0, count);
-  }
-
   #run(batch: ReadBatch, replica: GroupReplica): void {
     const { machine } = replica;
     const { replyBudget } = this.#host;
@@ -516,7 +527,7 @@ export class PartitionReader implements BatchPlaces {
     batch.isPurged = false;
     let isBlocked = false;
     for (let i = 0; i < batch.sinks.length; i += 1) {
-      if (i % PREFETCH_KEYS_MAX === 0) this.#prefetch(batch, i, machine);
+      if (i % PREFETCH_KEYS_MAX === 0) batch.prefetch(i, machine, this.#spans);
       // One that is to see a write waits for that: it is carried out here soon.
       if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;
       if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);

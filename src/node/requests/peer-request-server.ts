@@ -4,6 +4,7 @@
  */
 
 import type { Reply } from "../../commands/reply.js";
+import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { Args, type CommandSpec } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
@@ -14,9 +15,11 @@ import { retainReply } from "../partition/retain-reply.js";
 import type { ReplySink } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import { encodeReadResultFrame, encodeWriteResultFrame, type PeerFrame } from "../protocol/peer-frames.js";
+import { type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
 import { MOVED } from "./moved-commands.js";
 import { checkPeerBatch, decodePeerReads } from "./peer-commands.js";
 import { Proposals, type ProposalsHost } from "./proposals.js";
+import { ANSWERED_BYTES_MAX } from "./reply-budget.js";
 
 /** Sessions of other nodes remembered at most; a forgotten one is learnt again with its next batch. */
 const ORIGINS_MAX = 4096;
@@ -24,6 +27,7 @@ const ORIGINS_MAX = 4096;
 export interface PeerRequestServerHost {
   readonly transport: Transport;
   readonly proposals: Proposals;
+  readonly versions: Pick<LogVersions, "unawareOf">;
   readonly writeSpecOf: ProposalsHost["writeSpecOf"];
   specOf(opcode: number): CommandSpec | undefined;
   /** Whether reads of the group can be carried out here. */
@@ -72,7 +76,10 @@ export class PeerRequestServer {
     this.#host.transport.send(origin, encodeWriteResultFrame(group, session, sequence, status, replies));
   }
 
-  /** Throws `MinikeyError` for anything but reads. */
+  /**
+   * Answers the first reads, as many as make a megabyte: the node that asks comes back for the rest (forwarded-reads.ts).
+   * It also does when the answer is lost, as in a full queue. Throws `MinikeyError` for anything but reads.
+   */
   onRead(from: NodeId, frame: Extract<PeerFrame, { type: "read" }>): void {
     const { group, request } = frame;
     const send = (replies: readonly Reply[] | undefined) => {
@@ -83,18 +90,79 @@ export class PeerRequestServer {
       return;
     }
     const commands = decodePeerReads(frame.commands, (opcode) => this.#host.specOf(opcode));
-    const replies: Reply[] = Array.from({ length: commands.length }, () => null);
-    let open = commands.length;
-    let isMoved = false;
-    commands.forEach(({ spec, args }, i) => {
-      const onReply = (reply: Reply) => {
-        // Whoever asks will hear of the new partitions as well.
-        if (reply === MOVED) isMoved = true;
-        replies[i] = retainReply(reply);
-        open -= 1;
-        if (open === 0) send(isMoved ? undefined : replies);
-      };
-      this.#host.read(group, spec, args, frame.guarantee, { onReply });
-    });
+    const answer = new ReadAnswer(commands.length, () => this.#takesParts(from), send);
+    for (let i = 0; i < commands.length && !answer.isSent; i += 1) {
+      const { spec, args } = commands[i];
+      this.#host.read(group, spec, args, frame.guarantee, new ReadSink(answer, i));
+    }
+  }
+
+  #takesParts(node: NodeId): boolean {
+    return !this.#host.versions.unawareOf(PARTIAL_READS).includes(node);
+  }
+}
+
+/** Gathers the replies to one request, and sends them when the first ones are all, or enough. */
+class ReadAnswer {
+  isSent = false;
+  readonly #replies: (Reply | undefined)[];
+  readonly #mayBePartial: () => boolean;
+  readonly #send: (replies: readonly Reply[] | undefined) => void;
+  /** The replies from the first on, without a gap. */
+  readonly #ready: Reply[] = [];
+  #readyBytes = 0;
+
+  constructor(
+    count: number,
+    mayBePartial: () => boolean,
+    send: (replies: readonly Reply[] | undefined) => void,
+  ) {
+    this.#replies = Array.from({ length: count }, () => undefined);
+    this.#mayBePartial = mayBePartial;
+    this.#send = send;
+  }
+
+  onReply(i: number, reply: Reply): void {
+    if (this.isSent) return;
+    if (reply === MOVED) {
+      // Whoever asks will hear of the new partitions as well.
+      this.#finish(undefined);
+      return;
+    }
+    const [replies, ready] = [this.#replies, this.#ready];
+    replies[i] = retainReply(reply);
+    for (let next = replies[ready.length]; next !== undefined; next = replies[ready.length]) {
+      ready.push(next);
+      this.#readyBytes += valueBytesOf(next);
+      const isFull = this.#readyBytes >= ANSWERED_BYTES_MAX && this.#mayBePartial();
+      if (isFull || ready.length === replies.length) {
+        this.#finish(ready);
+        return;
+      }
+    }
+  }
+
+  #finish(replies: readonly Reply[] | undefined): void {
+    this.isSent = true;
+    this.#send(replies);
+  }
+}
+
+/** The reads of a request have one owner: they take their turns in order, and what is too much is not read. */
+class ReadSink implements ReplySink {
+  readonly owner: ReadAnswer;
+  readonly #index: number;
+
+  constructor(answer: ReadAnswer, index: number) {
+    this.owner = answer;
+    this.#index = index;
+  }
+
+  get isAbandoned(): boolean {
+    return this.owner.isSent;
+  }
+
+  onReply(reply: Reply): void {
+    this.owner.onReply(this.#index, reply);
   }
 }

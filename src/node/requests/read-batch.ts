@@ -1,14 +1,19 @@
 /** The reads that one partition is asked for in one turn. Arguments lie one after the other in one buffer. */
 import { ByteWriter } from "../../codec/byte-writer.js";
+import { encodeCommand } from "../../commands/encoding.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
+import type { Bytes } from "../../core/bytes.js";
+import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
+import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import type { Refusal } from "../protocol/refusal.js";
+import type { ForwardedReads } from "./forwarded-reads.js";
 import type { WritePlaces } from "./write-places.js";
 
 export class ReadBatch {
   readonly guarantee: ReadGuarantee;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly bytes = new ByteWriter(1024);
   readonly offsets: number[] = [];
   readonly specs: CommandSpec[] = [];
@@ -39,9 +44,8 @@ export class ReadBatch {
   /** How often a transaction's lock was in its way. */
   lockedTimes = 0;
   askedMs = 0;
-  request = 0;
-  /** The reads that `request` asks for, in order; some may have been answered since. */
-  requested: number[] = [];
+  /** While another node is asked. */
+  forwarded: ForwardedReads | undefined;
   /** Purges under way, and whether one has been answered since the last try. */
   purging = 0;
   isPurged = false;
@@ -82,9 +86,45 @@ export class ReadBatch {
     }
   }
 
+  /** These commands, for another node. `args` is scratch space. */
+  encode(reads: readonly number[], args: Args): Bytes {
+    const commands = new ByteWriter(1024);
+    for (const i of reads) {
+      this.load(i, args);
+      encodeCommand(commands, this.specs[i].opcode, args);
+    }
+    return commands.toBytes();
+  }
+
+  /** The first arguments of the commands from the i-th on: as a rule their keys. `spans` is scratch space. */
+  prefetch(i: number, machine: PartitionMachine, spans: number[]): void {
+    const end = Math.min(i + PREFETCH_KEYS_MAX, this.sinks.length);
+    let count = 0;
+    for (let next = i; next < end; next += 1) {
+      const first = this.firsts[next] + 2;
+      if (first === this.firsts[next + 1]) continue;
+      spans[2 * count] = this.offsets[first];
+      spans[2 * count + 1] = this.offsets[first + 1];
+      count += 1;
+    }
+    machine.prefetch(this.bytes.bytes, spans, 0, count);
+  }
+
+  /** Who has open reads in the batches before this one: these will show more than what was read for it so far. */
+  ownersAhead(batches: readonly ReadBatch[]): ReadonlySet<object> {
+    const owners = new Set<object>();
+    for (const earlier of batches) {
+      if (earlier === this) break;
+      earlier.sinks.forEach((sink, i) => {
+        if (sink !== undefined) owners.add(earlier.ownerOf(i));
+      });
+    }
+    return owners;
+  }
+
   /** Of a read that is not answered: whose share of a turn its answer takes. */
   ownerOf(i: number): object {
-    return this.contexts[i] ?? (this.sinks[i] as ReplySink);
+    return this.contexts[i] ?? this.sinks[i]?.owner ?? (this.sinks[i] as ReplySink);
   }
 
   take(i: number): { sink: ReplySink; context: RequestContext | undefined } | undefined {

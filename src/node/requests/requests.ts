@@ -32,13 +32,13 @@ import { MOVED } from "./moved-commands.js";
 import { PartitionReader, type ReaderHost } from "./partition-reader.js";
 import { PartitionWriter, type WriterHost } from "./partition-writer.js";
 import { PausedWrites } from "./paused-writes.js";
-import { PeerRequestServer } from "./peer-request-server.js";
+import { PeerRequestServer, type PeerRequestServerHost } from "./peer-request-server.js";
 import { Proposals, type ProposalsHost } from "./proposals.js";
 import { ReplyBudget } from "./reply-budget.js";
 import type { TurnWork } from "./turn-work.js";
 
 /** What the requests need of their node. */
-export interface RequestsHost extends ProposalsHost {
+export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost, "versions"> {
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;
@@ -112,7 +112,7 @@ export class Requests implements WriterHost, ReaderHost {
     this.handover = new Handover(this.#writers, this.#readers);
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
-      transport: host.transport,
+      ...{ transport: host.transport, versions: host.versions },
       proposals: this.#proposals,
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),

@@ -209,9 +209,10 @@ test("without a replica another node is asked, and again when its answer does no
       [2, ["a"]],
     ],
   );
-  host.reader.onRemoteResult(1, [bytesReply("late")]);
-  assert.deepEqual(answers, [], "an answer to an older question is not taken");
-  host.reader.onRemoteResult(2, [bytesReply("1")]);
+  host.reader.onRemoteResult(1, [new MinikeyError("NO_QUORUM", "no leader")]);
+  assert.deepEqual(answers, [], "a refusal of an older question is not taken");
+  host.reader.onRemoteResult(1, [bytesReply("1")]);
+  host.reader.onRemoteResult(2, [bytesReply("2")]);
   assert.deepEqual(answers, ["1"]);
 });
 
@@ -564,6 +565,21 @@ test("another node's answer is not taken where an earlier read of the connection
   host.at(11);
   host.reader.onRemoteResult(2, [bytesReply("1")]);
   assert.deepEqual([first, second], [["1"], ["1"]]);
+});
+
+test("an answer is not taken that may be older than what the connection was shown of a later part", () => {
+  const host = new ScriptedHost();
+  const context: RequestContext = { keyspace: keyspaceId(0), readLevel: "default", writeLevel: "default" };
+  for (const key of ["a", "b"]) host.get(key, "linearizable", context);
+  host.reader.flush();
+  const last = host.get("c", "linearizable", context);
+  host.reader.flush();
+  host.reader.onRemoteResult(1, [bytesReply("a")]);
+  host.reader.onRemoteResult(3, [bytesReply("b")]);
+  host.reader.onRemoteResult(2, [bytesReply("older than b")]);
+  host.at(11);
+  host.reader.onRemoteResult(4, [bytesReply("c")]);
+  assert.deepEqual(last, ["c"]);
 });
 
 test("when other partitions take over, a read stays while a later write of its connection was carried out here", async () => {
