@@ -153,8 +153,8 @@ const OTHERS: readonly Mutant[] = [
     name: "read-passed-on-is-stale",
     mistake: "A read that another node asks for is answered from what is here, as it is asked for often.",
     file: "src/node/requests/peer-request-server.ts",
-    text: "this.#host.read(group, spec, args, frame.guarantee, new ReadSink(answer, i));",
-    replacement: 'this.#host.read(group, spec, args, "stale", new ReadSink(answer, i));',
+    text: "this.#host.read(group, spec, args, frame.guarantee, new ReadSink(owner, answer, i));",
+    replacement: 'this.#host.read(group, spec, args, "stale", new ReadSink(owner, answer, i));',
     attack: ANY,
   },
   {

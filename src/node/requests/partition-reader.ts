@@ -27,7 +27,7 @@ import type { GroupReplica } from "../replication/group-replica.js";
 import { ForwardedReads } from "./forwarded-reads.js";
 import { KeptReplies } from "./kept-replies.js";
 import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
-import { ReadBatch } from "./read-batch.js";
+import { awaits, ReadBatch } from "./read-batch.js";
 import type { ReplyBudget } from "./reply-budget.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
 
@@ -87,8 +87,6 @@ export class PartitionReader implements BatchPlaces {
   readonly #kept: KeptReplies;
   /** By owner, the latest request to another node whose answer it was given: that to an earlier one may show less. */
   readonly #shownBy = new WeakMap<object, number>();
-  /** Such an answer was not taken: all is asked for again, in order, once the oldest batch is done. */
-  #isOutOfOrder = false;
   #followers: Follower[] = [];
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
@@ -318,11 +316,11 @@ export class PartitionReader implements BatchPlaces {
 
   // --- Reads by ReadIndex ---
 
-  /** What another node was asked may be lost: with a leader that died, or a connection. */
+  /** What another node was asked may be lost, with a leader or a connection; answered late, it may show more than the next. */
   onLeaderFound(): void {
     const replica = this.#host.replica(this.group);
     if (replica !== undefined && !replica.isInstalling) this.sweep();
-    else for (const batch of [...this.#asked]) this.#ask(batch);
+    else this.#askAgainFrom(0);
   }
 
   /** From time to time: deadlines, and confirmations that never came. */
@@ -347,33 +345,31 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     const { forwarded } = batch;
-    const waiting = batch.ownersAhead(this.#asked);
+    const ahead = batch.ownersAhead(this.#asked);
     const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
-    reads.forEach((i, next) => {
-      if (batch.sinks[i] === undefined) return;
+    let [isHeldBack, isTooOld] = [false, false];
+    for (const [next, i] of reads.entries()) {
+      if (batch.sinks[i] === undefined) continue;
       const owner = batch.ownerOf(i);
-      if (waiting.has(owner) || request < (this.#shownBy.get(owner) ?? 0)) {
-        this.#isOutOfOrder = true;
-        return;
+      if (awaits(ahead.get(owner))) isHeldBack = true;
+      else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
+      else {
+        this.#shownBy.set(owner, request);
+        this.#answer(batch, i, this.#isOvertaken(batch, i) ? refusalError("unreachable") : replies[next]);
       }
-      this.#shownBy.set(owner, request);
-      this.#answer(batch, i, this.#isOvertaken(batch, i) ? refusalError("unreachable") : replies[next]);
-    });
+    }
     if (forwarded.isInParts) this.#extendDeadlines(batch);
-    if (batch.open === 0) this.#onForwardedDone(batch);
+    if (batch.open === 0) this.#forgetIfDone(batch);
+    else if (isTooOld) this.#askAgainFrom(this.#asked.indexOf(batch));
     else if (forwarded.isInParts) this.#ask(batch);
-    else this.#askLater(batch, "unreachable");
+    else if (!isHeldBack) this.#askLater(batch, "unreachable");
   }
 
-  /** Repeats one by one would each be behind a newer request, whose answer could not be taken either, without end. */
-  #onForwardedDone(batch: ReadBatch): void {
-    const isFirst = this.#asked[0] === batch;
-    this.#forgetIfDone(batch);
-    if (!isFirst || !this.#isOutOfOrder) return;
-    this.#isOutOfOrder = false;
-    for (const later of this.#asked.filter(({ forwarded }) => forwarded !== undefined)) {
-      later.forwarded?.forgetRequests();
-      this.#ask(later);
+  /** All at once, in order: repeats one by one would each be behind a newer request, whose answer could not be taken either. */
+  #askAgainFrom(first: number): void {
+    for (const batch of this.#asked.slice(first)) {
+      batch.forwarded?.forgetRequests();
+      if (batch.open > 0) this.#ask(batch);
     }
   }
 
@@ -437,6 +433,7 @@ export class PartitionReader implements BatchPlaces {
     this.#gathering = undefined;
     for (const batch of [...this.#asked]) {
       batch.late.clear();
+      batch.isAwaited = false;
       this.#expire(batch, refusal);
     }
   }
@@ -480,16 +477,18 @@ export class PartitionReader implements BatchPlaces {
     batch.forwarded ??= new ForwardedReads();
     const { forwarded } = batch;
     // Megabytes are not fetched in vain, while short answers are worth a try.
-    const waiting = batch.ownersAhead(forwarded.isInParts ? this.#asked : []);
+    const ahead = batch.ownersAhead(forwarded.isInParts ? this.#asked : []);
     const open: number[] = [];
+    let isHeldBack = false;
     for (let i = 0; i < batch.sinks.length; i += 1) {
       if (this.#isOvertaken(batch, i)) this.#answer(batch, i, refusalError("unreachable"));
       if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
-      if (!waiting.has(batch.ownerOf(i))) open.push(i);
+      if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
+      else open.push(i);
     }
     if (open.length === 0) {
       this.#forgetIfDone(batch);
-      return "unreachable";
+      return isHeldBack ? "sent" : "unreachable";
     }
     const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
     const request = this.#host.newRequest(this);
@@ -586,6 +585,8 @@ export class PartitionReader implements BatchPlaces {
   #forgetIfDone(batch: ReadBatch): void {
     if (batch.open > 0) return;
     const at = this.#asked.indexOf(batch);
-    if (at >= 0) this.#asked.splice(at, 1);
+    if (at < 0) return;
+    this.#asked.splice(at, 1);
+    if (batch.isAwaited) this.#askAgainFrom(at);
   }
 }

@@ -39,6 +39,8 @@ export class PeerRequestServer {
   readonly #host: PeerRequestServerHost;
   /** Which node a session belongs to: where the results go. */
   readonly #originOfSession = new Map<number, NodeId>();
+  /** The reads of a node have one owner, and so take their turns in order: those of one connection are among them. */
+  readonly #owners = new Map<NodeId, object>();
 
   constructor(host: PeerRequestServerHost) {
     this.#host = host;
@@ -91,9 +93,11 @@ export class PeerRequestServer {
     }
     const commands = decodePeerReads(frame.commands, (opcode) => this.#host.specOf(opcode));
     const answer = new ReadAnswer(commands.length, () => this.#takesParts(from), send);
+    const owner = this.#owners.get(from) ?? {};
+    this.#owners.set(from, owner);
     for (let i = 0; i < commands.length && !answer.isSent; i += 1) {
       const { spec, args } = commands[i];
-      this.#host.read(group, spec, args, frame.guarantee, new ReadSink(answer, i));
+      this.#host.read(group, spec, args, frame.guarantee, new ReadSink(owner, answer, i));
     }
   }
 
@@ -148,21 +152,23 @@ class ReadAnswer {
   }
 }
 
-/** The reads of a request have one owner: they take their turns in order, and what is too much is not read. */
+/** Of one read of a request: what is too much for the answer is not read. */
 class ReadSink implements ReplySink {
-  readonly owner: ReadAnswer;
+  readonly owner: object;
+  readonly #answer: ReadAnswer;
   readonly #index: number;
 
-  constructor(answer: ReadAnswer, index: number) {
-    this.owner = answer;
+  constructor(owner: object, answer: ReadAnswer, index: number) {
+    this.owner = owner;
+    this.#answer = answer;
     this.#index = index;
   }
 
   get isAbandoned(): boolean {
-    return this.owner.isSent;
+    return this.#answer.isSent;
   }
 
   onReply(reply: Reply): void {
-    this.owner.onReply(this.#index, reply);
+    this.#answer.onReply(this.#index, reply);
   }
 }

@@ -11,6 +11,12 @@ import type { Refusal } from "../protocol/refusal.js";
 import type { ForwardedReads } from "./forwarded-reads.js";
 import type { WritePlaces } from "./write-places.js";
 
+/** Whether there is an earlier batch to wait for; if so, it is told. */
+export function awaits(earlier: ReadBatch | undefined): boolean {
+  if (earlier !== undefined) earlier.isAwaited = true;
+  return earlier !== undefined;
+}
+
 export class ReadBatch {
   readonly guarantee: ReadGuarantee;
   deadlineMs: number;
@@ -46,6 +52,8 @@ export class ReadBatch {
   askedMs = 0;
   /** While another node is asked. */
   forwarded: ForwardedReads | undefined;
+  /** Reads of later batches are held back for it, and are asked for again when it is done. */
+  isAwaited = false;
   /** Purges under way, and whether one has been answered since the last try. */
   purging = 0;
   isPurged = false;
@@ -110,13 +118,13 @@ export class ReadBatch {
     machine.prefetch(this.bytes.bytes, spans, 0, count);
   }
 
-  /** Who has open reads in the batches before this one: these will show more than what was read for it so far. */
-  ownersAhead(batches: readonly ReadBatch[]): ReadonlySet<object> {
-    const owners = new Set<object>();
+  /** Who has open reads in the batches before this one, and in which first: these will show more than was read for it so far. */
+  ownersAhead(batches: readonly ReadBatch[]): ReadonlyMap<object, ReadBatch> {
+    const owners = new Map<object, ReadBatch>();
     for (const earlier of batches) {
       if (earlier === this) break;
       earlier.sinks.forEach((sink, i) => {
-        if (sink !== undefined) owners.add(earlier.ownerOf(i));
+        if (sink !== undefined && !owners.has(earlier.ownerOf(i))) owners.set(earlier.ownerOf(i), earlier);
       });
     }
     return owners;

@@ -5,7 +5,11 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import { concatBytes } from "../../../../src/core/bytes.js";
 import type { Report } from "../../../../src/node/cluster/cluster-view.js";
 import type { ReadGuarantee } from "../../../../src/node/protocol/levels.js";
-import { decodeFrame, encodeNoteFrame } from "../../../../src/node/protocol/peer-frames.js";
+import {
+  decodeFrame,
+  encodeNoteFrame,
+  encodeReadResultFrame,
+} from "../../../../src/node/protocol/peer-frames.js";
 import { ask, pass, startedCluster, until } from "../scenario.js";
 
 const MEGABYTE = 1024 * 1024;
@@ -93,17 +97,41 @@ test("a connection that keeps asking is as fast as before once its large values 
     );
   };
   for (const key of KEYS.slice(0, 2)) get(key);
-  for (let i = 0; i < 100; i += 1) {
+  for (let i = 0; i < 500; i += 1) {
     await pass(cluster, 1);
     get(`none${i}`);
   }
-  await until(cluster, "all are answered", () => tookMs.length === 102);
+  await until(cluster, "all are answered", () => tookMs.length === 502);
   // The median: the network has slow moments.
-  const medianMs = tookMs.sort((a, b) => a - b)[51];
+  const medianMs = tookMs.sort((a, b) => a - b)[251];
   assert(medianMs < 10, `${medianMs} ms`);
 });
 
 test("a node of the first release, which would pause after each part, gets all at once", async () => {
   const { sizes } = await readAll({ isFirstRelease: true });
   assert.deepEqual(sizes, [KEYS.length]);
+});
+
+test("reads behind one whose answer is lost wait for it, and are not asked for again and again meanwhile", async () => {
+  const { cluster, origin, context } = await readAll({});
+  const count = 200;
+  let [requests, answers] = [0, 0];
+  cluster.world.network.tamper = (_from, _to, frame) => {
+    const decoded = decodeFrame(frame);
+    if (decoded.type === "read") requests += 1;
+    if (decoded.type !== "read-result") return frame;
+    answers += 1;
+    // An answer to what nobody has asked is as good as none.
+    return answers > 1 ? frame : concatBytes(encodeReadResultFrame(decoded.group, 0, undefined));
+  };
+  const answered: number[] = [];
+  for (let i = 0; i < count; i += 1) {
+    cluster.submissions.submit(origin, ["GET", `none${i}`], context, (reply) => {
+      answered.push(reply === null ? i : -1);
+    });
+    await pass(cluster, 1);
+  }
+  await until(cluster, "all are answered", () => answered.length === count);
+  assert.deepEqual(answered, [...answered.keys()]);
+  assert(requests <= 3 * count, `${requests} requests`);
 });
