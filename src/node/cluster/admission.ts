@@ -16,7 +16,7 @@ import type { ClusterView } from "./cluster-view.js";
 import type { Identity } from "./identity.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { hasLeft, memberNamed, partitionsOf, withMember } from "./members.js";
-import { holdersIn } from "./moved-partitions.js";
+import { hasOnlyCopy } from "./moved-partitions.js";
 import type { PeerRegistry } from "./peer-registry.js";
 import { type ClusterAnswer, type ClusterQuestion, parseAnswer, parseQuestion } from "./questions.js";
 import { upgradeFirst } from "./upgrade.js";
@@ -129,8 +129,8 @@ export class Admission {
     if (clock.monotonicMs() - this.#startedMs < HEARD_AFTER_MS) {
       return refused(`it has just been started, and may have yet to hear of the member ${id}`, false);
     }
-    const alone = partitionsOf(reconciler.map, id).find(
-      ({ keyspace, partition }) => holdersIn(keyspace, partition).length === 1,
+    const alone = partitionsOf(reconciler.map, id).find((held) =>
+      hasOnlyCopy(id, held.keyspace, held.partition),
     );
     if (alone !== undefined) {
       return refused(

@@ -11,7 +11,7 @@
 import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
 import { Ring } from "../../sharding/ring.js";
 import { type ClusterMap, type Keyspace, type Member, zonesOf } from "./cluster-map.js";
-import { holdersIn, withPlacement } from "./moved-partitions.js";
+import { countedIn, holdersIn, withPlacement } from "./moved-partitions.js";
 import type { MemberStates } from "./wanted-members.js";
 
 /** What the planner needs to know beside the map. */
@@ -123,9 +123,10 @@ function withStandIns(map: ClusterMap, change: Change, view: PlannerView): Chang
   const chosen = nodes.filter((node) => !full.includes(node));
   const zones = new Set(chosen.map((node) => memberNamed(map, node)?.zone));
   const rankOf = ({ id, zone }: Member) => (there.includes(id) ? 0 : zones.has(zone) ? 2 : 1);
+  const canTake = ({ id, isDraining }: Member) =>
+    isDraining !== true && view.isActive(id) && view.hasRoom(id, group);
   const standIns = map.members
-    .filter((member) => takesPart(member, view) && !nodes.includes(member.id))
-    .filter(({ id }) => there.includes(id) || (view.isActive(id) && view.hasRoom(id, group)))
+    .filter((member) => !nodes.includes(member.id) && (there.includes(member.id) || canTake(member)))
     .sort((a, b) => rankOf(a) - rankOf(b))
     .slice(0, full.length);
   const others = [...chosen, ...standIns.map(({ id }) => id)];
@@ -161,6 +162,13 @@ function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: Pl
 const isJoinedBy = (before: readonly NodeId[], nodes: readonly NodeId[]): boolean =>
   before.length % 2 === 0 && nodes.length > before.length && before.every((node) => nodes.includes(node));
 
+/** A new eventual replica compares with most of the others (eventual/comparisons.ts): it waits while too few are there. */
+function isStalled(keyspace: Keyspace, partition: number, view: PlannerView): boolean {
+  if (keyspace.consistency === "strong") return false;
+  const counted = countedIn(keyspace, partition);
+  return counted.filter((node) => view.isActive(node)).length * 2 <= counted.length;
+}
+
 /** What nodes are sending and receiving at this moment, and what is added to it. */
 class Traffic {
   readonly #view: PlannerView;
@@ -175,7 +183,7 @@ class Traffic {
       for (let partition = 0; partition < keyspace.partitions; partition += 1) {
         const group = groupOf(keyspace.id, partitionId(partition));
         const coming = (view.comingTo(group) ?? []).filter((node) => view.isActive(node));
-        if (coming.length === 0) continue;
+        if (coming.length === 0 || isStalled(keyspace, partition, view)) continue;
         this.#underWay.add(group);
         this.#add(view.leaderOf(group), coming);
       }

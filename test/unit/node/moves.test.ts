@@ -98,6 +98,19 @@ test("an eventual keyspace that waits for a dead node holds up neither other cop
   assert.equal(await ask(cluster, second, ["SET", "k", "v"]), "OK");
 });
 
+test("an eventual copy that cannot be complete without a dead node keeps no strong one from being made", async () => {
+  const cluster = await startedCluster({ nodes: 4, partitions: 12, replaceAfterMs: 2_000 });
+  const [first, , , last] = cluster.nodes;
+  const options = { name: "pairs", consistency: "eventual", storage: "disk", replicas: 2 } as const;
+  await outcomeOf(cluster, "there is an eventual keyspace", first.node?.createKeyspace(options));
+  const keyspaces = () => first.node?.clusterMap.keyspaces ?? [];
+  assert.equal(keyspaces().length, 2);
+  cluster.crash(last);
+  await until(cluster, "others are to hold what it held", () =>
+    keyspaces().every(({ placement }) => !placement.flat().includes(last.id)),
+  );
+});
+
 test("a cluster of twenty takes a last node in and lets another go", async () => {
   const cluster = await startedCluster({ nodes: 20, newcomers: 1, partitions: 20 });
   const [first, second] = cluster.nodes;

@@ -5,6 +5,7 @@ import { nodeId } from "../../../../src/core/ids.js";
 import { Admission, type AdmissionParts } from "../../../../src/node/cluster/admission.js";
 import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import { withoutMember } from "../../../../src/node/cluster/members.js";
+import { withPlacement } from "../../../../src/node/cluster/moved-partitions.js";
 import type { Greeting } from "../../../../src/ports/transport.js";
 
 const [N1, N2] = ["n1", "n2"].map(nodeId);
@@ -67,10 +68,14 @@ test("a member is not taken to be gone by a node that has just been started", as
 test("the only copy of a partition is not given up for an empty disk with its member's name", async () => {
   let nowMs = 0;
   const single = foundingMap({ members: MEMBERS, replicas: 1, partitions: 4, valueBytesMax: 1 });
-  const { ask, changes } = memberWith(single, () => nowMs);
+  const [{ id, placement }] = single.keyspaces;
+  const moving = placement.reduce((map, _, partition) => withPlacement(map, id, partition, [N1]), single);
+  const members = [single, moving].map((map) => memberWith(map, () => nowMs));
   nowMs = 6_000;
-  assert.match(await ask(), /"refused".*n2 has the only copy of partition \d of 'default'.*node recover/);
-  assert.deepEqual(changes, []);
+  for (const { ask, changes } of members) {
+    assert.match(await ask(), /"refused".*n2 has the only copy of partition \d of 'default'.*node recover/);
+    assert.deepEqual(changes, []);
+  }
 });
 
 test("a member that was removed a moment ago is not refused for good by a node that lags behind", async () => {

@@ -113,6 +113,20 @@ test("a copy that is lacking goes to a node with room, and to its own place when
   assert.deepEqual(sorted(settle(healed, { gone: ["n3"] })), sorted(settle(five, { gone: ["n3"] })));
 });
 
+test("a node that is drained keeps its copy while one is lacking that a full node is to get", () => {
+  const { map } = settle(withMember(clusterOf(5), "n2", { isDraining: true }), {
+    gone: ["n3"],
+    full: ["n4"],
+  });
+  const ofBoth = clusterOf(5).keyspaces[0].placement.flatMap((nodes, partition) =>
+    nodes.includes(nodeId("n2")) && nodes.includes(nodeId("n3"))
+      ? [map.keyspaces[0].placement[partition]]
+      : [],
+  );
+  assert(ofBoth.length > 0);
+  assert(ofBoth.every((nodes) => new Set(nodes).size === 3 && !nodes.includes(nodeId("n3"))));
+});
+
 test("a drain gives up no copy for which a member that is away would be needed", () => {
   const draining = withMember(clusterOf(4), "n3", { isDraining: true });
   const { map } = settle(draining, { gone: ["n4"] });
