@@ -102,9 +102,9 @@ test("a connection that keeps asking is as fast as before once its large values 
     get(`none${i}`);
   }
   await until(cluster, "all are answered", () => tookMs.length === 502);
-  // The median: the network has slow moments.
-  const medianMs = tookMs.sort((a, b) => a - b)[251];
-  assert(medianMs < 10, `${medianMs} ms`);
+  // The network has slow moments, half of the time. Between them a read takes one round trip, and not two.
+  const quartileMs = tookMs.sort((a, b) => a - b)[125];
+  assert(quartileMs < 7, `${quartileMs} ms`);
 });
 
 test("a node of the first release, which would pause after each part, gets all at once", async () => {
