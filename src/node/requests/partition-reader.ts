@@ -369,6 +369,7 @@ export class PartitionReader implements BatchPlaces {
   #askAgainFrom(first: number): void {
     for (const batch of this.#asked.slice(first)) {
       batch.forwarded?.forgetRequests();
+      batch.isAwaited = false;
       if (batch.open > 0) this.#ask(batch);
     }
   }

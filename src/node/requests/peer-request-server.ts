@@ -39,8 +39,8 @@ export class PeerRequestServer {
   readonly #host: PeerRequestServerHost;
   /** Which node a session belongs to: where the results go. */
   readonly #originOfSession = new Map<number, NodeId>();
-  /** The reads of a node have one owner, and so take their turns in order: those of one connection are among them. */
-  readonly #owners = new Map<NodeId, object>();
+  /** A node's reads of a group have one owner, and so take their turns in order: those of one connection are among them. */
+  readonly #owners = new Map<NodeId, Map<GroupId, object>>();
 
   constructor(host: PeerRequestServerHost) {
     this.#host = host;
@@ -93,12 +93,18 @@ export class PeerRequestServer {
     }
     const commands = decodePeerReads(frame.commands, (opcode) => this.#host.specOf(opcode));
     const answer = new ReadAnswer(commands.length, () => this.#takesParts(from), send);
-    const owner = this.#owners.get(from) ?? {};
-    this.#owners.set(from, owner);
+    const owner = this.#ownerOf(from, group);
     for (let i = 0; i < commands.length && !answer.isSent; i += 1) {
       const { spec, args } = commands[i];
       this.#host.read(group, spec, args, frame.guarantee, new ReadSink(owner, answer, i));
     }
+  }
+
+  #ownerOf(node: NodeId, group: GroupId): object {
+    const owners = this.#owners.get(node) ?? new Map<GroupId, object>();
+    const owner = owners.get(group) ?? {};
+    this.#owners.set(node, owners.set(group, owner));
+    return owner;
   }
 
   #takesParts(node: NodeId): boolean {
