@@ -6,17 +6,17 @@
  * in readmission.ts. While the member is there, or has the only copy of a partition, the name is taken.
  */
 import { MinikeyError } from "../../core/errors.js";
-import type { NodeId } from "../../core/ids.js";
+import { groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Greeting, Transport } from "../../ports/transport.js";
 import { type LogVersions, MOVES } from "../replication/log-versions.js";
-import { type ClusterMap, foundersIn, type Member } from "./cluster-map.js";
+import { type ClusterMap, foundersIn, type Keyspace, type Member } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { Identity } from "./identity.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { hasLeft, memberNamed, partitionsOf, withMember } from "./members.js";
-import { hasOnlyCopy } from "./moved-partitions.js";
+import { countedIn } from "./moved-partitions.js";
 import type { PeerRegistry } from "./peer-registry.js";
 import { type ClusterAnswer, type ClusterQuestion, parseAnswer, parseQuestion } from "./questions.js";
 import { upgradeFirst } from "./upgrade.js";
@@ -25,10 +25,10 @@ export interface AdmissionParts {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
   readonly transport: Pick<Transport, "ask">;
-  readonly view: Pick<ClusterView, "stateOf">;
+  readonly view: Pick<ClusterView, "stateOf" | "led">;
   readonly peers: Pick<PeerRegistry, "isOwn">;
   readonly versions: Pick<LogVersions, "olderThan">;
-  readonly reconciler: Pick<MapReconciler, "map" | "editor" | "change">;
+  readonly reconciler: Pick<MapReconciler, "map" | "editor" | "change" | "replicaOn">;
   /** This node's own. */
   readonly identity: () => Identity;
 }
@@ -130,7 +130,7 @@ export class Admission {
       return refused(`it has just been started, and may have yet to hear of the member ${id}`, false);
     }
     const alone = partitionsOf(reconciler.map, id).find((held) =>
-      hasOnlyCopy(id, held.keyspace, held.partition),
+      this.#hasOnlyCopy(id, held.keyspace, held.partition),
     );
     if (alone !== undefined) {
       return refused(
@@ -148,6 +148,16 @@ export class Admission {
     const [, next] = reply as readonly number[];
     logger.info("a member has come back with another disk", { node: id, incarnation: next });
     return this.#place({ ...member, incarnation: next });
+  }
+
+  /** Replicas that are being filled are no copies yet: of a strong partition, those that did not vote under its last leader. */
+  #hasOnlyCopy(id: NodeId, keyspace: Keyspace, partition: number): boolean {
+    const { reconciler, view } = this.#parts;
+    const group = groupOf(keyspace.id, partitionId(partition));
+    const voters = view.led(group)?.voters;
+    const isCopy = (node: NodeId) =>
+      voters?.some((voter) => voter === reconciler.replicaOn(node, group)) ?? true;
+    return !countedIn(keyspace, partition).some((node) => node !== id && isCopy(node));
   }
 
   /** As the newest map has it. */

@@ -33,14 +33,6 @@ export function countedIn(keyspace: Keyspace, partition: number): readonly NodeI
   return holders.filter((node) => !coming.includes(node));
 }
 
-/** Whether no other node is known to have the partition's data: one that it is moving to may have none yet. */
-export function hasOnlyCopy(node: NodeId, keyspace: Keyspace, partition: number): boolean {
-  const leaving = keyspace.moved?.[partition]?.leaving ?? [];
-  const isStrongMove = keyspace.consistency === "strong" && keyspace.replicas === 1 && leaving.length > 0;
-  const others = (isStrongMove ? leaving : countedIn(keyspace, partition)).filter((one) => one !== node);
-  return others.length === 0;
-}
-
 /** The nodes that a partition's group began with. */
 export function firstNodesOf(keyspace: Keyspace, partition: number): readonly NodeId[] {
   return keyspace.moved?.[partition]?.first ?? keyspace.placement[partition];

@@ -23,6 +23,8 @@ export interface PlannerView extends MemberStates {
   comingTo(group: GroupId): readonly NodeId[] | undefined;
   /** For a replica of the group. */
   hasRoom(node: NodeId, group: GroupId): boolean;
+  /** The node has the larger part of the group's data, by the sizes that are told. */
+  hasMostOf(node: NodeId, group: GroupId): boolean;
 }
 
 /** A replica that a node is to get. */
@@ -162,11 +164,22 @@ function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: Pl
 const isJoinedBy = (before: readonly NodeId[], nodes: readonly NodeId[]): boolean =>
   before.length % 2 === 0 && nodes.length > before.length && before.every((node) => nodes.includes(node));
 
-/** A new eventual replica compares with most of the others (eventual/comparisons.ts): it waits while too few are there. */
-function isStalled(keyspace: Keyspace, partition: number, view: PlannerView): boolean {
+/**
+ * A new eventual replica compares with most of the others (eventual/comparisons.ts). While too few are there, it gets what
+ * these have, and then only waits.
+ */
+function isStalled(
+  keyspace: Keyspace,
+  partition: number,
+  coming: readonly NodeId[],
+  view: PlannerView,
+): boolean {
   if (keyspace.consistency === "strong") return false;
   const counted = countedIn(keyspace, partition);
-  return counted.filter((node) => view.isActive(node)).length * 2 <= counted.length;
+  const there = counted.filter((node) => view.isActive(node)).length;
+  if (there * 2 > counted.length) return false;
+  const group = groupOf(keyspace.id, partitionId(partition));
+  return there === 0 || coming.every((node) => view.hasMostOf(node, group));
 }
 
 /** What nodes are sending and receiving at this moment, and what is added to it. */
@@ -183,7 +196,7 @@ class Traffic {
       for (let partition = 0; partition < keyspace.partitions; partition += 1) {
         const group = groupOf(keyspace.id, partitionId(partition));
         const coming = (view.comingTo(group) ?? []).filter((node) => view.isActive(node));
-        if (coming.length === 0 || isStalled(keyspace, partition, view)) continue;
+        if (coming.length === 0 || isStalled(keyspace, partition, coming, view)) continue;
         this.#underWay.add(group);
         this.#add(view.leaderOf(group), coming);
       }

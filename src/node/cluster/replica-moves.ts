@@ -265,6 +265,8 @@ export class ReplicaMoves {
     leaderOf: (group) => this.#host.view.presentLeaderOf(group),
     comingTo: (group) => this.#comingTo(group),
     hasRoom: (node, group) => this.#host.view.sizes.hasRoom(node, this.#sizeOf(group) ?? 0),
+    hasMostOf: (node, group) =>
+      2 * (this.#host.view.sizes.of(group, [node]) ?? 0) >= (this.#sizeOf(group) ?? 0),
   };
 
   #sizeOf(group: GroupId): number | undefined {

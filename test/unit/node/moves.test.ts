@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import { META_GROUP } from "../../../src/core/ids.js";
-import { ask, keysApart, outcomeOf, startedCluster, until } from "./scenario.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const groupsOn = ({ diskEngine }: SimNode): number[] =>
   [...(diskEngine?.groups.keys() ?? [])].filter((group) => group !== META_GROUP);
@@ -105,6 +105,13 @@ test("an eventual copy that cannot be complete without a dead node keeps no stro
   await outcomeOf(cluster, "there is an eventual keyspace", first.node?.createKeyspace(options));
   const keyspaces = () => first.node?.clusterMap.keyspaces ?? [];
   assert.equal(keyspaces().length, 2);
+  for (const key of keysApart(12, 12)) {
+    assert.equal(
+      await ask(cluster, first, ["SET", key, "v".repeat(10_000)], { keyspace: keyspaces()[1].id }),
+      "OK",
+    );
+  }
+  await pass(cluster, 3_000);
   cluster.crash(last);
   await until(cluster, "others are to hold what it held", () =>
     keyspaces().every(({ placement }) => !placement.flat().includes(last.id)),

@@ -1,11 +1,10 @@
 /** Whether a member lets a node in that comes with the name of another member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../../src/core/ids.js";
+import { type NodeId, nodeId } from "../../../../src/core/ids.js";
 import { Admission, type AdmissionParts } from "../../../../src/node/cluster/admission.js";
 import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import { withoutMember } from "../../../../src/node/cluster/members.js";
-import { withPlacement } from "../../../../src/node/cluster/moved-partitions.js";
 import type { Greeting } from "../../../../src/ports/transport.js";
 
 const [N1, N2] = ["n1", "n2"].map(nodeId);
@@ -18,7 +17,7 @@ function silently(): void {
 }
 
 /** The member n1, which has not heard n2: what it answers to an empty disk of that name, and the changes that it makes. */
-function memberWith(map: ClusterMap, monotonicMs: () => number) {
+function memberWith(map: ClusterMap, monotonicMs: () => number, voters?: readonly NodeId[]) {
   const changes: unknown[] = [];
   const parts: AdmissionParts = {
     clock: { monotonicMs },
@@ -29,11 +28,12 @@ function memberWith(map: ClusterMap, monotonicMs: () => number) {
         return await Promise.resolve([{ isReached: true, address, from: FROM, text }]);
       },
     },
-    view: { stateOf: () => "inactive" },
+    view: { stateOf: () => "inactive", led: () => voters && { voters } } as unknown as AdmissionParts["view"],
     peers: { isOwn: () => false },
     versions: { olderThan: () => [] },
     reconciler: {
       map,
+      replicaOn: (node: NodeId) => node,
       editor: { update: async () => await Promise.reject(new Error("it enters under its name")) },
       change: async (change: unknown) => {
         changes.push(change);
@@ -68,9 +68,8 @@ test("a member is not taken to be gone by a node that has just been started", as
 test("the only copy of a partition is not given up for an empty disk with its member's name", async () => {
   let nowMs = 0;
   const single = foundingMap({ members: MEMBERS, replicas: 1, partitions: 4, valueBytesMax: 1 });
-  const [{ id, placement }] = single.keyspaces;
-  const moving = placement.reduce((map, _, partition) => withPlacement(map, id, partition, [N1]), single);
-  const members = [single, moving].map((map) => memberWith(map, () => nowMs));
+  // In the second map n1 is to have a copy, too, and does not vote yet.
+  const members = [memberWith(single, () => nowMs), memberWith(MAP, () => nowMs, [N2])];
   nowMs = 6_000;
   for (const { ask, changes } of members) {
     assert.match(await ask(), /"refused".*n2 has the only copy of partition \d of 'default'.*node recover/);
@@ -90,7 +89,7 @@ test("a member that was removed a moment ago is not refused for good by a node t
         return await Promise.resolve([{ isReached: true, address, from: FROM, text }]);
       },
     },
-    view: { stateOf: () => "inactive" },
+    view: { stateOf: () => "inactive", led: () => undefined },
     peers: { isOwn: () => false },
     versions: { olderThan: () => [] },
     reconciler: {

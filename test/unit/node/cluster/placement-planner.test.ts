@@ -41,6 +41,7 @@ function viewOf({ silent = [], gone = [], full = [], coming = new Map() }: Scene
     isGone: (node) => gone.includes(node),
     canMove: () => true,
     hasRoom: (node) => !full.includes(node),
+    hasMostOf: () => false,
     leaderOf: () => undefined,
     comingTo: (group: GroupId) => coming.get(partitionOf(group)) ?? [],
   };
