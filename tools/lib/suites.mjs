@@ -37,6 +37,7 @@ const filesIn = (folder, names) => names.map((name) => `test/${folder}/${name}.t
 const LONG = [
   ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
   ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/bootstrap-lives"]),
+  ...filesIn("unit", ["scripts/engine", "node/sizes"]),
   ...filesIn("unit/tools", ["build", "test-run"]),
   ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb-crash"]),
   ...filesIn("sim", ["regressions", "eventual", "command", "mutants"]),
@@ -83,7 +84,7 @@ const LONG = [
     "databases",
   ]),
   ...filesIn("integration", ["eventual-keyspaces", "eventual-surfaces"]),
-  ...filesIn("integration", ["cluster-secret", "rotate-secret", "client-tls", "user-command"]),
+  ...filesIn("integration", ["cluster-secret", "rotate-secret", "client-tls", "users", "user-command"]),
 ];
 
 /** Of the others, these take longest. */
