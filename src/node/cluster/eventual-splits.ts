@@ -36,7 +36,7 @@ export function checkEventualSplit(
     ({ coming = [], leaving, left }) => coming.length + leaving.length + left.length > 0,
   );
   if (!isMoving) return;
-  const from = new Set(Object.values(moved).flatMap(({ leaving, left }) => [...leaving, ...left]));
+  const from = new Set(Object.values(moved).flatMap(({ leaving, left }) => leaving.concat(left)));
   const ifGone = `. They leave ${[...from].join(", ")}: a node that is away for good has to be removed first`;
   throw new MinikeyError(
     "CONFLICT",
