@@ -111,6 +111,7 @@ await runMain(async () => {
       timeoutMs: TIMEOUT_MS,
       takesLong,
       ...suite,
+      concurrency: (isAll ? suite.concurrencyOfAll : undefined) ?? suite.concurrency,
     });
     if (stopping.signal.aborted) return;
     totals.passed += result.passed;

@@ -22,11 +22,14 @@ export const SUITES = [
     filesPerProcess: 3,
     nodeFlags: FOR_SIMULATIONS,
   },
-  // Much of it is waiting: for elections, expiry, processes that start.
+  // They install and compile, which takes all that processors and disk have: nodes beside them would miss their deadlines.
+  { name: "setup", folders: ["test/setup"], concurrency: 2 },
+  // Much of it is waiting: for elections, expiry, processes that start. The long ones keep whole clusters busy.
   {
     name: "integration",
     folders: ["test/integration", "test/apps", "test/compat"],
     concurrency: 3,
+    concurrencyOfAll: 2,
     ofPackage: true,
   },
 ];
@@ -42,14 +45,8 @@ const LONG = [
   ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb-crash"]),
   ...filesIn("sim", ["regressions", "eventual", "command", "mutants"]),
   // Installing and starting.
-  ...filesIn("integration", [
-    "git-install",
-    "fresh-clone",
-    "deploy",
-    "examples",
-    "other-programs",
-    "bad-start",
-  ]),
+  ...filesIn("setup", ["git-install", "fresh-clone"]),
+  ...filesIn("integration", ["deploy", "examples", "other-programs", "bad-start"]),
   // Faults under load.
   ...filesIn("integration/faults", [
     "kill-leader",
