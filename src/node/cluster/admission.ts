@@ -94,7 +94,13 @@ export class Admission {
     if (problem !== undefined) return refused(problem, false);
     const known = memberNamed(reconciler.map, id);
     if (known !== undefined && known.disk !== disk) return await this.#readmit(known, disk);
-    await reconciler.editor.update((map) => withMember(map, { id, disk, peerAddress: address }));
+    await reconciler.editor.update((map) => {
+      // Whether that member has lost its disk is seen once this node follows the map that has it.
+      if ((memberNamed(map, id)?.disk ?? disk) !== disk) {
+        throw new MinikeyError("NOT_READY", `a member ${id} has entered a moment ago`);
+      }
+      return withMember(map, { id, disk, peerAddress: address });
+    });
     const entered = await this.#withDisk(disk);
     logger.info("a node has entered the cluster", { node: entered.id, number: entered.number, address });
     return this.#place(entered);

@@ -17,7 +17,7 @@ function silently(): void {
 }
 
 /** The member n1, which has not heard n2: what it answers to an empty disk of that name, and the changes that it makes. */
-function memberWith(map: ClusterMap, monotonicMs: () => number, voters?: readonly NodeId[]) {
+function memberWith(map: ClusterMap, monotonicMs: () => number, voters?: readonly NodeId[], reconciler = {}) {
   const changes: unknown[] = [];
   const parts: AdmissionParts = {
     clock: { monotonicMs },
@@ -39,6 +39,7 @@ function memberWith(map: ClusterMap, monotonicMs: () => number, voters?: readonl
         changes.push(change);
         return await Promise.resolve([2, 2]);
       },
+      ...reconciler,
     } as unknown as AdmissionParts["reconciler"],
     identity: () => ({
       nodeId: N1,
@@ -77,36 +78,30 @@ test("the only copy of a partition is not given up for an empty disk with its me
   }
 });
 
+/** The same member, when it follows `followed` while the cluster has `newest()`, which takes no disk in the place of another. */
+function laggingMember(followed: ClusterMap, newest: () => ClusterMap) {
+  let nowMs = 0;
+  const { ask } = memberWith(followed, () => nowMs, undefined, {
+    editor: {
+      update: async (make: (map: ClusterMap) => ClusterMap) => await Promise.resolve(make(newest())),
+    },
+    change: async () => await Promise.resolve(null),
+  });
+  nowMs = 6_000;
+  return ask;
+}
+
+const WITHOUT_N2 = withoutMember(MAP, N2, { isForced: true, isActive: () => true, votersOf: () => [N1] });
+
+test("a member that has entered a moment ago, and lost its disk, is not refused for good by a node that lags behind", async () => {
+  const ask = laggingMember(WITHOUT_N2, () => MAP);
+  assert.match(await ask(), /"refused".*n2 has entered a moment ago.*"isFinal":false/);
+});
+
 test("a member that was removed a moment ago is not refused for good by a node that lags behind", async () => {
   let newest = MAP;
-  let nowMs = 0;
-  const parts = {
-    clock: { monotonicMs: () => nowMs },
-    logger: { debug: silently, info: silently, warn: silently, error: silently },
-    transport: {
-      ask: async (address: string) => {
-        const text = JSON.stringify({ answer: "disk", disk: "new" });
-        return await Promise.resolve([{ isReached: true, address, from: FROM, text }]);
-      },
-    },
-    view: { stateOf: () => "inactive", led: () => undefined },
-    peers: { isOwn: () => false },
-    versions: { olderThan: () => [] },
-    reconciler: {
-      map: MAP,
-      editor: {
-        update: async (make: (map: ClusterMap) => ClusterMap) => await Promise.resolve(make(newest)),
-      },
-      // The map takes no disk in the place of that one.
-      change: async () => await Promise.resolve(null),
-    },
-    identity: () => ({ nodeId: N1, clusterId: "C", disk: "first", stage: "formed" }),
-  } as unknown as AdmissionParts;
-  const admission = new Admission(parts);
-  nowMs = 6_000;
-  const ask = async () =>
-    await admission.onQuestion(FROM, JSON.stringify({ ask: "join", id: N2, disk: "new", address: "n2:9" }));
+  const ask = laggingMember(MAP, () => newest);
   assert.match(await ask(), /"refused".*to another disk.*"isFinal":true/);
-  newest = withoutMember(MAP, N2, { isForced: true, isActive: () => true, votersOf: () => [N1] });
+  newest = WITHOUT_N2;
   assert.match(await ask(), /"refused".*n2 has just been removed.*"isFinal":false/);
 });
