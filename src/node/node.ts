@@ -19,7 +19,7 @@ import { Backups } from "./backup/backups.js";
 import { USERS_KEY } from "./backup/captures.js";
 import { Bootstrap } from "./cluster/bootstrap.js";
 import { newClusterId } from "./cluster/bootstrap-steps.js";
-import type { ClusterMap } from "./cluster/cluster-map.js";
+import { type ClusterMap, foundersIn } from "./cluster/cluster-map.js";
 import { ClusterView } from "./cluster/cluster-view.js";
 import { FollowedDocument } from "./cluster/followed-document.js";
 import type { Identity } from "./cluster/identity.js";
@@ -150,7 +150,8 @@ export class MinikeyNode implements Database {
     this.#view = new ClusterView(clock, options);
     const nodes = () => this.#reconciler.map.members;
     const map = () => this.#reconciler.map;
-    const versions = new LogVersions({ self: this.#self, clock, transport, map });
+    const founders = () => foundersIn(map());
+    const versions = new LogVersions({ self: this.#self, clock, transport, map, founders });
     this.#time = new ClusterTime({ clock, logger, versions, nodes });
     this.#groups = new Groups({ log, logger, clock, transport, notifications: publisher }, this.#time, {
       onApplied: (group, batch, index) => this.#onApplied(group, batch, index),

@@ -111,7 +111,7 @@ export interface GroupStore {
   /** The last durable applied index: the log up to here is no longer needed for recovery. */
   durableIndex(): LogIndex;
   /** A consistent view of one moment, at which `applied` held. Stays valid while writes go on. */
-  snapshot(): Promise<GroupSnapshot>;
+  snapshot(options?: SnapshotOptions): Promise<GroupSnapshot>;
   /** Starts replacing the whole group; reads and writes see the old content until `commit` resolves. */
   beginInstall(): GroupInstall;
   close(): Promise<void>;
@@ -119,11 +119,16 @@ export interface GroupStore {
   destroy(): Promise<void>;
 }
 
+export interface SnapshotOptions {
+  /** Nobody is in a hurry for it: what has to be saved first is spread over time. */
+  readonly isGentle?: boolean;
+}
+
 /** Read in order, in chunks; each chunk can be handed to `GroupInstall.write` of any engine kind. */
 export interface GroupSnapshot {
   readonly applied: AppliedState;
-  /** The next chunk of about `sizeBytes`, or undefined at the end. */
-  next(sizeBytes: number): Promise<Bytes | undefined>;
+  /** The next chunk of about `sizeBytes` and at most `recordsMax` records, or undefined at the end. */
+  next(sizeBytes: number, recordsMax?: number): Promise<Bytes | undefined>;
   release(): void;
 }
 

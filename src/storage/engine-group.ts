@@ -8,6 +8,7 @@ import type {
   GroupSnapshot,
   GroupStore,
   RangeOptions,
+  SnapshotOptions,
   StoredValue,
   TableName,
 } from "../ports/storage-engine.js";
@@ -28,7 +29,7 @@ export interface EngineTable {
 
 /** What a group asks of its engine. */
 export interface GroupHost<G> {
-  snapshot(group: G): Promise<GroupSnapshot>;
+  snapshot(group: G, options: SnapshotOptions): Promise<GroupSnapshot>;
   beginInstall(group: G): GroupInstall;
   closeGroup(group: G): Promise<void>;
   destroyGroup(group: G): Promise<void>;
@@ -111,9 +112,9 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
     return this.#durable?.index ?? NOTHING_APPLIED.index;
   }
 
-  snapshot(): Promise<GroupSnapshot> {
+  snapshot(options: SnapshotOptions = {}): Promise<GroupSnapshot> {
     assert(!this.#closed, "no snapshot of a closed group");
-    return this.#host.snapshot(this);
+    return this.#host.snapshot(this, options);
   }
 
   beginInstall(): GroupInstall {

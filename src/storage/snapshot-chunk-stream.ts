@@ -15,6 +15,8 @@ export interface EntryCursor {
 
 /** Records between two looks at the clock. */
 const RECORDS_A_LOOK = 64;
+/** Room for larger ones is made when they come. */
+const USUAL_RECORD_BYTES = 256;
 
 export class ChunkStream {
   readonly #clock: Clock;
@@ -34,11 +36,12 @@ export class ChunkStream {
     return this.#records;
   }
 
-  /** The next chunk of about `sizeBytes`, or undefined at the end and after `close`. */
-  async next(sizeBytes: number): Promise<Bytes | undefined> {
+  /** As `GroupSnapshot.next`; undefined after `close`, too. */
+  async next(sizeBytes: number, recordsMax = Number.POSITIVE_INFINITY): Promise<Bytes | undefined> {
     const slices = new TurnSlices(this.#clock);
-    const chunk = new ChunkWriter(sizeBytes);
-    while (this.#table < this.#cursors.length && !this.#closed) {
+    const chunk = new ChunkWriter(sizeBytes, recordsMax * USUAL_RECORD_BYTES);
+    const end = this.#records + recordsMax;
+    while (this.#table < this.#cursors.length && this.#records < end && !this.#closed) {
       const cursor = this.#cursors[this.#table];
       const key = cursor.key;
       if (key === undefined) {

@@ -26,10 +26,10 @@ export class ChunkWriter {
   #bytes: Bytes;
   #length = CHECKSUM_BYTES;
 
-  /** `sizeBytes`: up to where records fit; the first always does. */
-  constructor(sizeBytes: number) {
+  /** `sizeBytes`: up to where records fit; the first always does. `expectedBytes`: if it will be less. */
+  constructor(sizeBytes: number, expectedBytes = sizeBytes) {
     this.#sizeBytes = sizeBytes;
-    this.#bytes = allocOwnBytes(Math.max(sizeBytes, CHECKSUM_BYTES));
+    this.#bytes = allocOwnBytes(Math.max(Math.min(sizeBytes, expectedBytes), CHECKSUM_BYTES));
   }
 
   get isEmpty(): boolean {
@@ -72,7 +72,7 @@ export class ChunkWriter {
   }
 
   #grow(neededBytes: number): void {
-    const larger = allocOwnBytes(neededBytes);
+    const larger = allocOwnBytes(Math.max(neededBytes, this.#sizeBytes));
     this.#bytes.copy(larger, 0, 0, this.#length);
     this.#bytes = larger;
   }

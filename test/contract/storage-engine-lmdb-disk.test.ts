@@ -220,6 +220,23 @@ describe("storage engine on LMDB: what is on the disk", () => {
     assert.equal(valueText(store.get("data", "last")), "one");
   });
 
+  it("has all that was written in a gentle snapshot, also when a checkpoint hurries it", async (t) => {
+    const engine = await openEngine(t, makeTempDir(t));
+    const [store, copy] = [await openGroup(engine), await openGroup(engine, groupId(6))];
+    putMany(store, 6000, "x".repeat(300));
+    const [snapshot] = await Promise.all([store.snapshot({ isGentle: true }), engine.checkpoint()]);
+    const install = copy.beginInstall();
+    let chunks = 0;
+    for (let chunk = await snapshot.next(1 << 20, 1000); chunk; chunk = await snapshot.next(1 << 20, 1000)) {
+      await install.write(chunk);
+      chunks += 1;
+    }
+    snapshot.release();
+    await install.commit(snapshot.applied);
+    assert.deepEqual([chunks, copy.count("data")], [6, 6000]);
+    assert.equal(valueText(copy.get("data", "key 999")), "x".repeat(300));
+  });
+
   it("removes after a restart what a crash left of an installation", async (t) => {
     const path = makeTempDir(t);
     const engine = await openEngine(t, path);

@@ -56,7 +56,8 @@ export class ClusterTime {
     if (this.#isSettled) return true;
     const nowMs = this.#host.clock.monotonicMs();
     for (const untilMs of this.#awaited.values()) if (nowMs < untilMs) return false;
-    this.#isSettled = this.#clock.others > 0;
+    // The only member has gone by its own clock all along: its writes do not wait for one that joins.
+    this.#isSettled = this.#clock.others > 0 || this.#host.nodes().length === 1;
     return true;
   }
 

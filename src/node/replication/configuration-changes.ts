@@ -114,6 +114,8 @@ export class ConfigurationChanges {
 
   #propose(group: GroupReplica, target: ReturnType<typeof nextConfiguration>): void {
     if (target === undefined) return;
+    const { learners } = group.core.configuration;
+    if (target.learners.some((id) => !learners.includes(id))) group.prepareForLearners();
     const result = group.core.proposeConfiguration(target);
     this.#host.groups.wake(group);
     if (!result.ok) return;

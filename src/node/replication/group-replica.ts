@@ -71,6 +71,8 @@ const AHEAD_MAX_MS = 2 * HELD_WITHIN_MS;
 
 /** Entry bytes kept in memory for a follower that can be heard but is behind; past it, it gets a snapshot. */
 const LOG_BYTES_KEPT = 4 * 1024 * 1024;
+/** A log that reaches back to the group's beginning fills a new replica while it is no longer than this. */
+const FILLING_LOG_BYTES_MAX = 64 * 1024;
 
 export class GroupReplica {
   readonly id: GroupId;
@@ -135,10 +137,11 @@ export class GroupReplica {
 
   /**
    * Requests are carried out here. Else other nodes are asked, as if there were no replica on this one: when it has no
-   * data yet, and when the group goes on without it.
+   * data yet, and when the group goes on without it. It is not told of that: the last that it hears of is the joint change.
    */
   get isServing(): boolean {
-    return !this.#isBlank && (!this.isRetiring || this.core.leader !== 0);
+    if (this.#isBlank || !this.isRetiring) return !this.#isBlank;
+    return this.isLeader || (this.core.leader !== 0 && this.core.configuration.voters.includes(this.replica));
   }
 
   /** True while a snapshot is replacing the state: reads here would wait for long. */
@@ -239,6 +242,11 @@ export class GroupReplica {
     if (upTo <= this.#trimmedTo) return;
     this.#trimmedTo = this.isLeader ? this.#keptFrom(upTo, snapshotBytesMax) : upTo;
     this.core.compact(this.#trimmedTo);
+  }
+
+  /** The log would be sent to them all at once: they get a snapshot, which has a pace. */
+  prepareForLearners(): void {
+    this.trimLog(FILLING_LOG_BYTES_MAX, Number.POSITIVE_INFINITY);
   }
 
   /** Followers that are a little behind get the rest from the log, and so do those with a snapshot under way. */

@@ -30,6 +30,8 @@ export const TRANSACTIONS = 7;
 export const NOTIFICATIONS = 7;
 /** Forwarded reads that are answered in parts: an earlier node would wait 400 ms before it asks for the next. */
 export const PARTIAL_READS = 7;
+/** What every node can apply that has joined a running cluster: no earlier release can join. */
+const OF_JOINED = 7;
 
 export interface LogVersionsHost {
   readonly self: NodeId;
@@ -43,6 +45,8 @@ export interface LogVersionsHost {
     /** What the cluster keeps to while its upgrade is held; absent for no bound. */
     readonly formatsMax?: number;
   };
+  /** How many members the cluster began with: theirs are the first numbers. */
+  founders(): number;
 }
 
 interface Member {
@@ -126,13 +130,14 @@ export class LogVersions {
 
   /**
    * Whether all nodes can apply entries of that version. A node that has been away since before this one was started
-   * does not hold up the others: it is taken to come back as they are.
+   * does not hold up the others: it is taken to come back as they are. Nor does one that joins: commands go on meanwhile.
    */
   canAllApply(version: number): boolean {
     if (version > this.own) return false;
     return this.#host.map().members.every((node) => {
       const told = this.#toldBy(node);
-      return told === undefined ? this.#isAway(node) : told >= version;
+      if (told !== undefined) return told >= version;
+      return this.#isAway(node) || (version <= OF_JOINED && node.number > this.#host.founders());
     });
   }
 

@@ -23,6 +23,8 @@ import type { SnapshotGroup } from "./snapshot-group.js";
 
 /** One chunk is under way at a time: large, so that a busy event loop's turns do not set the pace. */
 const CHUNK_BYTES = 1024 * 1024;
+/** In a chunk that is in no hurry: a millisecond or two of work on either side, which requests may have to wait for. */
+const GENTLE_RECORDS = 512;
 /** The log kept for a member may double with each snapshot that was outrun, so often. */
 const DOUBLINGS_MAX = 2;
 /** For how many times as long as a chunk takes a snapshot rests that is in no hurry; less after each that was outrun. */
@@ -141,7 +143,8 @@ export class SnapshotSender {
       this.#group.core.snapshotFailed(to);
       return;
     } else if (offsetBytes === transfer.offsetBytes + transfer.chunk.length && !transfer.done) {
-      const next = await transfer.snapshot.next(CHUNK_BYTES);
+      const recordsMax = this.#restTimes(to) > 0 ? GENTLE_RECORDS : undefined;
+      const next = await transfer.snapshot.next(CHUNK_BYTES, recordsMax);
       transfer.chunk = next ?? EMPTY_BYTES;
       transfer.done = next === undefined;
       transfer.offsetBytes = offsetBytes;
@@ -149,8 +152,8 @@ export class SnapshotSender {
       throw new Error(`chunk at ${offsetBytes} asked for, chunk at ${transfer.offsetBytes} sent last`);
     }
     if (this.#group.isSpare(to)) {
-      const restTimes = Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
-      transfer.sentMs = await this.#group.awaitTurn(transfer.chunk.length, restTimes, transfer.sentMs);
+      const { chunk, sentMs } = transfer;
+      transfer.sentMs = await this.#group.awaitTurn(chunk.length, this.#restTimes(to), sentMs);
     }
     if (this.#isClosed) return;
     if (!this.#sent.has(to)) {
@@ -163,11 +166,17 @@ export class SnapshotSender {
     if (transfer.done) this.#drop(to);
   }
 
+  /** 0 for a member that is in a hurry. */
+  #restTimes(to: ReplicaId): number {
+    if (!this.#group.isSpare(to)) return 0;
+    return Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
+  }
+
   async #begin(to: ReplicaId): Promise<Transfer> {
     this.#drop(to);
     // The snapshot will be of this moment or later.
     this.#sent.set(to, this.#group.machine.appliedIndex);
-    const snapshot = await this.#group.store.snapshot();
+    const snapshot = await this.#group.store.snapshot({ isGentle: this.#restTimes(to) > 0 });
     const { applied } = snapshot;
     const transfer: Transfer = {
       snapshot,

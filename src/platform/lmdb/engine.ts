@@ -28,6 +28,7 @@ import type {
   GroupInstall,
   GroupSnapshot,
   GroupStore,
+  SnapshotOptions,
   StorageEngine,
 } from "../../ports/storage-engine.js";
 import type { GroupHost } from "../../storage/engine-group.js";
@@ -160,9 +161,9 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   checkpoint(): Promise<void> {
-    this.#waitingCheckpoint ??= this.#exclusive.run(() => {
+    this.#waitingCheckpoint ??= this.#runNext(() => {
       this.#waitingCheckpoint = undefined;
-      return this.#checkpoint();
+      return this.#checkpoint(false);
     });
     return this.#waitingCheckpoint;
   }
@@ -206,14 +207,13 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   async close(): Promise<void> {
     this.#closing = true;
-    await this.#exclusive.idle();
-    await this.#collecting;
+    await this.#writer.hurryFor(this.#exclusive.idle().then(() => this.#collecting));
     await this.#writer.close();
     await this.#reader.close();
   }
 
-  async snapshot(store: LmdbGroupStore): Promise<GroupSnapshot> {
-    await this.checkpoint();
+  async snapshot(store: LmdbGroupStore, { isGentle = false }: SnapshotOptions): Promise<GroupSnapshot> {
+    await (isGentle ? this.#exclusive.run(() => this.#checkpoint(true)) : this.checkpoint());
     const held = this.#reader.hold();
     const record = this.#reader.groupRecord(store.group, held);
     assert(record !== undefined, "group % is on disk after a checkpoint", store.group);
@@ -223,7 +223,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   beginInstall(store: LmdbGroupStore): GroupInstall {
     const host = {
       commitInstall: (applied: AppliedState, trees: readonly TreeState[], marked: boolean) =>
-        this.#exclusive.run(() => this.#commitInstall(store, applied, trees, marked)),
+        this.#runNext(() => this.#commitInstall(store, applied, trees, marked)),
       abandonTrees: (trees: readonly TreeState[]) => this.#addGarbage(trees.map(({ tree }) => tree)),
     };
     const install = new LmdbInstall(
@@ -238,11 +238,11 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   closeGroup(store: LmdbGroupStore): Promise<void> {
-    return this.#exclusive.run(async () => this.#forget(store));
+    return this.#runNext(async () => this.#forget(store));
   }
 
   destroyGroup(store: LmdbGroupStore): Promise<void> {
-    return this.#exclusive.run(async () => {
+    return this.#runNext(async () => {
       if (store.isOnDisk) {
         const discarded = treesOf(store);
         const job = this.#writer.newJob();
@@ -260,19 +260,24 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     });
   }
 
-  async #checkpoint(): Promise<void> {
+  /** Behind what is under way, which hurries for it. */
+  #runNext<T>(work: () => Promise<T>): Promise<T> {
+    return this.#writer.hurryFor(this.#exclusive.run(work));
+  }
+
+  async #checkpoint(isGentle: boolean): Promise<void> {
     this.#writer.throwIfFailed();
     const frozen: FrozenGroup[] = [];
     for (const store of this.#stores.values()) {
       const group = store.freeze();
       if (group !== undefined) frozen.push(group);
     }
-    for (const batch of batches(frozen)) await this.#saveBatch(batch);
+    for (const batch of batches(frozen)) await this.#saveBatch(batch, isGentle);
     this.#collectGarbage();
   }
 
   /** Saves some groups in one transaction. */
-  async #saveBatch(batch: readonly FrozenGroup[]): Promise<void> {
+  async #saveBatch(batch: readonly FrozenGroup[], isGentle: boolean): Promise<void> {
     const job = this.#writer.newJob();
     const newTrees = new Map<FrozenGroup, TreeState[]>();
     const discarded: number[] = [];
@@ -295,6 +300,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
         removedGroups: [],
         discarded,
         adopted: [],
+        isGentle,
       });
       this.#reader.refresh();
       for (const [{ store, applied }, trees] of newTrees) {

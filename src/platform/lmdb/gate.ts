@@ -4,6 +4,7 @@
  * the thread holds itself, for ever. So the thread goes through a gate for each job, and an exiting process waits
  * until it is through, and closes the gate behind it.
  */
+import { hurry } from "./gentle-work.js";
 
 const FREE = 0;
 const TAKEN = 1;
@@ -12,8 +13,11 @@ const CLOSED = 2;
 /** A transaction that takes longer is given up together with the process, as by `kill -9`. */
 const WAIT_MS = 10_000;
 
-/** Shared with the thread: one 32-bit word. */
-export const newGate = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
+/** Shared with the thread: two 32-bit words, the gate's state and `waitersAt`. */
+export const newGate = (): Int32Array => new Int32Array(new SharedArrayBuffer(8));
+
+/** Counts those who wait for the thread, as gentle-work.ts has it. */
+export const waitersAt = (gate: Int32Array): Int32Array => gate.subarray(1);
 
 /** The thread's side: runs `job`, unless the process is exiting. */
 export function passGate(gate: Int32Array, job: () => void): void {
@@ -29,6 +33,7 @@ export function passGate(gate: Int32Array, job: () => void): void {
 /** Waits until no job is under way, and lets none begin. False when that takes longer than `waitMs`. */
 export function closeGate(gate: Int32Array, waitMs: number): boolean {
   const untilMs = performance.now() + waitMs;
+  hurry(waitersAt(gate));
   while (Atomics.compareExchange(gate, 0, FREE, CLOSED) === TAKEN) {
     const leftMs = untilMs - performance.now();
     if (leftMs <= 0) return false;

@@ -28,9 +28,11 @@ export interface CommitMessage {
   readonly discarded: readonly number[];
   /** Trees that are garbage no longer. */
   readonly adopted: readonly number[];
+  /** See gentle-work.ts. */
+  readonly isGentle?: boolean;
 }
 
-/** Deletes up to `limit` keys of a garbage tree, and its mark with the last of them. */
+/** Deletes up to `limit` keys of a garbage tree, and its mark with the last of them. Always gentle. */
 export interface CollectMessage {
   readonly kind: "collect";
   readonly job: number;

@@ -24,8 +24,8 @@ export class LmdbSnapshot implements GroupSnapshot {
     this.#chunks = new ChunkStream(clock, this.#cursors);
   }
 
-  next(sizeBytes: number): Promise<Bytes | undefined> {
-    return this.#chunks.next(sizeBytes);
+  next(sizeBytes: number, recordsMax?: number): Promise<Bytes | undefined> {
+    return this.#chunks.next(sizeBytes, recordsMax);
   }
 
   release(): void {

@@ -10,7 +10,8 @@ import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbStore, openStore } from "./binding.js";
 import { describeFailure, freeBytesAt } from "./full-disk.js";
-import { passGate } from "./gate.js";
+import { passGate, waitersAt } from "./gate.js";
+import { GentleWork } from "./gentle-work.js";
 import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
 import type {
   BlocksMessage,
@@ -28,12 +29,14 @@ const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 
 class WriterThread {
   readonly #store: LmdbStore;
+  readonly #waiters: Int32Array;
   readonly #scope = newScope();
   readonly #scratch = allocOwnBytes(SCRATCH_BYTES);
   /** By job. */
   readonly #writes = new Map<number, BlocksMessage[]>();
 
-  constructor({ path, mapBytes }: WriterData) {
+  constructor({ path, mapBytes, gate }: WriterData) {
+    this.#waiters = waitersAt(gate);
     const lmdb: LmdbModule = { open: (options) => open(options as never) as unknown as LmdbStore };
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
   }
@@ -48,9 +51,10 @@ class WriterThread {
     const writes = this.#writes.get(message.job) ?? [];
     this.#writes.delete(message.job);
     const store = this.#store;
+    const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
     const deltas = store.transactionSync(() => {
       const deltas = new Map<number, number>();
-      for (const { tree, blocks } of writes) deltas.set(tree, this.#apply(tree, blocks));
+      for (const { tree, blocks } of writes) deltas.set(tree, this.#apply(tree, blocks, work));
       for (const { group, record } of message.groups) {
         const bytes = asBytes(record);
         addToCounts(bytes, deltas);
@@ -67,9 +71,13 @@ class WriterThread {
   collect(message: CollectMessage): WriterReply {
     const store = this.#store;
     const range = { start: treeKey(message.tree, ""), end: treeEnd(message.tree), limit: message.limit };
+    const work = new GentleWork(this.#waiters);
     const done = store.transactionSync(() => {
       const keys = [...store.getKeys(range)];
-      for (const key of keys) store.remove(key);
+      for (const key of keys) {
+        store.remove(key);
+        work.step();
+      }
       if (keys.length === message.limit) return false;
       store.remove(garbageKey(message.tree));
       return true;
@@ -82,13 +90,14 @@ class WriterThread {
   }
 
   /** Applies writes to a tree; returns by how many keys it grew. */
-  #apply(tree: number, blocks: readonly RecordBlock[]): number {
+  #apply(tree: number, blocks: readonly RecordBlock[], work: GentleWork | undefined): number {
     const store = this.#store;
     const entriesBefore = store.getStats().entryCount;
     this.#scope.tree = tree;
     visitSorted(blocks, (key, value) => {
       if (value === undefined) store.remove(key);
       else store.put(key, this.#own(value));
+      work?.step();
     });
     this.#scope.tree = COMPLETE;
     return store.getStats().entryCount - entriesBefore;

@@ -7,7 +7,8 @@ import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { THREAD_ADVICE, threadFile } from "../thread-file.js";
-import { guardExit, newGate } from "./gate.js";
+import { guardExit, newGate, waitersAt } from "./gate.js";
+import { hurry } from "./gentle-work.js";
 import type { CommitMessage, WriterData, WriterMessage, WriterReply } from "./messages.js";
 
 /** The thread makes much that lives for one job only; collected often, it takes little. Measured: saves 25 MB. */
@@ -47,6 +48,7 @@ interface Running {
 
 export class Writer {
   readonly #options: WriterOptions;
+  readonly #gate: Int32Array;
   readonly #waiting = new Map<number, Waiting>();
   readonly #startsLatest: NodeJS.Timeout;
   #running: Running | undefined;
@@ -58,6 +60,7 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.#options = options;
+    this.#gate = options.exitGate ?? newGate();
     this.#startsLatest = setTimeout(() => this.#start(), STARTS_WITHIN_MS).unref();
   }
 
@@ -78,7 +81,13 @@ export class Writer {
 
   /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is done then. */
   commit(message: Omit<CommitMessage, "kind">): Promise<WriterReply> {
-    return this.#request(message.job, { kind: "commit", ...message });
+    const reply = this.#request(message.job, { kind: "commit", ...message });
+    return message.isGentle === true ? reply : this.hurryFor(reply);
+  }
+
+  /** Until `wanted` is settled, gentle jobs take no rests. */
+  hurryFor<T>(wanted: Promise<T>): Promise<T> {
+    return wanted.finally(hurry(waitersAt(this.#gate)));
   }
 
   /** Deletes up to `limit` keys of a garbage tree; resolves with whether it is empty now. */
@@ -116,8 +125,8 @@ export class Writer {
   #start(): void {
     if (this.#running !== undefined) return;
     clearTimeout(this.#startsLatest);
-    const { path, mapBytes, exitGate: gate = newGate() } = this.#options;
-    const workerData: WriterData = { path, mapBytes, gate };
+    const { path, mapBytes } = this.#options;
+    const workerData: WriterData = { path, mapBytes, gate: this.#gate };
     let worker: Worker;
     try {
       worker = new Worker(writerThreadFile(), {
@@ -130,7 +139,7 @@ export class Writer {
       this.#onThreadLost(String(error));
       return;
     }
-    const releaseExit = guardExit(gate);
+    const releaseExit = guardExit(this.#gate);
     worker.on("message", (reply: WriterReply) => this.#onReply(reply));
     worker.on("error", (error) => this.#onThreadLost(String(error)));
     const exited = new Promise<void>((resolve) => {

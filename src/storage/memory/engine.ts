@@ -197,8 +197,8 @@ class MemorySnapshot implements GroupSnapshot {
     this.chunks = new ChunkStream(clock, entries);
   }
 
-  next(sizeBytes: number): Promise<Bytes | undefined> {
-    return this.chunks.next(sizeBytes);
+  next(sizeBytes: number, recordsMax?: number): Promise<Bytes | undefined> {
+    return this.chunks.next(sizeBytes, recordsMax);
   }
 
   release(): void {

@@ -75,6 +75,7 @@ test("nobody gets or loses a vote before it is known what all nodes run", () => 
     clock: { monotonicMs: () => nowMs },
     transport: { isUp: (node) => up.has(node) },
     map: () => ({ ...map, epoch: 1 }),
+    founders: () => 5,
   });
   const states = { isGone: () => false, isActive: () => true };
   const four = { ...map, members: map.members.slice(0, 4) };

@@ -8,8 +8,8 @@ const HOUR_MS = 3_600_000;
 const [A, B, C] = ["n1", "n2", "n3"].map(nodeId);
 const ignore = (): void => undefined;
 
-/** A node of three whose clock is an hour ahead. */
-function wrongNode() {
+/** A node whose clock is an hour ahead. */
+function wrongNode(nodes = [A, B, C]) {
   const world = new World(1);
   const { clock } = new SimProcess(world, HOUR_MS);
   const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
@@ -17,7 +17,7 @@ function wrongNode() {
     clock,
     logger,
     versions: { canAllApply: () => true },
-    nodes: () => [{ id: A }, { id: B }, { id: C }],
+    nodes: () => nodes.map((id) => ({ id })),
   });
   return { world, time, rightMs: () => clock.wallMs() - HOUR_MS };
 }
@@ -52,4 +52,13 @@ test("it waits for a second at most, and not for one that has gone", async () =>
   assert.equal(other.time.isSettled, true);
   assert.equal(other.time.isSure, false);
   assert.equal(time.isSure, true);
+});
+
+test("a node that has been the only member does not wait for the time of one that joins", () => {
+  const nodes = [A];
+  const { time } = wrongNode(nodes);
+  assert.equal(time.isSettled, true);
+  nodes.push(B);
+  time.onUp(B);
+  assert.equal(time.isSettled, true);
 });

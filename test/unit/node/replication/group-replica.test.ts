@@ -1,8 +1,18 @@
 /** A replica between its log, its store and its leader: what it does when they are not of one mind. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeConfiguration } from "../../../../src/codec/raft-entry.js";
+import { replicaId } from "../../../../src/core/ids.js";
 import { GROUP } from "../partition/partition-fixture.js";
-import { LoneReplica, type SnapshotChunks, snapshotAt, writeEntry } from "./lone-replica.js";
+import {
+  CONFIGURATION,
+  LEADER,
+  LoneReplica,
+  OTHER,
+  type SnapshotChunks,
+  snapshotAt,
+  writeEntry,
+} from "./lone-replica.js";
 
 const START = { index: 0, term: 0 };
 
@@ -81,4 +91,17 @@ test("a crash between the installation and its record in the log leaves a replic
     await replica.pass();
     assert.equal(replica.group.machine.appliedIndex, last);
   }
+});
+
+test("a replica that is to leave serves until the change that takes its vote: it hears of nothing after that", async () => {
+  const replica = await new LoneReplica().start();
+  replica.append(1, START, entries(1, 1), 1);
+  await replica.pass();
+  replica.group.isRetiring = true;
+  assert.equal(replica.group.isServing, true);
+  const joint = { voters: [LEADER, OTHER, replicaId(4)], votersOutgoing: CONFIGURATION.voters, learners: [] };
+  const change = { ...writeEntry(2), kind: "config", data: encodeConfiguration(joint) } as const;
+  replica.append(1, { index: 1, term: 1 }, [change], 1);
+  await replica.pass();
+  assert.equal(replica.group.isServing, false);
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { type NodeId, nodeId } from "../../../../src/core/ids.js";
 import {
   BACKUPS,
+  COLLECTIONS,
   KEYSPACE_NUMBERS,
   LOG_VERSION,
   LogVersions,
@@ -20,6 +21,7 @@ function threeNodes() {
     clock: { monotonicMs: () => state.nowMs },
     transport: { isUp: (node) => state.up.includes(node) },
     map: () => map,
+    founders: () => 3,
   });
   return { state, map, versions, canAll: () => versions.canAllApply(TIME_CORRECTIONS) };
 }
@@ -51,6 +53,18 @@ test("a node that has just started gives the others time to say it", () => {
   assert.equal(canAll(), false);
   state.nowMs = 5_000;
   assert.equal(canAll(), true);
+});
+
+test("a node that joins holds up no command before it has said its version", () => {
+  const { state, map, versions } = threeNodes();
+  versions.onTold(PEER, LOG_VERSION);
+  versions.onTold(AWAY, LOG_VERSION);
+  const newcomer = { id: nodeId("n4"), number: 4 };
+  map.members.push(newcomer);
+  state.up.push(newcomer.id);
+  assert.equal(versions.canAllApply(COLLECTIONS), true);
+  versions.onTold(newcomer.id, BACKUPS);
+  assert.equal(versions.canAllApply(COLLECTIONS), false, "what it says counts");
 });
 
 test("while an upgrade is held nothing new is written, also by nodes that have not heard of it", () => {
