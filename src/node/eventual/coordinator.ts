@@ -43,6 +43,7 @@ import { LevelWrite } from "./level-write.js";
 import { OnceMemory } from "./once-memory.js";
 import type { CommandReplica, EventualHost } from "./parts.js";
 import { PeerRequests } from "./peer-requests.js";
+import { ReadWindows } from "./read-window.js";
 import { RetryQueue } from "./retry-queue.js";
 import { ServedRequests } from "./served.js";
 import { ValuesRead } from "./values-read.js";
@@ -62,6 +63,7 @@ export class EventualCoordinator {
   readonly #retryQueue: RetryQueue;
   readonly #served: ServedRequests;
   readonly #once = new OnceMemory();
+  readonly #windows = new ReadWindows();
   /** Commands not answered yet, those of other nodes included. */
   #open = 0;
 
@@ -100,7 +102,8 @@ export class EventualCoordinator {
   }
 
   /** Carries out a command that is not refused. */
-  start({ spec, args, partition, kind, route, context, sink }: PlacedCommand): void {
+  start({ spec, args, partition, kind, route, context, sink: told }: PlacedCommand): void {
+    const sink = kind === "wide-read" && context.order ? this.#windows.enter(context.order, told) : told;
     if (partition === -1) {
       this.#startWide(spec, args, kind, route, context, sink);
       return;

@@ -73,6 +73,7 @@ export class ContextOrder {
   #slotsReads = 0;
   #slotsWrites = 0;
   #wideReads = 0;
+  #wideReadsMax = Number.POSITIVE_INFINITY;
   #wideWrites = 0;
   /** Slots of the slots reads and slots writes under way, and how many of these are about each. */
   readonly #takenSlots = new Map<number, number>();
@@ -160,6 +161,11 @@ export class ContextOrder {
     return true;
   }
 
+  /** No further wide read starts while so many are under way. It holds until none is. */
+  limitWideReads(count: number): void {
+    this.#wideReadsMax = count;
+  }
+
   /** A command that has started turns out to concern several partitions. */
   change(from: CommandKind, to: CommandKind): void {
     this.#count(to, 1);
@@ -212,6 +218,7 @@ export class ContextOrder {
       case "wide-write":
         return this.#wideReads === 0 && !this.hasTakenSlots;
       case "wide-read":
+        if (this.#wideReads >= this.#wideReadsMax) return false;
         return this.#reads + this.#writes + this.#slotsWrites + this.#wideWrites === 0;
       case "script":
       case "alone":
@@ -229,10 +236,15 @@ export class ContextOrder {
     else if (kind === "write") this.#writes += change;
     else if (kind === "slots-read" || kind === "query") this.#slotsReads += change;
     else if (kind === "slots-write") this.#slotsWrites += change;
-    else if (kind === "wide-read") this.#wideReads += change;
+    else if (kind === "wide-read") this.#countWideReads(change);
     else if (kind === "wide-write") this.#wideWrites += change;
     else if (kind === "script") this.#scripts += change;
     else this.#isAlone = change === 1;
+  }
+
+  #countWideReads(change: number): void {
+    this.#wideReads += change;
+    if (this.#wideReads === 0) this.#wideReadsMax = Number.POSITIVE_INFINITY;
   }
 
   /** What is answered as soon as it starts finishes in here: this loop goes on, and no other begins inside it. */

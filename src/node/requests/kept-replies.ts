@@ -12,18 +12,24 @@ import type { ReplyBudget } from "./reply-budget.js";
 /** On a node. Beyond it answers go to their connections at once, which bound what they hold. */
 const KEPT_BYTES_MAX = 256 * 1024 * 1024;
 
+/** A value that is read again and again is kept once. */
+interface Copy {
+  readonly reply: Reply;
+  readonly sizeBytes: number;
+  /** Reads that are yet to be answered with it. */
+  readers: number;
+}
+
 interface Kept {
   readonly sink: ReplySink;
   readonly context: RequestContext | undefined;
-  readonly reply: Reply;
-  readonly sizeBytes: number;
+  readonly copy: Copy;
 }
 
 export class KeptReplies {
   readonly #budget: ReplyBudget;
   readonly #kept = new Set<Kept>();
-  /** The latest copy: a value that is read again and again is kept once. */
-  #last: Reply = null;
+  #last: Copy | undefined;
 
   constructor(budget: ReplyBudget) {
     this.#budget = budget;
@@ -35,15 +41,14 @@ export class KeptReplies {
 
   /** `reply` need be valid during the call only. */
   answerLater(sink: ReplySink, context: RequestContext | undefined, reply: Reply): void {
-    const sizeBytes = valueBytesOf(reply);
-    if (this.#budget.keptBytes + sizeBytes > KEPT_BYTES_MAX) {
+    const copy = this.#copyOf(reply);
+    if (copy === undefined) {
       answer(sink, context, "read", reply);
       return;
     }
-    if (!isSameValue(reply, this.#last)) this.#last = retainReply(reply);
-    const kept = { sink, context, reply: this.#last, sizeBytes };
+    copy.readers += 1;
+    const kept = { sink, context, copy };
     this.#kept.add(kept);
-    this.#budget.keptBytes += sizeBytes;
     this.#budget.putOff(context ?? sink, () => this.#answer(kept));
   }
 
@@ -51,12 +56,26 @@ export class KeptReplies {
     for (const kept of this.#kept) this.#answer(kept);
   }
 
+  /** Undefined when there is no room for it. */
+  #copyOf(reply: Reply): Copy | undefined {
+    if (this.#last !== undefined && isSameValue(reply, this.#last.reply)) return this.#last;
+    const sizeBytes = valueBytesOf(reply);
+    if (this.#budget.keptBytes + sizeBytes > KEPT_BYTES_MAX) return undefined;
+    this.#budget.keptBytes += sizeBytes;
+    this.#last = { reply: retainReply(reply), sizeBytes, readers: 0 };
+    return this.#last;
+  }
+
   #answer(kept: Kept): void {
     if (!this.#kept.delete(kept)) return;
-    if (this.#kept.size === 0) this.#last = null;
-    this.#budget.keptBytes -= kept.sizeBytes;
-    this.#budget.mayTake(kept.sizeBytes);
-    answer(kept.sink, kept.context, "read", kept.reply);
+    const { sink, context, copy } = kept;
+    copy.readers -= 1;
+    if (copy.readers === 0) {
+      this.#budget.keptBytes -= copy.sizeBytes;
+      if (this.#last === copy) this.#last = undefined;
+    }
+    this.#budget.mayTake(copy.sizeBytes);
+    answer(sink, context, "read", copy.reply);
   }
 }
 

@@ -3,6 +3,7 @@
  * unfinished requests, in both directions, has one together. Past it the answer is `OVERLOADED`.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { asBytes, type Bytes, concatBytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
@@ -10,6 +11,7 @@ import { MinikeyError } from "../../core/errors.js";
 export class HeldBytes {
   readonly #max: number;
   #held = 0;
+  readonly #byConnection = new WeakMap<Socket, number>();
 
   constructor(maxBytes: number) {
     this.#max = maxBytes;
@@ -19,18 +21,25 @@ export class HeldBytes {
     return this.#held;
   }
 
+  /** For the requests of one connection. */
+  of(socket: Socket): number {
+    return this.#byConnection.get(socket) ?? 0;
+  }
+
   /** For one request: what it adds is given back when `response` is closed, answered or not. */
   open(response: ServerResponse): RequestBytes {
     let own = 0;
     let closed = response.destroyed;
-    response.once("close", () => {
+    const { socket } = response.req;
+    // First of all: the next request of the connection starts by what is held then.
+    response.prependOnceListener("close", () => {
       closed = true;
-      this.#held -= own;
+      this.#count(socket, -own);
     });
     const count = (sizeBytes: number): void => {
       if (closed) return;
       own += sizeBytes;
-      this.#held += sizeBytes;
+      this.#count(socket, sizeBytes);
     };
     return {
       count,
@@ -41,6 +50,11 @@ export class HeldBytes {
         count(sizeBytes);
       },
     };
+  }
+
+  #count(socket: Socket, sizeBytes: number): void {
+    this.#held += sizeBytes;
+    this.#byConnection.set(socket, this.of(socket) + sizeBytes);
   }
 }
 

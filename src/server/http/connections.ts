@@ -5,17 +5,24 @@
  * §9.3.2): a `GET` behind a `PUT` must see it. So a request waits until those before it on its connection are
  * answered, unless it and all of them are safe. Past a bound they are refused at once: the refusals pile up
  * behind the unanswered ones until Node.js stops reading from that client.
+ *
+ * Nobody else is to wait for a pipeline of large answers, whose size shows when they are read. So few requests join those
+ * that run in one turn, and none while these hold a megabyte.
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
+import type { HeldBytes } from "./body.js";
 import { SAFE_METHODS } from "./errors.js";
 
 interface Connection {
+  readonly socket: Socket;
   /** Requests that have started and whose responses are not closed. */
   running: number;
+  /** Of these, so many have started in this turn beside another. */
+  joined: number;
   /** One of them is a write; then it is the only one. */
   writing: boolean;
   /** Of all requests, waiting ones too, in their order. */
@@ -29,6 +36,8 @@ interface Connection {
 
 /** Of one connection: far more than any client that waits for answers now and then. */
 const UNANSWERED_MAX = 1000;
+const JOINED_A_TURN_MAX = 2;
+const HELD_BYTES_MAX = 1024 * 1024;
 /** For so long clients may hear with an answer that their connection ends when the node is about to stop. */
 const LEAVE_MS = 2_000;
 /** Whoever has asked nothing for so long will hardly do so at this very moment. */
@@ -38,13 +47,17 @@ const LEAVE_POLL_MS = 20;
 export class Connections {
   readonly #open = new Map<Socket, Connection>();
   readonly #clock: Clock;
+  readonly #held: HeldBytes;
   #isLeaving = false;
 
-  constructor(server: Server, clock: Clock) {
+  constructor(server: Server, clock: Clock, held: HeldBytes) {
     this.#clock = clock;
+    this.#held = held;
     server.on("connection", (socket: Socket) => {
       const connection: Connection = {
+        socket,
         running: 0,
+        joined: 0,
         writing: false,
         open: new Set(),
         waiting: [],
@@ -124,12 +137,25 @@ export class Connections {
 
   #startNext(connection: Connection): void {
     for (let next = connection.waiting[0]; next !== undefined; next = connection.waiting[0]) {
-      if (connection.writing || (connection.running > 0 && !next.safe)) return;
+      if (connection.writing || (connection.running > 0 && !(next.safe && this.#tryJoin(connection)))) return;
       connection.waiting.shift();
       connection.running += 1;
       connection.writing = !next.safe;
       next.run();
     }
+  }
+
+  /** Whether one more request may start beside those that run; it is counted then. */
+  #tryJoin(connection: Connection): boolean {
+    if (connection.joined >= JOINED_A_TURN_MAX || this.#held.of(connection.socket) >= HELD_BYTES_MAX)
+      return false;
+    connection.joined += 1;
+    if (connection.joined > 1) return true;
+    setImmediate(() => {
+      connection.joined = 0;
+      this.#startNext(connection);
+    });
+    return true;
   }
 
   #onClosed(connection: Connection, response: ServerResponse): void {

@@ -26,10 +26,22 @@ test("answers stay as they were read, and the same value is copied once", () => 
   assert.deepEqual([kept.count, budget.keptBytes], [0, 0]);
 });
 
+test("a value that is kept once counts once", () => {
+  const { budget, kept, replies, sink } = newKept();
+  const bytes = latin1ToBytes("x".repeat(1024 * 1024));
+  for (let i = 0; i < 260; i += 1) kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length));
+  assert.deepEqual([replies.length, budget.keptBytes], [0, bytes.length]);
+  kept.answerAll();
+  assert.deepEqual([replies.length, budget.keptBytes], [260, 0]);
+});
+
 test("beyond 256 MiB answers are not kept, and each is given once when all have to be", () => {
   const { turns, budget, kept, replies, sink } = newKept();
   const bytes = latin1ToBytes("x".repeat(1024 * 1024));
-  for (let i = 0; i < 260; i += 1) kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length));
+  for (let i = 0; i < 260; i += 1) {
+    bytes.writeUInt32LE(i, 0);
+    kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length));
+  }
   assert.equal(replies.length, 4);
   kept.answerAll();
   for (const run of turns) run();

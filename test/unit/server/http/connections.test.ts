@@ -60,6 +60,22 @@ describe("pipelined requests", () => {
     assert.deepEqual(statuses(wire.text), ["404", "404", "201", "200"]);
   });
 
+  it("for large values wait while the client has not taken those before", async (t) => {
+    const harness = await startHarness(t);
+    const wire = open(t, harness);
+    wire.socket.write(put("large", JSON.stringify({ value: "x".repeat(1 << 20) })));
+    await until(() => statuses(wire.text).length === 1);
+    const reads = () => harness.database.contexts.length - 1;
+    wire.socket.pause();
+    wire.socket.write(get("large").repeat(40));
+    await until(() => reads() > 0);
+    for (let turn = 0; turn < 50; turn += 1) await harness.send("GET", "/health");
+    // The sockets' buffers take some.
+    assert.ok(reads() < 20, `${reads()} values were read`);
+    wire.socket.resume();
+    await until(() => reads() === 40);
+  });
+
   it("are refused with 429 when a client sends without end and waits for nothing", async (t) => {
     const harness = await startHarness(t);
     harness.database.holding = true;
