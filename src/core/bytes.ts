@@ -19,6 +19,7 @@ export interface Bytes extends Uint8Array {
   latin1Write(text: string, offset: number, length?: number): number;
   utf8Write(text: string, offset: number, length?: number): number;
   copy(target: Uint8Array, targetStart?: number, sourceStart?: number, sourceEnd?: number): number;
+  fill(value: number | Uint8Array, start?: number, end?: number): this;
   equals(other: Uint8Array): boolean;
   compare(other: Uint8Array): number;
   subarray(start?: number, end?: number): Bytes;
@@ -76,14 +77,19 @@ export const concatBytes = (parts: readonly Uint8Array[]): Bytes => Buffer.conca
 
 /** Below this, a loop is faster than a call into native code. */
 const LOOP_BYTES_MAX = 48;
+/** V8 copies to and from shared memory byte by byte. `fill` does not: it is faster from here on, six times at 4 KiB. */
+const FILL_BYTES_MIN = 256;
+
+const isShared = ({ buffer }: Uint8Array): boolean => buffer instanceof SharedArrayBuffer;
 
 /** Copies `source[start, end)` to `target` at `at`. */
 export function copyInto(target: Bytes, at: number, source: Bytes, start: number, end: number): void {
-  if (end - start > LOOP_BYTES_MAX) {
-    source.copy(target, at, start, end);
-    return;
-  }
-  for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
+  const sizeBytes = end - start;
+  if (sizeBytes <= LOOP_BYTES_MAX) {
+    for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
+  } else if (sizeBytes >= FILL_BYTES_MIN && isShared(source) !== isShared(target)) {
+    target.fill(source.subarray(start, end), at, at + sizeBytes);
+  } else source.copy(target, at, start, end);
 }
 
 /** Up to here a loop writes a key faster than a call into the runtime does. */
@@ -108,7 +114,9 @@ export function isKeyAt(bytes: Bytes, start: number, key: Key): boolean {
 /** A copy in memory of its own, which keeps nothing else alive. */
 export function copyBytes(source: Uint8Array, start = 0, end = source.length): Bytes {
   const copy = Buffer.allocUnsafeSlow(end - start);
-  copy.set(start === 0 && end === source.length ? source : source.subarray(start, end));
+  const part = start === 0 && end === source.length ? source : source.subarray(start, end);
+  if (part.length >= FILL_BYTES_MIN && isShared(part)) copy.fill(part);
+  else copy.set(part);
   return copy;
 }
 

@@ -1,0 +1,23 @@
+/** Copies of bytes, which take other ways by their size and by whether their memory is shared. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { allocBytes, allocSharedBytes, copyBytes, copyInto } from "../../../src/core/bytes.js";
+
+const SIZES = [0, 48, 49, 255, 256, 5_000];
+const TOTAL = 5_010;
+const counting = (sizeBytes: number, from: number) =>
+  Array.from({ length: sizeBytes }, (_, i) => (from + i) % 251);
+
+test("a copy has the bytes asked for, and touches no others", () => {
+  for (const allocSource of [allocBytes, allocSharedBytes]) {
+    const source = allocSource(TOTAL);
+    source.set(counting(TOTAL, 0));
+    for (const size of SIZES) {
+      assert.deepEqual([...copyBytes(source, 3, 3 + size)], counting(size, 3));
+      for (const target of [allocBytes(TOTAL), allocSharedBytes(TOTAL)]) {
+        copyInto(target, 2, source, 3, 3 + size);
+        assert.deepEqual([...target], [0, 0, ...counting(size, 3), ...new Uint8Array(TOTAL - size - 2)]);
+      }
+    }
+  }
+});
