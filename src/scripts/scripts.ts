@@ -75,7 +75,7 @@ export class LuaScripts implements Scripts {
   }
 
   begin(run: ScriptRun): number {
-    const { name } = run;
+    const { name, emptyKeys, refusal } = run;
     if (!this.has(name)) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
     const mayWrite = this.#use((lua) => lua.mayWrite(name));
     if (run.isReadOnly && mayWrite === true) {
@@ -83,8 +83,9 @@ export class LuaScripts implements Scripts {
     }
     const isReadOnly = run.isReadOnly || mayWrite === false;
     this.#latest += 1;
-    this.#seed = (this.#seed * NEXT_SEED) % SEEDS;
-    this.#runs.set(this.#latest, { ...run, isReadOnly, seed: this.#seed, drawn: 0, publications: [] });
+    const seed = (this.#seed * NEXT_SEED) % SEEDS;
+    this.#seed = seed;
+    this.#runs.set(this.#latest, { name, emptyKeys, refusal, isReadOnly, seed, drawn: 0, publications: [] });
     return this.#latest;
   }
 

@@ -5,7 +5,8 @@
  *
  * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
  *   that wait for the same. It waits for nobody else.
- * - The longer a round takes, the more go into the next one.
+ * - The longer a round takes, the more go into the next one. Those that others wait for wait with them, for a moment at most: else
+ *   pipelines over shared keys fall apart into many small rounds, each behind the other.
  * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
  *   (latches.ts), and at last locks its keys, against those who write without reading.
  */
@@ -41,6 +42,8 @@ interface Queued extends QueuedTransaction {
   membersMax: number;
   /** When it came, or when one that it waits for was committed last. */
   sinceMs: number;
+  /** When it first could have been tried, and waited for company. */
+  gatheringSinceMs: number | undefined;
   /** What it is told when its time is over. */
   refusal: MinikeyError | undefined;
 }
@@ -55,6 +58,8 @@ interface Grant {
 const STARTED_MAX = 1024;
 /** A longer chain has a round of its own, which may take several turns. */
 const SHORT_CHAIN_MAX = 16;
+/** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
+const GATHERING_MS = 50;
 /** After so many conflicts. The first may have come of a replica that lags. */
 const LATCHED_FROM = 2;
 const LOCKED_FROM = 3;
@@ -96,6 +101,7 @@ export class TransactionQueue implements TurnWork {
         conflicts: 0,
         membersMax: STARTED_MAX,
         sinceMs: this.#host.clock.monotonicMs(),
+        gatheringSinceMs: undefined,
         refusal: undefined,
       });
       place.keepCompany(this);
@@ -114,7 +120,8 @@ export class TransactionQueue implements TurnWork {
   }
 
   #beginRounds(grant: Grant | undefined): void {
-    const chains = connected(this.#takeReady(), claimsOf).map(alikeAtFirst);
+    const awaited = new Set<Claim>();
+    const chains = connected(this.#takeReady(awaited), claimsOf).map(alikeAtFirst);
     const latched = grant && chains.find((chain) => chain.includes(grant.to));
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
@@ -122,6 +129,7 @@ export class TransactionQueue implements TurnWork {
       const mode = modeOf(chain);
       // Who had the latch before has written what the replicas here may not have yet.
       if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
+      else if (this.#waitsForCompany(chain, awaited)) continue;
       else if (this.#needsLatch(chain)) this.#awaitLatch(chain);
       else if (mode === "local" && chain.length <= SHORT_CHAIN_MAX) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
@@ -133,11 +141,23 @@ export class TransactionQueue implements TurnWork {
     }
   }
 
-  /** Those that wait for nobody. Those whose time is over are answered. */
-  #takeReady(): Queued[] {
+  /** Whether others wait for the chain, and for a round that is under way: when that is over, all go together. */
+  #waitsForCompany(chain: readonly Queued[], awaited: ReadonlySet<Claim>): boolean {
+    if (awaited.size === 0 || !chain.some((one) => claimsOf(one).some((claim) => awaited.has(claim))))
+      return false;
+    const { clock } = this.#host;
+    const [first] = chain;
+    if (first.gatheringSinceMs === undefined) {
+      first.gatheringSinceMs = clock.monotonicMs();
+      clock.after(GATHERING_MS, () => this.#wake());
+    }
+    return clock.monotonicMs() - first.gatheringSinceMs < GATHERING_MS - 1;
+  }
+
+  /** Those that wait for nobody; the claims of the others are added to `awaited`. Those whose time is over are answered. */
+  #takeReady(awaited: Set<Claim>): Queued[] {
     const nowMs = this.#host.clock.monotonicMs();
     const ready: Queued[] = [];
-    const awaited = new Set<Claim>();
     const isTaken = (claim: Claim) => this.#busy.has(claim) || awaited.has(claim);
     for (const queued of this.#queued.values()) {
       if (queued.isRunning || !this.#isInTime(queued, nowMs) || awaited.has(queued.sender)) continue;

@@ -10,6 +10,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { Bundle } from "../../../../src/commands/transact.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { TransactionRound } from "../../../../src/node/requests/transaction-round.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 3;
@@ -85,6 +86,39 @@ test("a partition that cannot be reached holds up only the transactions that wan
   await until(cluster, "both are answered", () => order.length === 2);
   assert.deepEqual(order[0], [1, 1]);
   assert.match(String(order[1]), /no majority/);
+});
+
+/** The second comes while the first is under way, and shares no key with it; the third wants a key of each. */
+async function bridge(cluster: SimCluster, sim: SimNode, hasBegun: () => boolean): Promise<unknown[]> {
+  const answers: unknown[] = [];
+  const submit = (...keys: readonly string[]) => {
+    const words = multi(...keys.map((key) => ["INCR", key]));
+    cluster.submissions.submit(sim, words, newContext(), (answer) => answers.push(answer));
+  };
+  submit(C, B);
+  await until(cluster, "the first has begun", hasBegun);
+  submit(A, `{${B}}other`);
+  submit(A, B);
+  return answers;
+}
+
+test("a transaction that another waits for goes into one round with it", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, replicas: 1, partitions: PARTITIONS });
+  const rounds = t.mock.method(TransactionRound.prototype, "runAtOnce").mock;
+  const answers = await bridge(cluster, cluster.nodes[0], () => rounds.callCount() === 1);
+  await until(cluster, "all are answered", () => answers.length === 3);
+  assert.deepEqual(answers.at(-1), [2, 2]);
+  assert.equal(rounds.callCount(), 2);
+});
+
+test("but not for long, when the other waits for a partition that cannot be reached", async (t) => {
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS });
+  const sim = cluster.nodes.find((node) => replicaOf(node, A) !== undefined)!;
+  cluster.crash(cluster.nodes.find((node) => replicaOf(node, C) !== undefined)!);
+  const rounds = t.mock.method(TransactionRound.prototype, "runChain").mock;
+  const answers = await bridge(cluster, sim, () => rounds.callCount() === 1);
+  await pass(cluster, 400);
+  assert.deepEqual(answers, [[1, 1]]);
 });
 
 test("a node without a replica changes a large collection by a few pages, and reads all of it in a few steps", async () => {
