@@ -4,7 +4,7 @@
  * were like meanwhile; fails when something that was answered is lost or old.
  *
  * `--keys`: so many are loaded first. `--from`, `--nodes`: the fewest and the most nodes. `--rate`: requests a second.
- * `--rest`: seconds at rest before each step, to compare its p99 with.
+ * `--rest`: seconds at rest before and after each step, to compare its p99 with.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -41,9 +41,9 @@ const MIB = 1 << 20;
 
 const endings: (() => void | Promise<void>)[] = [];
 const table = [
-  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest before | moved | its memory | its data |",
+  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest before | after | moved | its memory | its data |",
 ];
-table.push(`|${" --- |".repeat(11)}`);
+table.push(`|${" --- |".repeat(12)}`);
 let [asked, failed] = [0, 0];
 
 /** Whether every partition has its replicas, and none is still to be made, being filled, or about to go. */
@@ -100,6 +100,9 @@ async function measureStep(
   const tookMs = performance.now() - startMs;
   await sleep(STEP_MS_MIN - tookMs);
   const { reads, writes, failed: lost, meanReadMs, meanWriteMs, p99Ms } = take(requests);
+  // With one node more or less, a write may need another disk, and the processors have another process to run.
+  await sleep(1_000 * Number(flags.rest));
+  const after = take(requests);
   const sizes = [
     [...copies.values()].reduce((sum, bytes) => sum + bytes, 0) / MIB,
     residentMib(node),
@@ -107,7 +110,7 @@ async function measureStep(
   ];
   const cells = [
     ...[what, `${(tookMs / 1_000).toFixed(1)} s`, reads + writes + lost, lost],
-    ...[meanReadMs, meanWriteMs, p99Ms, atRest.p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
+    ...[meanReadMs, meanWriteMs, p99Ms, atRest.p99Ms, after.p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
     ...sizes.map((mib) => `${Math.round(mib)} MiB`),
   ];
   table.push(`| ${cells.join(" | ")} |`);
