@@ -82,7 +82,7 @@ const FILL_BYTES_MIN = 256;
 
 const isShared = ({ buffer }: Uint8Array): boolean => buffer instanceof SharedArrayBuffer;
 
-/** Copies `source[start, end)` to `target` at `at`. */
+/** Copies `source[start, end)` to `target` at `at`. Both ranges lie within their bytes. */
 export function copyInto(target: Bytes, at: number, source: Bytes, start: number, end: number): void {
   const sizeBytes = end - start;
   if (sizeBytes <= LOOP_BYTES_MAX) {

@@ -14,6 +14,7 @@ import { groupId } from "../../src/core/ids.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { COMPLETE_KEYS, type LmdbStore, openStore } from "../../src/platform/lmdb/binding.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import { newGate, waitersAt } from "../../src/platform/lmdb/gate.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION } from "../../src/platform/lmdb/layout.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
@@ -220,11 +221,30 @@ describe("storage engine on LMDB: what is on the disk", () => {
     assert.equal(valueText(store.get("data", "last")), "one");
   });
 
-  it("has all that was written in a gentle snapshot, also when a checkpoint hurries it", async (t) => {
+  it("hurries gentle work while a checkpoint, an installation or its end waits for it, and no longer", async (t) => {
+    const exitGate = newGate();
+    const isHurried = () => waitersAt(exitGate)[0] > 0;
+    const options = { path: makeTempDir(t), clock: systemClock(), logger: new LogRecorder(), exitGate };
+    const engine = await openLmdbEngine(options);
+    const store = await openGroup(engine);
+    const install = () => store.beginInstall().commit(appliedState(100));
+    for (const work of [() => engine.checkpoint(), install, () => engine.close()]) {
+      putMany(store, 1000, "value");
+      const snapshot = store.snapshot({ isGentle: true }).then((taken) => taken.release());
+      await turn();
+      assert.equal(isHurried(), false);
+      const done = work();
+      assert.equal(isHurried(), true);
+      await Promise.all([snapshot, done]);
+      assert.equal(isHurried(), false);
+    }
+  });
+
+  it("has all that was written in a gentle snapshot, in chunks of so many records", async (t) => {
     const engine = await openEngine(t, makeTempDir(t));
     const [store, copy] = [await openGroup(engine), await openGroup(engine, groupId(6))];
     putMany(store, 6000, "x".repeat(300));
-    const [snapshot] = await Promise.all([store.snapshot({ isGentle: true }), engine.checkpoint()]);
+    const snapshot = await store.snapshot({ isGentle: true });
     const install = copy.beginInstall();
     let chunks = 0;
     for (let chunk = await snapshot.next(1 << 20, 1000); chunk; chunk = await snapshot.next(1 << 20, 1000)) {

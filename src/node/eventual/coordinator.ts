@@ -43,7 +43,7 @@ import { LevelWrite } from "./level-write.js";
 import { OnceMemory } from "./once-memory.js";
 import type { CommandReplica, EventualHost } from "./parts.js";
 import { PeerRequests } from "./peer-requests.js";
-import { ReadWindows } from "./read-window.js";
+import { ReadWindows } from "./read-windows.js";
 import { RetryQueue } from "./retry-queue.js";
 import { ServedRequests } from "./served.js";
 import { ValuesRead } from "./values-read.js";

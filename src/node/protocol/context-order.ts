@@ -11,7 +11,7 @@
  * | write | yes | yes | of other slots | | | yes | |
  * | slots read | yes | yes | of other slots | of other slots | yes | | |
  * | slots write | yes | yes | of other slots | of other slots | | | |
- * | wide read | | | yes | | yes | | |
+ * | wide read | | | yes | | up to `limitWideReads` | | |
  * | wide write | yes | yes | | | | yes | |
  * | alone | | | | | | | |
  *
@@ -131,6 +131,11 @@ export class ContextOrder {
     return this.#writes > 0;
   }
 
+  /** Whether commands wait for their turn. */
+  get hasWaiting(): boolean {
+    return this.#head < this.#waiting.length;
+  }
+
   get hasOpenReads(): boolean {
     return this.#reads > 0;
   }
@@ -156,7 +161,7 @@ export class ContextOrder {
 
   /** True when a command of this kind may start now; it is then counted as under way. */
   tryStart(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
-    if (this.#head < this.#waiting.length || !this.#commutes(kind, slots)) return false;
+    if (this.hasWaiting || !this.#commutes(kind, slots)) return false;
     this.#count(kind, 1);
     return true;
   }
@@ -198,7 +203,7 @@ export class ContextOrder {
   /** A command under way has been answered. Starts what may start now. */
   finish(kind: CommandKind): void {
     this.#count(kind, -1);
-    if (this.#head < this.#waiting.length && !this.#isStarting) this.#startWaiting();
+    if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 
   /** Whether the command may be under way beside those that are. */

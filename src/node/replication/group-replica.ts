@@ -42,6 +42,7 @@ export interface GroupHost {
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
+  monotonicMs(): number;
   /** The cluster's time is known, and every node can apply a correction of a partition's. */
   mayCorrectTime(): boolean;
   /** Reads of this node that have places among what the group applies. */
@@ -116,6 +117,7 @@ export class GroupReplica {
       machine,
       store,
       logger: host.logger,
+      monotonicMs: () => host.monotonicMs(),
       isSpare: (member) => this.#isSpare(member),
       awaitTurn: async (...turn) => await host.awaitSnapshotTurn(...turn),
       wake: () => host.wake(this),
@@ -244,8 +246,9 @@ export class GroupReplica {
     this.core.compact(this.#trimmedTo);
   }
 
-  /** The log would be sent to them all at once: they get a snapshot, which has a pace. */
+  /** A whole log would be sent to them at once: they get a snapshot, which has a pace. A voter that is away needs the log. */
   prepareForLearners(): void {
+    if (this.core.status().firstIndex > 1 || this.#isAnyVoterAway()) return;
     this.trimLog(FILLING_LOG_BYTES_MAX, Number.POSITIVE_INFINITY);
   }
 
@@ -271,11 +274,13 @@ export class GroupReplica {
 
   /** A group that grows lacks voters, too, but is as safe as it ever was. */
   #isSpare(member: ReplicaId): boolean {
-    const { configuration, progress } = this.core.status();
-    const { voters } = configuration;
     const isAnyLost = !this.isFull && this.#host.hasLostReplicas();
-    const isAnyAway = progress.some(({ id, recentlyActive }) => voters.includes(id) && !recentlyActive);
-    return !voters.includes(member) && !isAnyLost && !isAnyAway;
+    return !this.core.configuration.voters.includes(member) && !isAnyLost && !this.#isAnyVoterAway();
+  }
+
+  #isAnyVoterAway(): boolean {
+    const { configuration, progress } = this.core.status();
+    return progress.some(({ id, recentlyActive }) => configuration.voters.includes(id) && !recentlyActive);
   }
 
   /** Called by the store at the start of a checkpoint. */

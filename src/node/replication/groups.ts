@@ -54,6 +54,7 @@ export class Groups implements GroupHost {
   readonly logger: Logger;
   readonly notifications: EventSink;
   readonly heartbeats: SharedHeartbeats;
+  readonly #clock: Clock;
   readonly #time: ClusterTime;
   readonly #transport: Transport;
   readonly #events: GroupEvents;
@@ -71,6 +72,7 @@ export class Groups implements GroupHost {
     this.notifications = parts.notifications;
     this.log = log;
     this.logger = logger;
+    this.#clock = clock;
     this.#time = time;
     this.#transport = transport;
     this.#events = events;
@@ -149,6 +151,10 @@ export class Groups implements GroupHost {
 
   nowMs(): number {
     return this.#time.nowMs();
+  }
+
+  monotonicMs(): number {
+    return this.#clock.monotonicMs();
   }
 
   mayCorrectTime(): boolean {

@@ -11,6 +11,7 @@ export interface SnapshotGroup {
   readonly machine: PartitionMachine;
   readonly store: GroupStore;
   readonly logger: Logger;
+  monotonicMs(): number;
   /** That member is to take the place of another, or to be one more: it makes up for none that was lost. */
   isSpare(member: ReplicaId): boolean;
   /** As `SnapshotPace` has it. */

@@ -19,12 +19,11 @@ import { type LogIndex, logIndex, type ReplicaId } from "../../core/ids.js";
 import type { AppliedState, GroupSnapshot } from "../../ports/storage-engine.js";
 import type { SnapshotRead } from "../../raft/types.js";
 import { configurationOf } from "../partition/partition-machine.js";
+import { GentleChunks } from "./gentle-chunks.js";
 import type { SnapshotGroup } from "./snapshot-group.js";
 
-/** One chunk is under way at a time: large, so that a busy event loop's turns do not set the pace. */
+/** One chunk is under way at a time: large, so that in a hurry a busy event loop's turns do not set the pace. */
 const CHUNK_BYTES = 1024 * 1024;
-/** In a chunk that is in no hurry: a millisecond or two of work on either side, which requests may have to wait for. */
-const GENTLE_RECORDS = 512;
 /** The log kept for a member may double with each snapshot that was outrun, so often. */
 const DOUBLINGS_MAX = 2;
 /** For how many times as long as a chunk takes a snapshot rests that is in no hurry; less after each that was outrun. */
@@ -42,6 +41,7 @@ interface Transfer {
   done: boolean;
   /** When the chunk sent last left. */
   sentMs: number | undefined;
+  readonly gentle: GentleChunks;
 }
 
 export class SnapshotSender {
@@ -143,8 +143,7 @@ export class SnapshotSender {
       this.#group.core.snapshotFailed(to);
       return;
     } else if (offsetBytes === transfer.offsetBytes + transfer.chunk.length && !transfer.done) {
-      const recordsMax = this.#restTimes(to) > 0 ? GENTLE_RECORDS : undefined;
-      const next = await transfer.snapshot.next(CHUNK_BYTES, recordsMax);
+      const next = await transfer.snapshot.next(CHUNK_BYTES, this.#recordsMax(to, transfer));
       transfer.chunk = next ?? EMPTY_BYTES;
       transfer.done = next === undefined;
       transfer.offsetBytes = offsetBytes;
@@ -152,10 +151,14 @@ export class SnapshotSender {
       throw new Error(`chunk at ${offsetBytes} asked for, chunk at ${transfer.offsetBytes} sent last`);
     }
     if (this.#group.isSpare(to)) {
-      const { chunk, sentMs } = transfer;
-      transfer.sentMs = await this.#group.awaitTurn(chunk.length, this.#restTimes(to), sentMs);
+      const restTimes = Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
+      transfer.sentMs = await this.#group.awaitTurn(transfer.chunk.length, restTimes, transfer.sentMs);
     }
-    if (this.#isClosed) return;
+    if (this.#isClosed) {
+      // It may have been begun since.
+      this.#drop(to);
+      return;
+    }
     if (!this.#sent.has(to)) {
       // Given up while the chunk was read.
       this.#drop(to);
@@ -166,17 +169,21 @@ export class SnapshotSender {
     if (transfer.done) this.#drop(to);
   }
 
-  /** 0 for a member that is in a hurry. */
-  #restTimes(to: ReplicaId): number {
-    if (!this.#group.isSpare(to)) return 0;
-    return Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
+  /** The member makes up for none that was lost, and writes have not outrun it. */
+  #hasTime(to: ReplicaId): boolean {
+    return this.#group.isSpare(to) && !this.#outrun.has(to);
+  }
+
+  #recordsMax(to: ReplicaId, { gentle, sentMs }: Transfer): number | undefined {
+    if (sentMs === undefined || !this.#hasTime(to)) return undefined;
+    return gentle.nextRecords(this.#group.monotonicMs() - sentMs);
   }
 
   async #begin(to: ReplicaId): Promise<Transfer> {
     this.#drop(to);
     // The snapshot will be of this moment or later.
     this.#sent.set(to, this.#group.machine.appliedIndex);
-    const snapshot = await this.#group.store.snapshot({ isGentle: this.#restTimes(to) > 0 });
+    const snapshot = await this.#group.store.snapshot({ isGentle: this.#hasTime(to) });
     const { applied } = snapshot;
     const transfer: Transfer = {
       snapshot,
@@ -190,6 +197,7 @@ export class SnapshotSender {
       offsetBytes: 0,
       done: false,
       sentMs: undefined,
+      gentle: new GentleChunks(),
     };
     this.#transfers.set(to, transfer);
     this.#sent.set(to, applied.index);

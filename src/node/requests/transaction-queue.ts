@@ -4,9 +4,10 @@
  * longer so.
  *
  * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
- *   that wait for the same. It waits for nobody else.
- * - The longer a round takes, the more go into the next one. Those that others wait for wait with them, for a moment at most: else
- *   pipelines over shared keys fall apart into many small rounds, each behind the other.
+ *   that wait for the same.
+ * - Beyond that it waits only for those that wait for it, and for a moment at most: else pipelines over shared keys fall apart into
+ *   many small rounds, each behind the other.
+ * - The longer a round takes, the more go into the next one.
  * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
  *   (latches.ts), and at last locks its keys, against those who write without reading.
  */
@@ -42,8 +43,8 @@ interface Queued extends QueuedTransaction {
   membersMax: number;
   /** When it came, or when one that it waits for was committed last. */
   sinceMs: number;
-  /** When it first could have been tried, and waited for company. */
-  gatheringSinceMs: number | undefined;
+  /** Its wait for company, of which it has one at most. */
+  gathering: "not begun" | "under way" | "over";
   /** What it is told when its time is over. */
   refusal: MinikeyError | undefined;
 }
@@ -101,7 +102,7 @@ export class TransactionQueue implements TurnWork {
         conflicts: 0,
         membersMax: STARTED_MAX,
         sinceMs: this.#host.clock.monotonicMs(),
-        gatheringSinceMs: undefined,
+        gathering: "not begun",
         refusal: undefined,
       });
       place.keepCompany(this);
@@ -121,7 +122,10 @@ export class TransactionQueue implements TurnWork {
 
   #beginRounds(grant: Grant | undefined): void {
     const awaited = new Set<Claim>();
-    const chains = connected(this.#takeReady(awaited), claimsOf).map(alikeAtFirst);
+    const ready = this.#takeReady(awaited);
+    // There is company enough.
+    if (ready.length === STARTED_MAX) awaited.clear();
+    const chains = connected(ready, claimsOf).map(alikeAtFirst);
     const latched = grant && chains.find((chain) => chain.includes(grant.to));
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
@@ -143,15 +147,16 @@ export class TransactionQueue implements TurnWork {
 
   /** Whether others wait for the chain, and for a round that is under way: when that is over, all go together. */
   #waitsForCompany(chain: readonly Queued[], awaited: ReadonlySet<Claim>): boolean {
-    if (awaited.size === 0 || !chain.some((one) => claimsOf(one).some((claim) => awaited.has(claim))))
-      return false;
-    const { clock } = this.#host;
-    const [first] = chain;
-    if (first.gatheringSinceMs === undefined) {
-      first.gatheringSinceMs = clock.monotonicMs();
-      clock.after(GATHERING_MS, () => this.#wake());
-    }
-    return clock.monotonicMs() - first.gatheringSinceMs < GATHERING_MS - 1;
+    if (awaited.size === 0 || chain.some(({ gathering }) => gathering === "over")) return false;
+    if (!chain.some((one) => claimsOf(one).some((claim) => awaited.has(claim)))) return false;
+    const begun = chain.filter(({ gathering }) => gathering === "not begun");
+    if (begun.length === 0) return true;
+    for (const one of begun) one.gathering = "under way";
+    this.#host.clock.after(GATHERING_MS, () => {
+      for (const one of begun) one.gathering = "over";
+      this.#wake();
+    });
+    return true;
   }
 
   /** Those that wait for nobody; the claims of the others are added to `awaited`. Those whose time is over are answered. */

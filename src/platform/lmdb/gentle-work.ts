@@ -7,6 +7,8 @@
 
 const SLICE_MS = 1;
 const REST_TIMES = 4;
+/** A slice that took longer was interrupted: by the disk, or as the process stood still. */
+const REST_MS_MAX = 50;
 /** Steps between two looks at the clock. */
 const STEPS_A_LOOK = 32;
 
@@ -33,7 +35,7 @@ export class GentleWork {
     if (this.#steps % STEPS_A_LOOK !== 0) return;
     const workedMs = performance.now() - this.#sinceMs;
     if (workedMs < SLICE_MS) return;
-    Atomics.wait(this.#waiters, 0, 0, REST_TIMES * workedMs);
+    Atomics.wait(this.#waiters, 0, 0, Math.min(REST_MS_MAX, REST_TIMES * workedMs));
     this.#sinceMs = performance.now();
   }
 }

@@ -3,7 +3,6 @@
  * unfinished requests, in both directions, has one together. Past it the answer is `OVERLOADED`.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Socket } from "node:net";
 import { asBytes, type Bytes, concatBytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
@@ -11,7 +10,6 @@ import { MinikeyError } from "../../core/errors.js";
 export class HeldBytes {
   readonly #max: number;
   #held = 0;
-  readonly #byConnection = new WeakMap<Socket, number>();
 
   constructor(maxBytes: number) {
     this.#max = maxBytes;
@@ -21,25 +19,18 @@ export class HeldBytes {
     return this.#held;
   }
 
-  /** For the requests of one connection. */
-  of(socket: Socket): number {
-    return this.#byConnection.get(socket) ?? 0;
-  }
-
   /** For one request: what it adds is given back when `response` is closed, answered or not. */
   open(response: ServerResponse): RequestBytes {
     let own = 0;
     let closed = response.destroyed;
-    const { socket } = response.req;
-    // First of all: the next request of the connection starts by what is held then.
-    response.prependOnceListener("close", () => {
+    response.once("close", () => {
       closed = true;
-      this.#count(socket, -own);
+      this.#held -= own;
     });
     const count = (sizeBytes: number): void => {
       if (closed) return;
       own += sizeBytes;
-      this.#count(socket, sizeBytes);
+      this.#held += sizeBytes;
     };
     return {
       count,
@@ -50,11 +41,6 @@ export class HeldBytes {
         count(sizeBytes);
       },
     };
-  }
-
-  #count(socket: Socket, sizeBytes: number): void {
-    this.#held += sizeBytes;
-    this.#byConnection.set(socket, this.of(socket) + sizeBytes);
   }
 }
 

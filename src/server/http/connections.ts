@@ -6,23 +6,23 @@
  * answered, unless it and all of them are safe. Past a bound they are refused at once: the refusals pile up
  * behind the unanswered ones until Node.js stops reading from that client.
  *
- * Nobody else is to wait for a pipeline of large answers, whose size shows when they are read. So few requests join those
- * that run in one turn, and none while these hold a megabyte.
+ * How many safe ones run side by side goes by the size of their answers (core/read-window.ts).
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
+import { ReadWindow } from "../../core/read-window.js";
 import type { Clock } from "../../ports/clock.js";
-import type { HeldBytes } from "./body.js";
 import { SAFE_METHODS } from "./errors.js";
 
 interface Connection {
   readonly socket: Socket;
+  readonly window: ReadWindow;
+  /** What had been written to the socket when the window was adjusted last, or a pipeline began. */
+  writtenBytes: number;
   /** Requests that have started and whose responses are not closed. */
   running: number;
-  /** Of these, so many have started in this turn beside another. */
-  joined: number;
   /** One of them is a write; then it is the only one. */
   writing: boolean;
   /** Of all requests, waiting ones too, in their order. */
@@ -36,8 +36,6 @@ interface Connection {
 
 /** Of one connection: far more than any client that waits for answers now and then. */
 const UNANSWERED_MAX = 1000;
-const JOINED_A_TURN_MAX = 2;
-const HELD_BYTES_MAX = 1024 * 1024;
 /** For so long clients may hear with an answer that their connection ends when the node is about to stop. */
 const LEAVE_MS = 2_000;
 /** Whoever has asked nothing for so long will hardly do so at this very moment. */
@@ -47,17 +45,16 @@ const LEAVE_POLL_MS = 20;
 export class Connections {
   readonly #open = new Map<Socket, Connection>();
   readonly #clock: Clock;
-  readonly #held: HeldBytes;
   #isLeaving = false;
 
-  constructor(server: Server, clock: Clock, held: HeldBytes) {
+  constructor(server: Server, clock: Clock) {
     this.#clock = clock;
-    this.#held = held;
     server.on("connection", (socket: Socket) => {
       const connection: Connection = {
         socket,
+        window: new ReadWindow(),
+        writtenBytes: 0,
         running: 0,
-        joined: 0,
         writing: false,
         open: new Set(),
         waiting: [],
@@ -95,6 +92,7 @@ export class Connections {
       return;
     }
     const safe = SAFE_METHODS.has(method);
+    if (connection.open.size === 1) connection.writtenBytes = socket.bytesWritten;
     connection.open.add(response);
     response.once("close", () => this.#onClosed(connection, response));
     connection.waiting.push({ safe, response, run });
@@ -137,25 +135,12 @@ export class Connections {
 
   #startNext(connection: Connection): void {
     for (let next = connection.waiting[0]; next !== undefined; next = connection.waiting[0]) {
-      if (connection.writing || (connection.running > 0 && !(next.safe && this.#tryJoin(connection)))) return;
+      if (connection.writing || connection.running >= (next.safe ? connection.window.size : 1)) return;
       connection.waiting.shift();
       connection.running += 1;
       connection.writing = !next.safe;
       next.run();
     }
-  }
-
-  /** Whether one more request may start beside those that run; it is counted then. */
-  #tryJoin(connection: Connection): boolean {
-    if (connection.joined >= JOINED_A_TURN_MAX || this.#held.of(connection.socket) >= HELD_BYTES_MAX)
-      return false;
-    connection.joined += 1;
-    if (connection.joined > 1) return true;
-    setImmediate(() => {
-      connection.joined = 0;
-      this.#startNext(connection);
-    });
-    return true;
   }
 
   #onClosed(connection: Connection, response: ServerResponse): void {
@@ -165,11 +150,20 @@ export class Connections {
       connection.waiting.splice(at, 1);
       return;
     }
+    // Alone, and with nothing behind it, a request says nothing of a pipeline.
+    if (connection.open.size > 0) adjustWindow(connection);
     connection.running -= 1;
     connection.quietSinceMs = this.#clock.monotonicMs();
     connection.writing = false;
     this.#startNext(connection);
   }
+}
+
+/** An answer of a pipeline has been sent. */
+function adjustWindow(connection: Connection): void {
+  const { bytesWritten } = connection.socket;
+  connection.window.onAnswer(bytesWritten - connection.writtenBytes, connection.waiting.length > 0);
+  connection.writtenBytes = bytesWritten;
 }
 
 /**

@@ -114,7 +114,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const respConnections =
     options.respConnections ?? new RespConnections({ ...options, access, limits, measures, port: () => 0 });
   const app = await createApp(new MissingCertificate(logger));
-  const connections = new Connections(app.server, clock, held);
+  const connections = new Connections(app.server, clock);
   app.server.on("connection", (socket: Socket) => measures.http.onConnection(socket));
   const { tls, remoteClients } = options;
   const admission = { limit, tls, remoteClients, refusals: new Refusals(clock) };

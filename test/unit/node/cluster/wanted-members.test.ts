@@ -66,7 +66,7 @@ test("no zone has a majority of the votes when others could have them", () => {
   assert.deepEqual(votersOf(5, { zones: "aaabb" }), [1, 2, 3, 4, 5], "of two zones one has a majority");
 });
 
-test("nobody gets or loses a vote before it is known what all nodes run", () => {
+test("nobody gets or loses a vote before it is known what all founders run", () => {
   const map = mapOf(5);
   const up = new Set(["n2", "n3"]);
   let nowMs = 0;
@@ -90,7 +90,7 @@ test("nobody gets or loses a vote before it is known what all nodes run", () => 
   nowMs = 10_000;
   assert.deepEqual(voters(1, 2), [1, 2, 3]);
   up.add("n5");
-  assert.deepEqual(voters(1, 2), [1, 2], "one has just joined");
+  assert.deepEqual(voters(1, 2), [1, 2], "one has just come back");
   versions.onTold(nodeId("n5"), 1);
   assert.deepEqual(voters(1, 2), [1, 2, 3, 4], "nodes of the first release vote");
   versions.onTold(nodeId("n5"), MOVES);

@@ -77,6 +77,7 @@ export class LoneReplica {
       log,
       logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
       nowMs: () => 0,
+      monotonicMs: () => 0,
       mayCorrectTime: () => true,
       awaitSnapshotTurn: async () => await Promise.resolve(0),
       replicasOf: () => 3,

@@ -117,8 +117,18 @@ test("but not for long, when the other waits for a partition that cannot be reac
   cluster.crash(cluster.nodes.find((node) => replicaOf(node, C) !== undefined)!);
   const rounds = t.mock.method(TransactionRound.prototype, "runChain").mock;
   const answers = await bridge(cluster, sim, () => rounds.callCount() === 1);
-  await pass(cluster, 400);
+  const atOnce = t.mock.method(TransactionRound.prototype, "runAtOnce").mock;
+  await until(cluster, "the second is tried", () => atOnce.callCount() > 0, 60);
+  await until(cluster, "it is answered", () => answers.length > 0);
   assert.deepEqual(answers, [[1, 1]]);
+});
+
+test("nor when more are ready than one round takes", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, replicas: 1, partitions: PARTITIONS });
+  const rounds = t.mock.method(TransactionRound.prototype, "runAtOnce").mock;
+  await bridge(cluster, cluster.nodes[0], () => rounds.callCount() === 1);
+  const many = Array.from({ length: 1_100 }, () => multi(["INCR", `{${B}}other`], ["INCR", `{${C}}other`]));
+  assert.deepEqual((await askAll(cluster, cluster.nodes[0], many)).at(-1), [1_101, 1_100]);
 });
 
 test("a node without a replica changes a large collection by a few pages, and reads all of it in a few steps", async () => {

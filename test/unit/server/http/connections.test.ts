@@ -76,16 +76,29 @@ describe("pipelined requests", () => {
     await until(() => reads() === 40);
   });
 
+  it("for small values all run side by side, once that has been seen", async (t) => {
+    const harness = await startHarness(t);
+    const wire = open(t, harness);
+    wire.socket.write(get("k").repeat(200));
+    await until(() => statuses(wire.text).length === 200);
+    harness.database.holding = true;
+    wire.socket.write(get("k").repeat(50));
+    await until(() => harness.database.contexts.length === 250);
+    harness.database.release();
+    await until(() => statuses(wire.text).length === 250);
+  });
+
   it("are refused with 429 when a client sends without end and waits for nothing", async (t) => {
     const harness = await startHarness(t);
     harness.database.holding = true;
     const wire = open(t, harness);
-    wire.socket.write(get("k").repeat(1010));
-    await until(() => harness.database.contexts.length === 1000);
+    await new Promise((sent) => wire.socket.write(get("k").repeat(1010), sent));
+    await until(() => harness.database.contexts.length > 0);
     await harness.send("GET", "/health");
-    assert.equal(harness.database.contexts.length, 1000);
+    assert.equal(harness.database.contexts.length, 4);
     harness.database.release();
     await until(() => statuses(wire.text).length === 1010);
+    assert.equal(harness.database.contexts.length, 1000);
     const refused = statuses(wire.text).filter((status) => status === "429");
     assert.equal(refused.length, 10);
   });
@@ -151,7 +164,7 @@ describe("bodies in pieces", () => {
     harness.database.holding = true;
     const wire = open(t, harness);
     wire.socket.write(get("k").repeat(5));
-    await until(() => harness.database.contexts.length === 6);
+    await until(() => harness.database.contexts.length === 5);
     wire.socket.destroy();
     await until(() => wire.closed);
     harness.database.release();

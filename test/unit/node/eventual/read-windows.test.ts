@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { ForwardedCommand } from "../../../../src/node/eventual/forwarded.js";
+import { ReadWindows } from "../../../../src/node/eventual/read-windows.js";
+import { ContextOrder } from "../../../../src/node/protocol/context-order.js";
+import { tooFewAnswered, tooMuchToDo } from "../../../../src/node/protocol/levels.js";
 import { ask, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
@@ -28,10 +31,20 @@ async function underWayOf(t: TestContext, gets: number, value: string): Promise<
 }
 
 test("of large values two megabytes are under way, once their size is known", async (t) => {
-  const underWay = await underWayOf(t, 30, "x".repeat(512 * 1024));
-  assert.deepEqual([underWay[0], Math.max(...underWay.slice(8))], [8, 4]);
+  const underWay = await underWayOf(t, 20, "x".repeat(1024 * 1024));
+  assert.deepEqual([underWay[0], Math.max(...underWay.slice(4))], [4, 2]);
 });
 
 test("of small values twice as many with each round", async (t) => {
   assert.ok(Math.max(...(await underWayOf(t, 500, "x"))) > 200);
+});
+
+test("all start once one has run out of time, and not when a replica has too much to do", () => {
+  const startedAfter = (refusal: ReturnType<typeof tooMuchToDo>): number => {
+    const order = new ContextOrder();
+    const sink = new ReadWindows().enter(order, { onReply: () => undefined });
+    sink.onReply(refusal);
+    return Array.from({ length: 100 }).filter(() => order.tryStart("wide-read")).length;
+  };
+  assert.deepEqual([startedAfter(tooFewAnswered("one", 3, 0)), startedAfter(tooMuchToDo())], [100, 4]);
 });
