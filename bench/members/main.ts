@@ -35,7 +35,8 @@ const STEP_MS_MIN = 5_000;
 /** How long a step may take: 10,000,000 keys move in it. */
 const STEP_MS_MAX = 3_600_000;
 const WARM_UP_MS = 10_000;
-const WATCH_MS = 250;
+/** Asking takes the nodes time, too, which is not to count as that of the step. */
+const WATCH_MS = 1_000;
 const REPLICAS = 3;
 const MIB = 1 << 20;
 

@@ -120,7 +120,7 @@ export interface GroupStore {
 }
 
 export interface SnapshotOptions {
-  /** Nobody is in a hurry for it: what has to be saved first is spread over time. */
+  /** Nobody is in a hurry for it: what has to be saved first is no more than the group, and is spread over time. */
   readonly isGentle?: boolean;
 }
 

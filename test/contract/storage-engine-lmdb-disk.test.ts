@@ -245,6 +245,7 @@ describe("storage engine on LMDB: what is on the disk", () => {
     const [store, copy] = [await openGroup(engine), await openGroup(engine, groupId(6))];
     putMany(store, 6000, "x".repeat(300));
     const snapshot = await store.snapshot({ isGentle: true });
+    assert.deepEqual([store.durableIndex(), copy.durableIndex()], [1, 0], "no other group is saved for it");
     const install = copy.beginInstall();
     let chunks = 0;
     for (let chunk = await snapshot.next(1 << 20, 1000); chunk; chunk = await snapshot.next(1 << 20, 1000)) {

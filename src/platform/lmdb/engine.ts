@@ -163,7 +163,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   checkpoint(): Promise<void> {
     this.#waitingCheckpoint ??= this.#runNext(() => {
       this.#waitingCheckpoint = undefined;
-      return this.#checkpoint(false);
+      return this.#save(this.#stores.values(), false);
     });
     return this.#waitingCheckpoint;
   }
@@ -213,7 +213,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   async snapshot(store: LmdbGroupStore, { isGentle = false }: SnapshotOptions): Promise<GroupSnapshot> {
-    await (isGentle ? this.#exclusive.run(() => this.#checkpoint(true)) : this.checkpoint());
+    await (isGentle ? this.#exclusive.run(() => this.#saveGently(store)) : this.checkpoint());
     const held = this.#reader.hold();
     const record = this.#reader.groupRecord(store.group, held);
     assert(record !== undefined, "group % is on disk after a checkpoint", store.group);
@@ -265,10 +265,15 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     return this.#writer.hurryFor(this.#exclusive.run(work));
   }
 
-  async #checkpoint(isGentle: boolean): Promise<void> {
+  /** Unless it has been closed meanwhile. */
+  async #saveGently(store: LmdbGroupStore): Promise<void> {
+    if (this.#stores.get(store.group) === store) await this.#save([store], true);
+  }
+
+  async #save(stores: Iterable<LmdbGroupStore>, isGentle: boolean): Promise<void> {
     this.#writer.throwIfFailed();
     const frozen: FrozenGroup[] = [];
-    for (const store of this.#stores.values()) {
+    for (const store of stores) {
       const group = store.freeze();
       if (group !== undefined) frozen.push(group);
     }
