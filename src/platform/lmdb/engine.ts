@@ -213,7 +213,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   async snapshot(store: LmdbGroupStore, { isGentle = false }: SnapshotOptions): Promise<GroupSnapshot> {
-    await (isGentle ? this.#exclusive.run(() => this.#saveGently(store)) : this.checkpoint());
+    await (isGentle ? this.#exclusive.run(() => this.#save([store], true)) : this.checkpoint());
     const held = this.#reader.hold();
     const record = this.#reader.groupRecord(store.group, held);
     assert(record !== undefined, "group % is on disk after a checkpoint", store.group);
@@ -263,11 +263,6 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   /** Behind what is under way, which hurries for it. */
   #runNext<T>(work: () => Promise<T>): Promise<T> {
     return this.#writer.hurryFor(this.#exclusive.run(work));
-  }
-
-  /** Unless it has been closed meanwhile. */
-  async #saveGently(store: LmdbGroupStore): Promise<void> {
-    if (this.#stores.get(store.group) === store) await this.#save([store], true);
   }
 
   async #save(stores: Iterable<LmdbGroupStore>, isGentle: boolean): Promise<void> {

@@ -151,7 +151,7 @@ export class Connections {
       return;
     }
     // Alone, and with nothing behind it, a request says nothing of a pipeline.
-    if (connection.open.size > 0) adjustWindow(connection);
+    if (connection.open.size > 0) adjustWindow(connection, response);
     connection.running -= 1;
     connection.quietSinceMs = this.#clock.monotonicMs();
     connection.writing = false;
@@ -160,9 +160,11 @@ export class Connections {
 }
 
 /** An answer of a pipeline has been sent. */
-function adjustWindow(connection: Connection): void {
+function adjustWindow(connection: Connection, { statusCode }: ServerResponse): void {
   const { bytesWritten } = connection.socket;
-  connection.window.onAnswer(bytesWritten - connection.writtenBytes, connection.waiting.length > 0);
+  // Else those that wait would run out of time one window after the other.
+  if (statusCode === 503) connection.window.open();
+  else connection.window.onAnswer(bytesWritten - connection.writtenBytes, connection.waiting.length > 0);
   connection.writtenBytes = bytesWritten;
 }
 

@@ -88,6 +88,17 @@ describe("pipelined requests", () => {
     await until(() => statuses(wire.text).length === 250);
   });
 
+  it("all start once one has found no majority, and do not wait for that in turns", async (t) => {
+    const harness = await startHarness(t);
+    harness.database.holding = true;
+    harness.database.fail = "NO_QUORUM";
+    const wire = open(t, harness);
+    wire.socket.write(get("k").repeat(100));
+    await until(() => harness.database.contexts.length === 100);
+    harness.database.release();
+    await until(() => statuses(wire.text).length === 100);
+  });
+
   it("are refused with 429 when a client sends without end and waits for nothing", async (t) => {
     const harness = await startHarness(t);
     harness.database.holding = true;
