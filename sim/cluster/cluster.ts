@@ -143,6 +143,8 @@ export class SimCluster {
   readonly draining = new Map<NodeId, boolean>();
   /** Whose removal was asked for, and may be carried out late. */
   readonly leaving = new Set<NodeId>();
+  /** Requests for that which are not answered. They name no more than a name: a late one may remove who has it next. */
+  readonly removals = new Set<{ readonly of: NodeId }>();
   /** When a disk was lost last. */
   wipedMs = Number.NEGATIVE_INFINITY;
 
@@ -484,7 +486,7 @@ export class SimCluster {
     this.wipe(sim);
     sim.hasJoined = true;
     sim.departures += 1;
-    this.leaving.delete(sim.id);
+    if (![...this.removals].some(({ of }) => of === sim.id)) this.leaving.delete(sim.id);
     this.draining.set(sim.id, false);
     this.world.schedule(RESTART_MS, () => this.startSoon(sim));
   }

@@ -61,8 +61,11 @@ const LEAVE: Fault = {
       }
       const [asked] = world.random.shuffled(cluster.nodes.filter(({ node }) => node !== undefined));
       cluster.leaving.add(sim.id);
+      const request = { of: sim.id };
+      const onOver = () => cluster.removals.delete(request);
+      if (asked !== undefined) cluster.removals.add(request);
       asked?.process?.deliver(() => {
-        asked.node?.members.remove(sim.id, false).catch(() => undefined);
+        asked.node?.members.remove(sim.id, false).then(onOver, onOver);
       });
       world.schedule(ASK_AGAIN_MS, ask);
     };
