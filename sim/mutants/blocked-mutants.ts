@@ -2,7 +2,6 @@
 import type { Attack, Mutant } from "./mutant.js";
 
 const BLOCKED: Attack = { scenario: "blocked", seedsMax: 100 };
-const JOINS: Attack = { ...BLOCKED, options: { newcomers: 1 } };
 const SPLITS: Attack = { scenario: "blocked-splits", seedsMax: 40 };
 
 export const BLOCKED_MUTANTS: readonly Mutant[] = [
@@ -31,12 +30,12 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     attack: SPLITS,
   },
   {
-    name: "waiters-dropped-at-join",
-    mistake: "While a new node has not said what it runs, nobody can wait.",
+    name: "waiters-dropped-at-start",
+    mistake: "Until a node that has been started has heard what the others run, nobody can wait.",
     file: "src/node/waiting/group-for-waiting.ts",
     text: 'older.length === 0 ? "later" : undefined',
     replacement: "undefined",
-    attack: JOINS,
+    attack: { ...BLOCKED, options: { faults: ["crash-all", "crash"] } },
   },
   {
     name: "readers-called-for-any-write",
