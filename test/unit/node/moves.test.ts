@@ -1,9 +1,10 @@
 /** Partitions that move between the nodes of a cluster, while it is used, and while nodes are away. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
+import { SimCluster, type SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import { META_GROUP } from "../../../src/core/ids.js";
+import { SnapshotReceiver } from "../../../src/node/replication/snapshot-receiver.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const groupsOn = ({ diskEngine }: SimNode): number[] =>
@@ -11,6 +12,12 @@ const groupsOn = ({ diskEngine }: SimNode): number[] =>
 
 const storedOn = async ({ diskEngine }: SimNode): Promise<number[]> =>
   ((await diskEngine?.listGroups()) ?? []).filter((group) => group !== META_GROUP);
+
+/** Of each partition, the nodes whose replicas vote, as the node knows it. */
+const votersIn = ({ node }: SimNode): string[][] =>
+  (node?.status().partitions ?? []).map(({ replicas }) =>
+    replicas.filter(({ role }) => role !== "learner").map((replica) => replica.node),
+  );
 
 async function drain(cluster: SimCluster, sim: SimNode): Promise<void> {
   setDraining(cluster, sim.id, true);
@@ -130,3 +137,84 @@ test("a cluster of twenty takes a last node in and lets another go", async () =>
   await drain(cluster, second);
   for (const key of keys) assert.equal(await ask(cluster, last, ["GET", key]), key);
 });
+
+test("removing a dead node makes its replicas anew elsewhere, long before it would be replaced", async () => {
+  const cluster = await startedCluster({ nodes: 4, partitions: 4, replaceAfterMs: 3_600_000 });
+  const [first, dead] = cluster.nodes;
+  const others = cluster.nodes.filter((sim) => sim !== dead);
+  const keys = keysApart(4, 4);
+  for (const key of keys) assert.equal(await ask(cluster, first, ["SET", key, key]), "OK");
+  assert(others.some((sim) => groupsOn(sim).length < 4));
+  cluster.crash(dead);
+  await until(cluster, "it is missed", () =>
+    others.every(({ node }) => node?.status().members.some(({ state }) => state === "inactive")),
+  );
+  assert(first.node?.clusterMap.keyspaces[0].placement.flat().includes(dead.id));
+
+  assert.equal(
+    await outcomeOf(cluster, "it is removed", first.node?.members.remove(dead.id, true)),
+    undefined,
+  );
+  await until(cluster, "the other three vote in every partition", () =>
+    votersIn(first).every((voters) => others.every(({ id }) => voters.includes(id))),
+  );
+  for (const sim of others) {
+    assert.equal(groupsOn(sim).length, 4);
+    for (const key of keys) assert.equal(await ask(cluster, sim, ["GET", key], { readLevel: "stale" }), key);
+  }
+});
+
+test("a node that is to join a member that is not up yet joins when that comes", async () => {
+  const lines: string[] = [];
+  const cluster = new SimCluster({
+    seed: 1,
+    nodes: 2,
+    newcomers: 1,
+    partitions: 1,
+    log: (line) => lines.push(line),
+  });
+  const [founder, newcomer] = cluster.nodes;
+  cluster.startSoon(newcomer);
+  const complaints = () => lines.filter((line) => line.includes("waiting to be taken in")).length;
+  await until(cluster, "it has said twice that it waits", () => complaints() === 2);
+
+  cluster.startSoon(founder);
+  await until(cluster, "it has its share", () => cluster.isReady && cluster.isInPlace);
+  assert.deepEqual(
+    newcomer.node?.clusterMap.members.map(({ id }) => id),
+    [founder.id, newcomer.id],
+  );
+  assert.equal(await ask(cluster, newcomer, ["SET", "k", "v"]), "OK");
+  assert.equal(await ask(cluster, founder, ["GET", "k"]), "v");
+});
+
+for (const victim of ["receiving node", "sending leader"] as const) {
+  test(`a move ends with all data though the ${victim} is killed in the middle of it`, async (t) => {
+    const cluster = await startedCluster({ nodes: 4, partitions: 1, storage: "files", logBytesKept: 0 });
+    const holders = cluster.nodes.filter((sim) => groupsOn(sim).length > 0);
+    const receiver = cluster.nodes.find((sim) => !holders.includes(sim)) ?? assert.fail();
+    const keys = Array.from({ length: 1_000 }, (_, i) => `key${i}`);
+    const values = keys.map((key) => key.padEnd(200, "."));
+    assert.equal(await ask(cluster, receiver, ["MSET", ...keys.flatMap((key, i) => [key, values[i]])]), "OK");
+    const leaderOf = ({ node }: SimNode) => node?.status().partitions[0].leader;
+    const drained = holders.find(({ id }) => id !== leaderOf(receiver)) ?? assert.fail();
+    const chunks = t.mock.method(SnapshotReceiver.prototype, "write").mock;
+    setDraining(cluster, drained.id, true);
+    await until(cluster, "a part of the keys has arrived", () =>
+      chunks.calls.some(({ arguments: [{ offsetBytes }] }) => offsetBytes > 10_000),
+    );
+    assert(!chunks.calls.some(({ arguments: [{ done }] }) => done), "the rest has not");
+
+    const killed =
+      victim === "receiving node" ? receiver : cluster.nodeNamed(leaderOf(receiver) ?? assert.fail());
+    cluster.crash(killed);
+    if (killed !== receiver) {
+      await until(cluster, "another leads", () => ![undefined, killed.id].includes(leaderOf(receiver)));
+    }
+    cluster.startSoon(killed);
+    await drain(cluster, drained);
+    await until(cluster, "all are ready", () => cluster.isReady);
+    assert(votersIn(receiver)[0].includes(receiver.id));
+    assert.deepEqual(await ask(cluster, receiver, ["MGET", ...keys], { readLevel: "stale" }), values);
+  });
+}

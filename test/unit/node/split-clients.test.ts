@@ -1,11 +1,13 @@
-/** What clients do to a whole keyspace while it is split: records are loaded, and all keys removed. */
+/** What clients do to a whole keyspace while it is split: records are loaded, writes pipelined, and all keys removed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkTables } from "../../../sim/checks/replicas.js";
 import { newContext } from "../../../sim/cluster/client.js";
 import { keyspaceOf } from "../../../src/core/ids.js";
+import { Sessions } from "../../../src/node/partition/sessions.js";
+import { Handover } from "../../../src/node/requests/handover.js";
 import { recordsOf } from "../../support/records.js";
-import { ask, keysApart, outcomeOf, partitionOfKey, startedCluster, until } from "./scenario.js";
+import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "./scenario.js";
 
 /** `send` gives the commands of one connection, the last of which loads `keys`; all of them lie in one partition of two. */
 async function loadWhileSplit(
@@ -87,4 +89,38 @@ test("keys that are removed all at once when they were copied already do not com
   await until(cluster, "it is split", () => first.node?.clusterMap.keyspaces.length === 1);
   const values = await ask(cluster, first, ["MGET", ...keys]);
   assert.deepEqual(values, ["new", ...keys.slice(1).map(() => null)]);
+});
+
+test("the writes of a pipeline that meets a sealed partition are carried out once each, and in order", async (t) => {
+  const stops = t.mock.method(Sessions.prototype, "closeOrigin").mock;
+  const rests = t.mock.method(Handover.prototype, "takeRest").mock;
+  const cluster = await startedCluster({ nodes: 3, partitions: 1, storage: "model" });
+  const [first] = cluster.nodes;
+  const leader = first.node?.status().partitions[0].leader;
+  const origin = cluster.nodes.findLast(({ id }) => id !== leader) ?? assert.fail();
+  // It hears late that others have taken over, and goes on sending to the old partition.
+  for (const { id } of cluster.nodes.filter((sim) => sim !== origin))
+    cluster.world.network.setDistance(origin.id, id, 30);
+  assert.equal(await outcomeOf(cluster, "it has begun", first.node?.splitKeyspace("default", 2)), undefined);
+  const keys = keysApart(2, 2);
+  const context = newContext();
+  const answers: unknown[][] = keys.map(() => []);
+  const isSentOn = () => rests.calls.some(({ result = [] }) => result.length > keys.length);
+  let sent = 0;
+  while (!isSentOn()) {
+    assert(sent < 5_000, "no writes were sent on to the new partitions");
+    const turn = sent;
+    keys.forEach((key, i) => {
+      cluster.submissions.submit(origin, ["INCR", key], context, (answer) => {
+        answers[i][turn] = answer;
+      });
+    });
+    sent += 1;
+    await pass(cluster, 2);
+  }
+  await until(cluster, "all is answered", () => answers.flat().length === sent * keys.length);
+  assert(stops.callCount() > 0, "a batch was stopped");
+  const counts = Array.from({ length: sent }, (_, i) => i + 1);
+  assert.deepEqual(answers, [counts, counts]);
+  assert.deepEqual(await ask(cluster, first, ["MGET", ...keys]), [`${sent}`, `${sent}`]);
 });

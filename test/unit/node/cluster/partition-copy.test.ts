@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
 import { SeededRandom } from "../../../../sim/world/random.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
 import { type GroupId, groupOf, keyspaceId, nodeId, partitionId, term } from "../../../../src/core/ids.js";
 import { foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import { PartitionCopy } from "../../../../src/node/cluster/partition-copy.js";
@@ -21,6 +22,7 @@ import {
   readOf,
   type Words,
 } from "../partition/partition-fixture.js";
+import { keysApart } from "../scenario.js";
 
 const map = withSplit(
   foundingMap({
@@ -249,6 +251,20 @@ test("a partition that is copied waits for the transactions that hold its keys",
   );
 });
 
+test("a sealed partition is busy, and tells of a commit, until all participants have confirmed that", async () => {
+  const copying = await Copying.start();
+  const checks = [{ key: "a", version: -1 }];
+  const part = encodePreparePart({ participants: [SOURCE], checks, writes: [], wantsValues: false });
+  copying.write(copying.source, "TXN.PREPARE", "t", part);
+  copying.write(copying.source, "TXN.COMMIT", "t");
+  copying.isTakenOver = true;
+  await copying.copy();
+  assert.equal(stageOf(copying), "BUSY");
+  assert.deepEqual(copying.write(copying.source, "TXN.VOTE", "t").replies, ["COMMITTED"]);
+  copying.write(copying.source, "TXN.FORGET", "t");
+  assert.equal(stageOf(copying), "SEALED");
+});
+
 test("a client's repeated write is known in the new partitions", async () => {
   const copying = await Copying.start();
   const once = ["ONCE", "x", "1", "INCR", "n"];
@@ -257,6 +273,22 @@ test("a client's repeated write is known in the new partitions", async () => {
   await copying.copy();
   assert.deepEqual(copying.write(copying.targetOf("n"), ...once).replies.map(plain), [1]);
   assert.deepEqual(copying.write(copying.targetOf("n"), "INCR", "n").replies, [2]);
+});
+
+test("a session that the old partition has forgotten is not taken for new in any of the new ones", async () => {
+  const copying = await Copying.start();
+  const once = (session: string, key: string) => ["ONCE", session, "1", "INCR", key];
+  const keys = keysApart(3, 3);
+  for (const key of keys) copying.write(copying.source, ...once(`100_${key}`, key));
+  const commands = Array.from({ length: 16_384 }, (_, i) => once(`200_${i}`, "others"));
+  apply(copying.source, { session: 1_000_000, sequence: 1, commands });
+  copying.isTakenOver = true;
+  await copying.copy();
+  for (const key of keys) {
+    const [repeat] = copying.write(copying.targetOf(key), ...once(`100_${key}`, key)).replies;
+    assert(repeat instanceof MinikeyError && repeat.code === "SESSION_FORGOTTEN", `${key} was counted twice`);
+    assert.deepEqual(copying.write(copying.targetOf(key), ...once("101_next", key)).replies, [2]);
+  }
 });
 
 test("what an earlier leader still sends is not taken", async () => {
