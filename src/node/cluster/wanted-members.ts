@@ -102,8 +102,8 @@ function votersFor(members: number): number {
 }
 
 /**
- * The same while the cluster is upgraded: nodes of earlier releases expect to vote. While it is not known what all
- * founders run, as for a moment after each start, those vote who do, and the others learn.
+ * The same while the cluster is upgraded: nodes of earlier releases expect to vote. While it is not known what all nodes run,
+ * as for a moment after each start, those vote who do, and the others learn: a new node says nothing before it has the map.
  */
 export function metadataMembersIn(
   versions: Pick<LogVersions, "canAllApply" | "olderThan">,

@@ -130,15 +130,28 @@ export class LogVersions {
 
   /**
    * Whether all nodes can apply entries of that version. A node that has been away since before this one was started
-   * does not hold up the others: it is taken to come back as they are. Nor does one that joins: commands go on meanwhile.
+   * does not hold up the others: it is taken to come back as they are.
    */
   canAllApply(version: number): boolean {
+    return version <= this.own && this.#host.map().members.every((node) => this.#canApply(node, version));
+  }
+
+  /** The same for what clients ask, which does not wait until a node that joins has the map and says its version. */
+  mayClientsUse(version: number): boolean {
     if (version > this.own) return false;
-    return this.#host.map().members.every((node) => {
-      const told = this.#toldBy(node);
-      if (told !== undefined) return told >= version;
-      return this.#isAway(node) || (version <= OF_JOINED && node.number > this.#host.founders());
-    });
+    return this.#host
+      .map()
+      .members.every((node) => this.#canApply(node, version) || this.#isJoining(node, version));
+  }
+
+  #canApply(node: Member, version: number): boolean {
+    const told = this.#toldBy(node);
+    return told === undefined ? this.#isAway(node) : told >= version;
+  }
+
+  /** It has said nothing yet, and has come in a way that only nodes of that version know. */
+  #isJoining(node: Member, version: number): boolean {
+    return this.#toldBy(node) === undefined && version <= OF_JOINED && node.number > this.#host.founders();
   }
 
   /**

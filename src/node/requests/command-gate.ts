@@ -17,7 +17,7 @@ export interface CommandGateParts {
   readonly rules: Required<AdmissionRules>;
   readonly reconciler: Pick<MapReconciler, "map">;
   readonly transport: Pick<Transport, "isUp">;
-  readonly versions: Pick<LogVersions, "canAllApply" | "olderThan">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "olderThan">;
   readonly eventual: { refusalOf(spec: CommandSpec, route: Route): MinikeyError | undefined };
   /** From then on every command is refused. */
   readonly isStopping: () => boolean;
@@ -62,7 +62,7 @@ export class CommandGate {
     route: Route | undefined,
     context: RequestContext,
   ): MinikeyError | undefined {
-    if (spec.needs !== undefined && !this.#parts.versions.canAllApply(KNOWN_SINCE[spec.needs])) {
+    if (spec.needs !== undefined && !this.#parts.versions.mayClientsUse(KNOWN_SINCE[spec.needs])) {
       return this.#notYet(
         spec.needs === "transactions" ? "MULTI and WATCH" : spec.name,
         KNOWN_SINCE[spec.needs],

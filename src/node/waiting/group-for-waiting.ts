@@ -9,7 +9,7 @@ import type { WaitContext } from "./waits.js";
 /** As `WaitsHost.groupOf`. Nodes that know collections know of waiting clients, too. */
 export function groupForWaiting(
   router: Pick<Router, "route" | "keyspaceByNumber">,
-  versions: Pick<LogVersions, "canAllApply" | "olderThan">,
+  versions: Pick<LogVersions, "mayClientsUse" | "olderThan">,
   { keyspace, unusedNumber }: WaitContext,
   key: Key,
 ): GroupId | "none" | "later" | undefined {
@@ -18,7 +18,7 @@ export function groupForWaiting(
   const route = router.route({ keyspace: id, readLevel: "default", writeLevel: "default" });
   if (route === undefined) return unusedNumber === undefined ? undefined : "none";
   if (route.eventual !== undefined) return undefined;
-  if (!versions.canAllApply(COLLECTIONS)) {
+  if (!versions.mayClientsUse(COLLECTIONS)) {
     const older = versions.olderThan(COLLECTIONS) ?? [];
     return older.length === 0 ? "later" : undefined;
   }

@@ -66,7 +66,7 @@ test("no zone has a majority of the votes when others could have them", () => {
   assert.deepEqual(votersOf(5, { zones: "aaabb" }), [1, 2, 3, 4, 5], "of two zones one has a majority");
 });
 
-test("nobody gets or loses a vote before it is known what all founders run", () => {
+test("nobody gets or loses a vote before it is known what all nodes run", () => {
   const map = mapOf(5);
   const up = new Set(["n2", "n3"]);
   let nowMs = 0;
@@ -75,7 +75,7 @@ test("nobody gets or loses a vote before it is known what all founders run", () 
     clock: { monotonicMs: () => nowMs },
     transport: { isUp: (node) => up.has(node) },
     map: () => ({ ...map, epoch: 1 }),
-    founders: () => 5,
+    founders: () => 4,
   });
   const states = { isGone: () => false, isActive: () => true };
   const four = { ...map, members: map.members.slice(0, 4) };
@@ -90,7 +90,7 @@ test("nobody gets or loses a vote before it is known what all founders run", () 
   nowMs = 10_000;
   assert.deepEqual(voters(1, 2), [1, 2, 3]);
   up.add("n5");
-  assert.deepEqual(voters(1, 2), [1, 2], "one has just come back");
+  assert.deepEqual(voters(1, 2), [1, 2], "one has just joined");
   versions.onTold(nodeId("n5"), 1);
   assert.deepEqual(voters(1, 2), [1, 2, 3, 4], "nodes of the first release vote");
   versions.onTold(nodeId("n5"), MOVES);

@@ -62,9 +62,10 @@ test("a node that joins holds up no command before it has said its version", () 
   const newcomer = { id: nodeId("n4"), number: 4 };
   map.members.push(newcomer);
   state.up.push(newcomer.id);
-  assert.equal(versions.canAllApply(COLLECTIONS), true);
+  assert.equal(versions.mayClientsUse(COLLECTIONS), true);
+  assert.equal(versions.canAllApply(COLLECTIONS), false, "replicas move to it once it has the map");
   versions.onTold(newcomer.id, BACKUPS);
-  assert.equal(versions.canAllApply(COLLECTIONS), false, "what it says counts");
+  assert.equal(versions.mayClientsUse(COLLECTIONS), false, "what it says counts");
 });
 
 test("while an upgrade is held nothing new is written, also by nodes that have not heard of it", () => {
