@@ -120,7 +120,7 @@ export class ReplicaMoves {
   /** As `Database.moves`. */
   info(): MovesInfo | undefined {
     const { reconciler, versions } = this.#host;
-    return versions.canAllApply(MOVES) ? this.#watch.info(reconciler.map) : undefined;
+    return versions.mayClientsUse(MOVES) ? this.#watch.info(reconciler.map) : undefined;
   }
 
   /** Who is to be in a group that this node leads; undefined when the map does not know it. */

@@ -29,7 +29,7 @@ export interface NotificationSettingParts {
   readonly transport: Pick<Transport, "isUp">;
   readonly groups: Pick<Groups, "get">;
   readonly requests: MetadataRequests;
-  readonly versions: Pick<LogVersions, "canAllApply" | "olderThan">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "olderThan">;
   readonly publisher: Pick<EventPublisher, "classes">;
   readonly requestTimeoutMs: number;
   map(): ClusterMap;
@@ -101,7 +101,7 @@ export class NotificationSetting implements NotificationControl {
 
   #checkVersions(): void {
     const { versions } = this.#parts;
-    if (versions.canAllApply(NOTIFICATIONS)) return;
+    if (versions.mayClientsUse(NOTIFICATIONS)) return;
     const older = versions.olderThan(NOTIFICATIONS) ?? [];
     if (older.length === 0)
       throw new MinikeyError("NOT_READY", "a node has yet to say which version it runs");

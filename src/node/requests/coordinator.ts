@@ -38,7 +38,7 @@ import { TransactionRunner, type TransactionRunnerParts } from "./transaction-ru
 
 export interface CoordinatorParts extends TransactionRunnerParts {
   readonly notifications: EventSink;
-  readonly versions: Pick<LogVersions, "canAllApply">;
+  readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
 
 export class Coordinator {
@@ -236,7 +236,7 @@ export class Coordinator {
       place,
       onCommitted,
       isPlain: spec.needs === undefined,
-      isKnownToAll: spec.needs !== undefined || this.#versions.canAllApply(TRANSACTIONS),
+      isKnownToAll: spec.needs !== undefined || this.#versions.mayClientsUse(TRANSACTIONS),
       findsKeys: spec.isStaged,
     });
     // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
