@@ -37,6 +37,7 @@ import type { InspectedEngine } from "../disk/slow-disk.js";
 import { isRaftFrame, isSyncFrame } from "../world/network.js";
 import { SimProcess, World } from "../world/world.js";
 import { Submissions } from "./client.js";
+import { Departures } from "./departures.js";
 import { EventualKeyspace, type EventualSettings } from "./eventual-keyspace.js";
 import { NodeScripts } from "./node-scripts.js";
 import { isDamage, isDiskFailure, type NodeDisk, openStorage, type StorageKind } from "./node-storage.js";
@@ -139,12 +140,7 @@ export class SimCluster {
   readonly #arePlaced = new WeakMap<ClusterMap, boolean>();
   /** Keyspaces that were filled from a backup. */
   readonly #restored = new Set<KeyspaceId>();
-  /** Who is to be emptied, and who was. */
-  readonly draining = new Map<NodeId, boolean>();
-  /** Whose removal was asked for, and may be carried out late. */
-  readonly leaving = new Set<NodeId>();
-  /** Requests for that which are not answered. They name no more than a name: a late one may remove who has it next. */
-  readonly removals = new Set<{ readonly of: NodeId }>();
+  readonly departures = new Departures();
   /** When a disk was lost last. */
   wipedMs = Number.NEGATIVE_INFINITY;
 
@@ -466,7 +462,7 @@ export class SimCluster {
       this.#options.isSupervised === true &&
       ((sim.files.refusals > 0 && isDiskFailure(error)) || (sim.isDamaged && isDamage(error)));
     this.world.trace.tell(sim.id, `ends: ${String(error)}`);
-    if (isDeparture(error) && this.leaving.has(sim.id)) {
+    if (isDeparture(error) && this.departures.mayLeave(sim.id)) {
       this.#onLeft(sim);
       return;
     }
@@ -486,8 +482,7 @@ export class SimCluster {
     this.wipe(sim);
     sim.hasJoined = true;
     sim.departures += 1;
-    if (![...this.removals].some(({ of }) => of === sim.id)) this.leaving.delete(sim.id);
-    this.draining.set(sim.id, false);
+    this.departures.onLeft(sim.id);
     this.world.schedule(RESTART_MS, () => this.startSoon(sim));
   }
 

@@ -43,7 +43,8 @@ const LEAVE: Fault = {
   about: "a member is emptied and removed, and joins again under its name with an empty disk",
   needsSpares: true,
   strike({ cluster, sim }) {
-    const { world, draining } = cluster;
+    const { world } = cluster;
+    const { draining } = cluster.departures;
     setDraining(cluster, sim.id, true);
     if (draining.get(sim.id) !== true) return `${sim.id} cannot be missed`;
     const giveUpMs = world.nowMs + LEAVING_MS_MAX;
@@ -60,13 +61,13 @@ const LEAVE: Fault = {
         return;
       }
       const [asked] = world.random.shuffled(cluster.nodes.filter(({ node }) => node !== undefined));
-      cluster.leaving.add(sim.id);
-      const request = { of: sim.id };
-      const onOver = () => cluster.removals.delete(request);
-      if (asked !== undefined) cluster.removals.add(request);
-      asked?.process?.deliver(() => {
-        asked.node?.members.remove(sim.id, false).then(onOver, onOver);
-      });
+      if (asked?.process !== undefined) {
+        const onOver = cluster.departures.onRemovalAsked({ of: sim.id, by: asked.process });
+        asked.process.deliver(() => {
+          const removed = asked.node?.members.remove(sim.id, false) ?? Promise.resolve();
+          removed.then(onOver, onOver);
+        });
+      }
       world.schedule(ASK_AGAIN_MS, ask);
     };
     ask();
@@ -78,12 +79,13 @@ export const MOVE_FAULTS: readonly Fault[] = [DRAIN, DRAIN_BY_TURNS, LEAVE];
 
 /** Has some node write it into the map; asks again and again, until the opposite is asked for. */
 export function setDraining(cluster: SimCluster, id: NodeId, isDraining: boolean): void {
-  const others = [...cluster.draining].filter(([other, isOther]) => isOther && other !== id);
+  const { draining } = cluster.departures;
+  const others = [...draining].filter(([other, isOther]) => isOther && other !== id);
   // Those that are left have room for all replicas.
   if (isDraining && others.length >= cluster.spares) return;
-  cluster.draining.set(id, isDraining);
+  draining.set(id, isDraining);
   const ask = () => {
-    if (cluster.draining.get(id) !== isDraining) return;
+    if (draining.get(id) !== isDraining) return;
     const [asked] = cluster.world.random.shuffled(cluster.nodes.filter(({ node }) => node !== undefined));
     asked?.process?.deliver(() => {
       asked.node?.changeMap((map) => withDraining(map, id, isDraining)).catch(() => undefined);

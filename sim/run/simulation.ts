@@ -172,14 +172,14 @@ class Life {
   }
 
   async #heal(): Promise<void> {
-    const { submissions, world, requestTimeoutMs } = this.#cluster;
+    const { submissions, departures, world, requestTimeoutMs } = this.#cluster;
     // What a client gave up may wait on its connection for as long as a request before it, and be done then.
     const overMs = world.nowMs + 1.1 * requestTimeoutMs;
     this.#faults.heal();
     this.#openedLibrary?.heal();
     this.#connections?.heal();
     this.#isHealing = true;
-    const isHealed = () => this.#cluster.isInPlace && this.#cluster.isReady;
+    const isHealed = () => !departures.isAnyWanted && this.#cluster.isInPlace && this.#cluster.isReady;
     await this.#until(HEAL_LIMIT_MS, isHealed, "the cluster never healed");
     await this.#until(
       QUIET_LIMIT_MS,
