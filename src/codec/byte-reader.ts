@@ -2,7 +2,7 @@
  * Reads what `ByteWriter` wrote. Every read checks its bounds: malformed input is a `MinikeyError` that says
  * what was read and at which byte, never a read past the end.
  */
-import type { Bytes } from "../core/bytes.js";
+import { type Bytes, readU48 } from "../core/bytes.js";
 import { type ErrorCode, MinikeyError } from "../core/errors.js";
 
 export class ByteReader {
@@ -38,7 +38,7 @@ export class ByteReader {
   }
 
   u48(): number {
-    return this.bytes.readUIntLE(this.#take(6), 6);
+    return readU48(this.bytes, this.#take(6));
   }
 
   f64(): number {

@@ -22,7 +22,7 @@
  *                     │ index u48 │ term u48 │ configuration │
  *                     └───────────┴──────────┴───────────────┘
  */
-import type { Bytes } from "../core/bytes.js";
+import { type Bytes, readU48 } from "../core/bytes.js";
 import type { ErrorCode } from "../core/errors.js";
 import { type LogIndex, logIndex, type ReplicaId, replicaId, type Term, term } from "../core/ids.js";
 import { ByteReader } from "./byte-reader.js";
@@ -77,7 +77,7 @@ export function visitEntries(reader: ByteReader, visitor: EntryVisitor): void {
     const dataAt = reader.skip(dataBytes);
     visitor.onEntry(
       logIndex(firstIndex + i),
-      term(reader.bytes.readUIntLE(headerAt, U48_BYTES)),
+      term(readU48(reader.bytes, headerAt)),
       kindOfCode(reader, headerAt + U48_BYTES),
       dataAt,
       dataAt + dataBytes,
@@ -96,7 +96,7 @@ export function readEntries(reader: ByteReader): Entry[] {
   for (let i = 0; i < count; i += 1) {
     entries.push({
       index: logIndex(firstIndex + i),
-      term: term(reader.bytes.readUIntLE(headerAt, U48_BYTES)),
+      term: term(readU48(reader.bytes, headerAt)),
       kind: kindOfCode(reader, headerAt + U48_BYTES),
       data: reader.raw(reader.bytes.readUInt32LE(headerAt + U48_BYTES + 1)),
     });

@@ -20,7 +20,7 @@
  */
 import { unreachable } from "../core/assert.js";
 import { type Bytes, EMPTY_BYTES } from "../core/bytes.js";
-import { logIndex, replicaId, term } from "../core/ids.js";
+import { logIndex, replicaId, term as termOf } from "../core/ids.js";
 import { ByteReader } from "./byte-reader.js";
 import { ByteWriter } from "./byte-writer.js";
 import {
@@ -205,57 +205,39 @@ function readMessage(reader: ByteReader): Message {
   const type = reader.u8();
   const from = replicaId(reader.u48());
   const to = replicaId(reader.u48());
-  const messageTerm = term(reader.u48());
-  if (messageTerm > TERM_MAX) throw reader.error(`term ${messageTerm}`, typeAt);
-  const envelope = { from, to, term: messageTerm };
+  const term = termOf(reader.u48());
+  if (term > TERM_MAX) throw reader.error(`term ${term}`, typeAt);
+  // Each is written out, not spread: so it has the shape of those that the core makes, and costs no call into V8.
   switch (type) {
     case APPEND:
-      return readAppend(reader, envelope);
+      return readAppend(reader, { from, to, term });
     case APPEND_RESPONSE:
-      return {
-        type: "append-response",
-        ...envelope,
-        index: logIndex(reader.u48()),
-        reject: readFlags(reader, 1) === 1,
-        hintIndex: logIndex(reader.u48()),
-        hintTerm: term(reader.u48()),
-      };
+      return readAppendResponse(reader, { from, to, term });
     case HEARTBEAT:
-      return { type: "heartbeat", ...envelope, commit: logIndex(reader.u48()), readRound: reader.u48() };
+      return { type: "heartbeat", from, to, term, commit: logIndex(reader.u48()), readRound: reader.u48() };
     case HEARTBEAT_RESPONSE:
-      return { type: "heartbeat-response", ...envelope, readRound: reader.u48() };
+      return { type: "heartbeat-response", from, to, term, readRound: reader.u48() };
     case VOTE:
-      return readVote(reader, envelope);
-    case VOTE_RESPONSE: {
-      const flags = readFlags(reader, FLAG_PRE + FLAG_SECOND);
-      return {
-        type: "vote-response",
-        ...envelope,
-        pre: (flags & FLAG_PRE) !== 0,
-        reject: (flags & FLAG_SECOND) !== 0,
-      };
-    }
+      return readVote(reader, { from, to, term });
+    case VOTE_RESPONSE:
+      return readVoteResponse(reader, { from, to, term });
     case SNAPSHOT:
-      return readSnapshot(reader, envelope);
+      return readSnapshot(reader, { from, to, term });
     case SNAPSHOT_RESPONSE:
-      return {
-        type: "snapshot-response",
-        ...envelope,
-        index: logIndex(reader.u48()),
-        offsetBytes: reader.u48(),
-        reject: readFlags(reader, 1) === 1,
-      };
+      return readSnapshotResponse(reader, { from, to, term });
     case READ_INDEX:
-      return { type: "read-index", ...envelope, context: reader.u48() };
+      return { type: "read-index", from, to, term, context: reader.u48() };
     case READ_INDEX_RESPONSE:
       return {
         type: "read-index-response",
-        ...envelope,
+        from,
+        to,
+        term,
         context: reader.u48(),
         index: logIndex(reader.u48()),
       };
     case TIMEOUT_NOW:
-      return { type: "timeout-now", ...envelope };
+      return { type: "timeout-now", from, to, term };
     default:
       throw reader.error(`unknown type ${type}`, typeAt);
   }
@@ -263,9 +245,9 @@ function readMessage(reader: ByteReader): Message {
 
 type Envelope = Pick<Message, "from" | "to" | "term">;
 
-function readAppend(reader: ByteReader, { from, to, term: messageTerm }: Envelope): Message {
+function readAppend(reader: ByteReader, { from, to, term }: Envelope): Message {
   const prevIndex = logIndex(reader.u48());
-  const prevTerm = term(reader.u48());
+  const prevTerm = termOf(reader.u48());
   const commit = logIndex(reader.u48());
   const entriesAt = reader.position;
   const entries = readEntries(reader);
@@ -277,37 +259,65 @@ function readAppend(reader: ByteReader, { from, to, term: messageTerm }: Envelop
     if (entry.term < lastTerm) throw reader.error(`term ${entry.term} after ${lastTerm}`, entriesAt);
     lastTerm = entry.term;
   }
-  if (lastTerm > messageTerm) {
-    throw reader.error(`entries of term ${lastTerm} in a message of ${messageTerm}`, entriesAt);
+  if (lastTerm > term) {
+    throw reader.error(`entries of term ${lastTerm} in a message of ${term}`, entriesAt);
   }
-  return { type: "append", from, to, term: messageTerm, prevIndex, prevTerm, entries, commit };
+  return { type: "append", from, to, term, prevIndex, prevTerm, entries, commit };
 }
 
-function readVote(reader: ByteReader, { from, to, term: messageTerm }: Envelope): Message {
+function readAppendResponse(reader: ByteReader, { from, to, term }: Envelope): Message {
+  const index = logIndex(reader.u48());
+  const reject = readFlags(reader, 1) === 1;
+  const hintIndex = logIndex(reader.u48());
+  const hintTerm = termOf(reader.u48());
+  return { type: "append-response", from, to, term, index, reject, hintIndex, hintTerm };
+}
+
+function readVote(reader: ByteReader, { from, to, term }: Envelope): Message {
   const flags = readFlags(reader, FLAG_PRE + FLAG_SECOND);
   return {
     type: "vote",
     from,
     to,
-    term: messageTerm,
+    term,
     pre: (flags & FLAG_PRE) !== 0,
     lastIndex: logIndex(reader.u48()),
-    lastTerm: term(reader.u48()),
+    lastTerm: termOf(reader.u48()),
     transfer: (flags & FLAG_SECOND) !== 0,
   };
 }
 
-function readSnapshot(reader: ByteReader, { from, to, term: messageTerm }: Envelope): Message {
+function readVoteResponse(reader: ByteReader, { from, to, term }: Envelope): Message {
+  const flags = readFlags(reader, FLAG_PRE + FLAG_SECOND);
+  const pre = (flags & FLAG_PRE) !== 0;
+  return { type: "vote-response", from, to, term, pre, reject: (flags & FLAG_SECOND) !== 0 };
+}
+
+function readSnapshot(reader: ByteReader, { from, to, term }: Envelope): Message {
   const offsetBytes = reader.u48();
   const done = readFlags(reader, 1) === 1;
   const metaAt = reader.position;
   const meta = readSnapshotMeta(reader);
-  if (meta.index === 0 || meta.term > messageTerm || meta.configuration.voters.length === 0) {
+  if (meta.index === 0 || meta.term > term || meta.configuration.voters.length === 0) {
     throw reader.error("a snapshot that no leader can have", metaAt);
   }
   const sizeBytes = reader.u32();
   const data = sizeBytes === 0 ? EMPTY_BYTES : reader.raw(sizeBytes);
-  return { type: "snapshot", from, to, term: messageTerm, meta, offsetBytes, data, done };
+  return { type: "snapshot", from, to, term, meta, offsetBytes, data, done };
+}
+
+function readSnapshotResponse(reader: ByteReader, { from, to, term }: Envelope): Message {
+  const index = logIndex(reader.u48());
+  const offsetBytes = reader.u48();
+  return {
+    type: "snapshot-response",
+    from,
+    to,
+    term,
+    index,
+    offsetBytes,
+    reject: readFlags(reader, 1) === 1,
+  };
 }
 
 /** A byte of flags, none but those in `allowed`. */

@@ -138,3 +138,13 @@ export function keyFromText(text: string): Key {
 export function keyToText(key: Key): string {
   return latin1ToBytes(key).utf8Slice();
 }
+
+/**
+ * Six bytes, the lowest first. `readUIntLE` gives even a small number as a floating-point one: V8 then changes the shape of
+ * each object that it is put into, and throws away all code that it has compiled for the old shape.
+ */
+export function readU48(bytes: Bytes, at: number): number {
+  const low = bytes.readUInt32LE(at);
+  const high = bytes.readUIntLE(at + 4, 2);
+  return high === 0 ? low : high * 2 ** 32 + low;
+}

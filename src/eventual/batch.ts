@@ -14,7 +14,7 @@
 import { ByteReader } from "../codec/byte-reader.js";
 import { ByteWriter } from "../codec/byte-writer.js";
 import { assert } from "../core/assert.js";
-import { type Bytes, copyBytes, KEY_BYTES_MAX, type Key } from "../core/bytes.js";
+import { type Bytes, copyBytes, KEY_BYTES_MAX, type Key, readU48 } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Stamp } from "../core/hybrid-clock.js";
 import { type ReplicaId, replicaId } from "../core/ids.js";
@@ -173,11 +173,11 @@ export class BatchReader implements StoredRecord {
   }
 
   after(i: number): number {
-    return this.bytes.readUIntLE(this.#advanceAt(i) + 4, 6);
+    return readU48(this.bytes, this.#advanceAt(i) + 4);
   }
 
   upTo(i: number): number {
-    return this.bytes.readUIntLE(this.#advanceAt(i) + 10, 6);
+    return readU48(this.bytes, this.#advanceAt(i) + 10);
   }
 
   #advanceAt(i: number): number {

@@ -21,7 +21,7 @@
  *   has an expiry. A change of the expiry is later than the base.
  * - Slots and what was written over are in the order of their origins, each origin once; of a slot not all was.
  */
-import { type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { type Bytes, copyInto, EMPTY_BYTES, readU48 } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { isStamp, NO_STAMP, type Stamp } from "../core/hybrid-clock.js";
 import { type ReplicaId, replicaId } from "../core/ids.js";
@@ -74,7 +74,7 @@ export const originOf = ({ bytes, start }: StoredRecord): ReplicaId =>
   bytes.readUInt32LE(start + ORIGIN_AT) as ReplicaId;
 
 /** Of the base. */
-export const numberOf = ({ bytes, start }: StoredRecord): number => bytes.readUIntLE(start + NUMBER_AT, 6);
+export const numberOf = ({ bytes, start }: StoredRecord): number => readU48(bytes, start + NUMBER_AT);
 
 export const typeOf = ({ bytes, start }: StoredRecord): BaseType => TYPES[bytes[start] & TYPE_MASK];
 
@@ -141,7 +141,7 @@ export function readEventual(stored: StoredRecord): EventualRecord {
 function readStamped(bytes: Bytes, at: number): Stamped {
   return {
     origin: bytes.readUInt32LE(at + 8) as ReplicaId,
-    number: bytes.readUIntLE(at + 12, 6),
+    number: readU48(bytes, at + 12),
     stamp: bytes.readDoubleLE(at) as Stamp,
   };
 }
@@ -159,9 +159,9 @@ function readSlots(bytes: Bytes, counterAt: number): CounterSlot[] {
   for (let left = slotCountAt(bytes, counterAt); left > 0; left -= 1, at += SLOT_BYTES) {
     slots.push({
       origin: bytes.readUInt32LE(at) as ReplicaId,
-      number: bytes.readUIntLE(at + 4, 6),
+      number: readU48(bytes, at + 4),
       stamp: bytes.readDoubleLE(at + 10) as Stamp,
-      born: bytes.readUIntLE(at + 18, 6),
+      born: readU48(bytes, at + 18),
       bornAtMs: bytes.readDoubleLE(at + 24),
       endsAtMs: bytes.readDoubleLE(at + 32),
       sum: readSum(bytes, at + 40),
@@ -176,9 +176,9 @@ function readSeen(bytes: Bytes, counterAt: number): SeenSlot[] {
   for (let left = seenCountAt(bytes, counterAt); left > 0; left -= 1, at += SEEN_BYTES) {
     seen.push({
       origin: bytes.readUInt32LE(at) as ReplicaId,
-      number: bytes.readUIntLE(at + 4, 6),
+      number: readU48(bytes, at + 4),
       sum: readSum(bytes, at + 20),
-      by: { origin: bytes.readUInt32LE(at + 10) as ReplicaId, number: bytes.readUIntLE(at + 14, 6) },
+      by: { origin: bytes.readUInt32LE(at + 10) as ReplicaId, number: readU48(bytes, at + 14) },
     });
   }
   return seen;

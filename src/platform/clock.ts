@@ -12,6 +12,9 @@ const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Rounds of callbacks in one turn's end. */
 const ROUNDS_MAX = 3;
 
+/** Whole, as Node.js counts anyway: one fraction changes the shape of all timers, and their code is compiled anew. */
+const timerMs = (delayMs: number): number => Math.trunc(Math.min(delayMs, DELAY_MS_MAX));
+
 /** A new clock with its own queue of turn-end callbacks. */
 export function systemClock(): Clock {
   return new SystemClock();
@@ -35,13 +38,13 @@ class SystemClock implements Clock {
       const immediate = setImmediate(run);
       return () => clearImmediate(immediate);
     }
-    const timer = setTimeout(run, Math.min(delayMs, DELAY_MS_MAX));
+    const timer = setTimeout(run, timerMs(delayMs));
     return () => clearTimeout(timer);
   }
 
   /** After a blocked event loop Node.js fires an interval once and counts on from there: no burst. */
   every(periodMs: number, run: () => void): CancelTimer {
-    const timer = setInterval(run, Math.min(periodMs, DELAY_MS_MAX));
+    const timer = setInterval(run, timerMs(periodMs));
     return () => clearInterval(timer);
   }
 

@@ -22,7 +22,7 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import { decodeCommandFrom } from "../../commands/encoding.js";
 import type { Args } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, EMPTY_BYTES, readU48 } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 export const BATCH_HEADER_BYTES = 22;
@@ -73,7 +73,7 @@ export function makeTimeCorrection(timeMs: number): Bytes {
 /** The time that an entry sets back to; undefined for a batch. */
 export function timeCorrectionIn(data: Bytes): number | undefined {
   const isCorrection = data.length === BATCH_HEADER_BYTES && data[0] === CORRECTION_FORMAT;
-  return isCorrection ? data.readUIntLE(2, 6) : undefined;
+  return isCorrection ? readU48(data, 2) : undefined;
 }
 
 export function readBatchHeader(batch: Bytes): BatchHeader {
@@ -85,8 +85,8 @@ export function readBatchHeader(batch: Bytes): BatchHeader {
   }
   return {
     level: batch[1] === 1 ? "all" : "majority",
-    timeMs: batch.readUIntLE(2, 6),
-    session: batch.readUIntLE(8, 6),
+    timeMs: readU48(batch, 2),
+    session: readU48(batch, 8),
     sequence: batch.readUInt32LE(14),
     acked: batch.readUInt32LE(18),
   };

@@ -12,7 +12,7 @@
  * A collection's value are the roots of its trees (collections/record.ts).
  */
 import type { Entry } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, copyInto, type Key } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, type Key, readU48 } from "../../core/bytes.js";
 import { typeNumber, VALUE_TYPES, type ValueType } from "../../core/value-types.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 
@@ -22,7 +22,7 @@ const HAS_EXPIRY = 0x80;
 export function readRecord(stored: StoredValue): Entry {
   const { bytes, start, end } = stored;
   const flags = bytes[start];
-  const version = bytes.readUIntLE(start + 1, 6);
+  const version = readU48(bytes, start + 1);
   const hasExpiry = flags >= HAS_EXPIRY;
   return {
     type: VALUE_TYPES[flags & TYPE_MASK],

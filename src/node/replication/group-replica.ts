@@ -112,7 +112,7 @@ export class GroupReplica {
     this.#isBlank = core.configuration.voters.length === 0;
     this.#host = host;
     const snapshotGroup: SnapshotGroup = {
-      id,
+      groupId: id,
       core,
       machine,
       store,

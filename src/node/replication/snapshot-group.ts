@@ -6,7 +6,7 @@ import type { RaftCore } from "../../raft/types.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 
 export interface SnapshotGroup {
-  readonly id: GroupId;
+  readonly groupId: GroupId;
   readonly core: RaftCore;
   readonly machine: PartitionMachine;
   readonly store: GroupStore;

@@ -119,7 +119,7 @@ export class SnapshotReceiver {
       core.snapshotStored(chunk.meta, receipt.storedBytes, true);
       this.#group.onInstalled();
       this.#group.logger.info("installed a snapshot", {
-        group: this.#group.id,
+        group: this.#group.groupId,
         index: chunk.meta.index,
         bytes: receipt.storedBytes,
       });
@@ -148,7 +148,7 @@ export class SnapshotReceiver {
     await this.#abort();
     this.#group.core.snapshotRejected(chunk.meta);
     this.#group.logger.warn("a chunk of a snapshot cannot be used", {
-      group: this.#group.id,
+      group: this.#group.groupId,
       from: chunk.from,
       offset: chunk.offsetBytes,
       problem,

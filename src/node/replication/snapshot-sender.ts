@@ -64,7 +64,7 @@ export class SnapshotSender {
     this.#answer(request)
       .catch((error: unknown) => {
         this.#group.logger.warn("a snapshot could not be read", {
-          group: this.#group.id,
+          group: this.#group.groupId,
           error: String(error),
         });
         this.#drop(request.to);
@@ -103,7 +103,7 @@ export class SnapshotSender {
     this.#sent.delete(to);
     this.#outrun.set(to, (this.#outrun.get(to) ?? 0) + 1);
     this.#group.logger.warn("writes have outrun a snapshot: it is sent anew", {
-      group: this.#group.id,
+      group: this.#group.groupId,
       to,
       lackedBytes,
     });
@@ -201,7 +201,7 @@ export class SnapshotSender {
     };
     this.#transfers.set(to, transfer);
     this.#sent.set(to, applied.index);
-    this.#group.logger.info("sending a snapshot", { group: this.#group.id, to, index: applied.index });
+    this.#group.logger.info("sending a snapshot", { group: this.#group.groupId, to, index: applied.index });
     return transfer;
   }
 

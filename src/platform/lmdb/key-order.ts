@@ -23,7 +23,8 @@ const SMALL_GROUP = 12;
 
 /** Puts `positions` of records, whose keys differ, into the order of the keys. */
 export function sortByKey(blocks: readonly RecordBlock[], positions: Int32Array): void {
-  new KeySort(blocks, positions).sort(0, positions.length, 0);
+  const keys = new KeySort(blocks, positions);
+  if (!keys.isSorted()) keys.sort(0, positions.length, 0);
 }
 
 class KeySort {
@@ -38,6 +39,15 @@ class KeySort {
     this.#next = new Uint32Array(positions.length);
     this.#a = new RecordWalk(blocks);
     this.#b = new RecordWalk(blocks);
+  }
+
+  /** As the records of a snapshot are. Others mostly show within a few that they are not. */
+  isSorted(): boolean {
+    const positions = this.#positions;
+    for (let i = 1; i < positions.length; i += 1) {
+      if (!this.#isBefore(positions[i - 1], positions[i], 0)) return false;
+    }
+    return true;
   }
 
   /** Sorts the group in `[start, end)`, whose keys agree in their first `depth` bytes. */

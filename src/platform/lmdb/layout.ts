@@ -18,7 +18,7 @@
  * A tree under construction is marked as garbage from the start, so a crash leaves nothing behind. One
  * database for all groups keeps reads to one descent and needs no handle, and no open, per table.
  */
-import { allocOwnBytes, type Bytes, copyBytes, type Key } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, type Key, readU48 } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId, logIndex, term } from "../../core/ids.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
@@ -98,12 +98,12 @@ export function decodeGroupRecord(group: GroupId, bytes: Bytes): GroupRecord {
   }
   const trees: TreeState[] = [];
   for (let at = APPLIED_BYTES; at < STATE_START; at += TREE_BYTES) {
-    trees.push({ tree: bytes.readUInt32LE(at), count: bytes.readUIntLE(at + 4, 6) });
+    trees.push({ tree: bytes.readUInt32LE(at), count: readU48(bytes, at + 4) });
   }
   return {
     applied: {
-      index: logIndex(bytes.readUIntLE(0, 6)),
-      term: term(bytes.readUIntLE(6, 6)),
+      index: logIndex(readU48(bytes, 0)),
+      term: term(readU48(bytes, 6)),
       state: copyBytes(bytes, STATE_START),
     },
     trees,
@@ -114,6 +114,6 @@ export function decodeGroupRecord(group: GroupId, bytes: Bytes): GroupRecord {
 export function addToCounts(record: Bytes, deltas: ReadonlyMap<number, number>): void {
   for (let at = APPLIED_BYTES; at < STATE_START; at += TREE_BYTES) {
     const delta = deltas.get(record.readUInt32LE(at));
-    if (delta !== undefined) record.writeUIntLE(record.readUIntLE(at + 4, 6) + delta, at + 4, 6);
+    if (delta !== undefined) record.writeUIntLE(readU48(record, at + 4) + delta, at + 4, 6);
   }
 }

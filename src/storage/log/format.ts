@@ -43,7 +43,7 @@
  * An opening unit holds one `restated` record for every group and nothing else, so that no older segment is
  * needed for anything but entries. Other units hold no such record.
  */
-import type { Bytes } from "../../core/bytes.js";
+import { type Bytes, readU48 } from "../../core/bytes.js";
 import { crc32c } from "../../core/crc32c.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 
@@ -120,8 +120,8 @@ export function readSegmentHeader(source: Bytes): SegmentHeader | undefined {
   return {
     version: source.readUInt32LE(8),
     segment: source.readUInt32LE(12),
-    logId: source.readUIntLE(16, 6),
-    madeBytes: source.readUIntLE(22, 6),
+    logId: readU48(source, 16),
+    madeBytes: readU48(source, 22),
   };
 }
 
@@ -142,8 +142,8 @@ export function readUnitHeader(source: Bytes, at: number): UnitHeader | undefine
   if (at + UNIT_HEADER_BYTES > source.length || source.readUInt32LE(at) !== UNIT_MAGIC) return undefined;
   if (source.readUInt32LE(at + 4) !== crc32c(source, at + 8, at + UNIT_HEADER_BYTES)) return undefined;
   const header = {
-    logId: source.readUIntLE(at + 8, 6),
-    sequence: source.readUIntLE(at + 14, 6),
+    logId: readU48(source, at + 8),
+    sequence: readU48(source, at + 14),
     segment: source.readUInt32LE(at + 20),
     offsetBytes: source.readUInt32LE(at + 24) * BLOCK_BYTES,
     lengthBytes: source.readUInt32LE(at + 28),

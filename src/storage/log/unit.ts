@@ -91,13 +91,22 @@ export class Unit {
   }
 
   /** Completes the unit: whole blocks, to be written at `place`. Valid until the next `begin`. */
-  seal(place: UnitPlace): Bytes {
+  seal({ logId, sequence, segment, offsetBytes }: UnitPlace): Bytes {
     const writer = this.#writer;
     const lengthBytes = writer.length;
     const paddedBytes = roundUpToBlock(lengthBytes);
     writer.reserve(paddedBytes - lengthBytes);
     writer.bytes.fill(0, lengthBytes, paddedBytes);
-    writeUnitHeader({ ...place, lengthBytes, records: this.#records, salt: this.#salt }, writer.bytes);
+    const header = {
+      logId,
+      sequence,
+      segment,
+      offsetBytes,
+      lengthBytes,
+      records: this.#records,
+      salt: this.#salt,
+    };
+    writeUnitHeader(header, writer.bytes);
     return writer.bytes.subarray(0, paddedBytes);
   }
 

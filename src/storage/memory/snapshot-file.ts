@@ -14,7 +14,7 @@
  * renamed to `<group>.<sequence>.snapshot`, with a sequence higher than any before. So a file cut off by a
  * crash is a `.tmp`, to be thrown away; one with its final name was whole once, and damage to it is an error.
  */
-import { allocOwnBytes, type Bytes, latin1ToBytes } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, latin1ToBytes, readU48 } from "../../core/bytes.js";
 import { crc32c } from "../../core/crc32c.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId, logIndex, term } from "../../core/ids.js";
@@ -122,7 +122,7 @@ export class SnapshotFileReader {
     }
     const namedGroup = fixed.readUInt32LE(8);
     if (namedGroup !== group) throw this.corrupt(`it belongs to group ${namedGroup}`);
-    return { index: logIndex(fixed.readUIntLE(12, 6)), term: term(fixed.readUIntLE(18, 6)), state };
+    return { index: logIndex(readU48(fixed, 12)), term: term(readU48(fixed, 18)), state };
   }
 
   /** The next chunk, or undefined at the end, which must tell as many records as were read. */
@@ -133,7 +133,7 @@ export class SnapshotFileReader {
     const end = await this.#read(END_BYTES - SIZE_BYTES);
     const checksum = crc32c(end, 0, 6, crc32c(size));
     if (end.readUInt32LE(6) !== checksum) throw this.corrupt("the checksum of its end does not match");
-    if (end.readUIntLE(0, 6) !== recordsSoFar) throw this.corrupt(`it has ${recordsSoFar} records`);
+    if (readU48(end, 0) !== recordsSoFar) throw this.corrupt(`it has ${recordsSoFar} records`);
     return undefined;
   }
 

@@ -165,12 +165,14 @@ export class Records {
   }
 }
 
+const NOT_ENTERED = new Int32Array(0);
+
 /** Goes through records, in the order in which they were added or to any position. */
 export class RecordWalk {
   readonly #blocks: readonly RecordBlock[];
   /** By block, once it is entered: its memory as 32-bit words and as bytes. */
-  readonly #words: Int32Array[] = [];
-  readonly #bytes: Bytes[] = [];
+  readonly #words: Int32Array[];
+  readonly #bytes: Bytes[];
   #block: number;
   /** Where the next record starts. */
   #offset: number;
@@ -186,6 +188,9 @@ export class RecordWalk {
   /** Starts at `end` of another walk over the same records, or fewer of them. */
   constructor(blocks: readonly RecordBlock[], start = 0) {
     this.#blocks = blocks;
+    // Of one kind from the start: V8 compiles all that walks anew for each kind of array that it meets.
+    this.#words = new Array<Int32Array>(blocks.length).fill(NOT_ENTERED);
+    this.#bytes = new Array<Bytes>(blocks.length).fill(EMPTY_BYTES);
     this.#block = start >>> OFFSET_BITS;
     this.#offset = (start & OFFSET_MASK) << 3;
   }
@@ -216,7 +221,8 @@ export class RecordWalk {
 
   moveTo(position: number): void {
     const block = position >>> OFFSET_BITS;
-    const words = this.#words[block] ?? this.#enter(block);
+    if (this.#words[block] === NOT_ENTERED) this.#enter(block);
+    const words = this.#words[block];
     const word = (position & OFFSET_MASK) << 1;
     this.position = position;
     this.flags = words[word] >>> FLAGS_SHIFT;
@@ -228,11 +234,9 @@ export class RecordWalk {
     this.#offset = this.keyEnd + words[word + 1];
   }
 
-  #enter(block: number): Int32Array {
+  #enter(block: number): void {
     const bytes = asBytes(this.#blocks[block].bytes);
-    const words = new Int32Array(bytes.buffer, 0, bytes.length >>> 2);
     this.#bytes[block] = bytes;
-    this.#words[block] = words;
-    return words;
+    this.#words[block] = new Int32Array(bytes.buffer, 0, bytes.length >>> 2);
   }
 }

@@ -1,0 +1,47 @@
+/**
+ * V8 compiles code for the shapes of objects, and one floating-point number in a field of small ones changes a shape for
+ * good. That would come with a node's first election or move, and make it slow just then.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInThisContext } from "node:vm";
+import { decodeMessage, encodeMessage } from "../../../src/codec/raft-message.js";
+import type { Message } from "../../../src/codec/raft-types.js";
+import { allocBytes, concatBytes, readU48 } from "../../../src/core/bytes.js";
+import { logIndex, replicaId, term } from "../../../src/core/ids.js";
+import { systemClock } from "../../../src/platform/clock.js";
+
+setFlagsFromString("--allow-natives-syntax");
+const isSmall = runInThisContext("(value) => %IsSmi(value)") as (value: number) => boolean;
+const haveOneShape = runInThisContext("(a, b) => %HaveSameMap(a, b)") as (a: object, b: object) => boolean;
+
+test("six bytes are read exactly, and a small number as a small one", () => {
+  const bytes = allocBytes(8);
+  for (const value of [0, 1, 65_537, 2 ** 30 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 7, 2 ** 48 - 1]) {
+    bytes.fill(0xff);
+    bytes.writeUIntLE(value, 1, 6);
+    assert.equal(readU48(bytes, 1), value);
+    if (value < 2 ** 30) assert(isSmall(readU48(bytes, 1)), String(value));
+  }
+});
+
+test("a message that was decoded has the shape of one that was made here", () => {
+  const [from, to, now, index] = [replicaId(65_537), replicaId(131_073), term(3), logIndex(9)];
+  const made: Message[] = [
+    { type: "heartbeat", from, to, term: now, commit: index, readRound: 2 },
+    { type: "heartbeat-response", from, to, term: now, readRound: 2 },
+    { type: "append-response", from, to, term: now, index, reject: false, hintIndex: index, hintTerm: now },
+    { type: "read-index", from, to, term: now, context: 5 },
+    { type: "read-index-response", from, to, term: now, context: 5, index },
+  ];
+  for (const message of made) {
+    assert(haveOneShape(decodeMessage(concatBytes(encodeMessage(message))), message), message.type);
+  }
+});
+
+test("timers are set to whole milliseconds", (t) => {
+  const set = t.mock.method(globalThis, "setTimeout");
+  systemClock().after(12.75, () => undefined)();
+  assert.equal(set.mock.calls[0]?.arguments[1], 12);
+});
