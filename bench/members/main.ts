@@ -7,6 +7,7 @@
  * `--rest`: seconds at rest before and after each step, to compare its p99 with.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
+import { cpus } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -42,9 +43,9 @@ const MIB = 1 << 20;
 
 const endings: (() => void | Promise<void>)[] = [];
 const table = [
-  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest before | after | moved | its memory | its data |",
+  "| step | took | requests | failed | mean read | mean write | p99 | p99 at rest before | after | processors busy at rest | moved | its memory | its data |",
 ];
-table.push(`|${" --- |".repeat(12)}`);
+table.push(`|${" --- |".repeat(13)}`);
 let [asked, failed] = [0, 0];
 
 /** Whether every partition has its replicas, and none is still to be made, being filled, or about to go. */
@@ -92,7 +93,7 @@ async function measureStep(
   // A node that is new has yet to compile what answers clients.
   await sleep(WARM_UP_MS);
   take(requests);
-  await sleep(1_000 * Number(flags.rest));
+  const busyShare = await busyShareDuring(1_000 * Number(flags.rest));
   const atRest = take(requests);
   const startMs = performance.now();
   const copies = new Map<string, number>();
@@ -112,10 +113,19 @@ async function measureStep(
   const cells = [
     ...[what, `${(tookMs / 1_000).toFixed(1)} s`, reads + writes + lost, lost],
     ...[meanReadMs, meanWriteMs, p99Ms, atRest.p99Ms, after.p99Ms].map((ms) => `${ms.toFixed(1)} ms`),
+    `${Math.round(100 * busyShare)} %`,
     ...sizes.map((mib) => `${Math.round(mib)} MiB`),
   ];
   table.push(`| ${cells.join(" | ")} |`);
   console.error(table.at(-1));
+}
+
+/** Of all processors of the machine, whoever uses them. */
+async function busyShareDuring(lengthMs: number): Promise<number> {
+  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
+  const before = idleMs();
+  await sleep(lengthMs);
+  return 1 - (idleMs() - before) / lengthMs;
 }
 
 function residentMib({ pid }: ClusterNode): number {

@@ -207,7 +207,7 @@ function readMessage(reader: ByteReader): Message {
   const to = replicaId(reader.u48());
   const term = termOf(reader.u48());
   if (term > TERM_MAX) throw reader.error(`term ${term}`, typeAt);
-  // Each is written out, not spread: so it has the shape of those that the core makes, and costs no call into V8.
+  // Each is written out, not spread: that would cost a call into V8, and give it another shape.
   switch (type) {
     case APPEND:
       return readAppend(reader, { from, to, term });

@@ -97,6 +97,10 @@ test("a web application goes on without the instance that was killed, and with o
     isBlocked = false;
     return (await response.json()) as { by: number };
   });
+  await waitFor("the second has the lock", async () => (await fetch(`${first.nodeUrl}/kv/lock:report`)).ok);
+  assert.deepEqual(await (await fetch(`${first.url}/report`)).json(), {
+    wait: "another instance is making it",
+  });
   while (isBlocked) {
     assert.ok((await leadersOf(first)).has("app2"), "the node of a blocked program leads on");
     await sleep(250);

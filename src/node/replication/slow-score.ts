@@ -16,6 +16,8 @@ const DISK_MS_MAX = 200;
 /** Of a second in which the event loop should have gone on. */
 const STALLED_MS_MAX = 400;
 const BAD = 10;
+/** A stall counts for each second that it lasts, up to so many: one alone, however long, is a hiccup. */
+const STALLED_SECONDS_MAX = 3;
 const GOOD = 2;
 const SLOW_AT = 50;
 const SCORE_MAX = 100;
@@ -23,7 +25,7 @@ const SCORE_MAX = 100;
 export interface Second {
   /** Until a write of the log was durable, or so far; 0 when nothing was written. */
   readonly diskMs: number;
-  /** That timers were late, all together. */
+  /** That timers were late, all together; more than a second when this one ended late. */
   readonly stalledMs: number;
 }
 
@@ -37,7 +39,8 @@ export class SlowScore {
 
   add({ diskMs, stalledMs }: Second): void {
     const isBad = diskMs > DISK_MS_MAX || stalledMs > STALLED_MS_MAX;
-    this.#score = isBad ? Math.min(SCORE_MAX, this.#score + BAD) : Math.max(0, this.#score - GOOD);
+    const seconds = Math.min(STALLED_SECONDS_MAX, Math.max(1, Math.round(stalledMs / 1_000)));
+    this.#score = isBad ? Math.min(SCORE_MAX, this.#score + seconds * BAD) : Math.max(0, this.#score - GOOD);
     if (this.#score >= SLOW_AT) this.#isSlow = true;
     else if (this.#score === 0) this.#isSlow = false;
   }

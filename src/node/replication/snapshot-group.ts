@@ -6,6 +6,7 @@ import type { RaftCore } from "../../raft/types.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 
 export interface SnapshotGroup {
+  /** Not `id`: as a large number it would change the shape of all objects that begin with the `id` of a replica. */
   readonly groupId: GroupId;
   readonly core: RaftCore;
   readonly machine: PartitionMachine;

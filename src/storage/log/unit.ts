@@ -97,6 +97,7 @@ export class Unit {
     const paddedBytes = roundUpToBlock(lengthBytes);
     writer.reserve(paddedBytes - lengthBytes);
     writer.bytes.fill(0, lengthBytes, paddedBytes);
+    // Written out: fields behind a spread cost a call into V8 each, with every write.
     const header = {
       logId,
       sequence,

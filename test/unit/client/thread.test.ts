@@ -1,8 +1,10 @@
 /** A node in a thread of a program: what is the program's, and what of the node reaches it. */
+
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { EmbeddedNode, LogLine, StartNodeOptions } from "../../../src/client/index.js";
+import { makeSecret } from "../../../src/server/peer-security/cluster-secret.js";
 import { freePorts } from "../../../torture/machine/ports.js";
 import { MinikeyError, startNode } from "../../support/library.js";
 import { makeTempDir } from "../../support/temp-dir.js";
@@ -121,4 +123,18 @@ test("a node enters a running cluster, and its directory leads it back there", a
   const again = await startNode({ dataDir: two.dataDir, peerPort: second });
   assert.equal(await again.client().get("k"), "v");
   await again.stop();
+});
+
+test("with the cluster's secret a node enters, and with another it does not", async (t) => {
+  const [first, second, third] = await freePorts(3);
+  const [clusterSecret, otherSecret] = [makeSecret(), makeSecret()];
+  const join = `127.0.0.1:${first}`;
+  const one = await start(t, { id: "one", peerPort: first, clusterSecret });
+  await one.node.client().put("k", "v");
+  await assert.rejects(
+    start(t, { id: "stranger", peerPort: third, join, clusterSecret: otherSecret }),
+    /secret/,
+  );
+  const two = await start(t, { id: "two", peerPort: second, join, clusterSecret });
+  assert.equal(await two.node.client().get("k"), "v");
 });

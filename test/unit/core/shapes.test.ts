@@ -26,9 +26,12 @@ test("six bytes are read exactly, and a small number as a small one", () => {
   }
 });
 
-test("a message that was decoded has the shape of one that was made here", () => {
+test("a message that was decoded has the shape of one that is written out", () => {
   const [from, to, now, index] = [replicaId(65_537), replicaId(131_073), term(3), logIndex(9)];
   const made: Message[] = [
+    { type: "append", from, to, term: now, prevIndex: index, prevTerm: now, entries: [], commit: index },
+    { type: "vote-response", from, to, term: now, pre: false, reject: false },
+    { type: "snapshot-response", from, to, term: now, index, offsetBytes: 0, reject: false },
     { type: "heartbeat", from, to, term: now, commit: index, readRound: 2 },
     { type: "heartbeat-response", from, to, term: now, readRound: 2 },
     { type: "append-response", from, to, term: now, index, reject: false, hintIndex: index, hintTerm: now },

@@ -135,11 +135,15 @@ function writeAtRandom(copying: Copying, random: SeededRandom): void {
   copying.write(copying.source, ...words);
 }
 
+const AHEAD_MS = 5_000_000;
+
 test("whatever is written meanwhile, and whoever leads, the new partitions end with the same keys", async () => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const random = new SeededRandom(seed);
     const copying = await Copying.start();
     for (let i = 0; i < 60; i += 1) writeAtRandom(copying, random);
+    // Its leader's clock was far ahead of theirs.
+    apply(copying.source, { session: 1e6, sequence: 1, timeMs: AHEAD_MS, commands: [["SET", "k0", "late"]] });
     let steps = 0;
     copying.beforeStep = () => {
       steps += 1;
@@ -155,7 +159,10 @@ test("whatever is written meanwhile, and whoever leads, the new partitions end w
     assert.deepEqual(everything(copying.targets), everything([copying.source]), `seed ${seed}`);
     for (const { key } of everything([copying.source]))
       assert(copying.targetOf(key).view.peek(key), `seed ${seed}: ${key} is where it is looked for`);
-    assert(copying.targets.every(({ timeMs }) => timeMs >= copying.source.timeMs - steps));
+    assert(
+      copying.targets.every(({ timeMs }) => timeMs >= AHEAD_MS),
+      `seed ${seed}: time went back`,
+    );
     assert(copying.targets.every(({ view }) => view.revision >= copying.source.view.revision));
   }
 });
