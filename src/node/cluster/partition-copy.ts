@@ -4,6 +4,9 @@
  * Step by step: what has changed since the last step, and then the next keys in order. A step counts once the partition's
  * own log says that it was taken, so the next leader repeats one at most. Once the new partitions are the keyspace's, the
  * partition is sealed, the little that is left is copied, and each new one is told that this was all.
+ *
+ * Nothing is read or said by a replica that leads no more: while it waited it may have been deleted, and would find no keys,
+ * and the next leader need not have spoken yet.
  */
 import type { Reply, Slice } from "../../commands/reply.js";
 import type { Key } from "../../core/bytes.js";
@@ -126,7 +129,10 @@ export class PartitionCopy {
       await this.#pause(RETRY_MS);
       return false;
     }
-    const copy = async () => (source.clearedAt > 0 ? await this.#clear() : await this.#copy(source));
+    const copy = async () => {
+      if (!this.#isWanted) return true;
+      return source.clearedAt > 0 ? await this.#clear() : await this.#copy(source);
+    };
     // Clients wait for what is copied now.
     if (isTakenOver) return await copy();
     return await this.#host.inTurn(source.changed.size > URGENT_CHANGES, copy);
@@ -285,7 +291,7 @@ export class PartitionCopy {
   /** A step of this partition. Rejects with `MinikeyError`. */
   async #tell(command: NodeCommandSpec, ...more: Parameters<typeof makeArgs>[0]): Promise<Reply> {
     const words = [command.name, `${this.#split.target.id}`, `${this.#term}`, ...more];
-    return await this.#host.write(this.#group.id, command, words);
+    return await this.#write(this.#group.id, command, words);
   }
 
   /** A step of a new one, which is to have taken so many before. Rejects with `MinikeyError`. */
@@ -296,7 +302,11 @@ export class PartitionCopy {
     ...more: Parameters<typeof makeArgs>[0]
   ): Promise<Reply> {
     const words = [command.name, `${this.#partition}`, `${this.#term}`, `${steps}`, ...more];
-    return await this.#host.write(groupOf(this.#split.target.id, partitionId(target)), command, words);
+    return await this.#write(groupOf(this.#split.target.id, partitionId(target)), command, words);
+  }
+
+  async #write(...step: Parameters<CopyHost["write"]>): Promise<Reply> {
+    return this.#isWanted ? await this.#host.write(...step) : DEPOSED;
   }
 
   async #pause(delayMs: number): Promise<void> {

@@ -87,6 +87,7 @@ export class GroupReplica {
   /** The node is to hold the partition no more: its replica votes until the group does without it. */
   isRetiring = false;
   #isBlank: boolean;
+  #isClosed = false;
   readonly #host: GroupHost;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
@@ -128,8 +129,9 @@ export class GroupReplica {
     this.#receiver = new SnapshotReceiver(snapshotGroup);
   }
 
+  /** Not once it is closed: its core never hears that others have gone on. */
   get isLeader(): boolean {
-    return this.core.role === "leader";
+    return this.core.role === "leader" && !this.#isClosed;
   }
 
   /** False before this replica has been told who it is: it has none of the data yet. */
@@ -296,6 +298,7 @@ export class GroupReplica {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.failReads();
     this.#sender.close();
     await this.#receiver.close();

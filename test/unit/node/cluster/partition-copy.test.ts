@@ -46,6 +46,10 @@ class Copying {
   givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
+  /** Called when a step that has waited has its turn. */
+  onTurn = (): void => {};
+  /** What the replica that copies has, when that is not what its partition has. */
+  replica: PartitionMachine | undefined;
   #sequence = 0;
 
   private constructor(machines: readonly PartitionMachine[]) {
@@ -81,9 +85,12 @@ class Copying {
   async copy(): Promise<void> {
     const ownTerm = this.term;
     const isLeader = () => this.term === ownTerm;
+    const machine = () => this.replica ?? this.source;
     const group = {
       id: SOURCE,
-      machine: this.source,
+      get machine() {
+        return machine();
+      },
       core: { term: ownTerm },
       get isLeader() {
         return isLeader();
@@ -103,7 +110,10 @@ class Copying {
         this.givenUpFor = key;
       },
       isPressed: () => false,
-      inTurn: async (_, step) => await step(),
+      inTurn: async (_, step) => {
+        this.onTurn();
+        return await step();
+      },
       write: async (id, command, words) => {
         this.beforeStep(command.name);
         await Promise.resolve();
@@ -165,6 +175,22 @@ test("whatever is written meanwhile, and whoever leads, the new partitions end w
     );
     assert(copying.targets.every(({ view }) => view.revision >= copying.source.view.revision));
   }
+});
+
+test("a replica that was deleted while it waited for its turn does not say that all is copied", async () => {
+  const copying = await Copying.start();
+  for (let i = 0; i < 20; i += 1) copying.write(copying.source, "SET", `k${i}`, "v");
+  const deleted = await newMachine();
+  copying.onTurn = () => {
+    copying.term = term(2);
+    copying.replica = deleted;
+  };
+  await copying.copy();
+  copying.onTurn = () => {};
+  copying.replica = undefined;
+  copying.isTakenOver = true;
+  await copying.copy();
+  assert.equal(everything(copying.targets).length, 20);
 });
 
 const ITEM_BYTES = 100_000;
@@ -329,4 +355,15 @@ test("a replica goes on in the middle of a split, and its state is as ever when 
   assert.notEqual(copying.source.split.source, undefined, "that was about another split");
   copying.write(copying.source, "SPLIT.GIVEUP", `${split.target.id}`);
   assert.equal(copying.source.capture().state[0], 3);
+});
+
+test("a leader that is deposed in the middle of a large collection sends no more of it", async () => {
+  const copying = await withList(30);
+  const steps: string[] = [];
+  copying.beforeStep = (name) => {
+    steps.push(name);
+    if (name === "SPLIT.PUT") copying.term = term(2);
+  };
+  await copying.copy();
+  assert.deepEqual(steps, ["SPLIT.COPY", "SPLIT.PUT"]);
 });
