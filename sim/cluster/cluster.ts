@@ -21,6 +21,7 @@ import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
 import type { Logger } from "../../src/ports/logger.js";
 import { Connections } from "../../src/server/resp/connections.js";
 import { Ring } from "../../src/sharding/ring.js";
+import { forbidReadsOnceClosed } from "../checks/closed-stores.js";
 import { readMessage } from "../checks/eventual-codec.js";
 import { EventualSafety } from "../checks/eventual-safety.js";
 import { type LogObserver, observedLog } from "../checks/observed-log.js";
@@ -451,6 +452,7 @@ export class SimCluster {
       const store = await openGroup(group);
       if (this.isEventual(group)) this.eventualSafety.observe(id, store);
       else this.#states.observe(id, store);
+      forbidReadsOnceClosed(store, (problem) => this.fatal.push(`${id}: ${problem}`));
       return store;
     };
   }
