@@ -19,14 +19,22 @@ import type { PausedWrites } from "../requests/paused-writes.js";
 import type { CallAnswer } from "./calls.js";
 import { EventualCapture } from "./eventual-capture.js";
 import { PartitionCapture } from "./partition-capture.js";
-import { asBackupQuestion, type BackupQuestion, type Captured, type CapturedGroup } from "./questions.js";
+import {
+  asBackupQuestion,
+  type BackupQuestion,
+  type Captured,
+  type CapturedGroup,
+  type Opened,
+} from "./questions.js";
 
 export interface CapturesHost {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly groups: Pick<Groups, "serving">;
   /** The replicas of eventual partitions. */
-  readonly eventual: { get(group: GroupId): { readonly store: GroupStore } | undefined };
+  readonly eventual: {
+    get(group: GroupId): { readonly store: GroupStore; readonly isComplete: boolean } | undefined;
+  };
   readonly paused: Pick<PausedWrites, "pause" | "resume">;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
@@ -52,6 +60,7 @@ class Capture {
   readonly paused = new Map<GroupId, PausedGroup>();
   readonly partitions = new Map<GroupId, PartitionCapture>();
   readonly eventual = new Map<GroupId, EventualCapture>();
+  readonly opened: Opened[] = [];
   heardMs: number;
   cancelPause: (() => void) | undefined;
 
@@ -125,16 +134,17 @@ export class Captures {
     for (const [backup, capture] of this.#captures) this.#end(backup, capture);
   }
 
-  /** Returns the groups that have a replica here. */
-  #open(backup: string, groups: readonly GroupId[]): readonly GroupId[] {
+  #open(backup: string, groups: readonly GroupId[]): readonly Opened[] {
     const { clock, eventual } = this.#host;
     const capture = this.#captures.get(backup) ?? new Capture(clock.monotonicMs());
     this.#captures.set(backup, capture);
-    return groups.filter((group) => {
-      const store = capture.eventual.has(group) ? undefined : eventual.get(group)?.store;
-      if (store !== undefined) capture.eventual.set(group, new EventualCapture(store));
-      return capture.eventual.has(group);
-    });
+    for (const group of groups) {
+      const replica = capture.eventual.has(group) ? undefined : eventual.get(group);
+      if (replica === undefined) continue;
+      capture.eventual.set(group, new EventualCapture(replica.store));
+      capture.opened.push({ group, isComplete: replica.isComplete });
+    }
+    return capture.opened;
   }
 
   async #pause({ backup, groups, forMs }: Extract<BackupQuestion, { do: "pause" }>): Promise<void> {

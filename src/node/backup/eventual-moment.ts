@@ -1,9 +1,14 @@
-/** The replicas of eventual keyspaces that a backup reads: all that can be reached, as each may have what the others lack. */
+/**
+ * The replicas of eventual keyspaces that a backup reads: all that can be reached, those that come and those that leave
+ * too, as each may have what the others lack. One of them at least must be complete.
+ */
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
+import { holdersIn } from "../cluster/moved-partitions.js";
 import { splitsIn } from "../cluster/split-map.js";
 import type { Calls } from "./calls.js";
+import type { Opened } from "./questions.js";
 
 const OPEN_MS = 10_000;
 
@@ -17,30 +22,31 @@ export async function openEventual(
   const eventual = keyspaces.filter(({ consistency }) => consistency === "eventual");
   const byNode = new Map<NodeId, GroupId[]>();
   const holders = new Map<GroupId, NodeId[]>();
+  const lacking = new Map<GroupId, string>();
   for (const keyspace of eventual) {
     requireSettled(map, keyspace);
-    keyspace.placement.forEach((nodes, i) => {
+    for (let i = 0; i < keyspace.partitions; i += 1) {
       const group = groupOf(keyspace.id, partitionId(i));
       holders.set(group, []);
-      for (const node of nodes) {
+      lacking.set(group, `partition ${i} of '${keyspace.name}'`);
+      for (const node of holdersIn(keyspace, i)) {
         const groups = byNode.get(node) ?? [];
         groups.push(group);
         byNode.set(node, groups);
       }
-    });
+    }
   }
   await Promise.all(
     Array.from(byNode, async ([node, groups]) => {
-      for (const group of await openOn(calls, node, backup, groups)) holders.get(group)?.push(node);
+      for (const { group, isComplete } of await openOn(calls, node, backup, groups)) {
+        holders.get(group)?.push(node);
+        if (isComplete) lacking.delete(group);
+      }
     }),
   );
-  for (const [group, nodes] of holders) {
-    if (nodes.length > 0) continue;
-    throw new MinikeyError(
-      "NO_QUORUM",
-      `no replica of group ${group}, of an eventual keyspace, can be reached`,
-    );
-  }
+  const [name] = lacking.values();
+  if (name !== undefined)
+    throw new MinikeyError("NO_QUORUM", `no complete replica of ${name} can be reached`);
   return holders;
 }
 
@@ -49,9 +55,9 @@ async function openOn(
   node: NodeId,
   backup: string,
   groups: readonly GroupId[],
-): Promise<readonly GroupId[]> {
+): Promise<readonly Opened[]> {
   try {
-    return (await calls.ask<readonly GroupId[]>(node, { do: "open", backup, groups }, OPEN_MS)).value;
+    return (await calls.ask<readonly Opened[]>(node, { do: "open", backup, groups }, OPEN_MS)).value;
   } catch (error) {
     // A node that is away.
     if (error instanceof MinikeyError && error.code === "NO_QUORUM") return [];

@@ -12,7 +12,7 @@ export type BackupQuestion =
     }
   /** All groups stand still: capture them, and let writes go on. Answered with `Captured`. */
   | { readonly do: "capture"; readonly backup: string }
-  /** Open this node's replicas of these eventual partitions. Answered with those that it has. */
+  /** Open this node's replicas of these eventual partitions. Answered with `Opened`, for each that it has. */
   | { readonly do: "open"; readonly backup: string; readonly groups: readonly GroupId[] }
   /** Was the transaction committed in that group? Answered with whether it was. */
   | { readonly do: "vote"; readonly backup: string; readonly group: GroupId; readonly id: TransactionId }
@@ -23,6 +23,12 @@ export type BackupQuestion =
   /** The backup is still wanted. */
   | { readonly do: "keep"; readonly backup: string }
   | { readonly do: "end"; readonly backup: string };
+
+export interface Opened {
+  readonly group: GroupId;
+  /** It may answer reads. One that is being filled may have what no other has, but not all. */
+  readonly isComplete: boolean;
+}
 
 export interface CapturedGroup {
   readonly group: GroupId;

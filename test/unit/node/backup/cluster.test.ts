@@ -2,15 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import { setDraining } from "../../../../sim/faults/move-faults.js";
 import type { BackupManifest } from "../../../../src/codec/backup-file.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
 import type { BackupControl } from "../../../../src/node/protocol/backup-control.js";
 import { BACKUPS } from "../../../../src/node/replication/log-versions.js";
-import { ask, keysApart, outcomeOf, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 interface Backup {
   readonly manifest: BackupManifest;
-  readonly pieces: readonly { readonly keyspace: number; readonly records: Bytes }[];
+  readonly pieces: readonly { readonly keyspace: number; readonly records: Bytes; readonly count: number }[];
 }
 
 async function take(backups: BackupControl): Promise<Backup> {
@@ -73,4 +74,48 @@ test("nothing is restored while nodes may go back to a version without collectio
     restore(backupsOf(cluster), await backupOf(cluster)),
   );
   assert.match(String(refusal), /nothing can be restored while nodes run an earlier version/);
+});
+
+const KEYS = 3_000;
+
+/** Three nodes with one copy of each key of an eventual keyspace, whose partitions take a while to move. */
+async function withEventualKeys(): Promise<SimCluster> {
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: 1, storage: "model" });
+  const [first] = cluster.nodes;
+  const options = {
+    name: "shared",
+    consistency: "eventual",
+    storage: "disk",
+    replicas: 1,
+    partitions: 3,
+  } as const;
+  await outcomeOf(cluster, "there is an eventual keyspace", first.node?.createKeyspace(options));
+  await pass(cluster, 1_000);
+  const words = Array.from({ length: KEYS }, (_, i) => [`k${i}`, "v"]).flat();
+  const keyspace = first.node?.clusterMap.keyspaces[1].id ?? assert.fail();
+  assert.equal(await ask(cluster, first, ["MSET", ...words], { keyspace }), "OK");
+  return cluster;
+}
+
+const countIn = ({ pieces }: Backup): number => pieces.reduce((sum, { count }) => sum + count, 0);
+
+test("a backup has all keys of an eventual partition that is on its way to another node", async () => {
+  const cluster = await withEventualKeys();
+  const [first, second] = cluster.nodes;
+  const shared = () => first.node?.clusterMap.keyspaces[1] ?? assert.fail();
+  const isComing = () => Object.values(shared().moved ?? {}).some(({ coming = [] }) => coming.length > 0);
+  setDraining(cluster, second.id, true);
+  await until(cluster, "it begins to move", isComing);
+  while (isComing()) assert.equal(countIn(await backupOf(cluster)), KEYS);
+});
+
+test("no backup is taken while only a replica that is being filled can be reached", async () => {
+  const cluster = await withEventualKeys();
+  const [first, second] = cluster.nodes;
+  const moved = () => Object.values(first.node?.clusterMap.keyspaces[1].moved ?? {});
+  setDraining(cluster, second.id, true);
+  await until(cluster, "it begins to move", () => moved().some(({ coming = [] }) => coming.length > 0));
+  cluster.crash(second);
+  const refusal = await outcomeOf(cluster, "it is refused", backupsOf(cluster).take("shared"));
+  assert.match(String(refusal), /no complete replica of partition \d of 'shared' can be reached/);
 });
