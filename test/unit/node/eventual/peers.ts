@@ -13,6 +13,7 @@ import { groupIn, type Route } from "../../../../src/node/cluster/router.js";
 import { EventualCoordinator } from "../../../../src/node/eventual/coordinator.js";
 import type { EventualHost } from "../../../../src/node/eventual/parts.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import type { CommandKind } from "../../../../src/node/protocol/context-order.js";
 import { eventualLevels } from "../../../../src/node/protocol/levels.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
 import { partitionFor } from "../../../../src/node/requests/admission.js";
@@ -145,7 +146,11 @@ export class Peer {
   }
 
   /** The answer is in what is returned once it has come. */
-  submit(words: readonly string[], levels: ClientLevels = {}): { answers: unknown[] } {
+  submit(
+    words: readonly string[],
+    levels: ClientLevels = {},
+    kind: CommandKind = "wide-read",
+  ): { answers: unknown[] } {
     const answers: unknown[] = [];
     const route = routeAt(levels);
     const spec = specOf(words);
@@ -153,7 +158,7 @@ export class Peer {
     const context = newContext(levels);
     const partition = partitionFor(spec, args, route);
     const sink = { onReply: (reply: Reply) => answers.push(plain(reply)) };
-    this.commands.start({ spec, args, partition, kind: "wide-read", route, context, sink });
+    this.commands.start({ spec, args, partition, kind, route, context, sink });
     return { answers };
   }
 

@@ -8,6 +8,7 @@ import { groupId, nodeId } from "../../../../src/core/ids.js";
 import { OnceMemory } from "../../../../src/node/eventual/once-memory.js";
 import { RetryQueue } from "../../../../src/node/eventual/retry-queue.js";
 import { HandClock } from "../../../support/hand-clock.js";
+import { Peers } from "./peers.js";
 
 const GROUP = groupId(7);
 /** Takes over from it. */
@@ -203,5 +204,21 @@ describe("The memory of numbered writes", () => {
     for (let i = 0; i < 1_000; i += 1) answersOf(memory, `${i}`).tell?.(i);
     assert.notEqual(answersOf(memory, "0").tell, undefined, "it is carried out as another");
     assert.deepEqual(answersOf(memory, "999").answers, [999]);
+  });
+});
+
+describe("a read whose turn comes while a write waits for replicas", () => {
+  it("stays behind it however often that has to wait", async () => {
+    const peers = await Peers.start([{}, {}, {}]);
+    const [first, second, third] = peers.nodes;
+    await first.ask(["SET", "k", "old"]);
+    second.goDown();
+    third.goDown();
+    first.submit(["SET", "k", "new"], { writeLevel: "quorum" });
+    const { answers } = first.submit(["GET", "k"], {}, "read");
+    await peers.pass(200);
+    second.isDown = false;
+    await peers.pass(200);
+    assert.deepEqual(answers, ["new"]);
   });
 });
