@@ -189,8 +189,8 @@ export class RecordWalk {
   constructor(blocks: readonly RecordBlock[], start = 0) {
     this.#blocks = blocks;
     // Of one kind from the start: V8 compiles all that walks anew for each kind of array that it meets.
-    this.#words = new Array<Int32Array>(blocks.length).fill(NOT_ENTERED);
-    this.#bytes = new Array<Bytes>(blocks.length).fill(EMPTY_BYTES);
+    this.#words = Array.from(blocks, () => NOT_ENTERED);
+    this.#bytes = Array.from(blocks, () => EMPTY_BYTES);
     this.#block = start >>> OFFSET_BITS;
     this.#offset = (start & OFFSET_MASK) << 3;
   }
