@@ -11,9 +11,18 @@ const PORTION_BYTES = 8 * 1024 * 1024;
 export class Portion {
   #entries = 0;
   #sizeBytes = 0;
+  #entriesMax = PORTION_ENTRIES;
+  #bytesMax = PORTION_BYTES;
 
   get isFull(): boolean {
-    return this.#entries >= PORTION_ENTRIES || this.#sizeBytes >= PORTION_BYTES;
+    return this.#entries >= this.#entriesMax || this.#sizeBytes >= this.#bytesMax;
+  }
+
+  /** Each stream but the last gets half of the room that is left: the backlog of one is not to starve those behind it. */
+  beginStream(isLast: boolean): void {
+    const share = isLast ? 1 : 1 / 2;
+    this.#entriesMax = this.#entries + share * (PORTION_ENTRIES - this.#entries);
+    this.#bytesMax = this.#sizeBytes + share * (PORTION_BYTES - this.#sizeBytes);
   }
 
   /** One entry; without `fields` when only its id is given. */
