@@ -38,6 +38,24 @@ test("what is pushed on one node goes to clients that wait on the others, each e
   });
 });
 
+test("a client does not wait for a key that it has just given another type, and waits behind other writes", async () => {
+  await inCluster(async ({ nodes }) => {
+    for (const [i, node] of nodes.entries()) {
+      const client = open(node);
+      const [, refused] = (await client.pipeline().set(`text${i}`, 1).blpop(`text${i}`, 2).exec()) ?? [];
+      assert.match(String(refused?.[0]), /WRONGTYPE/);
+      const pushed = client
+        .pipeline()
+        .rpush(`own${i}`, "a")
+        .blpop(`own${i}`, 0)
+        .blpop(`own${i}`, 0.05)
+        .ping();
+      const replies = (await pushed.exec())?.map(([error, reply]) => error ?? reply);
+      assert.deepEqual(replies, [1, [`own${i}`, "a"], null, "PONG"]);
+    }
+  });
+});
+
 test("node-redis and ioredis wait for members and moves, and time out with null", async () => {
   await inCluster(async ({ nodes: [first, second, third] }) => {
     const nodeRedis = createClient({ url: `redis://127.0.0.1:${first.respPort}`, RESP: 3 });

@@ -90,7 +90,9 @@ export class BlockedCommand {
     this.#begunMs = this.#sinceMs;
   }
 
-  begin(): void {
+  begin(): undefined {
+    // It was ended while the commands before it were carried out.
+    if (this.#state !== "open") return;
     const { spec, waits } = this.#client;
     try {
       checkCommand(spec, this.#args, NO_LIMITS);
@@ -279,14 +281,14 @@ export class BlockedCommand {
 export const isBlocking = (session: Session, { waits }: CommandSpec, args: Args): boolean =>
   waits !== undefined && waits.isAsked?.(args) !== false && !goesByItself(session);
 
-/** Has the client of a connection wait. Most libraries ask again by themselves where it ends without an answer. */
+/** The wait of a connection's client, yet to begin. Most libraries ask again by themselves where it ends without an answer. */
 export function block(
   host: BlockedHost,
   client: Pick<Client, "session" | "finish">,
   spec: CommandSpec,
   args: Args,
   answer: Answer,
-): void {
+): BlockedCommand {
   const { session } = client;
   const { waits } = spec;
   assert(waits !== undefined, "% does not wait", spec.name);
@@ -298,5 +300,5 @@ export function block(
       answer(reply, begunMs);
     },
   });
-  session.blocked.begin();
+  return session.blocked;
 }

@@ -27,6 +27,7 @@ import { InTurn } from "./in-turn.js";
 import { Departure, type Leaver } from "./leaving.js";
 import { type Client, Forwarded } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
+import { OwedTasks } from "./owed-tasks.js";
 import { type RequestHandler, RequestParser } from "./parser.js";
 import { PendingReply, type ReplyQueue } from "./pending-reply.js";
 import { estimateReplyBytes } from "./reply-size.js";
@@ -87,6 +88,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #held = false;
   /** Nothing more is read or sent. */
   #closed = false;
+  #owed: OwedTasks | undefined = undefined;
   #cancelLinger: CancelTimer | undefined = undefined;
   /** The node is about to stop. */
   #departure: Departure | undefined = undefined;
@@ -150,10 +152,23 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.#host.requests.hotKeys.note(spec, args, session.context);
     if (session.transaction.holds(spec)) this.#reply(session.transaction.queue(spec, args));
     else if (spec.routing === "local") this.#runLocal(spec, args);
-    else if (spec.waits !== undefined && isBlocking(session, spec, args)) {
-      const measure = this.#measureOf(spec);
-      block(this.#host, this, spec, args, this.#hold(measure, this.#host.slowLog.keep(measure, args)));
-    } else this.#submit(spec, args);
+    else if (spec.waits !== undefined && isBlocking(session, spec, args)) this.#block(spec, args);
+    else this.#submit(spec, args);
+  }
+
+  /** It begins to wait when those before it have taken effect: they may put something else at its key. */
+  #block(spec: CommandSpec, args: Args): void {
+    const measure = this.#measureOf(spec);
+    const turn = this.#head === undefined ? undefined : this.#append(new PendingReply(this, 0));
+    const blocked = block(
+      this.#host,
+      this,
+      spec,
+      args,
+      this.#hold(measure, this.#host.slowLog.keep(measure, args)),
+    );
+    if (turn === undefined) blocked.begin();
+    else turn.task = new InTurn(() => blocked.begin());
   }
 
   #deny(spec: CommandSpec, error: MinikeyError): void {
@@ -272,6 +287,10 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     pending.measure = measure;
     pending.arrivedUs = this.#arrivedUs;
     pending.args = args;
+    return this.#append(pending);
+  }
+
+  #append(pending: PendingReply): PendingReply {
     if (this.#tail === undefined) this.#head = pending;
     else this.#tail.next = pending;
     this.#tail = pending;
@@ -307,7 +326,10 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     else if (measure?.countFound !== undefined) {
       this.#host.onLookup(pending.keysAsked, measure.countFound(reply));
     }
-    if (this.#closed) return;
+    if (this.#closed) {
+      this.#owed?.advance();
+      return;
+    }
     if (pending !== this.#head) {
       // Nothing is flushed for it: the next answer may be much later.
       this.#host.requests.endTurn();
@@ -529,25 +551,18 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.#socket.destroy();
   }
 
-  /** The node may refer to a command for long; the replies held behind it are not kept that long. */
   #discardReplies(): void {
     this.#closed = true;
     this.#gathered.clear();
     this.session.blocked?.abandon();
-    let pending = this.#head;
-    while (pending !== undefined) {
-      const next: PendingReply | undefined = pending.next;
-      pending.next = undefined;
-      pending.task?.abandon();
-      pending.task = undefined;
-      pending = next;
-    }
+    this.#owed ??= new OwedTasks(this.#head);
     this.#head = undefined;
     this.#tail = undefined;
     this.#pendingCount = 0;
     this.#heldBytes = 0;
     this.#long = undefined;
     this.#output = undefined;
+    this.#owed.advance();
   }
 
   /** What the client still sends is read and thrown away for a while: else it might not get the last reply. */

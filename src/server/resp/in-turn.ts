@@ -7,17 +7,15 @@ import type { Reply } from "../../commands/reply.js";
 export class InTurn {
   /** Undefined: there is no reply. */
   readonly run: () => Reply | undefined;
-  readonly #owed: (() => void) | undefined;
+  /** What of it is done in its turn also when the connection is gone by then. */
+  readonly owed: (() => void) | undefined;
   #isReady: boolean;
   #onReady: (() => void) | undefined;
 
-  /**
-   * `ready`: what it waits for beside its turn; never rejects. `owed`: what of it has to be done also when the connection
-   * is gone by then.
-   */
+  /** `ready`: what it waits for beside its turn; never rejects. */
   constructor(run: () => Reply | undefined, ready?: Promise<void>, owed?: () => void) {
     this.run = run;
-    this.#owed = owed;
+    this.owed = owed;
     this.#isReady = ready === undefined;
     const begin = (): void => {
       this.#isReady = true;
@@ -28,11 +26,6 @@ export class InTurn {
 
   get isReady(): boolean {
     return this.#isReady;
-  }
-
-  /** Its turn will never come. */
-  abandon(): void {
-    if (this.#owed !== undefined) this.whenReady(this.#owed);
   }
 
   whenReady(run: () => void): void {

@@ -45,6 +45,10 @@ export class PendingReply implements ReplySink {
     this.protocol = protocol;
   }
 
+  get isWaiting(): boolean {
+    return this.#state === "waiting";
+  }
+
   get isHeld(): boolean {
     return this.#state === "held";
   }

@@ -22,10 +22,11 @@ const publish =
     const bytes = copyBytes(args.bytes, args.start(2), args.end(2));
     const { order } = session.context;
     order?.keep(bytes.length);
-    return new InTurn(() => {
+    const send = (): number => {
       order?.letGo(bytes.length);
       return database.pubsub.publish({ kind, channel, bytes, start: 0, end: bytes.length });
-    });
+    };
+    return new InTurn(send, undefined, send);
   };
 
 // --- SUBSCRIBE, UNSUBSCRIBE ---

@@ -247,3 +247,29 @@ test("readers of a stream all get what comes, and each entry goes to one consume
 /** Of a reply to XREAD, which has a form for each protocol. */
 const entriesIn = (answer: unknown): unknown =>
   answer instanceof ProtocolReply ? plain(answer.resp2) : answer;
+
+test("ten thousand clients that wait cause no reads, no writes and hardly a byte between nodes", async (t) => {
+  const cluster = await startedCluster({ storage: "model" });
+  const bytesInTenSeconds = async (): Promise<number> => {
+    await pass(cluster, 3_000);
+    let bytes = 0;
+    cluster.world.network.onSent = (_from, frame) => void (bytes += frame.length);
+    await pass(cluster, 10_000);
+    return bytes;
+  };
+  const atRest = await bytesInTenSeconds();
+  const submits = cluster.nodes.map(({ node }) => t.mock.method(node ?? assert.fail(), "submit"));
+  const served: unknown[] = [];
+  for (let i = 0; i < 10_000; i += 1) {
+    wait(cluster.nodes[i % 3], ["BLPOP", `jobs${i}`, "0"], (answer) => served.push(answer));
+  }
+  const whileWaiting = await bytesInTenSeconds();
+  assert(whileWaiting < atRest + 10_000, `${whileWaiting} bytes, and ${atRest} at rest`);
+  assert.deepEqual(
+    submits.map(({ mock }) => mock.callCount()),
+    [0, 0, 0],
+  );
+  await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs9999", "a"]);
+  await until(cluster, "it is taken", () => served.length > 0);
+  assert.deepEqual(served, [["jobs9999", "a"]]);
+});

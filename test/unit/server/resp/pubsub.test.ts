@@ -69,6 +69,26 @@ describe("PUBLISH", () => {
     assert.deepEqual(answers, ["+OK\r\n", ":1\r\n", "+OK\r\n", ":1\r\n", ":1\r\n"]);
   });
 
+  it("leaves in its turn also when the connection breaks before the writes are answered", async () => {
+    const waiting: (() => void)[] = [];
+    const running = await start((reply) => waiting.push(reply));
+    const subscriber = await client(running, "SUBSCRIBE", "c");
+    const publisher = await client(running);
+    const id = (await text(publisher.call("CLIENT", "ID"))).slice(1).trim();
+    publisher.send(pipeline("SET a 1", "PUBLISH c first", "SET a 2", "PING", "PUBLISH c second"));
+    await waitFor("both writes are under way", () => waiting.length === 2);
+    const other = await client(running);
+    assert.equal(await text(other.call("CLIENT", "KILL", "ID", id)), ":1\r\n");
+    for (const [i, answer] of waiting.entries()) {
+      await other.call("PUBLISH", "c", `before ${i}`);
+      answer();
+    }
+    await other.call("PUBLISH", "c", "after");
+    for (const body of ["before 0", "first", "before 1", "second", "after"]) {
+      assert.equal(await text(subscriber.reply()), message("c", body));
+    }
+  });
+
   it("in a transaction leaves with its writes, also when the connection breaks before they are answered", async () => {
     const waiting: (() => void)[] = [];
     const running = await start((reply) => waiting.push(reply));
