@@ -1,4 +1,5 @@
 /** Replies as Lua's values, and back. Source: Redis 7.2, `script_lua.c`. */
+import { isUtf8 } from "node:buffer";
 import { spanOf } from "../collections/node.js";
 import { formatDouble } from "../commands/double-text.js";
 import {
@@ -13,7 +14,7 @@ import {
   Status,
   VerbatimReply,
 } from "../commands/reply.js";
-import { copyBytes, utf8ToBytes } from "../core/bytes.js";
+import { copyBytes, latin1ToBytes, utf8ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { type LuaStack, TYPES } from "./state.js";
 
@@ -122,7 +123,7 @@ function replyOnTop(stack: LuaStack, protocol: Protocol, depth: number): Reply {
       if (protocol === 3) return stack.booleanAt(-1);
       return stack.booleanAt(-1) ? 1 : null;
     case TYPES.table:
-      if (depth === DEPTH_MAX || stack.lua.lua_checkstack(stack.state, 4) === 0) {
+      if (depth === DEPTH_MAX || stack.lua.lua_checkstack(stack.state, 5) === 0) {
         return new MinikeyError("BAD_REQUEST", "reached lua stack limit");
       }
       return tableReply(stack, protocol, depth + 1);
@@ -157,6 +158,7 @@ function hasField(stack: LuaStack, name: string, type: number): boolean {
 
 function takeText(stack: LuaStack): string {
   const text = stack.utf8At(-1);
+  stack.count(text.length);
   stack.pop(2);
   return text;
 }
@@ -169,6 +171,9 @@ function tableReply(stack: LuaStack, protocol: Protocol, depth: number): Reply {
     stack.pop(2);
     return new DoubleReply(value);
   }
+  if (hasField(stack, "big_number", TYPES.string)) return takeBigNumber(stack);
+  const verbatim = hasField(stack, "verbatim_string", TYPES.table) ? takeVerbatim(stack) : undefined;
+  if (verbatim !== undefined) return verbatim;
   if (hasField(stack, "map", TYPES.table)) return new MapReply(takeEntries(stack, protocol, depth));
   if (hasField(stack, "set", TYPES.table))
     return new SetReply(takeEntries(stack, protocol, depth).map(([item]) => item));
@@ -180,6 +185,26 @@ function tableReply(stack: LuaStack, protocol: Protocol, depth: number): Reply {
   }
   stack.pop();
   return items;
+}
+
+/** A reply has no form for RESP3's big number: it is a bulk string, as in RESP2. */
+function takeBigNumber(stack: LuaStack): Slice {
+  const bytes = latin1ToBytes(oneLine(stack.latin1At(-1)));
+  stack.count(bytes.length);
+  stack.pop(2);
+  return new Slice(bytes, 0, bytes.length);
+}
+
+/** A verbatim reply holds UTF-8 of the format `txt`: anything else is a bulk string. Undefined when a field is missing. */
+function takeVerbatim(stack: LuaStack): Reply | undefined {
+  const format = hasField(stack, "format", TYPES.string) ? takeText(stack) : undefined;
+  if (format === undefined || !hasField(stack, "string", TYPES.string)) {
+    stack.pop(2);
+    return undefined;
+  }
+  const slice = ownSlice(stack);
+  stack.pop(4);
+  return format.startsWith("txt") && isUtf8(slice.bytes) ? new VerbatimReply(slice.bytes.utf8Slice()) : slice;
 }
 
 function takeEntries(stack: LuaStack, protocol: Protocol, depth: number): (readonly [Reply, Reply])[] {
