@@ -2,7 +2,7 @@
 import { type Span, spanOf } from "../collections/node.js";
 import { checkCommand } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
-import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
+import { PONG, type Reply, Slice } from "../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
 import { StagedView } from "../commands/staged-view.js";
@@ -158,6 +158,7 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
     if (spec === undefined || spec.internal) {
       return new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
     }
+    if (!hasArity(spec, args)) return wrongArity();
     const denied = run.refusal(spec, args);
     if (denied !== undefined) return denied;
     if (spec.routing === "local") return answerLocally(run, view, spec, args);
@@ -171,18 +172,22 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
     return runInTransaction(form, view, admitted);
   } catch (error) {
     if (!(error instanceof MinikeyError)) throw error;
-    if (error.code !== "WRONG_ARITY") return error;
-    return new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");
+    return error.code === "WRONG_ARITY" ? wrongArity() : error;
   }
 }
 
 function isWithinRights(run: Run, args: Args): boolean | string {
   const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
   if (spec === undefined || spec.internal) return "Invalid command passed to redis.acl_check_cmd()";
-  const { arity } = spec;
-  const isCounted = arity < 0 ? args.count >= -arity : args.count === arity;
-  return isCounted ? run.refusal(spec, args) === undefined : "Wrong number of args for redis.acl_check_cmd()";
+  if (!hasArity(spec, args)) return "Wrong number of args for redis.acl_check_cmd()";
+  return run.refusal(spec, args) === undefined;
 }
+
+const hasArity = ({ arity }: CommandSpec, { count }: Args): boolean =>
+  arity < 0 ? count >= -arity : count === arity;
+
+const wrongArity = (): MinikeyError =>
+  new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");
 
 const mayCall = (spec: CommandSpec): boolean =>
   !spec.flags.includes("noscript") && outsideTransactions(spec) === undefined;
@@ -197,7 +202,7 @@ const PUBLISHING: ReadonlyMap<string, Publication["kind"]> = new Map([
 
 function answerLocally(run: Run, { nowMs }: KeyValueView, { name, check }: CommandSpec, args: Args): Reply {
   const kind = PUBLISHING.get(name);
-  if (kind !== undefined && args.count === 3) {
+  if (kind !== undefined) {
     check?.(args);
     run.publications.push({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
     // Who will get it is known when it is sent.
@@ -205,9 +210,8 @@ function answerLocally(run: Run, { nowMs }: KeyValueView, { name, check }: Comma
   }
   if (name === "TIME") return [String(Math.floor(nowMs / 1000)), String(Math.floor(nowMs % 1000) * 1000)];
   if (name === "PING") return args.count === 1 ? PONG : sliceOf(args, 1);
-  if (name === "ECHO" && args.count === 2) return sliceOf(args, 1);
-  if (name === "SELECT") return notAllowed();
-  return name === "CLIENT" ? OK : notAllowed();
+  if (name === "ECHO") return sliceOf(args, 1);
+  return notAllowed();
 }
 
 const copyOf = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
