@@ -1,15 +1,15 @@
 /** `cjson`, as Redis's scripts have it: JSON of bytes, whatever their encoding. Source: lua-cjson 2.1. */
 import { spanOf } from "../collections/node.js";
-import { allocUnsafeBytes, type Bytes, copyBytes } from "../core/bytes.js";
+import { parseDouble } from "../commands/double-text.js";
+import { allocUnsafeBytes, type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
+import { INTEGER_MAX, type JsonSettings } from "./cjson-settings.js";
+import { formatNumber } from "./format-number.js";
 import { type LuaStack, TYPES } from "./state.js";
 
+/** Whatever a script sets: each level takes of the node's own stack. */
 const DEPTH_MAX = 1000;
 
 // --- Encoding ---
-
-/** An array with holes is written with `null` in them, unless there are too many. */
-const SPARSE_RATIO = 2;
-const SPARSE_SAFE = 10;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   ...{
@@ -29,21 +29,15 @@ const ESCAPED = /[^ -~\u0080-\u00ff]|["\\/]/g;
 const quote = (text: string): string =>
   `"${text.replace(ESCAPED, (character) => ESCAPES[character] ?? `\\u00${character.charCodeAt(0).toString(16).padStart(2, "0")}`)}"`;
 
-const DIGITS = 14;
-
-const withoutZeros = (digits: string): string =>
-  digits.includes(".") ? digits.replace(/\.?0+$/, "") : digits;
-
-/** As C's `%.14g`. */
-export function numberText(value: number): string {
-  const [digits, exponent] = value.toExponential(DIGITS - 1).split("e");
-  const power = Number(exponent);
-  if (power >= -4 && power < DIGITS) return withoutZeros(value.toFixed(DIGITS - 1 - power));
-  const sign = power < 0 ? "-" : "+";
-  return `${withoutZeros(digits)}e${sign}${String(Math.abs(power)).padStart(2, "0")}`;
+function numberText(stack: LuaStack, value: number, settings: JsonSettings): string {
+  if (Number.isFinite(value) || settings.encodesInvalidNumbers === true) {
+    return formatNumber(value, settings.precision);
+  }
+  if (settings.encodesInvalidNumbers === "null") return "null";
+  return stack.fail("Cannot serialise number: must not be NaN or Inf");
 }
 
-function encode(stack: LuaStack, parts: string[], depth: number): void {
+function encode(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
   stack.count();
   switch (stack.typeAt(-1)) {
     case TYPES.string: {
@@ -52,12 +46,9 @@ function encode(stack: LuaStack, parts: string[], depth: number): void {
       parts.push(quote(text));
       return;
     }
-    case TYPES.number: {
-      const value = stack.numberAt(-1);
-      if (!Number.isFinite(value)) stack.fail("Cannot serialise number: must not be NaN or Inf");
-      parts.push(numberText(value));
+    case TYPES.number:
+      parts.push(numberText(stack, stack.numberAt(-1), settings));
       return;
-    }
     case TYPES.boolean:
       parts.push(stack.booleanAt(-1) ? "true" : "false");
       return;
@@ -68,29 +59,31 @@ function encode(stack: LuaStack, parts: string[], depth: number): void {
       parts.push("null");
       return;
     case TYPES.table:
-      encodeTable(stack, parts, depth + 1);
+      encodeTable(stack, settings, parts, depth + 1);
       return;
     default:
       stack.fail("Cannot serialise function: type not supported");
   }
 }
 
-function encodeTable(stack: LuaStack, parts: string[], depth: number): void {
-  if (depth > DEPTH_MAX) stack.fail(`Cannot serialise, excessive depth (${depth})`);
+function encodeTable(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
+  if (depth > Math.min(settings.encodeDepthMax, DEPTH_MAX)) {
+    stack.fail(`Cannot serialise, excessive nesting (${depth})`);
+  }
   if (stack.lua.lua_checkstack(stack.state, 3) === 0) stack.fail("stack overflow");
-  const length = arrayLength(stack);
-  if (length > 0) encodeArray(stack, parts, length, depth);
-  else encodeObject(stack, parts, depth);
+  const length = arrayLength(stack, settings);
+  if (length > 0) encodeArray(stack, settings, parts, length, depth);
+  else encodeObject(stack, settings, parts, depth);
 }
 
-/** The largest position; 0 for what is no array. */
-function arrayLength(stack: LuaStack): number {
+/** The largest position; 0 for what is no array. An array with holes is written with `null` in them. */
+function arrayLength(stack: LuaStack, { convertsSparse, sparseRatio, sparseSafe }: JsonSettings): number {
   let last = 0;
   let count = 0;
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
     const key = stack.typeAt(-2) === TYPES.number ? stack.numberAt(-2) : 0;
-    if (key < 1 || !Number.isInteger(key)) {
+    if (key < 1 || key > INTEGER_MAX || !Number.isInteger(key)) {
       stack.pop(2);
       return 0;
     }
@@ -98,42 +91,47 @@ function arrayLength(stack: LuaStack): number {
     count += 1;
     stack.pop();
   }
-  if (last > count * SPARSE_RATIO && last > SPARSE_SAFE) {
-    stack.fail("Cannot serialise table: excessively sparse array");
-  }
-  return last;
+  if (sparseRatio === 0 || last <= count * sparseRatio || last <= sparseSafe) return last;
+  return convertsSparse ? 0 : stack.fail("Cannot serialise table: excessively sparse array");
 }
 
-function encodeArray(stack: LuaStack, parts: string[], length: number, depth: number): void {
+function encodeArray(
+  stack: LuaStack,
+  settings: JsonSettings,
+  parts: string[],
+  length: number,
+  depth: number,
+): void {
   for (let i = 1; i <= length; i += 1) {
     parts.push(i === 1 ? "[" : ",");
     stack.lua.lua_rawgeti(stack.state, -1, i);
-    encode(stack, parts, depth);
+    encode(stack, settings, parts, depth);
     stack.pop();
   }
   parts.push("]");
 }
 
-function encodeObject(stack: LuaStack, parts: string[], depth: number): void {
+function encodeObject(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
   let separator = "{";
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
     const type = stack.typeAt(-2);
     // Reading a number as a string would change the key.
-    if (type === TYPES.number) parts.push(separator, `"${numberText(stack.numberAt(-2))}"`, ":");
+    if (type === TYPES.number)
+      parts.push(separator, `"${numberText(stack, stack.numberAt(-2), settings)}"`, ":");
     else if (type === TYPES.string) parts.push(separator, quote(stack.latin1At(-2)), ":");
     else stack.fail("Cannot serialise table: table key must be a number or string");
-    encode(stack, parts, depth);
+    encode(stack, settings, parts, depth);
     stack.pop();
     separator = ",";
   }
   parts.push(separator === "{" ? "{}" : "}");
 }
 
-export function encodeJson(stack: LuaStack): number {
+export function encodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'encode' (expected 1 argument)");
   const parts: string[] = [];
-  encode(stack, parts, 0);
+  encode(stack, settings, parts, 0);
   stack.pushLatin1(parts.join(""));
   return 1;
 }
@@ -142,21 +140,34 @@ export function encodeJson(stack: LuaStack): number {
 
 const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 const LITERALS = { true: true, false: false, null: null } as const;
-const NUMBER = /-?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?/y;
+/** As C's `strtod` reads them, but not with the point first. Groups: the sign, hexadecimal, infinite. */
+const NUMBER =
+  /(?!\.)([+-]?)(?:(0x(?:[\da-f]+\.?[\da-f]*|\.[\da-f]+)(?:p[+-]?\d+)?)|(inf(?:inity)?)|nan(?:\(\w*\))?|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)/iy;
+/** How the numbers begin that `decode_invalid_numbers` is about. */
+const INVALID_NUMBER = /\+|-?(?:0[x\d]|inf|nan)/iy;
 const UNESCAPED: Readonly<Record<string, number>> = {
   ...{ '"': 0x22, "\\": 0x5c, "/": 0x2f, b: 0x08, t: 0x09, n: 0x0a, f: 0x0c, r: 0x0d },
 };
+
+/** Of a match of `NUMBER`. Undefined for a hexadecimal one that no double holds. */
+function numberOf([text, sign, hexadecimal, infinite]: RegExpExecArray): number | undefined {
+  if (hexadecimal !== undefined) return parseDouble(latin1ToBytes(text), 0, text.length);
+  if (infinite !== undefined) return sign === "-" ? -Infinity : Infinity;
+  return Number(text);
+}
 
 /** Pushes what a text means. One character a byte. */
 class Decoder {
   readonly #text: string;
   readonly #stack: LuaStack;
+  readonly #settings: JsonSettings;
   /** Holds the last string that was read. */
   readonly #bytes: Bytes;
   #at = 0;
 
-  constructor(stack: LuaStack, text: string) {
+  constructor(stack: LuaStack, settings: JsonSettings, text: string) {
     this.#stack = stack;
+    this.#settings = settings;
     this.#text = text;
     this.#bytes = allocUnsafeBytes(text.length);
   }
@@ -172,8 +183,8 @@ class Decoder {
     return this.#text.charAt(this.#at);
   }
 
-  #expected(what: string): never {
-    const found = this.#at >= this.#text.length ? "T_END" : "invalid token";
+  #expected(what: string, token = "invalid token"): never {
+    const found = this.#at >= this.#text.length ? "T_END" : token;
     return this.#stack.fail(`Expected ${what} but found ${found} at character ${this.#at + 1}`);
   }
 
@@ -183,11 +194,13 @@ class Decoder {
     if (next === "{") this.#object(depth + 1);
     else if (next === "[") this.#array(depth + 1);
     else if (next === '"') this.#stack.pushBytes(spanOf(this.#string()));
-    else if (!this.#literal() && !this.#number()) this.#expected("value");
+    else if (!this.#literal()) this.#stack.pushNumber(this.#number());
   }
 
   #enter(depth: number): void {
-    if (depth > DEPTH_MAX) this.#stack.fail(`Found too many nested data structures (${depth})`);
+    if (depth > Math.min(this.#settings.decodeDepthMax, DEPTH_MAX)) {
+      this.#stack.fail(`Found too many nested data structures (${depth}) at character ${this.#at + 1}`);
+    }
     this.#stack.pushTable();
     this.#at += 1;
   }
@@ -239,13 +252,19 @@ class Decoder {
     return false;
   }
 
-  #number(): boolean {
+  #number(): number {
+    const { decodesInvalidNumbers } = this.#settings;
     NUMBER.lastIndex = this.#at;
-    const found = NUMBER.exec(this.#text);
-    if (found === null) return false;
+    INVALID_NUMBER.lastIndex = this.#at;
+    const isRefused = !decodesInvalidNumbers && INVALID_NUMBER.test(this.#text);
+    const found = isRefused ? null : NUMBER.exec(this.#text);
+    const value = found === null ? undefined : numberOf(found);
+    if (value === undefined) {
+      const beginning = decodesInvalidNumbers ? /[-+\d]/ : /[-\d]/;
+      return this.#expected("value", beginning.test(this.#peek()) ? "invalid number" : "invalid token");
+    }
     this.#at = NUMBER.lastIndex;
-    this.#stack.pushNumber(Number(found[0]));
-    return true;
+    return value;
   }
 
   /** Valid until the next one is read. */
@@ -294,9 +313,9 @@ class Decoder {
   }
 }
 
-export function decodeJson(stack: LuaStack): number {
+export function decodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'decode' (expected 1 argument)");
   const { bytes, start, end } = stack.stringAt(1);
-  new Decoder(stack, copyBytes(bytes, start, end).latin1Slice()).run();
+  new Decoder(stack, settings, copyBytes(bytes, start, end).latin1Slice()).run();
   return 1;
 }

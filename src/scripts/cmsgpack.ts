@@ -1,5 +1,5 @@
 /** `cmsgpack`: MessagePack. Source: its specification (2013), and lua-cmsgpack 0.4 for what Lua's values become. */
-import { allocUnsafeBytes, type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyBytes } from "../core/bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Tables in tables; what is deeper is nil. */
@@ -142,23 +142,30 @@ export function pack(stack: LuaStack): number {
 
 // --- Unpacking ---
 
+/** Reads a string where it lies in Lua's memory, so that a step through a long one costs only what it reads. */
 class Unpacker {
-  readonly #bytes: Bytes;
   readonly #stack: LuaStack;
-  at = 0;
+  readonly #end: number;
+  at: number;
 
-  constructor(stack: LuaStack, bytes: Bytes) {
+  /** `start`, `end`: addresses within a string that stays on the stack. */
+  constructor(stack: LuaStack, start: number, end: number) {
     this.#stack = stack;
-    this.#bytes = bytes;
+    this.at = start;
+    this.#end = end;
+  }
+
+  get #bytes(): Bytes {
+    return this.#stack.heap;
   }
 
   get isAtEnd(): boolean {
-    return this.at >= this.#bytes.length;
+    return this.at >= this.#end;
   }
 
   #take(sizeBytes: number): number {
     const at = this.at;
-    if (at + sizeBytes > this.#bytes.length) this.#stack.fail("Missing bytes in input.");
+    if (at + sizeBytes > this.#end) this.#stack.fail("Missing bytes in input.");
     this.at += sizeBytes;
     return at;
   }
@@ -186,8 +193,7 @@ class Unpacker {
   }
 
   #string(length: number): void {
-    const start = this.#take(length);
-    this.#stack.pushBytes({ bytes: this.#bytes, start, end: start + length });
+    this.#stack.lua.lua_pushlstring(this.#stack.state, this.#take(length), length);
   }
 
   #array(count: number): void {
@@ -235,13 +241,53 @@ class Unpacker {
   }
 }
 
-/** `cmsgpack.unpack(text)`: all values in it. */
-export function unpack(stack: LuaStack): number {
-  const unpacker = new Unpacker(stack, latin1ToBytes(stack.latin1At(1)));
-  const before = stack.top;
-  while (!unpacker.isAtEnd) {
+/** Pushes up to `limit` values of the first argument, from `offset` on. Returns the next offset; −1 at the end. */
+function pushValues(stack: LuaStack, limit: number, offset: number): number {
+  const { start, end } = stack.checkString(1);
+  const length = end - start;
+  // Redis names the length as the limit.
+  if (offset < 0 || limit < 0) {
+    stack.fail(`Invalid request to unpack with offset of ${offset} and limit of ${length}.`);
+  }
+  if (offset > length) stack.fail(`Start offset ${offset} greater than input length ${length}.`);
+  const unpacker = new Unpacker(stack, start + offset, end);
+  for (let count = 0; count < limit && !unpacker.isAtEnd; count += 1) {
     if (stack.lua.lua_checkstack(stack.state, 2) === 0) stack.fail("too many values in input");
     unpacker.value();
   }
+  return unpacker.isAtEnd ? -1 : unpacker.at - start;
+}
+
+/** The next offset, then the values. */
+function unpackSome(stack: LuaStack, limit: number, offset: number): number {
+  stack.top = 2;
+  stack.pushNumber(pushValues(stack, limit, offset));
+  stack.lua.lua_replace(stack.state, 2);
+  return stack.top - 1;
+}
+
+const integerArg = (stack: LuaStack, i: number): number => Math.trunc(stack.checkNumber(i)) || 0;
+
+const offsetArg = (stack: LuaStack, i: number): number =>
+  i > stack.top || stack.typeAt(i) === TYPES.nil ? 0 : integerArg(stack, i);
+
+/** `cmsgpack.unpack(text)`: all values in it. */
+export function unpack(stack: LuaStack): number {
+  const before = stack.top;
+  pushValues(stack, Infinity, 0);
   return stack.top - before;
+}
+
+/** `cmsgpack.unpack_one(text, offset)`: the next offset, and one value. */
+export function unpackOne(stack: LuaStack): number {
+  const offset = offsetArg(stack, 2);
+  stack.checkString(1);
+  return unpackSome(stack, 1, offset);
+}
+
+/** `cmsgpack.unpack_limit(text, limit, offset)`: the next offset, and the values. With two zeros it is `unpack`. */
+export function unpackLimit(stack: LuaStack): number {
+  const limit = integerArg(stack, 2);
+  const offset = offsetArg(stack, 3);
+  return limit === 0 && offset === 0 ? unpack(stack) : unpackSome(stack, limit, offset);
 }

@@ -13,8 +13,8 @@ import { allocUnsafeBytes, type Bytes, copyBytes, copyInto, latin1ToBytes } from
 import { MinikeyError } from "../core/errors.js";
 import { sha1 } from "../core/sha1.js";
 import { BIT } from "./bit.js";
-import { decodeJson, encodeJson } from "./cjson.js";
-import { pack, unpack } from "./cmsgpack.js";
+import { JsonInstances } from "./cjson-instances.js";
+import { pack, unpack, unpackLimit, unpackOne } from "./cmsgpack.js";
 import { formatInteger, parseInteger } from "./format-integer.js";
 import { boundPatterns } from "./patterns.js";
 import { PRELUDE } from "./prelude.js";
@@ -89,6 +89,7 @@ class Thrown {
 export class LuaEngine {
   readonly #stack: LuaStack;
   readonly #main: number;
+  readonly #json: JsonInstances;
   readonly #random = new Lrand48();
   /** In the registry: the function that errors go through. */
   readonly #handler: number;
@@ -113,6 +114,7 @@ export class LuaEngine {
     const { lua } = stack;
     this.#stack = stack;
     this.#main = stack.state;
+    this.#json = new JsonInstances(stack);
     for (const open of [
       lua.luaopen_base,
       lua.luaopen_table,
@@ -223,6 +225,7 @@ export class LuaEngine {
       if (error instanceof LuaEnded) throw error;
       throw error instanceof ScriptStopped ? tooLong() : notCarriedOut(error);
     } finally {
+      this.#json.reset();
       stack.state = this.#main;
       stack.pop();
       this.#collect();
@@ -300,8 +303,9 @@ export class LuaEngine {
     };
     stack.pushTable();
     this.#setFunctions(functions);
-    this.#setTable("cjson", { encode: encodeJson, decode: decodeJson });
-    this.#setTable("cmsgpack", { pack, unpack });
+    this.#json.push();
+    stack.setField(-2, "cjson");
+    this.#setTable("cmsgpack", { pack, unpack, unpack_one: unpackOne, unpack_limit: unpackLimit });
     this.#setTable("bit", BIT);
     this.#setTable("struct", { pack: packStruct, unpack: unpackStruct, size: sizeOfStruct });
     stack.pushLatin1(VERSION.join("."));
@@ -321,10 +325,6 @@ export class LuaEngine {
     const stack = this.#stack;
     stack.pushTable();
     this.#setFunctions(functions);
-    if (name === "cjson") {
-      stack.lua.lua_pushlightuserdata(stack.state, 0);
-      stack.setField(-2, "null");
-    }
     stack.setField(-2, name);
   }
 

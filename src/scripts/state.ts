@@ -5,6 +5,8 @@ import { addFunction, type LuaExports } from "./wasm.js";
 
 export const GLOBALS = -10_002;
 export const REGISTRY = -10_000;
+/** The value that the running closure was made with. */
+export const FIRST_UPVALUE = -10_003;
 
 /** As `lua_type` says it. */
 export const TYPES = { nil: 0, boolean: 1, lightUserdata: 2, number: 3, string: 4, table: 5 } as const;
@@ -111,6 +113,17 @@ export class LuaStack {
     return value;
   }
 
+  /** As `numberArg`, with the error of Lua's own functions, which names the function. */
+  checkNumber(i: number): number {
+    return this.lua.luaL_checknumber(this.state, i);
+  }
+
+  /** An argument that has to be a string or a number; as `stringAt`. */
+  checkString(i: number): Span {
+    this.lua.luaL_checklstring(this.state, i, 0);
+    return this.stringAt(i);
+  }
+
   booleanAt(i: number): boolean {
     return this.lua.lua_toboolean(this.state, i) !== 0;
   }
@@ -181,6 +194,11 @@ export class LuaStack {
   }
 
   pushFunction(run: LuaFunction): void {
+    this.lua.lua_pushcclosure(this.state, this.pointerTo(run), 0);
+  }
+
+  /** The function as C has it: kept for good. */
+  pointerTo(run: LuaFunction): number {
     const call = (state: number): number => {
       const before = this.state;
       this.state = state;
@@ -190,8 +208,7 @@ export class LuaStack {
         this.state = before;
       }
     };
-    const pointer = addFunction(this.lua, call, 1, 1);
-    this.lua.lua_pushcclosure(this.state, pointer, 0);
+    return addFunction(this.lua, call, 1, 1);
   }
 
   /** `table[i] = ` what is on top, which goes. */
@@ -216,5 +233,12 @@ export class LuaStack {
     this.lua.lua_concat(this.state, 2);
     this.lua.lua_error(this.state);
     throw new Error("lua_error does not return");
+  }
+
+  /** As `fail`: `bad argument #i to 'name' (problem)`. */
+  failArgument(i: number, problem: string): never {
+    this.pushLatin1(problem);
+    this.lua.luaL_argerror(this.state, i, this.stringAt(-1).start);
+    throw new Error("luaL_argerror does not return");
   }
 }

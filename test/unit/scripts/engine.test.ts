@@ -184,6 +184,32 @@ describe("Lua", () => {
     assert.equal(run("local n = 0 for name in pairs(redis) do n = n + 1 end return n > 10"), 1);
   });
 
+  it("keeps a setting of cjson for one run, however that ends", () => {
+    const setting = "local before = cjson.encode(1/3) cjson.encode_number_precision(2)";
+    const third = `${setting} return before .. ' ' .. cjson.encode(1/3)`;
+    assert.equal(run(third), "0.33333333333333 0.33");
+    assert.equal(run(third), "0.33333333333333 0.33");
+    assert.throws(() => run(`${setting} redis.call('GET', 'a')`, () => assert.fail("not at hand")));
+    assert.equal(run(third), "0.33333333333333 0.33");
+  });
+
+  it("nests JSON 1,000 deep at most, whatever a script sets", () => {
+    const deep = "cjson.encode_max_depth(1e9) cjson.decode_max_depth(1e9)";
+    assert.equal(run(`${deep} return #cjson.encode(cjson.decode(('['):rep(1000) .. (']'):rep(1000)))`), 2000);
+    assert.match(errorOf(`${deep} local t = {} t[1] = t cjson.encode(t)`), /excessive nesting \(1001\)/);
+    assert.match(errorOf(`${deep} cjson.decode(('['):rep(1e6))`), /nested data structures \(1001\)/);
+  });
+
+  it("ends a script that fills a huge sparse array, or returns one long text many times", (t) => {
+    stopClock(t);
+    const sparse = "cjson.encode_sparse_array(false, 0) return cjson.encode({ [2e9] = 1 })";
+    assert.throws(() => run(sparse), /more than 256 MiB/);
+    for (const item of ["ok = s", "big_number = s", "verbatim_string = { format = 'txt', string = s }"]) {
+      const many = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 1, 30 do t[i] = { ${item} } end return t`;
+      assert.throws(() => run(many), /more than 256 MiB/, item);
+    }
+  });
+
   it("takes no compiled code", () => {
     assert.throws(() => run("\x1bLua"), /unexpected symbol near 'char\(27\)'/);
   });
