@@ -290,6 +290,7 @@ export class MinikeyNode implements Database {
     this.#reports = new Reports({
       ...{ ...parts, self: this.#self, versions, view: this.#view, time: this.#time, groups: this.#groups },
       ...{ reconciler: this.#reconciler, requests: this.#requests, notifications: this.notifications },
+      eventual: this.#eventual.replicas,
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.#abandoned = new AbandonedTransactions({

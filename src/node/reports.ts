@@ -1,6 +1,6 @@
 /**
- * What nodes tell each other of themselves from time to time, and the balance of leaders that rests on it. Nothing here
- * decides anything that must be right.
+ * What nodes tell each other of themselves from time to time, and the balance of leaders that rests on it. No promise
+ * to a client rests on it.
  */
 
 import { type GroupId, memberNumberOf, type NodeId, type ReplicaId } from "../core/ids.js";
@@ -9,6 +9,7 @@ import type { Logger } from "../ports/logger.js";
 import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
+import { fillNews, type OwnReplicas } from "./cluster/filled-replicas.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import { OwnSizes } from "./cluster/own-sizes.js";
 import type { NotificationSetting } from "./notifications/notification-setting.js";
@@ -38,6 +39,7 @@ export interface ReportsParts {
   readonly time: ClusterTime;
   readonly versions: LogVersions;
   readonly groups: Groups;
+  readonly eventual: OwnReplicas;
   readonly diskEngine: Pick<StorageEngine, "sizes">;
   readonly memoryEngine: Pick<StorageEngine, "sizes">;
   readonly reconciler: MapReconciler;
@@ -136,7 +138,8 @@ export class Reports {
       logVersion: versions.own,
       mapEpoch: reconciler.map.epoch,
     };
-    const report = { ...view.report(groups, state), ...this.#sizes.news() };
+    const filled = fillNews(reconciler.map, self, this.#parts.eventual);
+    const report = { ...view.report(groups, state), ...this.#sizes.news(), ...filled };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(

@@ -1,12 +1,13 @@
 /**
  * What a node knows of the others beside the map: who leads what, how far replicas are, who is heard from.
  * Told by every node to every other twice a second; for routing where this node has no replica, for `status`,
- * and for spreading leaders. Nothing here decides anything that must be right.
+ * for spreading leaders, and for the checks before a disk is given up. No promise to a client rests on it.
  */
 import { type GroupId, groupId, type NodeId, type ReplicaId, replicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Groups } from "../replication/groups.js";
 import { LOG_VERSION } from "../replication/log-versions.js";
+import { FilledReplicas, type FillNews } from "./filled-replicas.js";
 import { ListeningTime } from "./listening-time.js";
 import { Sizes } from "./sizes.js";
 
@@ -20,7 +21,7 @@ export interface LedGroup {
   readonly voters: readonly ReplicaId[];
 }
 
-export interface Report {
+export interface Report extends FillNews {
   readonly kind: "report";
   /** [group, term, commit, [replica, match, …]] for each group that the sender leads. */
   readonly led: readonly (readonly [number, number, number, readonly number[]])[];
@@ -70,6 +71,7 @@ const LEADS_FOR_MS = 1_500;
 
 export class ClusterView {
   readonly sizes = new Sizes();
+  readonly filled = new FilledReplicas();
   readonly #clock: Clock;
   readonly #silences: Silences;
   /** Read with each report, this node's own too. */
@@ -162,6 +164,7 @@ export class ClusterView {
     const nowMs = this.#clock.monotonicMs();
     this.onHeard(from);
     this.sizes.onTold(from, report.sizes ?? [], report.freeBytes);
+    this.filled.onTold(from, report);
     if (report.slow === true) this.#slow.add(from);
     else this.#slow.delete(from);
     if (report.leaving === true) this.#leaving.add(from);
@@ -268,6 +271,8 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     notifyVersion = 0,
     sizes = [],
     freeBytes = 0,
+    incarnation = 0,
+    unfilled = [],
   } = note as Partial<Record<keyof Report, unknown>>;
   const areLearners = isListOf(learners, (each) => isListOf(each, isNumber));
   return (
@@ -279,7 +284,9 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(mapEpoch) &&
     isTime(notifyVersion) &&
     isListOf(sizes, isTime) &&
-    isTime(freeBytes)
+    isTime(freeBytes) &&
+    isTime(incarnation) &&
+    isListOf(unfilled, isTime)
   );
 }
 

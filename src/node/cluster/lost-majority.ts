@@ -17,6 +17,7 @@ import {
 import { placeReplicas } from "../../sharding/ring.js";
 import type { KeyspaceLoss } from "../protocol/database.js";
 import { type ClusterMap, type Keyspace, partitionReplica, zonesOf } from "./cluster-map.js";
+import type { FilledReplicas } from "./filled-replicas.js";
 import { memberNamed, withoutItsData } from "./members.js";
 import { countedIn, holdersIn, withPlacement } from "./moved-partitions.js";
 import { withoutRestores } from "./restore-map.js";
@@ -129,6 +130,7 @@ export function lossOf(
   keyspace: Keyspace,
   lost: ReadonlySet<NodeId>,
   logs: readonly ReplicaLog[],
+  filled: Pick<FilledReplicas, "has">,
 ): KeyspaceLoss {
   const byReplica = new Map<string, ReplicaLog>(logs.map((log) => [`${log.group} ${log.replica}`, log]));
   let stopped = 0;
@@ -138,7 +140,7 @@ export function lossOf(
     if (keyspace.consistency === "eventual") {
       const counted = countedIn(keyspace, partition);
       const left = counted.filter((node) => !lost.has(node));
-      if (left.length === 0) gone += 1;
+      if (!left.some((node) => filled.has(map, keyspace, partition, node))) gone += 1;
       else if (left.length < counted.length) behind += 1;
       return;
     }

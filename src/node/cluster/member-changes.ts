@@ -17,7 +17,7 @@ export interface MemberChangesParts {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly groups: Pick<Groups, "get">;
-  readonly view: Pick<ClusterView, "stateOf" | "led">;
+  readonly view: Pick<ClusterView, "stateOf" | "led" | "filled">;
   readonly versions: LogVersions;
   readonly reconciler: Pick<MapReconciler, "map" | "editor" | "replicaOn">;
 }
@@ -70,7 +70,9 @@ export class MemberChanges {
     this.#requireMoves(isLost ? id : undefined);
     const isActive = this.#isActive;
     const votersOf = (keyspace: Keyspace, partition: number) => this.#votersOf(keyspace, partition);
-    const rules = { isForced, isActive, votersOf };
+    const isFilled = (keyspace: Keyspace, partition: number, node: NodeId) =>
+      view.filled.has(reconciler.map, keyspace, partition, node);
+    const rules = { isForced, isActive, votersOf, isFilled };
     // Somebody else may remove it meanwhile, and another node join under its name: that one stays.
     let number = memberNamed(reconciler.map, id)?.number;
     const isMeant = (map: ClusterMap) => memberNamed(map, id)?.number === number;

@@ -96,6 +96,8 @@ export interface RemovalRules {
    * is gone with its disk. Nobody while that is not known.
    */
   readonly votersOf: (keyspace: Keyspace, partition: number) => readonly (NodeId | undefined)[];
+  /** Whether the node's replica of an eventual partition has its data. */
+  readonly isFilled: (keyspace: Keyspace, partition: number, node: NodeId) => boolean;
 }
 
 /**
@@ -142,10 +144,12 @@ function canGoOn(
   keyspace: Keyspace,
   partition: number,
   id: NodeId,
-  { isActive, votersOf }: RemovalRules,
+  { isActive, votersOf, isFilled }: RemovalRules,
 ): boolean {
   const isLeft = (node: NodeId | undefined) => node !== undefined && node !== id && isActive(node);
-  if (keyspace.consistency === "eventual") return countedIn(keyspace, partition).some(isLeft);
+  if (keyspace.consistency === "eventual") {
+    return countedIn(keyspace, partition).some((node) => isLeft(node) && isFilled(keyspace, partition, node));
+  }
   const voters = votersOf(keyspace, partition);
   // One that is leaving and votes no more is still needed to end the change by which it lost its vote.
   const isGoing = keyspace.moved?.[partition]?.leaving.includes(id) === true && !voters.includes(id);

@@ -10,20 +10,20 @@ import { type GroupId, groupOf, META_GROUP, type NodeId, partitionId } from "../
 import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
 import { encodeNoteFrame } from "../protocol/peer-frames.js";
-import type { Member } from "./cluster-map.js";
+import type { Keyspace, Member } from "./cluster-map.js";
 import type { ClusterView, Note } from "./cluster-view.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { holdersIn } from "./moved-partitions.js";
+import { countedIn, holdersIn } from "./moved-partitions.js";
 
 export class Readmission {
   readonly #reconciler: Pick<MapReconciler, "map" | "change">;
-  readonly #view: Pick<ClusterView, "presentLeaderOf" | "stateOf">;
+  readonly #view: Pick<ClusterView, "presentLeaderOf" | "stateOf" | "filled">;
   readonly #transport: Transport;
   readonly #logger: Logger;
 
   constructor(
     reconciler: Pick<MapReconciler, "map" | "change">,
-    view: Pick<ClusterView, "presentLeaderOf" | "stateOf">,
+    view: Pick<ClusterView, "presentLeaderOf" | "stateOf" | "filled">,
     transport: Transport,
     logger: Logger,
   ) {
@@ -94,22 +94,24 @@ export class Readmission {
       const { id, name, consistency } = keyspace;
       const isEventual = consistency === "eventual";
       const needed = keyspace.placement.findIndex((_, i) => {
-        const nodes = holdersIn(keyspace, i);
-        return (
-          nodes.includes(node) &&
-          !(isEventual ? this.#areHeard(nodes, node) : isWithout(groupOf(id, partitionId(i))))
-        );
+        if (!holdersIn(keyspace, i).includes(node)) return false;
+        return !(isEventual
+          ? this.#areOthersWhole(keyspace, i, node)
+          : isWithout(groupOf(id, partitionId(i))));
       });
-      const lacks = isEventual ? "is not all heard from" : "has no leader";
+      const lacks = isEventual ? "is not all heard from and filled" : "has no leader";
       if (needed >= 0) return `partition ${needed} of keyspace '${name}' ${lacks} without that node`;
     }
     return undefined;
   }
 
-  /** Whether there are others, and all of them are there: what a majority has, one of these has. */
-  #areHeard(nodes: readonly NodeId[], without: NodeId): boolean {
-    const others = nodes.filter((node) => node !== without);
-    return others.length > 0 && others.every((node) => this.#view.stateOf(node) === "active");
+  /** Whether others count, and all of them are there with their data: what a majority has, one of these has. */
+  #areOthersWhole(keyspace: Keyspace, partition: number, without: NodeId): boolean {
+    const view = this.#view;
+    const others = countedIn(keyspace, partition).filter((node) => node !== without);
+    const isWhole = (node: NodeId) =>
+      view.stateOf(node) === "active" && view.filled.has(this.#reconciler.map, keyspace, partition, node);
+    return others.length > 0 && others.every(isWhole);
   }
 
   #note(to: NodeId, note: Note): boolean {

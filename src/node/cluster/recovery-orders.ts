@@ -26,7 +26,7 @@ export interface RecoveryOrdersParts {
   readonly self: NodeId;
   readonly disk: Disk;
   readonly logger: Logger;
-  readonly view: Pick<ClusterView, "stateOf" | "forgetLeaders">;
+  readonly view: Pick<ClusterView, "stateOf" | "forgetLeaders" | "filled">;
   readonly groups: Groups;
   readonly reconciler: Pick<MapReconciler, "map">;
   /** This node's own. */

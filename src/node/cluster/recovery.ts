@@ -90,7 +90,7 @@ export class Recovery implements RecoveryControl {
     for (const keyspace of map.keyspaces) {
       const isStrong = keyspace.consistency === "strong";
       const logs = isStrong ? allLogs(await this.#peers.logs(map, without, keyspace.id)) : [];
-      keyspaces.push(lossOf(map, keyspace, without, logs));
+      keyspaces.push(lossOf(map, keyspace, without, logs, this.#parts.view.filled));
     }
     // An eventual keyspace stops for want of all of its replicas alone.
     if (!isMapLost && keyspaces.every(({ stopped, gone }) => stopped + gone === 0)) {

@@ -255,7 +255,7 @@ export interface KeyspaceLoss {
   readonly stopped: number;
   /** Go on without the latest writes, if only the lost nodes had them. */
   readonly behind: number;
-  /** Have no replica left, and begin anew: all of their keys are gone. */
+  /** Have no complete replica left: their keys are gone, but for those that one which was being filled has. */
   readonly gone: number;
 }
 

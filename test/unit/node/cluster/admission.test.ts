@@ -91,7 +91,12 @@ function laggingMember(followed: ClusterMap, newest: () => ClusterMap) {
   return ask;
 }
 
-const WITHOUT_N2 = withoutMember(MAP, N2, { isForced: true, isActive: () => true, votersOf: () => [N1] });
+const WITHOUT_N2 = withoutMember(MAP, N2, {
+  isForced: true,
+  isActive: () => true,
+  isFilled: () => true,
+  votersOf: () => [N1],
+});
 
 test("a member that has entered a moment ago, and lost its disk, is not refused for good by a node that lags behind", async () => {
   const ask = laggingMember(WITHOUT_N2, () => MAP);

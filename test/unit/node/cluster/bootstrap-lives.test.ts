@@ -22,6 +22,7 @@ import {
   readMap,
 } from "../../../../src/node/cluster/cluster-map.js";
 import { parseNote } from "../../../../src/node/cluster/cluster-view.js";
+import { FilledReplicas } from "../../../../src/node/cluster/filled-replicas.js";
 import { type Identity, readIdentity, writeIdentity } from "../../../../src/node/cluster/identity.js";
 import { foundersOf } from "../../../../src/node/cluster/known-members.js";
 import { Readmission } from "../../../../src/node/cluster/readmission.js";
@@ -118,7 +119,7 @@ class Lives {
     Object.defineProperty(membership, "map", { get: () => this.map });
     const readmission = new Readmission(
       membership,
-      { presentLeaderOf: () => undefined, stateOf: () => "active" },
+      { filled: new FilledReplicas(), presentLeaderOf: () => undefined, stateOf: () => "active" },
       this.#repeating(transport, process),
       logger,
     );

@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { type NodeId, nodeId } from "../../../../src/core/ids.js";
 import { type ClusterMap, foundingMap, memberReplica } from "../../../../src/node/cluster/cluster-map.js";
+import { FilledReplicas } from "../../../../src/node/cluster/filled-replicas.js";
 import { MemberChanges, type MemberChangesParts } from "../../../../src/node/cluster/member-changes.js";
 import { withMember, withoutMember } from "../../../../src/node/cluster/members.js";
 
 const [N1, N2, N3] = ["n1", "n2", "n3"].map(nodeId);
-const RULES = { isForced: true, isActive: () => true, votersOf: () => [N1, N2] };
+const RULES = { isForced: true, isActive: () => true, isFilled: () => true, votersOf: () => [N1, N2] };
 
 const join = (map: ClusterMap, id: NodeId, disk: string): ClusterMap =>
   withMember(map, { id, disk, peerAddress: `${id}:1` });
@@ -34,7 +35,7 @@ function clusterOfThree() {
     self: N1,
     clock: { monotonicMs: () => time.nowMs, after: (_: number, run: () => void) => waiting.push(run) },
     groups: { get: () => ({ machine: { configuration } }) },
-    view: { stateOf: () => "active", led: () => undefined },
+    view: { filled: new FilledReplicas(), stateOf: () => "active", led: () => undefined },
     versions: { olderThan: () => [], unawareOf: () => [] },
     reconciler,
   } as unknown as MemberChangesParts);

@@ -30,7 +30,7 @@ const join = (map: ClusterMap, id: string, disk = `disk of ${id}`): ClusterMap =
   withMember(map, { id, disk, peerAddress: `${id}:1` });
 const numbersIn = ({ members }: ClusterMap) => members.map(({ id, number }) => `${id}=${number}`);
 const votersOf = holdersIn;
-const all = { isForced: false, isActive: () => true, votersOf };
+const all = { isForced: false, isActive: () => true, isFilled: () => true, votersOf };
 const DRAIN = { isDraining: true, isForced: false, isActive: () => true };
 const forced = { ...all, isForced: true };
 const without = (...down: NodeId[]) => ({ ...forced, isActive: (id: NodeId) => !down.includes(id) });

@@ -6,6 +6,7 @@ import { MinikeyError } from "../../../../src/core/errors.js";
 import { nodeId } from "../../../../src/core/ids.js";
 import { foundingMap, type MapChange, readMap } from "../../../../src/node/cluster/cluster-map.js";
 import { type Note, parseNote } from "../../../../src/node/cluster/cluster-view.js";
+import { FilledReplicas } from "../../../../src/node/cluster/filled-replicas.js";
 import { Readmission } from "../../../../src/node/cluster/readmission.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
 import { noTransport } from "../../../../src/platform/no-transport.js";
@@ -46,7 +47,11 @@ test("a member that is behind does not agree to throw away a keyspace that it ha
       },
     },
     // As long as this member knows, all that there is has a leader without the third node.
-    { presentLeaderOf: (group) => (group >= 0 ? N2 : undefined), stateOf: () => "active" },
+    {
+      presentLeaderOf: (group) => (group >= 0 ? N2 : undefined),
+      filled: new FilledReplicas(),
+      stateOf: () => "active",
+    },
     {
       ...noTransport(),
       send(_to, parts) {
