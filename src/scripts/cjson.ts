@@ -40,12 +40,9 @@ function numberText(stack: LuaStack, value: number, settings: JsonSettings): str
 function encode(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
   stack.count();
   switch (stack.typeAt(-1)) {
-    case TYPES.string: {
-      const text = stack.latin1At(-1);
-      stack.count(text.length);
-      parts.push(quote(text));
+    case TYPES.string:
+      parts.push(quotedAt(stack, -1));
       return;
-    }
     case TYPES.number:
       parts.push(numberText(stack, stack.numberAt(-1), settings));
       return;
@@ -111,6 +108,12 @@ function encodeArray(
   parts.push("]");
 }
 
+function quotedAt(stack: LuaStack, at: number): string {
+  const text = stack.latin1At(at);
+  stack.count(text.length);
+  return quote(text);
+}
+
 function encodeObject(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
   let separator = "{";
   stack.pushNil();
@@ -119,7 +122,7 @@ function encodeObject(stack: LuaStack, settings: JsonSettings, parts: string[], 
     // Reading a number as a string would change the key.
     if (type === TYPES.number)
       parts.push(separator, `"${numberText(stack, stack.numberAt(-2), settings)}"`, ":");
-    else if (type === TYPES.string) parts.push(separator, quote(stack.latin1At(-2)), ":");
+    else if (type === TYPES.string) parts.push(separator, quotedAt(stack, -2), ":");
     else stack.fail("Cannot serialise table: table key must be a number or string");
     encode(stack, settings, parts, depth);
     stack.pop();

@@ -204,6 +204,9 @@ describe("Lua", () => {
     stopClock(t);
     const sparse = "cjson.encode_sparse_array(false, 0) return cjson.encode({ [2e9] = 1 })";
     assert.throws(() => run(sparse), /more than 256 MiB/);
+    const names =
+      "local o, t = { [('x'):rep(1e3):rep(1e4)] = 1 }, {} for i = 1, 30 do t[i] = o end return #cjson.encode(t)";
+    assert.throws(() => run(names), /more than 256 MiB/);
     for (const item of ["ok = s", "big_number = s", "verbatim_string = { format = 'txt', string = s }"]) {
       const many = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 1, 30 do t[i] = { ${item} } end return t`;
       assert.throws(() => run(many), /more than 256 MiB/, item);
