@@ -18,11 +18,11 @@ export class Portion {
     return this.#entries >= this.#entriesMax || this.#sizeBytes >= this.#bytesMax;
   }
 
-  /** Each stream but the last gets half of the room that is left: the backlog of one is not to starve those behind it. */
-  beginStream(isLast: boolean): void {
-    const share = isLast ? 1 : 1 / 2;
-    this.#entriesMax = this.#entries + share * (PORTION_ENTRIES - this.#entries);
-    this.#bytesMax = this.#sizeBytes + share * (PORTION_BYTES - this.#sizeBytes);
+  /** Half of the room is kept in equal shares for all streams: the backlog of some is not to starve those behind them. */
+  beginStream(index: number, streams: number): void {
+    const share = (1 + (index + 1) / streams) / 2;
+    this.#entriesMax = share * PORTION_ENTRIES;
+    this.#bytesMax = share * PORTION_BYTES;
   }
 
   /** One entry; without `fields` when only its id is given. */

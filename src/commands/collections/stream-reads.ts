@@ -216,7 +216,7 @@ function readGroup(view: KeyValueView, args: Args): Reply {
   const portion = new Portion();
   const found: StreamEntries[] = [];
   for (const [i, id] of after.entries()) {
-    portion.beginStream(i === streams - 1);
+    portion.beginStream(i, streams);
     const key = args.key(first + i);
     const edit = new StreamEdit(view, key);
     const { before, stream } = edit;

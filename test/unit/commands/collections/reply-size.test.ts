@@ -82,21 +82,35 @@ async function withStreams(lengths: Readonly<Record<string, number>>) {
   return async <T>(text: string): Promise<T> => plain(await run(...text.split(" "))) as T;
 }
 
-test("the streams of one XREADGROUP share a portion so that none starves, and what does not fit comes later", async () => {
+test("the streams of one XREADGROUP share a portion, and what does not fit comes later", async () => {
   const run = await withStreams({ a: 6, b: 6, c: 6, d: 0 });
   const counts = async (rest: string): Promise<string> => {
     const streams = await run<[string, Entries][] | null>(`XREADGROUP GROUP g c ${rest}`);
     return (streams ?? []).map(([key, entries]) => `${key}:${entries.length}`).join(" ");
   };
-  assert.equal(await counts("STREAMS a b c > > >"), "a:5 b:2 c:2");
-  assert.equal(await counts("STREAMS a b c > > >"), "a:1 b:4 c:4");
+  assert.equal(await counts("STREAMS a b c > > >"), "a:6 b:1 c:2");
+  assert.equal(await counts("STREAMS a b c > > >"), "b:5 c:4");
   assert.equal(await counts("STREAMS a b c > > >"), "");
-  // No entries would say that nothing is pending: that is so of d, and not of b, for which no room is left.
-  assert.equal(await counts("STREAMS a b c a b d 0 0 0 0 0 0"), "a:5 b:2 c:1 a:1 d:0");
+  // No entries would say that nothing is pending: that is so of d, and not of a, for which no room is left.
+  assert.equal(await counts("STREAMS a b c a b d 0 0 0 0 0 0"), "a:5 b:1 c:1 b:1 d:0");
   assert.equal(await counts("COUNT 2 STREAMS a b c 0 0 0"), "a:2 b:2 c:2");
   for (const key of ["a", "b", "c"]) await run(`XGROUP SETID ${key} g 0`);
-  assert.equal(await counts("NOACK STREAMS a b c > > >"), "a:5 b:2 c:2");
-  assert.equal(await counts("NOACK STREAMS a b c > > >"), "a:1 b:4 c:4");
+  assert.equal(await counts("NOACK STREAMS a b c > > >"), "a:6 b:1 c:2");
+  assert.equal(await counts("NOACK STREAMS a b c > > >"), "b:5 c:4");
+});
+
+test("each of twenty streams with a backlog gets entries of one XREADGROUP", async () => {
+  const run = newClient();
+  const keys = Array.from({ length: 20 }, (_, i) => `s${i}`);
+  for (const key of keys) {
+    await run("XGROUP", "CREATE", key, "g", "0", "MKSTREAM");
+    for (let i = 0; i < 20; i += 1) await run("XADD", key, "*", "f", "x".repeat(100_000));
+  }
+  const reply = await run("XREADGROUP", "GROUP", "g", "c", "STREAMS", ...keys, ...keys.map(() => ">"));
+  assert.deepEqual(
+    (plain(reply) as [string, Entries][]).map(([key]) => key),
+    keys,
+  );
 });
 
 test("XAUTOCLAIM takes a portion, and its cursor says where to go on", async () => {
