@@ -75,6 +75,9 @@ export function withSplit(
   if (problem !== undefined) throw new MinikeyError("BAD_REQUEST", problem);
   const running = splitsIn(map).find(({ source: one, target }) => one === source || target === source);
   if (running !== undefined) throw isSplitAlready(map, name, running);
+  if (map.keyspaces.some((one) => one.hidden === "restoring" && replacedBy(one) === source.id)) {
+    throw new MinikeyError("CONFLICT", `the keyspace '${name}' is being restored just now: try again`);
+  }
   if (nodesWithout.length > 0) {
     throw new MinikeyError(
       "UNSUPPORTED",

@@ -8,7 +8,7 @@ import {
   withRestored,
   withRestoring,
 } from "../../../../src/node/cluster/restore-map.js";
-import { isPublic, splitsIn, withoutOrphans } from "../../../../src/node/cluster/split-map.js";
+import { isPublic, splitsIn, withoutOrphans, withSplit } from "../../../../src/node/cluster/split-map.js";
 
 const [N1, N2] = ["n1", "n2"].map(nodeId);
 
@@ -84,4 +84,20 @@ test("a keyspace that has come since the restore began stays as it is", () => {
   const { hidden: _, restoring: __, ...shown } = other;
   const taken = { ...begun, keyspaces: [...begun.keyspaces, { ...shown, name: "cart" }] };
   assert.throws(() => withRestored(taken, "r1"), /'cart' has changed since the restore began/);
+});
+
+test("a keyspace is not split while a restore is to replace it", () => {
+  const begun = withRestoring(MAP, [keyspace("default", 0)], "r1", N1);
+  assert.throws(() => withSplit(begun, "default", 6, []), /'default' is being restored just now/);
+  assert.equal(
+    splitsIn(
+      withSplit(
+        withoutRestores(begun, () => true),
+        "default",
+        6,
+        [],
+      ),
+    ).length,
+    1,
+  );
 });
