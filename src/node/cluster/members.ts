@@ -118,7 +118,8 @@ export function withoutMember(map: ClusterMap, id: NodeId, rules: RemovalRules):
     if (canGoOn(keyspace, partition, id, rules)) continue;
     throw refusal(
       `partition ${partition} of the keyspace '${keyspace.name}' cannot go on without ${id}: of its replicas on ` +
-        `${holdersIn(keyspace, partition).join(", ")} too few complete ones would be left; drain ${id}, or start the others first`,
+        `${holdersIn(keyspace, partition).join(", ")} too few complete ones would be left; drain ${id}, or start the others first ` +
+        `(if ${id} is lost for good, and they cannot do without it: \`minikey node recover\`)`,
     );
   }
   return withoutItsData(map, member);
@@ -148,7 +149,10 @@ function canGoOn(
 ): boolean {
   const isLeft = (node: NodeId | undefined) => node !== undefined && node !== id && isActive(node);
   if (keyspace.consistency === "eventual") {
-    return countedIn(keyspace, partition).some((node) => isLeft(node) && isFilled(keyspace, partition, node));
+    const left = countedIn(keyspace, partition).filter(isLeft);
+    const hasData = (node: NodeId) => isFilled(keyspace, partition, node);
+    // It may be the last one with a write that an emptied disk had, too: while it is there, that can be had of it.
+    return left.some(hasData) && (!isActive(id) || left.every(hasData));
   }
   const voters = votersOf(keyspace, partition);
   // One that is leaving and votes no more is still needed to end the change by which it lost its vote.

@@ -8,7 +8,8 @@
  * A new replica of an eventual partition is `coming`, too, until `withArrived`: so the map says at each moment which
  * replicas count for levels (`countedIn`). One that is wanted no more before it has counted goes to `left` at once.
  *
- * Invariants: no node is in two of the lists `placement`, `leaving` and `left`; `coming` is a part of `placement`.
+ * Invariants: no node is in two of the lists `placement`, `leaving` and `left`; `coming` is a part of `placement`, and
+ * never all that hold the partition: when those that counted are gone for good, the new ones count as they are.
  */
 import { assert } from "../../core/assert.js";
 import type { KeyspaceId, NodeId } from "../../core/ids.js";
@@ -22,15 +23,11 @@ export function holdersIn(keyspace: Keyspace, partition: number): readonly NodeI
     : [...keyspace.placement[partition], ...leaving];
 }
 
-/**
- * The nodes whose replicas of an eventual partition count for levels, those that are to hold it first. When all of these
- * are gone for good, the new ones count as they are.
- */
+/** The nodes whose replicas of an eventual partition count for levels, those that are to hold it first. */
 export function countedIn(keyspace: Keyspace, partition: number): readonly NodeId[] {
   const coming = keyspace.moved?.[partition]?.coming ?? [];
   const holders = holdersIn(keyspace, partition);
-  if (coming.length === 0 || coming.length === holders.length) return holders;
-  return holders.filter((node) => !coming.includes(node));
+  return coming.length === 0 ? holders : holders.filter((node) => !coming.includes(node));
 }
 
 /** The nodes that a partition's group began with. */
@@ -118,7 +115,12 @@ function changePartition(
     changed.placement === undefined
       ? keyspace.placement
       : keyspace.placement.with(partition, changed.placement);
-  const moved = { ...keyspace.moved, [partition]: changed.moved };
+  const moved = { ...keyspace.moved, [partition]: withSomeCounted(placement[partition], changed.moved) };
   const next: Keyspace = { ...keyspace, placement, moved };
   return { ...map, keyspaces: map.keyspaces.map((one) => (one === keyspace ? next : one)) };
+}
+
+function withSomeCounted(placement: readonly NodeId[], moved: MovedPartition): MovedPartition {
+  const areAllComing = moved.leaving.length === 0 && moved.coming?.length === placement.length;
+  return areAllComing ? { ...moved, coming: [] } : moved;
 }

@@ -15,6 +15,10 @@ import type { ClusterView, Note } from "./cluster-view.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { countedIn, holdersIn } from "./moved-partitions.js";
 
+/** A replica on an empty disk may need this very node to be filled. */
+const FILL_ADVICE =
+  ": start it without --rebuild until the others are filled, or empty its directory to give up what only it has";
+
 export class Readmission {
   readonly #reconciler: Pick<MapReconciler, "map" | "change">;
   readonly #view: Pick<ClusterView, "presentLeaderOf" | "stateOf" | "filled">;
@@ -100,7 +104,8 @@ export class Readmission {
           : isWithout(groupOf(id, partitionId(i))));
       });
       const lacks = isEventual ? "is not all heard from and filled" : "has no leader";
-      if (needed >= 0) return `partition ${needed} of keyspace '${name}' ${lacks} without that node`;
+      const advice = isEventual ? FILL_ADVICE : "";
+      if (needed >= 0) return `partition ${needed} of keyspace '${name}' ${lacks} without that node${advice}`;
     }
     return undefined;
   }

@@ -1,6 +1,8 @@
-/** A node that came back with an empty disk is no reason to give up the only disk that has an eventual partition. */
+/** Eventual partitions whose replicas are lost, or come back empty: no disk is given up that is the only one with a write. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { SimNode } from "../../../sim/cluster/cluster.js";
+import { setDraining } from "../../../sim/faults/move-faults.js";
 import type { RecoveryPlan } from "../../../src/node/protocol/database.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
@@ -65,4 +67,34 @@ test("whoever gives it up all the same is told that the partition is gone, and c
   );
   await pass(cluster, 10_000);
   assert.equal(await read(), null);
+});
+
+test("a partition that began anew after all of its replicas were lost is handed on when its node is drained", async () => {
+  const cluster = await startedCluster({ nodes: 4, replicas: 1, partitions: 1, storage: "model" });
+  const options = {
+    name: "single",
+    consistency: "eventual",
+    storage: "disk",
+    replicas: 1,
+    partitions: 1,
+  } as const;
+  await outcomeOf(cluster, "there is an eventual keyspace", cluster.nodes[0].node?.createKeyspace(options));
+  const keyspaceOn = ({ node }: SimNode) => node?.clusterMap.keyspaces[1] ?? assert.fail();
+  const holderBy = (sim: SimNode) => cluster.nodeNamed(keyspaceOn(sim).placement[0][0]);
+  const lost = holderBy(cluster.nodes[0]);
+  const other = cluster.nodes.find((sim) => sim !== lost) ?? assert.fail();
+  const context = { keyspace: keyspaceOn(other).id };
+  cluster.crash(lost);
+  await pass(cluster, 8_000);
+  assert.equal(
+    await outcomeOf(cluster, "it has recovered", other.node?.recovery.recover([lost.id])),
+    undefined,
+  );
+  await pass(cluster, 3_000);
+  assert.equal(await ask(cluster, other, ["SET", "k", "v"], context), "OK");
+  const heir = holderBy(other);
+  setDraining(cluster, heir.id, true);
+  await until(cluster, "another is to hold it", () => holderBy(other) !== heir);
+  await pass(cluster, 5_000);
+  assert.equal(await ask(cluster, other, ["GET", "k"], context), "v");
 });

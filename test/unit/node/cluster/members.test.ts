@@ -126,6 +126,13 @@ describe("a member leaves", () => {
     assert.equal(withoutMember(two, N2, { ...without(N2), votersOf: () => [N1] }).members.length, 1);
   });
 
+  it("not while another replica of an eventual partition can still be filled from it", () => {
+    const map: ClusterMap = { ...THREE, keyspaces: [{ ...THREE.keyspaces[0], consistency: "eventual" }] };
+    const isFilled = (_keyspace: unknown, _partition: number, node: NodeId) => node !== N1;
+    assert.throws(() => withoutMember(map, N2, { ...forced, isFilled }), /cannot go on without n2/);
+    assert.equal(withoutMember(map, N2, { ...without(N2), isFilled }).members.length, 2);
+  });
+
   it("never while the replicas of an eventual partition that would be left are being filled", () => {
     const { keyspaces, ...map } = mapOf(2, 1);
     const keyspace = { ...keyspaces[0], consistency: "eventual", partitions: 1, placement: [[N1]] } as const;
