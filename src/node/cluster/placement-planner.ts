@@ -148,6 +148,8 @@ function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: Pl
   const coming = view.comingTo(group);
   // Without a leader nothing would happen but that more nodes had to be heard.
   if (coming === undefined) return false;
+  // Who was to hold it has been removed: those that leave have nobody to wait for.
+  if (before.length === 0) return true;
   const leaving = moved?.leaving ?? [];
   const isStrong = keyspace.consistency === "strong";
   // An eventual replica leaves by itself, so not while its node is gone; and when all that are to stay have what it has.

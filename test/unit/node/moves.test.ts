@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { SimCluster, type SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import { META_GROUP } from "../../../src/core/ids.js";
+import type { ClusterMap } from "../../../src/node/cluster/cluster-map.js";
+import { memberNamed, withoutItsData } from "../../../src/node/cluster/members.js";
 import { SnapshotReceiver } from "../../../src/node/replication/snapshot-receiver.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
@@ -218,3 +220,18 @@ for (const victim of ["receiving node", "sending leader"] as const) {
     assert.deepEqual(await ask(cluster, receiver, ["MGET", ...keys], { readLevel: "stale" }), values);
   });
 }
+
+test("a drain goes on to another node when the one that was to take the only copy is removed", async () => {
+  const cluster = await startedCluster({ nodes: 4, replicas: 1, partitions: 1, storage: "model" });
+  const holder = cluster.nodes.find((sim) => groupsOn(sim).length > 0) ?? assert.fail();
+  assert.equal(await ask(cluster, holder, ["SET", "k", "v"]), "OK");
+  const nextHolder = () => holder.node?.clusterMap.keyspaces[0].placement[0][0] ?? holder.id;
+  setDraining(cluster, holder.id, true);
+  await until(cluster, "another is to hold it", () => nextHolder() !== holder.id);
+  const next = cluster.nodeNamed(nextHolder());
+  cluster.crash(next);
+  const remove = (map: ClusterMap) => withoutItsData(map, memberNamed(map, next.id) ?? assert.fail());
+  await outcomeOf(cluster, "it is removed", holder.node?.changeMap(remove));
+  await until(cluster, "the drained node holds nothing", () => groupsOn(holder).length === 0);
+  assert.equal(await ask(cluster, holder, ["GET", "k"]), "v");
+});
