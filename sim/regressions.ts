@@ -206,4 +206,18 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "clients that waited were forgotten when a node joined, and idle readers of a group wrote without end (node/waiting)",
   },
+  {
+    seed: 540_039,
+    scenario: "blocked",
+    durationMs: 4_000,
+    clients: "library",
+    about: "a consumer whose call was lost was never called again (node/waiting/lines)",
+  },
+  {
+    seed: 540_059,
+    scenario: "blocked",
+    durationMs: 4_000,
+    about:
+      "a client was called for an element that BLMOVE had taken, and overtook another (node/waiting/lines)",
+  },
 ];

@@ -13,7 +13,7 @@ export function forbidReadsOnceClosed(store: GroupStore, onRead: (problem: strin
     for (const name of READS) {
       const read = store[name].bind(store) as (...args: unknown[]) => never;
       store[name] = (...args: unknown[]) => {
-        onRead(new Error(`group ${store.group} is read after it was closed`).stack ?? "");
+        onRead(`group ${store.group} is read (${name}) after it was closed`);
         return read(...args);
       };
     }

@@ -308,7 +308,7 @@ export class MinikeyNode implements Database {
       epoch: () => this.#reconciler.map.epoch,
       groupOf: (context, key) => groupForWaiting(this.#router, versions, context, key),
       leaderOf: (group) => this.#leaderOf(group),
-      viewOf: (group) => this.#groups.serving(group)?.machine.view,
+      machineOf: (group) => this.#groups.serving(group)?.machine,
     });
     this.#messages = new PeerMessages({
       ...{ logger, bootstrap: this.#bootstrap, peerRegistry: this.#peerRegistry },

@@ -86,8 +86,9 @@ export class Line {
     return next;
   }
 
-  /** From time to time: gives up on those who were called long ago. */
-  review(nowMs: number): void {
+  /** From time to time: waits no more for those who were called long ago. Returns them: the call may have been lost. */
+  review(nowMs: number): Iterable<Waiter> {
     for (const [waiter, sinceMs] of this.#called) if (nowMs - sinceMs >= CALLED_MS) this.#late.add(waiter);
+    return this.#late;
   }
 }

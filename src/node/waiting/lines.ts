@@ -18,6 +18,8 @@ export interface LinesHost {
   monotonicMs(): number;
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
+  /** A transaction is about to change the key. */
+  isLocked(group: GroupId, key: Key): boolean;
   /** It is the waiter's turn. */
   call(waiter: Waiter): void;
   /** The partition is here no more. */
@@ -40,6 +42,8 @@ class GroupLines implements AwaitedKeys {
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   written = new Set<Key>();
+  /** Keys for which nobody was called as they were locked: should their transaction be given up, nothing is written. */
+  readonly passedOver = new Set<Key>();
   /** Of the keys that readers of streams wait for: as it was when they were called last. */
   readonly #progress = new Map<Key, string>();
   readonly #onWritten: () => void;
@@ -156,6 +160,8 @@ export class Lines {
     const { group, key } = place;
     group.remove(place);
     if (group.keys.size === 0) this.#forgetGroup(group);
+    // A move to another partition is answered before its element is gone here.
+    else if (this.#host.isLocked(group.id, key)) group.passedOver.add(key);
     // What it was called for may be there yet, for another.
     else this.#callFor(group, key);
   }
@@ -173,7 +179,7 @@ export class Lines {
   /** Calls those for whom something has come since. */
   callNext(): void {
     for (const group of this.#groups.values()) {
-      if (group.written.size === 0) continue;
+      if (group.written.size === 0 || this.#host.viewOf(group.id) !== group.view) continue;
       const { written } = group;
       group.written = new Set();
       for (const key of written) {
@@ -192,8 +198,8 @@ export class Lines {
     for (const waiter of line.callAll(this.#host.monotonicMs())) this.#host.call(waiter);
   }
 
-  #callFor({ view, keys }: GroupLines, key: Key): void {
-    const lines = keys.get(key);
+  #callFor({ id, view, keys }: GroupLines, key: Key): void {
+    const lines = this.#host.viewOf(id) === view ? keys.get(key) : undefined;
     const entry = lines && view.get(key);
     if (entry === undefined || !isCollection(entry.type) || entry.type === "stream") return;
     const line = lines?.get(entry.type);
@@ -211,16 +217,19 @@ export class Lines {
   run(): void {
     for (const group of this.#groups.values()) {
       if (this.#host.viewOf(group.id) !== group.view) this.#close(group);
-      else {
-        for (const [key, lines] of group.keys) {
-          for (const line of lines.values()) {
-            if (!line.hasCalled) continue;
-            line.review(this.#host.monotonicMs());
-            this.#callFor(group, key);
-          }
-        }
+      else this.#review(group);
+    }
+  }
+
+  #review(group: GroupLines): void {
+    for (const [key, lines] of group.keys) {
+      for (const line of lines.values()) {
+        if (!line.hasCalled && !group.passedOver.has(key)) continue;
+        for (const waiter of line.review(this.#host.monotonicMs())) this.#host.call(waiter);
+        this.#callFor(group, key);
       }
     }
+    group.passedOver.clear();
   }
 
   #close(group: GroupLines): void {

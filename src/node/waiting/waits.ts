@@ -19,7 +19,7 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
-import type { StoreView } from "../partition/store-view.js";
+import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { RequestContext } from "../protocol/database.js";
 import { encodeWaitingFrame } from "../protocol/peer-frames.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
@@ -50,7 +50,8 @@ export interface WaitsHost {
    */
   groupOf(context: WaitContext, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
-  viewOf(group: GroupId): StoreView | undefined;
+  /** Of the partition's replica here. */
+  machineOf(group: GroupId): Pick<PartitionMachine, "view" | "transactions"> | undefined;
 }
 
 /** For one key. */
@@ -96,7 +97,8 @@ export class Waits implements WaitControl {
     this.#host = host;
     this.#lines = new Lines({
       monotonicMs: () => host.clock.monotonicMs(),
-      viewOf: (group) => host.viewOf(group),
+      viewOf: (group) => host.machineOf(group)?.view,
+      isLocked: (group, key) => host.machineOf(group)?.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
       sendAway: ({ node, number }) => this.#tell(node, { kind: "elsewhere", number }),
       onWritten: () => this.#flushSoon(),

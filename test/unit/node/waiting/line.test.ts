@@ -59,12 +59,12 @@ test("whoever goes makes room for the next, called or not", () => {
   assert.deepEqual([line.size, line.hasCalled], [0, false]);
 });
 
-test("one who does not come when called does not keep up the others", () => {
+test("one who does not come when called does not keep up the others, and is called again", () => {
   const line = new Line();
   for (const at of [1, 2]) line.add(waiter(at));
   line.call(1, 0);
-  line.review(999);
+  assert.deepEqual(numbers([...line.review(999)]), []);
   assert.deepEqual(numbers(line.call(1, 999)), []);
-  line.review(1_000);
+  assert.deepEqual(numbers([...line.review(1_000)]), [1]);
   assert.deepEqual(numbers(line.call(1, 1_000)), [2]);
 });
