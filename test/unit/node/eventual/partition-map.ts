@@ -1,6 +1,8 @@
 /** The cluster map of one eventual partition's nodes: changed by whoever is first, and followed by each in its own time. */
+import assert from "node:assert/strict";
 import { groupOf, keyspaceId, type NodeId, partitionId, replicaOf } from "../../../../src/core/ids.js";
 import type { ClusterMap } from "../../../../src/node/cluster/cluster-map.js";
+import { memberNamed, withoutItsData } from "../../../../src/node/cluster/members.js";
 import {
   withArrived,
   withDeleted,
@@ -62,18 +64,5 @@ export const replacing =
 /** The node is gone for good. */
 export const removing =
   (node: NodeId): MapStep =>
-  (map) => {
-    const keyspace = map.keyspaces[0];
-    const without = (nodes: readonly NodeId[]) => nodes.filter((other) => other !== node);
-    const placed = withPlacement(map, keyspace.id, 0, without(keyspace.placement[0]));
-    const [{ moved, ...rest }] = placed.keyspaces;
-    const moving = moved?.[0];
-    if (moving === undefined) throw new Error(`${node} is the only one`);
-    const after = { ...moving, leaving: without(moving.leaving), left: without(moving.left) };
-    return {
-      ...placed,
-      members: map.members.filter(({ id }) => id !== node),
-      removed: [...(map.removed ?? []), ...map.members.filter(({ id }) => id === node)],
-      keyspaces: [{ ...rest, moved: { 0: after } }],
-    };
-  };
+  (map) =>
+    withoutItsData(map, memberNamed(map, node) ?? assert.fail(`${node} is no member`));
