@@ -223,9 +223,12 @@ export class Lines {
 
   #review(group: GroupLines): void {
     for (const [key, lines] of group.keys) {
-      for (const line of lines.values()) {
+      for (const [type, line] of lines) {
         if (!line.hasCalled && !group.passedOver.has(key)) continue;
-        for (const waiter of line.review(this.#host.monotonicMs())) this.#host.call(waiter);
+        const late = line.review(this.#host.monotonicMs());
+        // Called for nothing, one that pauses after its misses would be late again and again.
+        const mayFind = type === "stream" || group.view.get(key)?.type === type;
+        if (mayFind) for (const waiter of late) this.#host.call(waiter);
         this.#callFor(group, key);
       }
     }

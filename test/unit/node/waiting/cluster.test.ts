@@ -273,3 +273,18 @@ test("ten thousand clients that wait cause no reads, no writes and hardly a byte
   await until(cluster, "it is taken", () => served.length > 0);
   assert.deepEqual(served, [["jobs9999", "a"]]);
 });
+
+test("one who does not come is called again while there is something for it, and only then", async () => {
+  const cluster = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  const [sim] = cluster.nodes;
+  let calls = 0;
+  sim.process?.deliver(() => {
+    sim.node?.waits.wait(newContext(), { type: "list", keys: ["jobs"] }, () => void (calls += 1));
+  });
+  await ask(cluster, sim, ["RPUSH", "jobs", "a"]);
+  await until(cluster, "it is called again", () => calls > 1);
+  await ask(cluster, sim, ["DEL", "jobs"]);
+  const before = calls;
+  await pass(cluster, 5_000);
+  assert.equal(calls, before);
+});
