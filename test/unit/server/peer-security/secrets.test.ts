@@ -77,7 +77,8 @@ describe("the secrets that a node is told", () => {
 
   it("are never repeated by a message", async (t) => {
     const text = makeSecret();
-    for (const bad of [text.slice(1), `${text}x`, `${text.slice(0, -1)}_`, text.slice(0, 30)]) {
+    const mistyped = `${text.slice(0, -1)}${text.endsWith("_") ? "-" : "_"}`;
+    for (const bad of [text.slice(1), `${text}x`, mistyped, text.slice(0, 30)]) {
       await assert.rejects(read(write(t, bad)), (error: Error) => !error.message.includes(bad.slice(10, 25)));
     }
   });
