@@ -1,6 +1,6 @@
 /** The scripts of a node, and the commands that they ask for. Source: Redis 7.2, `eval.c`, `script.c`. */
 import { type Span, spanOf } from "../collections/node.js";
-import { checkCommand } from "../commands/check.js";
+import { checkCommand, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import { PONG, type Reply, Slice } from "../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../commands/script-runner.js";
@@ -158,7 +158,7 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
     if (spec === undefined || spec.internal) {
       return new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
     }
-    if (!hasArity(spec, args)) return wrongArity();
+    if (!hasArity(spec, args.count)) return wrongArity();
     const denied = run.refusal(spec, args);
     if (denied !== undefined) return denied;
     if (spec.routing === "local") return answerLocally(run, view, spec, args);
@@ -179,12 +179,9 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
 function isWithinRights(run: Run, args: Args): boolean | string {
   const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
   if (spec === undefined || spec.internal) return "Invalid command passed to redis.acl_check_cmd()";
-  if (!hasArity(spec, args)) return "Wrong number of args for redis.acl_check_cmd()";
+  if (!hasArity(spec, args.count)) return "Wrong number of args for redis.acl_check_cmd()";
   return run.refusal(spec, args) === undefined;
 }
-
-const hasArity = ({ arity }: CommandSpec, { count }: Args): boolean =>
-  arity < 0 ? count >= -arity : count === arity;
 
 const wrongArity = (): MinikeyError =>
   new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");

@@ -1,22 +1,20 @@
 /** Eventual partitions whose replicas are lost, or come back empty: no disk is given up that is the only one with a write. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimNode } from "../../../sim/cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import type { RecoveryPlan } from "../../../src/node/protocol/database.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
+async function createEventual(cluster: SimCluster, name: string, replicas: number): Promise<void> {
+  const options = { name, consistency: "eventual", storage: "disk", replicas, partitions: 1 } as const;
+  await outcomeOf(cluster, "there is an eventual keyspace", cluster.nodes[0].node?.createKeyspace(options));
+}
+
 /** Of two replicas, `whole` is down, and `emptied` is back without its data. */
 async function withOneEmptied() {
   const cluster = await startedCluster({ nodes: 5, replicas: 5, partitions: 1, storage: "model" });
-  const options = {
-    name: "pairs",
-    consistency: "eventual",
-    storage: "disk",
-    replicas: 2,
-    partitions: 1,
-  } as const;
-  await outcomeOf(cluster, "there is an eventual keyspace", cluster.nodes[0].node?.createKeyspace(options));
+  await createEventual(cluster, "pairs", 2);
   const { id: keyspace, placement } = cluster.nodes[0].node?.clusterMap.keyspaces[1] ?? assert.fail();
   const [whole, emptied] = placement[0].map((id) => cluster.nodeNamed(id));
   const other = cluster.nodes.find((sim) => sim !== whole && sim !== emptied) ?? assert.fail();
@@ -71,14 +69,7 @@ test("whoever gives it up all the same is told that the partition is gone, and c
 
 test("a partition that began anew after all of its replicas were lost is handed on when its node is drained", async () => {
   const cluster = await startedCluster({ nodes: 4, replicas: 1, partitions: 1, storage: "model" });
-  const options = {
-    name: "single",
-    consistency: "eventual",
-    storage: "disk",
-    replicas: 1,
-    partitions: 1,
-  } as const;
-  await outcomeOf(cluster, "there is an eventual keyspace", cluster.nodes[0].node?.createKeyspace(options));
+  await createEventual(cluster, "single", 1);
   const keyspaceOn = ({ node }: SimNode) => node?.clusterMap.keyspaces[1] ?? assert.fail();
   const holderBy = (sim: SimNode) => cluster.nodeNamed(keyspaceOn(sim).placement[0][0]);
   const lost = holderBy(cluster.nodes[0]);
