@@ -34,6 +34,13 @@ export function campaign(replica: Replica): void {
   startElection(replica);
 }
 
+/** The leader stands again, as if it had handed over to itself, for a term after that one. Terms may skip numbers. */
+export function standAgain(replica: Replica, after: Term): void {
+  if (replica.role !== "leader" || !canCampaign(replica)) return;
+  becomeFollower(replica, term(Math.max(replica.term, after)), NOBODY);
+  runForLeader(replica, true);
+}
+
 /** The leader hands over (§3.10): no pre-vote, and voters need not have lost the leader. */
 export function onTimeoutNow(replica: Replica): void {
   if (replica.role !== "leader" && canCampaign(replica)) runForLeader(replica, true);

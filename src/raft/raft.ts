@@ -11,7 +11,7 @@ import { assert } from "../core/assert.js";
 import type { Bytes } from "../core/bytes.js";
 import { type LogIndex, logIndex, type ReplicaId, type Term } from "../core/ids.js";
 import { NOBODY } from "./configuration.js";
-import { campaign, onLeaderUnreachable, onOwnVoteDurable, tickElection } from "./election.js";
+import { campaign, onLeaderUnreachable, onOwnVoteDurable, standAgain, tickElection } from "./election.js";
 import { leadAlone } from "./lead-alone.js";
 import { proposeConfiguration } from "./membership.js";
 import { hearQuietly, quietHeartbeats } from "./quiet.js";
@@ -143,6 +143,10 @@ export class Raft implements RaftCore {
 
   campaign(): void {
     campaign(this.#replica);
+  }
+
+  standAgain(after: Term): void {
+    standAgain(this.#replica, after);
   }
 
   leadAlone(after: Term): boolean {

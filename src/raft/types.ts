@@ -162,6 +162,8 @@ export interface RaftCore {
   transferLeadership(to: ReplicaId): void;
   /** Starts an election now, as if the time-out had passed. */
   campaign(): void;
+  /** A leader has itself elected anew, for a term after that one. Any other replica does nothing. */
+  standAgain(after: Term): void;
   /**
    * Leads from now on, as the only member: for a group whose majority is lost for good. `after`: the latest term of any
    * member that is left. False when it cannot be yet. What only the lost members had is given up.

@@ -11,7 +11,7 @@
 import type { Reply, Slice } from "../../commands/reply.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { type GroupId, groupOf, partitionId } from "../../core/ids.js";
+import { type GroupId, groupOf, partitionId, type Term, term } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import { overlappingPartitions, partitionOfSlot } from "../../sharding/partitions.js";
@@ -45,6 +45,8 @@ export interface CopyHost {
   write(group: GroupId, command: NodeCommandSpec, words: Parameters<typeof makeArgs>[0]): Promise<Reply>;
   /** The split is not to be, because of that collection. Rejects with `MinikeyError`. */
   giveUp(key: Key): Promise<void>;
+  /** The replica that copies is to be elected anew, for a term after that one. */
+  standAgain(after: Term): void;
   /** This node's disk is behind: what can wait is to wait. */
   isPressed(): boolean;
   /** Carries the step out in its turn, so that clients notice little. `isUrgent`: changes come faster than steps. */
@@ -302,7 +304,18 @@ export class PartitionCopy {
     ...more: Parameters<typeof makeArgs>[0]
   ): Promise<Reply> {
     const words = [command.name, `${this.#partition}`, `${this.#term}`, `${steps}`, ...more];
-    return await this.#write(groupOf(this.#split.target.id, partitionId(target)), command, words);
+    const reply = await this.#write(groupOf(this.#split.target.id, partitionId(target)), command, words);
+    if (reply === DEPOSED) await this.#outdoLostLeader();
+    return reply;
+  }
+
+  /**
+   * A leader speaks to its own partition before any other. So a later one that only others know of was lost with a majority
+   * (docs/adr/0023). How much later is not known: the term is doubled until it is enough.
+   */
+  async #outdoLostLeader(): Promise<void> {
+    const isLatest = (await this.#tell(SPLIT_COPY)) !== DEPOSED;
+    if (isLatest && this.#isWanted) this.#host.standAgain(term(2 * this.#term));
   }
 
   async #write(...step: Parameters<CopyHost["write"]>): Promise<Reply> {

@@ -44,7 +44,7 @@ import {
 export interface SplitDriverHost {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly groups: Pick<Groups, "get" | "all">;
+  readonly groups: Pick<Groups, "get" | "all" | "wake">;
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
   readonly requests: {
     writeOwn(
@@ -112,7 +112,7 @@ export class SplitDriver {
       const copied = this.#copied.get(group.id);
       const isDone = copied?.term === group.core.term && nowMs - copied.atMs < LOOK_AGAIN_MS;
       if (isUnderWay || isDone || !PartitionCopy.isDue(group, split)) continue;
-      const copy = new PartitionCopy(group, partition, split, this.#copyHost(split));
+      const copy = new PartitionCopy(group, partition, split, this.#copyHost(group, split));
       this.#copies.set(group.id, copy);
       const { term } = group.core;
       copy
@@ -140,8 +140,8 @@ export class SplitDriver {
     }
   }
 
-  #copyHost(split: KeyspaceSplit): CopyHost {
-    const { clock, logger, reconciler } = this.#host;
+  #copyHost(group: GroupReplica, split: KeyspaceSplit): CopyHost {
+    const { clock, groups, logger, reconciler } = this.#host;
     return {
       clock,
       splitNow: () => splitsIn(reconciler.map).find(({ target }) => target.id === split.target.id),
@@ -152,6 +152,10 @@ export class SplitDriver {
           keyspace: split.source.name,
           largest: keyToText(key),
         });
+      },
+      standAgain: (after) => {
+        group.core.standAgain(after);
+        groups.wake(group);
       },
       isPressed: () => this.#host.storageLag() !== "none",
       inTurn: async (isUrgent, step) => await this.#pace.inTurn(isUrgent, step),

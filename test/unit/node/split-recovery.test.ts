@@ -13,11 +13,16 @@ const keyspacesOf = ({ node }: SimNode) => node?.clusterMap.keyspaces ?? [];
 const isSplit = (sim: SimNode) => keyspacesOf(sim)[0].partitions === 10 && keyspacesOf(sim).every(isPublic);
 
 /** Five partitions on five nodes, a key in each of the ten that are to be, and the split into them begun. */
-async function splittingCluster() {
+async function splittingCluster(elections = 0) {
   const cluster = await startedCluster({ nodes: 5, partitions: 5, storage: "model" });
   const [first] = cluster.nodes;
   const keys = keysApart(10, 10);
   for (const key of keys) assert.equal(await ask(cluster, first, ["SET", key, "before"]), "OK");
+  for (let i = 0; i < elections; i += 1) {
+    for (const sim of cluster.nodes) cluster.crash(sim);
+    for (const sim of cluster.nodes) cluster.startSoon(sim);
+    await pass(cluster, 3_000);
+  }
   const before = keyspacesOf(first)[0].placement;
   assert.equal(await outcomeOf(cluster, "it has begun", first.node?.splitKeyspace("default", 10)), undefined);
   return { cluster, first, keys, before };
@@ -95,6 +100,21 @@ for (const isServing of [false, true]) {
     await expectKept(splitting, lost, await loseForGood(cluster, lost));
   });
 }
+
+test("a split comes to its end though nothing is left of an old partition that has had many leaders", async () => {
+  const splitting = await splittingCluster(5);
+  const { cluster, first, before } = splitting;
+  await until(cluster, "others take over", () => keyspacesOf(first)[0].partitions === 10);
+  const { placement } = keyspacesOf(first)[0];
+  const lost = before.find((nodes, i) => placement[2 * i].some((node) => !nodes.includes(node)));
+  assert(lost !== undefined);
+  const left = await loseForGood(
+    cluster,
+    lost.map((id) => cluster.nodeNamed(id)),
+  );
+  await until(cluster, "it is split", () => isSplit(left));
+  for (const key of splitting.keys) assert.equal(await ask(cluster, left, ["SET", key, "after"]), "OK");
+});
 
 test("a partition of a keyspace that was split once, and of which nothing is left, begins anew and serves", async () => {
   const splitting = await splittingCluster();

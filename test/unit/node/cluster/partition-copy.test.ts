@@ -109,6 +109,7 @@ class Copying {
       giveUp: async (key) => {
         this.givenUpFor = key;
       },
+      standAgain: () => assert.fail("no majority was lost"),
       isPressed: () => false,
       inTurn: async (_, step) => {
         this.onTurn();
