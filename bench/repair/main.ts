@@ -156,6 +156,7 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
     random: systemRandom(),
     logger: silentLogger,
     limits: LINK_LIMITS,
+    recordMap: async () => await Promise.resolve(),
     transport: {
       start: async () => await Promise.resolve(),
       stop: async () => await Promise.resolve(),

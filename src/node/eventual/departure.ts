@@ -13,7 +13,8 @@
  *
  * Paused it takes nothing, so there is an end to what has to be handed on; commands wait for that moment. From then on
  * it says of itself that it is incomplete, so that nobody counts it. That it has let go is on its disk before anybody
- * hears of it: the map may do without it at any time after, also when it has been started again meanwhile.
+ * hears of it: the map may do without it at any time after, also when it has been started again meanwhile. So is the map
+ * that it has let go in: any other view that it meets is a later one, in which it is needed again.
  */
 
 import type { ReplicaId } from "../../core/ids.js";
@@ -43,6 +44,8 @@ export interface DepartureLinks {
   standing(): Standing;
   standingOf(replica: ReplicaId): Standing | undefined;
   tellAll(wantsAnswer: boolean): void;
+  /** Calls `run` once the map that this node follows is on its disk. */
+  whenMapIsRecorded(run: () => void): void;
 }
 
 export class Departure {
@@ -79,8 +82,7 @@ export class Departure {
     const { replica, membership, trees } = this.#links;
     const { state, self } = replica;
     if (state.letGoIn !== undefined) {
-      if (state.letGoIn !== membership.mark && nowMs >= this.#nextMs && this.#isViewShared)
-        this.#resume(nowMs + AGAIN_MS);
+      if (state.letGoIn !== membership.mark && nowMs >= this.#nextMs) this.#resume(nowMs + AGAIN_MS);
     } else if (replica.isPaused) {
       if (this.#isQuiet && this.#haveAll(state.vector)) this.#letGo(membership.mark);
       else if (nowMs - this.#pausedMs > PAUSE_MAX_MS) this.#resume(nowMs + AGAIN_MS);
@@ -106,7 +108,7 @@ export class Departure {
   #letGo(view: number): void {
     if (this.#isLettingGo) return;
     this.#isLettingGo = true;
-    this.#links.replica.letGo(view);
+    this.#links.whenMapIsRecorded(() => this.#links.replica.letGo(view));
   }
 
   #resume(nextMs: number): void {
@@ -135,12 +137,6 @@ export class Departure {
       !trees.isBusy &&
       membership.wanted.every(isThere)
     );
-  }
-
-  /** Some other replica has the same view: this node's map is not one from before it was started. */
-  get #isViewShared(): boolean {
-    const { membership } = this.#links;
-    return membership.members.some((member) => this.#links.standingOf(member)?.members === membership.mark);
   }
 
   /** The other is complete in the present view. */

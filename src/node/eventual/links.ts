@@ -52,6 +52,8 @@ export interface LinksParts {
   membersOf(group: GroupId): Membership | undefined;
   /** Of the map that this comes from. */
   epoch(): number;
+  /** Resolves once that map is on this node's disk. */
+  recordMap(): Promise<void>;
   /** The node of a member, whatever disk it has. */
   nodeOf(replica: ReplicaId): NodeId | undefined;
   /** Something is to be done at the end of this turn. */
@@ -257,6 +259,10 @@ export class EventualLinks implements LinkHost, Copies {
     this.clock.after(delayMs, () => {
       if (this.#parts.replica(replica.group) === replica) run();
     });
+  }
+
+  whenMapIsRecorded(run: () => void): void {
+    void this.#parts.recordMap().then(run);
   }
 
   mayAsk(): boolean {

@@ -92,6 +92,10 @@ export class PartitionLinks implements Peers {
     this.#rounds = new TombstoneRounds(this);
   }
 
+  whenMapIsRecorded(run: () => void): void {
+    this.#host.whenMapIsRecorded(run);
+  }
+
   // --- Who takes part ---
 
   /**

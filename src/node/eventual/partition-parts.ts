@@ -81,6 +81,8 @@ export interface LinkHost {
   wake(group: GroupId): void;
   /** Calls `run` after the delay, unless the replica has been closed by then. */
   whileOpen(replica: LinkedReplica, delayMs: number, run: () => void): void;
+  /** Calls `run` once the map that this node follows is on its disk. */
+  whenMapIsRecorded(run: () => void): void;
   /** Whether the node may begin, or answer, one more session. */
   mayAsk(): boolean;
   mayAnswer(): boolean;

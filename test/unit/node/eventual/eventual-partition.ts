@@ -167,6 +167,7 @@ export class PartitionNode {
       replicas: () => this.replicas.all(),
       membersOf: (group) => membershipOf(this.map, group),
       epoch: () => this.map.epoch,
+      recordMap: async () => await this.recordMap(),
       nodeOf: (replica) => this.map.members.find(({ number }) => number === memberNumberOf(replica))?.id,
       scheduleTurn: () => process.later(0, () => this.#turn()),
     });
@@ -178,6 +179,11 @@ export class PartitionNode {
       this.links.sweep();
       this.#moveOn();
     });
+  }
+
+  /** Its map outlives it as it is. */
+  async recordMap(): Promise<void> {
+    await Promise.resolve();
   }
 
   /** A later map has come. */

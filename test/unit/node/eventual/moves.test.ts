@@ -186,6 +186,37 @@ test("a replica that has let go, and is to stay after all, answers again, also a
   assert.equal(c.read("GET", "k"), "v");
 });
 
+test("a replica that has let go answers again when it is all that is left", async () => {
+  const partition = await new EventualPartition(new World(9), { nodes: 2, replicas: 1 }).start();
+  const [a, b] = partition.nodes;
+  await put(a, "SET", "k", "v");
+  partition.propose = (node, step) => {
+    if (node !== a) EventualPartition.prototype.propose.call(partition, node, step);
+  };
+  partition.place(b);
+  await partition.until(() => a.replica.state.letGoIn !== undefined, 10_000, "it has let go");
+  partition.remove(b);
+  partition.place(a);
+  await partition.until(() => a.replica.isComplete, 10_000, "it answers");
+  assert.equal(a.read("GET", "k"), "v");
+});
+
+test("a replica does not let go in a map that its node could forget", async () => {
+  const partition = await new EventualPartition(new World(9), { nodes: 2, replicas: 1 }).start();
+  const [a, b] = partition.nodes;
+  let onRecorded: (() => void) | undefined;
+  a.recordMap = async () =>
+    await new Promise((resolve) => {
+      onRecorded = resolve;
+    });
+  partition.place(b);
+  await partition.pass(3_000);
+  assert(onRecorded !== undefined);
+  assert.equal(a.replica.state.letGoIn, undefined);
+  onRecorded();
+  await isMoved(partition, "n2");
+});
+
 test("a partition gets more replicas, and fewer, by the same steps", async () => {
   const partition = await new EventualPartition(new World(10), { nodes: 5, replicas: 1 }).start();
   const [a, b, c, d, e] = partition.nodes;
