@@ -162,7 +162,10 @@ export interface RaftCore {
   transferLeadership(to: ReplicaId): void;
   /** Starts an election now, as if the time-out had passed. */
   campaign(): void;
-  /** A leader has itself elected anew, for a term after that one. Any other replica does nothing. */
+  /**
+   * A leader has itself elected anew, for a term after that one; any other replica does nothing. Not for a group that
+   * serves reads by a lease: a question that comes late makes voters forget a later leader.
+   */
   standAgain(after: Term): void;
   /**
    * Leads from now on, as the only member: for a group whose majority is lost for good. `after`: the latest term of any

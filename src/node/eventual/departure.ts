@@ -14,7 +14,7 @@
  * Paused it takes nothing, so there is an end to what has to be handed on; commands wait for that moment. From then on
  * it says of itself that it is incomplete, so that nobody counts it. That it has let go is on its disk before anybody
  * hears of it: the map may do without it at any time after, also when it has been started again meanwhile. So is the map
- * that it has let go in: any other view that it meets is a later one, in which it is needed again.
+ * that it has let go in: any other view that has this replica is a later one, in which it is needed again.
  */
 
 import type { ReplicaId } from "../../core/ids.js";
@@ -82,7 +82,8 @@ export class Departure {
     const { replica, membership, trees } = this.#links;
     const { state, self } = replica;
     if (state.letGoIn !== undefined) {
-      if (state.letGoIn !== membership.mark && nowMs >= this.#nextMs) this.#resume(nowMs + AGAIN_MS);
+      const isNeeded = state.letGoIn !== membership.mark && membership.members.includes(self);
+      if (isNeeded && nowMs >= this.#nextMs) this.#resume(nowMs + AGAIN_MS);
     } else if (replica.isPaused) {
       if (this.#isQuiet && this.#haveAll(state.vector)) this.#letGo(membership.mark);
       else if (nowMs - this.#pausedMs > PAUSE_MAX_MS) this.#resume(nowMs + AGAIN_MS);

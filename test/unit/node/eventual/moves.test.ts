@@ -6,7 +6,7 @@ import { keyspaceOf } from "../../../../src/core/ids.js";
 import { countedIn } from "../../../../src/node/cluster/moved-partitions.js";
 import { EventualPartition, type PartitionNode } from "./eventual-partition.js";
 import { runLives } from "./partition-life.js";
-import { GROUP } from "./partition-map.js";
+import { GROUP, leaving } from "./partition-map.js";
 
 async function put(node: PartitionNode, ...words: readonly string[]): Promise<void> {
   let isWritten = false;
@@ -21,8 +21,8 @@ const FOUR = { nodes: 4, replicas: 3 };
 /** The nodes whose replicas count, and those that have not gone yet. */
 function stateOf({ map }: EventualPartition): string {
   const [keyspace] = map.keyspaces;
-  const { leaving = [], left = [] } = keyspace.moved?.[0] ?? {};
-  return `${countedIn(keyspace, 0).join(" ")} | ${[...leaving, ...left].join(" ")}`;
+  const { leaving: going = [], left = [] } = keyspace.moved?.[0] ?? {};
+  return `${countedIn(keyspace, 0).join(" ")} | ${[...going, ...left].join(" ")}`;
 }
 
 async function isMoved(partition: EventualPartition, nodes: string): Promise<void> {
@@ -199,6 +199,24 @@ test("a replica that has let go answers again when it is all that is left", asyn
   partition.place(a);
   await partition.until(() => a.replica.isComplete, 10_000, "it answers");
   assert.equal(a.read("GET", "k"), "v");
+});
+
+test("a replica that has left stays silent until it is deleted, also when its node was started again", async () => {
+  const partition = await new EventualPartition(new World(9), { nodes: 2, replicas: 1 }).start();
+  const [a, b] = partition.nodes;
+  partition.place(b);
+  await partition.until(() => a.replica.state.letGoIn !== undefined, 10_000, "it has let go");
+  const recorded = a.map;
+  partition.crash(a);
+  partition.propose(a, leaving(a.id));
+  await partition.pass(1_000);
+  // Its own map is from before that, and the next one comes before anything else.
+  a.map = recorded;
+  await a.start();
+  await a.learn(partition.map);
+  a.links.sweep();
+  await partition.pass(20);
+  assert.notEqual(a.replica.state.letGoIn, undefined);
 });
 
 test("a replica does not let go in a map that its node could forget", async () => {
