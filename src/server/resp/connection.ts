@@ -137,7 +137,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
     if (spec === undefined || spec.internal) this.#refuse(args);
     else {
-      session.lastCommand = spec;
+      session.onCommand(spec);
       const denied =
         this.#host.access.refusal(session.principal, spec, args, session.context) ??
         refusalInSubscribedMode(session, this.#host.access, spec, args);

@@ -1,7 +1,7 @@
 /** What a connection carries from command to command, as far as commands read and change it. */
 import type { Principal } from "../../access/access-control.js";
 import type { CommandSpec } from "../../commands/types.js";
-import { keyspaceId } from "../../core/ids.js";
+import { type KeyspaceId, keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { BlockedCommand } from "./blocked-command.js";
 import type { Protocol } from "./resp-writer.js";
@@ -36,6 +36,8 @@ export class Session {
   /** The connection ends when all that was asked before is answered. */
   closing = false;
   readonly context: RequestContext = freshContext();
+  /** By keyspace, the levels that it has written at. */
+  readonly written = new Map<KeyspaceId, Set<RequestContext["writeLevel"]>>();
 
   constructor(id: number, remoteAddress: string, localAddress: string, nowMs: number) {
     this.id = id;
@@ -45,9 +47,19 @@ export class Session {
     this.lastActiveMs = nowMs;
   }
 
+  onCommand(spec: CommandSpec): void {
+    this.lastCommand = spec;
+    if (spec.access !== "write" && spec.group !== "scripting") return;
+    const { keyspace, writeLevel } = this.context;
+    const levels = this.written.get(keyspace);
+    if (levels === undefined) this.written.set(keyspace, new Set([writeLevel]));
+    else levels.add(writeLevel);
+  }
+
   /** As a new connection, but for its id and its library's name. */
   reset(): void {
     Object.assign(this.context, freshContext());
+    this.written.clear();
     this.principal = undefined;
     this.name = "";
     this.protocol = 2;

@@ -30,13 +30,25 @@ const role: LocalHandler = (services) => {
 const wait: LocalHandler = (services, client, args) => {
   integerArg(args, 1);
   timeoutArg(args, 2);
-  const { keyspace, writeLevel } = client.session.context;
+  const { context, written } = client.session;
+  if (written.size === 0) return certainCopies(services, context.keyspace, context.writeLevel);
+  const counts = [...written].flatMap(([keyspace, levels]) =>
+    Array.from(levels, (level) => certainCopies(services, keyspace, level)),
+  );
+  return Math.min(...counts);
+};
+
+function certainCopies(
+  services: LocalServices,
+  keyspace: KeyspaceId,
+  writeLevel: RequestContext["writeLevel"],
+): number {
   const consistency = services.database.keyspaceById(keyspace)?.consistency ?? "strong";
   const level = writeLevel === "default" ? DEFAULT_LEVELS[consistency].write : writeLevel;
   const replicas = fewestReplicas(services, keyspace);
   if (level === "all") return replicas - 1;
   return consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);
-};
+}
 
 /** Of any partition of the keyspace; 1 when there are none. */
 function fewestReplicas({ database }: LocalServices, selected: KeyspaceId): number {

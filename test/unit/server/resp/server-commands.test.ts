@@ -206,3 +206,15 @@ test("WAIT says how many other replicas certainly have the connection's writes",
   await ask("CONSISTENCY WRITE quorum");
   assert.equal(await ask("WAIT 1 0"), 1);
 });
+
+for (const write of ["SET k v", "EVAL return 0", "BLPOP k 0.01"]) {
+  test(`WAIT goes by the level that ${write} was sent at`, async () => {
+    const database = new MemoryDatabase({ clock: systemClock() });
+    const { ask } = await connect(await startServer(database));
+    database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+    await ask(write);
+    await ask("CONSISTENCY WRITE all");
+    await ask(write);
+    assert.equal(await ask("WAIT 2 0"), 1);
+  });
+}
