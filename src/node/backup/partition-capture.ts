@@ -71,7 +71,10 @@ export class PartitionCapture {
     view.before = images;
     this.#releasePages = view.pages.keep();
     this.#pages = {
-      read: (page) => this.#patched.get(page) ?? view.pages.find(page) ?? throwLost("a keyspace was emptied"),
+      read: (page) =>
+        this.#patched.get(page) ??
+        view.pages.find(page) ??
+        throwLost("a partition has moved, or was emptied: start it again"),
     };
     this.ready = store
       .snapshot()

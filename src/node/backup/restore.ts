@@ -18,12 +18,14 @@ import type { Args } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
+import { majorityOf } from "../../eventual/membership.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
 import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
+import { disksReplaced } from "../cluster/members.js";
 import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/restore-map.js";
 import { isPublic } from "../cluster/split-map.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
@@ -80,6 +82,7 @@ export class Restore {
   readonly #host: RestoreHost;
   readonly #onOver: () => void;
   #filled: readonly Filled[] = [];
+  #disksReplaced = 0;
   #gatheredBytes = 0;
   readonly #underWay = new Set<Promise<void>>();
   #underWayBytes = 0;
@@ -111,6 +114,7 @@ export class Restore {
       const found = restoredBy(map(), this.id);
       return found.length === keyspaces.length ? found : undefined;
     }, "this node does not follow the cluster map");
+    this.#disksReplaced = disksReplaced(map());
     this.#filled = keyspaces.map(({ name, revision }) => {
       const keyspace = made.find(({ restoring }) => restoring?.name === name);
       if (keyspace === undefined) throw new MinikeyError("INTERNAL", `the keyspace '${name}' was not made`);
@@ -143,7 +147,7 @@ export class Restore {
     await this.#sendAll(true);
     await this.#drain();
     await this.#requireEmpty(this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? ""));
-    await changeMap((now) => withRestored(now, this.id));
+    await changeMap((now) => withRestored(this.#requireKept(now), this.id));
     this.#isOver = true;
     this.#onOver();
     const isShown = ({ keyspace }: Filled) =>
@@ -280,6 +284,15 @@ export class Restore {
           `restore it beside as --keyspace ${name}=NEWNAME, or empty it first`,
       );
     }
+  }
+
+  /** A strong partition stops when it has lost its majority. An eventual one goes on with what is left. */
+  #requireKept(map: ClusterMap): ClusterMap {
+    const lost = disksReplaced(map) - this.#disksReplaced;
+    const mayLack = ({ consistency, placement }: Keyspace) =>
+      consistency === "eventual" && placement.some((nodes) => lost >= majorityOf(nodes.length));
+    if (!this.#filled.some(({ keyspace }) => mayLack(keyspace))) return map;
+    throw new MinikeyError("CONFLICT", "nodes have lost their data during the restore: start it again");
   }
 
   /** Until its partitions have taken over from the empty ones. */

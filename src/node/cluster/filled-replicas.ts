@@ -7,7 +7,6 @@ import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.
 import type { ClusterMap, Keyspace } from "./cluster-map.js";
 import { memberNamed } from "./members.js";
 import { holdersIn } from "./moved-partitions.js";
-import { isPublic } from "./split-map.js";
 
 /** A part of a report. Left out by version 0.1.0, whose replicas are taken to have their data. */
 export interface FillNews {
@@ -21,10 +20,13 @@ export interface OwnReplicas {
   get(group: GroupId): { readonly state: { readonly isComplete: boolean } } | undefined;
 }
 
+/** Its keys are in the other half of a split, too. */
+const isCopy = ({ hidden }: Keyspace): boolean => hidden === "filling" || hidden === "replaced";
+
 export function fillNews(map: ClusterMap, self: NodeId, replicas: OwnReplicas): FillNews {
   const unfilled: GroupId[] = [];
   for (const keyspace of map.keyspaces) {
-    if (keyspace.consistency !== "eventual" || !isPublic(keyspace)) continue;
+    if (keyspace.consistency !== "eventual" || isCopy(keyspace)) continue;
     for (let i = 0; i < keyspace.partitions; i += 1) {
       const group = groupOf(keyspace.id, partitionId(i));
       if (replicas.get(group)?.state.isComplete !== true && holdersIn(keyspace, i).includes(self))
@@ -41,9 +43,9 @@ export class FilledReplicas {
     this.#told.set(from, news);
   }
 
-  /** A keyspace that clients do not see is a copy, and is not asked about: it may not be whole without the node in question. */
+  /** A copy is not asked about: it may not be whole without the node in question. */
   has(map: ClusterMap, keyspace: Keyspace, partition: number, node: NodeId): boolean {
-    if (!isPublic(keyspace)) return true;
+    if (isCopy(keyspace)) return true;
     const told = this.#told.get(node);
     if (told?.unfilled === undefined) return told !== undefined;
     const isOfThisDisk = told.incarnation === memberNamed(map, node)?.incarnation;

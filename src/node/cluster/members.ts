@@ -201,6 +201,10 @@ export function hasLostDisks({ members, removed = [] }: ClusterMap): boolean {
   return removed.length > 0 || members.some(({ incarnation }) => incarnation > 1);
 }
 
+/** How often members have come back with another disk. */
+export const disksReplaced = ({ members, removed = [] }: ClusterMap): number =>
+  [...members, ...removed].reduce((sum, { incarnation }) => sum + incarnation - 1, 0);
+
 /** Whether a member of that name has left, and no other has it now, as far as the map knows. */
 export function isRemoved(map: ClusterMap, id: NodeId): boolean {
   return map.removed?.some((one) => one.id === id) === true && memberNamed(map, id) === undefined;

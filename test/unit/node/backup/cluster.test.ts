@@ -1,10 +1,11 @@
 /** Backups and restores on whole simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
 import type { BackupManifest } from "../../../../src/codec/backup-file.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
+import { memberNamed } from "../../../../src/node/cluster/members.js";
 import type { BackupControl } from "../../../../src/node/protocol/backup-control.js";
 import { BACKUPS } from "../../../../src/node/replication/log-versions.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
@@ -118,4 +119,46 @@ test("no backup is taken while only a replica that is being filled can be reache
   cluster.crash(second);
   const refusal = await outcomeOf(cluster, "it is refused", backupsOf(cluster).take("shared"));
   assert.match(String(refusal), /no complete replica of partition \d of 'shared' can be reached/);
+});
+
+/** All keys of an eventual keyspace with so many replicas are sent, and the restore is not finished. */
+async function restoringEventual(replicas: number) {
+  const { manifest, pieces } = await backupOf(await withEventualKeys());
+  const cluster = await startedCluster({ nodes: 5, replicas: 5, partitions: 1, storage: "model" });
+  const begin = async () => {
+    const keyspaces = manifest.keyspaces.map((keyspace) => ({ ...keyspace, replicas }));
+    const begun = await backupsOf(cluster).restore(keyspaces);
+    for (const { keyspace, records } of pieces) await begun.put(keyspace, records);
+    return begun;
+  };
+  const begun = begin();
+  await outcomeOf(cluster, "all is sent", begun);
+  await pass(cluster, 1_000);
+  const [first] = cluster.nodes;
+  const map = () => first.node?.clusterMap ?? assert.fail();
+  const { placement } =
+    map().keyspaces.find(({ consistency }) => consistency === "eventual") ?? assert.fail();
+  const holders = placement.find((nodes) => !nodes.includes(first.id)) ?? assert.fail();
+  const empty = async (sim: SimNode) => {
+    cluster.crash(sim);
+    cluster.wipe(sim);
+    cluster.startSoon(sim);
+    await until(cluster, "it is back", () => memberNamed(map(), sim.id)?.incarnation === 2);
+    await pass(cluster, 8_000);
+  };
+  return { cluster, writing: await begun, holders: holders.map((id) => cluster.nodeNamed(id)), empty };
+}
+
+test("a restore fails when the only copy of some of its eventual keys is lost meanwhile", async () => {
+  const { cluster, writing, holders, empty } = await restoringEventual(1);
+  await empty(holders[0]);
+  assert.match(String(await outcomeOf(cluster, "it fails", writing.finish())), /have lost their data/);
+});
+
+test("no node is removed that has the only copy of what is being restored", async () => {
+  const { cluster, holders, empty } = await restoringEventual(2);
+  cluster.crash(holders[0]);
+  await empty(holders[1]);
+  const removing = cluster.nodes[0].node?.members.remove(holders[0].id, true);
+  assert.match(String(await outcomeOf(cluster, "it is refused", removing)), /cannot go on without/);
 });
