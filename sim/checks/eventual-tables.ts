@@ -7,7 +7,7 @@ import type { Bytes, Key } from "../../src/core/bytes.js";
 import { exists } from "../../src/eventual/counter.js";
 import { Fingerprint, Fingerprints } from "../../src/eventual/fingerprints.js";
 import { expiresAtOf, isTombstone, isValue, readEventual } from "../../src/eventual/record.js";
-import { expiryKey } from "../../src/node/partition/record.js";
+import { expiryKey } from "../../src/node/partition/expiry-table.js";
 import type { Tables } from "../disk/durable.js";
 import type { EventualStanding } from "./eventual-codec.js";
 

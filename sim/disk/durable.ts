@@ -392,9 +392,14 @@ export class SimStore implements GroupStore {
     return this.#tables[table].size;
   }
 
+  isEmpty(table: TableName): boolean {
+    return this.count(table) === 0;
+  }
+
   *range(table: TableName, options: RangeOptions = {}): IterableIterator<[Key, StoredValue]> {
-    const { start = "", prefix = "", exclusive = false } = options;
+    const { start = "", prefix = "", exclusive = false, end } = options;
     for (const key of this.#keysInOrder(table)) {
+      if (end !== undefined && key >= end) return;
       if (!key.startsWith(prefix) || key < start || (exclusive && key === start)) continue;
       const value = this.get(table, key);
       if (value !== undefined) yield [key, value];

@@ -133,9 +133,8 @@ const EXPIRY: readonly Mutant[] = [
     name: "expiry-left-behind",
     mistake: "A key that is written anew keeps its old time in the table of what expires.",
     file: "src/node/partition/store-view.ts",
-    text: `    this.#dropExpiry(key);
-    this.writtenBytes`,
-    replacement: "    this.writtenBytes",
+    text: 'if (formerMs !== 0) this.#store.delete("expiry", expiryKey(formerMs, key));',
+    replacement: 'if (dueMs === 0) this.#store.delete("expiry", expiryKey(formerMs, key));',
     attack: ANY,
   },
   {

@@ -72,6 +72,8 @@ export interface EngineSizes {
 export interface RangeOptions {
   /** First key, inclusive. Default: the smallest. */
   readonly start?: Key;
+  /** Only keys before this one. */
+  readonly end?: Key;
   /** Only keys with this prefix. */
   readonly prefix?: Key;
   /** Start after `start` rather than at it. */
@@ -104,6 +106,8 @@ export interface GroupStore {
   clear(table: TableName): void;
   /** Entries in a table. */
   count(table: TableName): number;
+  /** Cheaper than to count: that may have to look up what was written. */
+  isEmpty(table: TableName): boolean;
   /** In key order. The store must not be written to between two steps. Touches only what it yields. */
   range(table: TableName, options?: RangeOptions): IterableIterator<[Key, StoredValue]>;
   /** Asked at the start of each checkpoint and snapshot for the state that the writes so far belong to. */

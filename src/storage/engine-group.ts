@@ -24,6 +24,7 @@ export interface EngineTable {
   delete(key: Key): void;
   clear(): void;
   count(): number;
+  isEmpty(): boolean;
   range(options: RangeOptions | undefined): IterableIterator<[Key, StoredValue]>;
 }
 
@@ -98,6 +99,10 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
 
   count(table: TableName): number {
     return this.tables[tableNumber(table)].count();
+  }
+
+  isEmpty(table: TableName): boolean {
+    return this.tables[tableNumber(table)].isEmpty();
   }
 
   range(table: TableName, options?: RangeOptions): IterableIterator<[Key, StoredValue]> {

@@ -17,10 +17,13 @@ function afterPrefix(prefix: Key): Key | undefined {
   return prefix.slice(0, length - 1) + String.fromCharCode(prefix.charCodeAt(length - 1) + 1);
 }
 
+const earlierEnd = (a: Key | undefined, b: Key | undefined): Key | undefined =>
+  a === undefined || (b !== undefined && b < a) ? b : a;
+
 export function rangeBounds(options: RangeOptions | undefined): RangeBounds {
   const start = options?.start ?? "";
   const prefix = options?.prefix ?? "";
-  const end = afterPrefix(prefix);
+  const end = earlierEnd(afterPrefix(prefix), options?.end);
   if (start < prefix) return { start: prefix, exclusive: false, end };
   return { start, exclusive: options?.exclusive ?? false, end };
 }

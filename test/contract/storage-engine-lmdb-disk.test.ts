@@ -367,6 +367,25 @@ describe("storage engine on LMDB: how it works", () => {
     assert.ok(table.visits - before <= 42, `${table.visits - before} keys for 21`);
   });
 
+  it("passes what was deleted at a table's front once, and what lies behind a range's end never", async (t) => {
+    const engine = await openEngine(t, makeTempDir(t));
+    const store = (await openGroup(engine)) as LmdbGroupStore;
+    const keyOf = (i: number) => `${i}`.padStart(4, "0");
+    for (let i = 0; i < 2000; i += 1) store.put("data", keyOf(i), storedValue("v"));
+    await engine.checkpoint();
+    for (let i = 1000; i < 2000; i += 1) store.delete("data", keyOf(i));
+    const before = (end: number) => Array.from(store.range("data", { end: keyOf(end) }), ([key]) => key);
+    for (let i = 0; i < 1000; i += 1) {
+      assert.deepEqual(before(i + 1), [keyOf(i)]);
+      store.delete("data", keyOf(i));
+      assert.deepEqual(before(i + 1), []);
+    }
+    const [{ visits }] = store.tables;
+    assert.ok(visits <= 3000, `${visits} keys for 1,000`);
+    store.put("data", keyOf(7), storedValue("again"));
+    assert.deepEqual(before(2000), [keyOf(7)]);
+  });
+
   it("opens groups without reading their tables", async (t) => {
     const path = makeTempDir(t);
     const engine = await openEngine(t, path);

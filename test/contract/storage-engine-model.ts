@@ -64,7 +64,10 @@ const values = fc.oneof(
 );
 
 const inTable = { group: fc.nat(1), table: fc.constantFrom(...TABLE_NAMES) };
-const ranges = fc.record({ start: keys, prefix: keys, exclusive: fc.boolean() }, { requiredKeys: [] });
+const ranges = fc.record(
+  { start: keys, end: keys, prefix: keys, exclusive: fc.boolean() },
+  { requiredKeys: [] },
+);
 
 const calls: fc.Arbitrary<Call> = fc.oneof(
   { weight: 30, arbitrary: fc.record({ do: fc.constant("put"), ...inTable, key: keys, value: values }) },
@@ -206,6 +209,7 @@ class Subject {
     const store = this.#stores[call.group];
     const table = this.#models[call.group].tables[call.table];
     if (call.do === "count") {
+      assert.equal(store.isEmpty(call.table), table.entries.size === 0);
       assert.equal(store.count(call.table), table.entries.size);
     } else if (call.do === "range") {
       const found = [...store.range(call.table, call.options)].map(([key, value]) => [key, valueText(value)]);

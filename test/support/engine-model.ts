@@ -50,9 +50,10 @@ export class ModelTable {
     this.entries = new Map(entries);
   }
 
-  range({ start = "", prefix = "", exclusive = false }: RangeOptions = {}): [Key, string][] {
+  range({ start = "", prefix = "", exclusive = false, end }: RangeOptions = {}): [Key, string][] {
     return [...this.entries]
       .filter(([key]) => key.startsWith(prefix) && (key > start || (key === start && !exclusive)))
+      .filter(([key]) => end === undefined || key < end)
       .sort(([a], [b]) => (a < b ? -1 : 1));
   }
 }

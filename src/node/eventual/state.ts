@@ -51,7 +51,7 @@ import {
   PREFETCH_KEYS_MAX,
   type StoredValue,
 } from "../../ports/storage-engine.js";
-import { dueTime, expiryKey, keyOfExpiry } from "../partition/record.js";
+import { dueKeys, expiryKey } from "../partition/expiry-table.js";
 import { Hints } from "./hints.js";
 import { decodeInheritance } from "./inheritance.js";
 
@@ -305,14 +305,7 @@ export class EventualState {
 
   /** Values whose time has come long enough before `nowMs` go, at most so many; what is left counts as tombstones. */
   expire(nowMs: number, countMax: number): void {
-    if (this.#store.count("expiry") === 0) return;
-    const end = dueTime(Math.max(nowMs - DROPPED_AFTER_MS, 0) + 1);
-    const due: Key[] = [];
-    for (const [indexKey] of this.#store.range("expiry")) {
-      if (indexKey >= end || due.length === countMax) break;
-      due.push(keyOfExpiry(indexKey));
-    }
-    for (const key of due) {
+    for (const key of dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax)) {
       const here = this.#store.get("data", key);
       assert(here !== undefined, "the expiry table leads to a record");
       this.#write(key, here, expired(readEventual(here)));

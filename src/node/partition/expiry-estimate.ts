@@ -6,7 +6,7 @@
  */
 import type { Key } from "../../core/bytes.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
-import { dueTime, dueTimeOf } from "./record.js";
+import { dueTime, dueTimeOf } from "./expiry-table.js";
 
 /** Read at each moment. */
 const SAMPLE = 16;

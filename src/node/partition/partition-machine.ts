@@ -254,7 +254,7 @@ export class PartitionMachine {
 
   /** True when the command names a key whose time has come, but which is still there. */
   hasOverdue(spec: CommandSpec, args: Args, nowMs: number): boolean {
-    return this.#store.count("expiry") > 0 && this.overdueKeys(spec, args, nowMs).length > 0;
+    return !this.#store.isEmpty("expiry") && this.overdueKeys(spec, args, nowMs).length > 0;
   }
 
   /** The arguments that name such keys. */

@@ -12,7 +12,7 @@
  * A collection's value are the roots of its trees (collections/record.ts).
  */
 import type { Entry } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, copyInto, type Key, readU48 } from "../../core/bytes.js";
+import { type Bytes, copyInto, readU48 } from "../../core/bytes.js";
 import { typeNumber, VALUE_TYPES, type ValueType } from "../../core/value-types.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 
@@ -64,34 +64,7 @@ export function writeRecord(
   copyInto(target, at + headBytes(expiresAtMs), bytes, start, end);
 }
 
-const DUE_BYTES = 8;
-
 /** An expiry that can be kept and sorted: 0 for never, else from 1 ms after 1970 to the year 287,396. */
 export function clampExpiry(expiresAtMs: number): number {
   return expiresAtMs === 0 ? 0 : Math.min(Math.max(expiresAtMs, 1), Number.MAX_SAFE_INTEGER);
-}
-
-/** A key of the `expiry` table: the due time, big-endian so that it sorts, then the key. */
-export function expiryKey(expiresAtMs: number, key: Key): Key {
-  return dueTime(expiresAtMs) + key;
-}
-
-/** What every key of the `expiry` table that is due at `nowMs` is smaller than. */
-export function dueTime(nowMs: number): Key {
-  const due = allocOwnBytes(DUE_BYTES);
-  due.writeUInt32BE(Math.floor(nowMs / 2 ** 32), 0);
-  due.writeUInt32BE(nowMs % 2 ** 32, 4);
-  return due.latin1Slice();
-}
-
-/** When the key of a line of the `expiry` table is due. */
-export function dueTimeOf(indexKey: Key): number {
-  let dueMs = 0;
-  for (let i = 0; i < DUE_BYTES; i += 1) dueMs = dueMs * 256 + indexKey.charCodeAt(i);
-  return dueMs;
-}
-
-/** The key that a line of the `expiry` table is about. */
-export function keyOfExpiry(indexKey: Key): Key {
-  return indexKey.slice(DUE_BYTES);
 }

@@ -16,16 +16,8 @@ import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.j
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
-import {
-  clampExpiry,
-  dueTime,
-  expiryKey,
-  keyOfExpiry,
-  readExpiry,
-  readRecord,
-  recordBytes,
-  writeRecord,
-} from "./record.js";
+import { dueKeys, expiryKey } from "./expiry-table.js";
+import { clampExpiry, readExpiry, readRecord, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -131,15 +123,12 @@ export class StoreView implements KeyValueView {
 
   /** True when the key is there but its time has come: it must be purged before anyone is told that it is gone. */
   isOverdue(key: Key): boolean {
-    if (this.#store.count("expiry") === 0) return false;
-    const stored = this.#store.get("data", key);
-    if (stored === undefined) return false;
-    const expiresAtMs = readExpiry(stored);
+    const expiresAtMs = this.#expiryOf(key);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }
 
   has(key: Key): boolean {
-    if (this.#store.count("expiry") === 0) return this.#store.has("data", key);
+    if (this.#store.isEmpty("expiry")) return this.#store.has("data", key);
     return this.get(key) !== undefined;
   }
 
@@ -204,11 +193,10 @@ export class StoreView implements KeyValueView {
     version: number,
   ): void {
     this.before?.keep(key, this);
-    this.#dropExpiry(key);
+    this.#moveExpiry(key, dueMs);
     this.writtenBytes += end - start;
     const room = this.#store.reserve("data", key, recordBytes(end - start, dueMs));
     writeRecord(room.bytes, room.start, type, version, dueMs, bytes, start, end);
-    if (dueMs !== 0) this.#store.put("expiry", expiryKey(dueMs, key), NO_VALUE);
   }
 
   // --- Copies of another partition's keys: no writes of this one, which has yet to open ---
@@ -234,7 +222,7 @@ export class StoreView implements KeyValueView {
   dropCopy(key: Key): void {
     this.#releasePages(key);
     this.before?.keep(key, this);
-    this.#dropExpiry(key);
+    this.#moveExpiry(key, 0);
     this.#store.delete("data", key);
   }
 
@@ -261,7 +249,7 @@ export class StoreView implements KeyValueView {
 
   #remove(key: Key): void {
     this.before?.keep(key, this);
-    this.#dropExpiry(key);
+    this.#moveExpiry(key, 0);
     this.#store.delete("data", key);
     this.#revision += 1;
     this.#deletedAt[deleteSetOf(key)] = this.#revision;
@@ -272,14 +260,7 @@ export class StoreView implements KeyValueView {
 
   /** Up to `countMax` keys whose time has come by `timeMs`, the first due first. */
   dueKeys(timeMs: number, countMax: number): Key[] {
-    const due: Key[] = [];
-    if (this.#store.count("expiry") === 0) return due;
-    const end = dueTime(timeMs + 1);
-    for (const [indexKey] of this.#store.range("expiry")) {
-      if (indexKey >= end || due.length === countMax) break;
-      due.push(keyOfExpiry(indexKey));
-    }
-    return due;
+    return dueKeys(this.#store, timeMs, countMax);
   }
 
   /** Removes a key whose time has come; false when it is not (or no longer) due. */
@@ -320,15 +301,19 @@ export class StoreView implements KeyValueView {
     this.#deletedLast = this.#revision;
   }
 
-  /** The key's record is about to be replaced or removed. */
-  #dropExpiry(key: Key): void {
-    if (this.#store.count("expiry") === 0) return;
-    const stored = this.#store.get("data", key);
-    if (stored === undefined) return;
-    const expiresAtMs = readExpiry(stored);
-    if (expiresAtMs === 0) return;
-    this.#store.delete("expiry", expiryKey(expiresAtMs, key));
-    if (expiresAtMs <= this.nowMs) this.events?.noteExpired(key);
+  /** Of what is stored; 0 for never, and for nothing. */
+  #expiryOf(key: Key): number {
+    const stored = this.#store.isEmpty("expiry") ? undefined : this.#store.peek("data", key);
+    return stored === undefined ? 0 : readExpiry(stored);
+  }
+
+  /** The key's record is about to be replaced by one that is due then, or to be removed. */
+  #moveExpiry(key: Key, dueMs: number): void {
+    const formerMs = this.#expiryOf(key);
+    if (formerMs !== 0 && formerMs <= this.nowMs) this.events?.noteExpired(key);
+    if (formerMs === dueMs) return;
+    if (formerMs !== 0) this.#store.delete("expiry", expiryKey(formerMs, key));
+    if (dueMs !== 0) this.#store.put("expiry", expiryKey(dueMs, key), NO_VALUE);
   }
 }
 

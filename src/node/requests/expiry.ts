@@ -25,7 +25,7 @@ export class Expiry {
     for (const group of this.#groups.all()) {
       // In a partition that is closed by a split nothing can be removed.
       if (!group.isLeader || group.machine.transactions.isClosed) continue;
-      if (group.store.count("expiry") > 0 && !this.#busy.has(group)) this.#purgeDue(group);
+      if (!this.#busy.has(group)) this.#purgeDue(group);
     }
   }
 

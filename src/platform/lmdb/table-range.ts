@@ -21,13 +21,16 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
   readonly #cursors: readonly SortedKeysCursor[];
   readonly #end: Key | undefined;
   #treeCursor: TreeCursor | undefined;
+  #onFirst: ((key: Key) => void) | undefined;
   #done = false;
 
+  /** `onFirst` is told the first key; where there is none, the end, if the range has one. */
   constructor(
     table: RangedTable,
     overlays: readonly Overlay[],
     treeCursor: TreeCursor | undefined,
     bounds: RangeBounds,
+    onFirst?: (key: Key) => void,
   ) {
     this.#table = table;
     this.#writesAtStart = table.writes;
@@ -35,6 +38,7 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
     this.#cursors = overlays.map((overlay) => overlay.keysFrom(bounds.start, bounds.exclusive));
     this.#treeCursor = treeCursor;
     this.#end = bounds.end;
+    this.#onFirst = onFirst;
   }
 
   [Symbol.iterator](): this {
@@ -47,8 +51,12 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
       const key = this.#smallestKey();
       if (key === undefined || (this.#end !== undefined && key >= this.#end)) break;
       const value = this.#take(key);
-      if (value !== TOMBSTONE) return { done: false, value: [key, value] };
+      if (value === TOMBSTONE) continue;
+      this.#onFirst?.(key);
+      this.#onFirst = undefined;
+      return { done: false, value: [key, value] };
     }
+    if (!this.#done && this.#end !== undefined) this.#onFirst?.(this.#end);
     return this.return();
   }
 

@@ -55,6 +55,11 @@ export class LmdbTable {
   readonly #belowActive = { has: (key: Key): boolean => this.#hasBelow(key) };
   readonly #belowFrozen = { has: (key: Key): boolean => this.#hasInTree(key) };
   #writes = 0;
+  /**
+   * No key is smaller. A table that is taken from at its front, as that of expiries, has tombstones there until the next
+   * checkpoint: ranges pass them once.
+   */
+  #floor: Key = "";
   /** Keys looked at by ranges so far: for tests, which prove that a range reads little. */
   visits = 0;
 
@@ -128,6 +133,7 @@ export class LmdbTable {
 
   reserve(key: Key, sizeBytes: number): StoredValue {
     this.#writes += 1;
+    if (this.#floor !== "" && key < this.#floor) this.#floor = key;
     const room = this.#active.replace(key, sizeBytes);
     if (room !== undefined) return room;
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
@@ -152,6 +158,10 @@ export class LmdbTable {
     return this.#active.count(this.#countBelow(), this.#belowActive);
   }
 
+  isEmpty(): boolean {
+    return !this.#active.hasValues && this.count() === 0;
+  }
+
   /** Of the tree alone: to count the overlays, or to go through them, takes time. */
   outline(): TableOutline {
     const overlays = [this.#active, this.#frozen].filter((overlay) => overlay?.isEmpty === false);
@@ -167,11 +177,17 @@ export class LmdbTable {
   range(options: RangeOptions | undefined): TableRange {
     const overlays: Overlay[] = [this.#active];
     if (!this.#active.cleared && this.#frozen !== undefined) overlays.push(this.#frozen);
-    const bounds = rangeBounds(options);
+    const asked = rangeBounds(options);
+    const isFromFront = asked.start < this.#floor || asked.start === "";
+    const bounds = isFromFront ? { ...asked, start: this.#floor, exclusive: false } : asked;
     const showsTree = this.#treeCount > 0 && overlays.every((overlay) => !overlay.cleared);
     const cursor = showsTree ? this.#reader.cursor(this.#tree, bounds) : undefined;
-    return new TableRange(this, overlays, cursor, bounds);
+    return new TableRange(this, overlays, cursor, bounds, isFromFront ? this.#raiseFloor : undefined);
   }
+
+  readonly #raiseFloor = (key: Key): void => {
+    if (key > this.#floor) this.#floor = key;
+  };
 
   /** Sets the writes so far aside, to be saved. Returns about how many pages of the tree they change. */
   freeze(): number {
@@ -207,6 +223,7 @@ export class LmdbTable {
     this.#active = new Overlay(this.#parts);
     this.#forgetProbe();
     this.#writes += 1;
+    this.#floor = "";
     this.#cache.onTreeChanged(undefined);
     this.#moveTo(state);
   }

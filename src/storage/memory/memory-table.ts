@@ -95,6 +95,10 @@ export class MemoryTable implements EngineTable {
     return this.trie.count;
   }
 
+  isEmpty(): boolean {
+    return this.trie.count === 0;
+  }
+
   range(options: RangeOptions | undefined): MemoryRange {
     return new MemoryRange(this.#memory, this, options);
   }

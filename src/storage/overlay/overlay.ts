@@ -102,6 +102,11 @@ export class Overlay {
     return this.#size === 0 && !this.#cleared;
   }
 
+  /** Some key's newest value is no tombstone. */
+  get hasValues(): boolean {
+    return this.#live > 0;
+  }
+
   /** Memory taken. */
   get sizeBytes(): number {
     return this.#records.sizeBytes + this.#places.byteLength;

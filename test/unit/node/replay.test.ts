@@ -10,8 +10,9 @@ import type { SimStore, StoredGroup } from "../../../sim/disk/durable.js";
 import type { Entry } from "../../../src/codec/raft-types.js";
 import { type Key, latin1ToBytes } from "../../../src/core/bytes.js";
 import { groupId, logIndex, replicaId, term } from "../../../src/core/ids.js";
+import { expiryKey } from "../../../src/node/partition/expiry-table.js";
 import type { PartitionMachine } from "../../../src/node/partition/partition-machine.js";
-import { expiryKey, readRecord } from "../../../src/node/partition/record.js";
+import { readRecord } from "../../../src/node/partition/record.js";
 import {
   batchOf,
   commandEntry,

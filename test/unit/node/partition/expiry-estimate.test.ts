@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Key } from "../../../../src/core/bytes.js";
 import { averageTimeToLive } from "../../../../src/node/partition/expiry-estimate.js";
-import { expiryKey } from "../../../../src/node/partition/record.js";
+import { expiryKey } from "../../../../src/node/partition/expiry-table.js";
 import type { GroupStore, StoredValue } from "../../../../src/ports/storage-engine.js";
 
 const NOW_MS = 1_800_000_000_000;

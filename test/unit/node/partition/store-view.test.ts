@@ -3,15 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { allocBytes, type Key, latin1ToBytes } from "../../../../src/core/bytes.js";
-import {
-  dueTime,
-  expiryKey,
-  keyOfExpiry,
-  readExpiry,
-  readRecord,
-  recordBytes,
-  writeRecord,
-} from "../../../../src/node/partition/record.js";
+import { dueTime, expiryKey, keyOfExpiry } from "../../../../src/node/partition/expiry-table.js";
+import { readExpiry, readRecord, recordBytes, writeRecord } from "../../../../src/node/partition/record.js";
 import { StoreView } from "../../../../src/node/partition/store-view.js";
 import { newStore } from "./partition-fixture.js";
 
