@@ -156,7 +156,7 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
     random: systemRandom(),
     logger: silentLogger,
     limits: LINK_LIMITS,
-    recordMap: async () => await Promise.resolve(),
+    whenMapIsRecorded: (run) => run(),
     transport: {
       start: async () => await Promise.resolve(),
       stop: async () => await Promise.resolve(),

@@ -176,7 +176,7 @@ export class MinikeyNode implements Database {
       map: () => this.#reconciler.map,
       nodeOf: (replica) => this.#reconciler.nodeOfMember(memberNumberOf(replica)),
       router: this.#router,
-      recordMap: async () => await this.#groups.get(META_GROUP)?.recordCommitted(),
+      whenMapIsRecorded: (run) => this.#groups.get(META_GROUP)?.whenCommitIsRecorded(run),
       storageLag: () => this.#checkpoints.lag,
       scheduleTurn: () => this.#scheduleTurn(),
     });

@@ -51,8 +51,8 @@ export interface EventualNodeParts
   storageLag(): StorageLag;
   /** Something is to be done at the end of this turn. */
   scheduleTurn(): void;
-  /** Resolves once the map that this node follows is on its disk. */
-  recordMap(): Promise<void>;
+  /** Calls `run` once the map that this node follows is on its disk. */
+  whenMapIsRecorded(run: () => void): void;
 }
 
 export class EventualNode {
@@ -127,7 +127,10 @@ export class EventualNode {
       clock,
       logger: parts.logger,
       replica: (group) => this.replicas.get(group),
-      recordMap: async () => await parts.recordMap(),
+      recordMap: async () =>
+        await new Promise((resolve) => {
+          parts.whenMapIsRecorded(resolve);
+        }),
     });
   }
 

@@ -52,8 +52,8 @@ export interface LinksParts {
   membersOf(group: GroupId): Membership | undefined;
   /** Of the map that this comes from. */
   epoch(): number;
-  /** Resolves once that map is on this node's disk. */
-  recordMap(): Promise<void>;
+  /** Calls `run` once that map is on this node's disk. */
+  whenMapIsRecorded(run: () => void): void;
   /** The node of a member, whatever disk it has. */
   nodeOf(replica: ReplicaId): NodeId | undefined;
   /** Something is to be done at the end of this turn. */
@@ -262,7 +262,7 @@ export class EventualLinks implements LinkHost, Copies {
   }
 
   whenMapIsRecorded(run: () => void): void {
-    void this.#parts.recordMap().then(run);
+    this.#parts.whenMapIsRecorded(run);
   }
 
   mayAsk(): boolean {

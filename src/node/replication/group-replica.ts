@@ -203,10 +203,15 @@ export class GroupReplica {
   /** Resolves once the log says what is known here to be committed: a restart applies all of that before anything else. */
   async recordCommitted(): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.#recordedWaiters.push(resolve);
-      this.core.recordCommit();
-      this.#host.wake(this);
+      this.whenCommitIsRecorded(resolve);
     });
+  }
+
+  /** The same with a call. */
+  whenCommitIsRecorded(run: () => void): void {
+    this.#recordedWaiters.push(run);
+    this.core.recordCommit();
+    this.#host.wake(this);
   }
 
   /** Calls `ready` once everything that was committed when this was called has been applied here. */

@@ -167,7 +167,7 @@ export class PartitionNode {
       replicas: () => this.replicas.all(),
       membersOf: (group) => membershipOf(this.map, group),
       epoch: () => this.map.epoch,
-      recordMap: async () => await this.recordMap(),
+      whenMapIsRecorded: (run) => this.whenMapIsRecorded(run),
       nodeOf: (replica) => this.map.members.find(({ number }) => number === memberNumberOf(replica))?.id,
       scheduleTurn: () => process.later(0, () => this.#turn()),
     });
@@ -182,8 +182,8 @@ export class PartitionNode {
   }
 
   /** Its map outlives it as it is. */
-  async recordMap(): Promise<void> {
-    await Promise.resolve();
+  whenMapIsRecorded(run: () => void): void {
+    run();
   }
 
   /** A later map has come. */

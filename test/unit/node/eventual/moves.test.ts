@@ -223,10 +223,9 @@ test("a replica does not let go in a map that its node could forget", async () =
   const partition = await new EventualPartition(new World(9), { nodes: 2, replicas: 1 }).start();
   const [a, b] = partition.nodes;
   let onRecorded: (() => void) | undefined;
-  a.recordMap = async () =>
-    await new Promise((resolve) => {
-      onRecorded = resolve;
-    });
+  a.whenMapIsRecorded = (run) => {
+    onRecorded = run;
+  };
   partition.place(b);
   await partition.pass(3_000);
   assert(onRecorded !== undefined);
