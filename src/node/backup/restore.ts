@@ -25,7 +25,7 @@ import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
 import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
-import { disksReplaced } from "../cluster/members.js";
+import { disksGone } from "../cluster/members.js";
 import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/restore-map.js";
 import { isPublic } from "../cluster/split-map.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
@@ -82,7 +82,7 @@ export class Restore {
   readonly #host: RestoreHost;
   readonly #onOver: () => void;
   #filled: readonly Filled[] = [];
-  #disksReplaced = 0;
+  #mapAtStart: ClusterMap | undefined;
   #gatheredBytes = 0;
   readonly #underWay = new Set<Promise<void>>();
   #underWayBytes = 0;
@@ -114,7 +114,7 @@ export class Restore {
       const found = restoredBy(map(), this.id);
       return found.length === keyspaces.length ? found : undefined;
     }, "this node does not follow the cluster map");
-    this.#disksReplaced = disksReplaced(map());
+    this.#mapAtStart = map();
     this.#filled = keyspaces.map(({ name, revision }) => {
       const keyspace = made.find(({ restoring }) => restoring?.name === name);
       if (keyspace === undefined) throw new MinikeyError("INTERNAL", `the keyspace '${name}' was not made`);
@@ -288,11 +288,14 @@ export class Restore {
 
   /** A strong partition stops when it has lost its majority. An eventual one goes on with what is left. */
   #requireKept(map: ClusterMap): ClusterMap {
-    const lost = disksReplaced(map) - this.#disksReplaced;
+    const lost = disksGone(this.#mapAtStart ?? map, map);
     const mayLack = ({ consistency, placement }: Keyspace) =>
       consistency === "eventual" && placement.some((nodes) => lost >= majorityOf(nodes.length));
     if (!this.#filled.some(({ keyspace }) => mayLack(keyspace))) return map;
-    throw new MinikeyError("CONFLICT", "nodes have lost their data during the restore: start it again");
+    throw new MinikeyError(
+      "CONFLICT",
+      "nodes have left, or have lost their data, during the restore: start it again",
+    );
   }
 
   /** Until its partitions have taken over from the empty ones. */

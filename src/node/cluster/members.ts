@@ -8,7 +8,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import { type NodeId, nodeId } from "../../core/ids.js";
 import { shorten } from "../../core/text.js";
-import { type ClusterMap, type Keyspace, type Member, newMember } from "./cluster-map.js";
+import { type ClusterMap, type Keyspace, type Member, memberReplica, newMember } from "./cluster-map.js";
 import { isLeftBehind } from "./eventual-splits.js";
 import { countedIn, holdersIn, withDeleted, withLeft, withPlacement } from "./moved-partitions.js";
 
@@ -201,9 +201,11 @@ export function hasLostDisks({ members, removed = [] }: ClusterMap): boolean {
   return removed.length > 0 || members.some(({ incarnation }) => incarnation > 1);
 }
 
-/** How often members have come back with another disk. */
-export const disksReplaced = ({ members, removed = [] }: ClusterMap): number =>
-  [...members, ...removed].reduce((sum, { incarnation }) => sum + incarnation - 1, 0);
+/** How many of the disks that the members had `before` are gone: with their members, or replaced by others. */
+export function disksGone(before: ClusterMap, now: ClusterMap): number {
+  const kept = new Set(now.members.map(memberReplica));
+  return before.members.filter((member) => !kept.has(memberReplica(member))).length;
+}
 
 /** Whether a member of that name has left, and no other has it now, as far as the map knows. */
 export function isRemoved(map: ClusterMap, id: NodeId): boolean {

@@ -126,7 +126,7 @@ async function restoringEventual(replicas: number) {
   const { manifest, pieces } = await backupOf(await withEventualKeys());
   const cluster = await startedCluster({ nodes: 5, replicas: 5, partitions: 1, storage: "model" });
   const begin = async () => {
-    const keyspaces = manifest.keyspaces.map((keyspace) => ({ ...keyspace, replicas }));
+    const keyspaces = manifest.keyspaces.map((keyspace) => Object.assign(keyspace, { replicas }));
     const begun = await backupsOf(cluster).restore(keyspaces);
     for (const { keyspace, records } of pieces) await begun.put(keyspace, records);
     return begun;
@@ -152,7 +152,7 @@ async function restoringEventual(replicas: number) {
 test("a restore fails when the only copy of some of its eventual keys is lost meanwhile", async () => {
   const { cluster, writing, holders, empty } = await restoringEventual(1);
   await empty(holders[0]);
-  assert.match(String(await outcomeOf(cluster, "it fails", writing.finish())), /have lost their data/);
+  assert.match(String(await outcomeOf(cluster, "it fails", writing.finish())), /or have lost their data/);
 });
 
 test("no node is removed that has the only copy of what is being restored", async () => {
