@@ -17,6 +17,7 @@ import { ByteWriter } from "../../codec/byte-writer.js";
 import { type Reply, Slice } from "../../commands/reply.js";
 import { decodeReplyFrom, encodeReply } from "../../commands/reply-encoding.js";
 import type { Bytes } from "../../core/bytes.js";
+import { RecentlyUsed } from "../../core/recently-used.js";
 import { retainReply } from "./retain-reply.js";
 
 /** Open ones. Far above the nodes of a cluster times their restarts in the life of a retry. */
@@ -60,9 +61,9 @@ interface ClientSession {
 const newClient = (): ClientSession => ({ forgottenUpTo: 0, bytes: 0, replies: new Map(), uncopied: 0 });
 
 export class Sessions {
-  readonly #origins = new Map<number, OriginSession>();
-  readonly #closed = new Map<number, OriginSession>();
-  readonly #clients = new Map<string, ClientSession>();
+  readonly #origins = new RecentlyUsed<number, OriginSession>();
+  readonly #closed = new RecentlyUsed<number, OriginSession>();
+  readonly #clients = new RecentlyUsed<string, ClientSession>();
   /** When the latest was opened of those forgotten; −1 for none. */
   #originsForgotten = -1;
   #clientsForgotten = -1;
@@ -88,15 +89,13 @@ export class Sessions {
       lastUsed: position,
       replies: new Map(),
     };
-    this.#origins.set(id, session);
+    this.#origins.use(id, session);
     return session;
   }
 
   useOrigin(id: number, session: OriginSession, position: number): void {
     session.lastUsed = position;
-    const sessions = session.closed ? this.#closed : this.#origins;
-    sessions.delete(id);
-    sessions.set(id, session);
+    (session.closed ? this.#closed : this.#origins).use(id, session);
   }
 
   /** Nothing new is applied in the session; its replies are kept for repeats. */
@@ -104,11 +103,11 @@ export class Sessions {
     session.closed = true;
     this.#origins.delete(id);
     this.#forgetOld(this.#closed, CLOSED_ORIGINS_MAX - 1, session.lastUsed);
-    this.#closed.set(id, session);
+    this.#closed.use(id, session);
   }
 
   /** Forgets the replies of sessions last used long before `position`, and all of those beyond `countMax`. */
-  #forgetOld(sessions: Map<number, OriginSession>, countMax: number, position: number): void {
+  #forgetOld(sessions: RecentlyUsed<number, OriginSession>, countMax: number, position: number): void {
     for (const [id, session] of sessions) {
       const isOld = session.lastUsed < position - ORIGIN_REPLIES_KEPT_ENTRIES;
       if (isOld) session.replies.clear();
@@ -145,13 +144,13 @@ export class Sessions {
 
   remember(client: string, sequence: number, reply: Reply): void {
     const session = this.#clients.get(client) ?? newClient();
-    this.#clients.delete(client);
-    this.#clients.set(client, session);
+    this.#clients.use(client, session);
     session.replies.set(sequence, reply);
     session.uncopied += 1;
     this.#count(session, bytesOf(reply));
     if (session.replies.size > REPLIES_PER_CLIENT_MAX) this.#forgetReply(session);
-    this.#forgetClients(client);
+    if (this.#clientBytes > CLIENT_REPLY_BYTES_MAX || this.#clients.size > CLIENTS_MAX)
+      this.#forgetClients(client);
   }
 
   /** What there is no room for. `latest`: its newest reply has not been sent yet, and stays. */
@@ -223,7 +222,7 @@ export class Sessions {
           list.push(retainReply(decodeReplyFrom(reader)));
         replies.set(sequence, list);
       }
-      (closed ? this.#closed : this.#origins).set(id, { opened, lastSequence, closed, lastUsed, replies });
+      (closed ? this.#closed : this.#origins).use(id, { opened, lastSequence, closed, lastUsed, replies });
     }
     this.#readClients(reader);
   }
@@ -243,7 +242,7 @@ export class Sessions {
       }
       if (known !== undefined) sortReplies(known.replies);
       while (session.replies.size > REPLIES_PER_CLIENT_MAX) this.#forgetReply(session);
-      this.#clients.set(client, session);
+      if (known === undefined) this.#clients.use(client, session);
     }
   }
 
@@ -251,7 +250,7 @@ export class Sessions {
 
   /** All that clients were answered up to now is about to be copied. */
   noteCopied(): void {
-    for (const session of this.#clients.values()) session.uncopied = 0;
+    for (const [, session] of this.#clients) session.uncopied = 0;
   }
 
   /**
