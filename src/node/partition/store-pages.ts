@@ -20,6 +20,9 @@ import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 const PAGE = "p";
 const DROPPED = "x";
 const DROPPED_TREE = "t";
+const BEFORE_MARKS = DROPPED_TREE;
+/** Listed at most: beyond that they are looked for in the store. */
+const MARKS_MAX = 65_536;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
 export class StorePages implements Pages {
@@ -27,13 +30,13 @@ export class StorePages implements Pages {
   made = 0;
   readonly #store: GroupStore;
   #readers = 0;
-  /** There may be pages to sweep. */
-  #hasDropped = true;
   /**
-   * By kind, the last one whose mark was removed: the next are behind it. The store keeps the places of what was removed for
-   * a while, and would go through them each time.
+   * Marks that are still to be removed. The store keeps the places of what was removed for a while, and would go through them
+   * each time that it is asked for the next.
    */
-  readonly #swept = new Map<string, Key>();
+  readonly #marks: Key[] = [];
+  /** The store may have others behind this key; undefined when it has none. */
+  #unlistedAfter: Key | undefined = BEFORE_MARKS;
 
   constructor(store: GroupStore) {
     this.#store = store;
@@ -42,8 +45,7 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
-    this.#hasDropped = true;
-    this.#swept.clear();
+    this.#forgetMarks();
   }
 
   newPage(): number {
@@ -77,8 +79,14 @@ export class StorePages implements Pages {
   }
 
   #mark(kind: string, page: number): void {
-    this.#store.put("meta", kind + nameOf(page), NO_VALUE);
-    this.#hasDropped = true;
+    const mark = kind + nameOf(page);
+    this.#store.put("meta", mark, NO_VALUE);
+    if (this.#marks.push(mark) > MARKS_MAX) this.#forgetMarks();
+  }
+
+  #forgetMarks(): void {
+    this.#marks.length = 0;
+    this.#unlistedAfter = BEFORE_MARKS;
   }
 
   /** Keeps all pages that are there until the function is called that it returns. */
@@ -93,49 +101,37 @@ export class StorePages implements Pages {
 
   /** Removes up to so many pages that were dropped. */
   sweep(countMax: number): void {
-    if (!this.#hasDropped || this.#readers > 0) return;
-    let left = countMax;
-    let isClean = true;
-    for (const kind of [DROPPED, DROPPED_TREE]) {
-      const swept = this.#swept.get(kind);
-      const names = this.#marked(kind, swept, left);
-      this.#remove(kind, names);
-      left -= names.length;
-      const last = names.at(-1);
-      if (left === 0 && last !== undefined) {
-        this.#swept.set(kind, last);
-        return;
-      }
-      // Others may have been marked before that place.
-      this.#swept.delete(kind);
-      isClean &&= swept === undefined && last === undefined;
+    if (this.#readers > 0) return;
+    for (let left = countMax; left > 0; left -= 1) {
+      if (this.#marks.length === 0) this.#listMarks(left);
+      const mark = this.#marks.pop();
+      if (mark === undefined) return;
+      this.#remove(mark);
     }
-    this.#hasDropped = !isClean;
   }
 
-  #marked(kind: string, after: Key | undefined, countMax: number): readonly Key[] {
-    const start = after === undefined ? {} : { start: kind + after, exclusive: true };
-    const names: Key[] = [];
-    for (const [key] of this.#store.range("meta", { prefix: kind, ...start })) {
-      if (names.length === countMax) break;
-      names.push(key.slice(kind.length));
+  #listMarks(countMax: number): void {
+    const start = this.#unlistedAfter;
+    if (start === undefined) return;
+    for (const [mark] of this.#store.range("meta", { start, exclusive: true })) {
+      if (this.#marks.push(mark) === countMax) break;
     }
-    return names;
+    this.#unlistedAfter = this.#marks.at(-1);
   }
 
-  #remove(kind: string, names: readonly Key[]): void {
-    for (const name of names) {
-      const node = kind === DROPPED_TREE ? this.#store.get("meta", PAGE + name) : undefined;
-      const below = node === undefined ? [] : childPages(node);
-      this.#store.delete("meta", PAGE + name);
-      this.#store.delete("meta", kind + name);
-      for (const page of below) this.#mark(DROPPED_TREE, page);
-    }
+  #remove(mark: Key): void {
+    const key = PAGE + mark.slice(1);
+    const node = mark.startsWith(DROPPED_TREE) ? this.#store.get("meta", key) : undefined;
+    const below = node === undefined ? [] : childPages(node);
+    this.#store.delete("meta", key);
+    this.#store.delete("meta", mark);
+    for (const page of below) this.#mark(DROPPED_TREE, page);
   }
 
   /** All collections are gone. */
   clear(): void {
     if (this.made > 0) this.#store.clear("meta");
+    this.#forgetMarks();
   }
 }
 

@@ -1,0 +1,43 @@
+/** Dropped pages go, whenever they were dropped. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { spanOf } from "../../../../src/collections/node.js";
+import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { StorePages } from "../../../../src/node/partition/store-pages.js";
+import { newStore } from "./partition-fixture.js";
+
+/** Pages that are dropped while somebody reads them. */
+function dropKept(pages: StorePages, count: number): void {
+  const release = pages.keep();
+  for (let i = 0; i < count; i += 1) {
+    const page = pages.newPage();
+    pages.write(page, spanOf(latin1ToBytes("page")));
+    pages.drop(page);
+  }
+  release();
+}
+
+test("the store is not searched for pages that were dropped since it was opened", async (t) => {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  pages.sweep(1);
+  const ranges = t.mock.method(store, "range").mock;
+  for (let i = 0; i < 10; i += 1) {
+    dropKept(pages, 5);
+    pages.sweep(8);
+  }
+  assert.deepEqual([store.count("meta"), ranges.callCount()], [0, 0]);
+});
+
+test("pages go that were dropped before a restart, or are more than is remembered", async () => {
+  const store = await newStore();
+  const before = new StorePages(store);
+  dropKept(before, 10);
+  const pages = new StorePages(store);
+  pages.resumeAt(before.made);
+  for (let i = 0; i < 4; i += 1) pages.sweep(3);
+  assert.equal(store.count("meta"), 0);
+  dropKept(pages, 70_000);
+  pages.sweep(70_000);
+  assert.equal(store.count("meta"), 0);
+});
