@@ -14,7 +14,7 @@
 
 import type { Reply } from "../../commands/reply.js";
 import { type Args, Args as ArgsClass, type CommandSpec, copyArgs } from "../../commands/types.js";
-import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
@@ -49,7 +49,7 @@ export interface ReaderHost {
   isLost(group: GroupId): boolean;
   newRequest(reader: PartitionReader): number;
   /** Has the leader purge a key if its time has come by its clock, then calls `done`. */
-  purge(group: GroupId, args: Args, keyPosition: number, done: (reply: Reply) => void): void;
+  purgeKey(group: GroupId, key: Key, done: (reply: Reply) => void): void;
 }
 
 /** Waits until reads of a context are carried out that came before it. */
@@ -533,7 +533,7 @@ export class PartitionReader implements BatchPlaces {
       if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
       else if (!this.#tryRead(batch, i, machine, nowMs)) isBlocked = true;
     }
-    if (isBlocked) this.#askLater(batch, batch.purging > 0 ? "unreachable" : "locked");
+    if (isBlocked) this.#askLater(batch, batch.purging?.size ? "unreachable" : "locked");
     else this.#forgetIfDone(batch);
   }
 
@@ -554,14 +554,15 @@ export class PartitionReader implements BatchPlaces {
 
   /** Of the command that is loaded, the keys at `positions`. */
   #purge(batch: ReadBatch, positions: readonly number[]): void {
-    if (batch.purging > 0) return;
-    for (const position of positions) {
-      batch.purging += 1;
-      this.#host.purge(this.group, this.#args, position, (reply) => {
-        batch.purging -= 1;
+    const purging = (batch.purging ??= new Set());
+    for (const key of positions.map((position) => this.#args.key(position))) {
+      if (purging.has(key)) continue;
+      purging.add(key);
+      this.#host.purgeKey(this.group, key, (reply) => {
+        purging.delete(key);
         if (reply instanceof MinikeyError) return;
         batch.isPurged = true;
-        if (batch.open > 0) this.#ask(batch);
+        if (batch.open > 0 && purging.size === 0) this.#ask(batch);
       });
     }
   }

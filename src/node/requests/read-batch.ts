@@ -2,7 +2,7 @@
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { encodeCommand } from "../../commands/encoding.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
-import type { Bytes } from "../../core/bytes.js";
+import type { Bytes, Key } from "../../core/bytes.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
@@ -54,8 +54,8 @@ export class ReadBatch {
   forwarded: ForwardedReads | undefined;
   /** Reads of later batches are held back for it, and are asked for again when it is done. */
   isAwaited = false;
-  /** Purges under way, and whether one has been answered since the last try. */
-  purging = 0;
+  /** Keys that are being purged, and whether one has been since the last try. */
+  purging: Set<Key> | undefined;
   isPurged = false;
 
   constructor(guarantee: ReadGuarantee, deadlineMs: number) {

@@ -477,10 +477,6 @@ export class Requests implements WriterHost, ReaderHost {
     return request;
   }
 
-  purge(group: GroupId, args: Args, keyPosition: number, done: (reply: Reply) => void): void {
-    this.purgeKey(group, args.key(keyPosition), done);
-  }
-
   /** Has a key removed whose time has come; the reply is 1 when it was there. */
   purgeKey(group: GroupId, key: Key, done: (reply: Reply) => void): void {
     const onReply = (reply: Reply): void => {

@@ -126,8 +126,7 @@ export class WritePlaces {
 
   /** Calls `run` once a read sees what became of this write: also a stale one, which is carried out here as it is. */
   afterWrite(write: number, isForStale: boolean, run: () => void): void {
-    this.#waiting.push({ write, isForStale, run });
-    this.#release();
+    this.#runOrKeep({ write, isForStale, run });
   }
 
   /** Nothing more becomes of any write here: other partitions have taken over. */
@@ -162,9 +161,12 @@ export class WritePlaces {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const each of waiting) {
-      if (each.isForStale ? this.isSettled(each.write) : this.isDecided(each.write)) each.run();
-      else this.#waiting.push(each);
-    }
+    for (const each of waiting) this.#runOrKeep(each);
+  }
+
+  #runOrKeep(waiting: Waiting): void {
+    const { write, isForStale, run } = waiting;
+    if (isForStale ? this.isSettled(write) : this.isDecided(write)) run();
+    else this.#waiting.push(waiting);
   }
 }
