@@ -36,8 +36,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: "writer-given-back-early",
     mistake: "What is written to a socket has left, so that its memory can be used again.",
     file: "src/server/resp/connection.ts",
-    text: "if (this.#socket.writableLength === 0) this.#host.giveWriter(output);",
-    replacement: "this.#host.giveWriter(output);",
+    text: "if (this.#socket.writableLength === 0) this.#host.writers.give(output);",
+    replacement: "this.#host.writers.give(output);",
     attack: LIBRARY,
   },
   {

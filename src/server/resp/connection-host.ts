@@ -16,6 +16,7 @@ import type { InTurn } from "./in-turn.js";
 import type { Forwarded, LocalReply } from "./local/services.js";
 import { type ParserLimits } from "./parser.js";
 import type { RespWriter } from "./resp-writer.js";
+import type { WriterPool } from "./writer-pool.js";
 
 /** What a connection uses of its socket, which is one of `node:net` or does as they do. */
 export interface ClientSocket {
@@ -42,14 +43,12 @@ export interface ConnectionHost extends BlockedHost {
   readonly clock: Clock;
   readonly limits: ConnectionLimits;
   readonly scratch: RespWriter;
+  readonly writers: WriterPool;
   readonly requests: RequestMeter;
   readonly slowLog: SlowLog;
   /** Carries out a command of routing `local`. */
   runLocal(connection: Connection, spec: CommandSpec, args: Args): LocalReply | InTurn | Forwarded;
   isOverloaded(): boolean;
-  takeWriter(): RespWriter;
-  /** Takes back a writer whose content has been sent. */
-  giveWriter(writer: RespWriter): void;
   /** Has `flush` called at the end of the turn. */
   flushLater(connection: Connection): void;
   onCommand(): void;

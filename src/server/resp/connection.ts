@@ -429,7 +429,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       this.#flushIsDue = true;
       this.#host.flushLater(this);
     }
-    this.#output ??= this.#host.takeWriter();
+    this.#output ??= this.#host.writers.take();
     return this.#output;
   }
 
@@ -467,12 +467,12 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.#output = undefined;
     this.#host.onSent(output.length);
     if (this.#isSecure) {
-      this.#socket.write(output.written, () => this.#host.giveWriter(output));
+      this.#socket.write(output.written, () => this.#host.writers.give(output));
       return;
     }
     this.#socket.write(output.written);
     // What the kernel has not taken at once still refers to the writer's memory.
-    if (this.#socket.writableLength === 0) this.#host.giveWriter(output);
+    if (this.#socket.writableLength === 0) this.#host.writers.give(output);
   }
 
   // --- Flow ---

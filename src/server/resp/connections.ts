@@ -34,6 +34,7 @@ import { PutBack } from "./put-back.js";
 import { RespWriter } from "./resp-writer.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
+import { WriterPool } from "./writer-pool.js";
 
 export interface RespLimits {
   readonly valueBytesMax: number;
@@ -98,8 +99,11 @@ const READ_BYTES = 64 * 1024;
 /** In front of what is read, for the start of a command that came with the chunk before. */
 const ROOM_BYTES = 4 * 1024;
 
-const WRITER_BYTES = 16 * 1024;
-const WRITERS_KEPT_MAX = 512;
+const SCRATCH_BYTES = 16 * 1024;
+/** Commands between two counts of the requests under way, while there is much room. */
+const UNCOUNTED_MAX = 64;
+/** What one command may well add to them, when it is about many partitions. */
+const REQUESTS_A_COMMAND = 64;
 
 /** How often a connection that waits for the node to have less to do looks again. */
 const OVERLOAD_RETRY_MS = 5;
@@ -130,7 +134,8 @@ export class Connections implements ConnectionHost {
   readonly limits: ConnectionLimits;
   readonly access: ClusterAccess;
   readonly #ownsAccess: boolean;
-  readonly scratch = new RespWriter(WRITER_BYTES);
+  readonly writers = new WriterPool();
+  readonly scratch = new RespWriter(SCRATCH_BYTES);
   readonly #local: LocalCommands;
   readonly #transfers: Transfers;
   readonly #putBack: PutBack;
@@ -146,9 +151,10 @@ export class Connections implements ConnectionHost {
   readonly #pendingRequestsMax: number;
 
   #lastClientId = 0;
-  #writers: RespWriter[] = [];
   #flushDue: Connection[] = [];
   #flushSpare: Connection[] = [];
+  /** Commands that are let in before the requests under way are counted again. */
+  #uncounted = 0;
   #cancelRetry: CancelTimer | undefined = undefined;
   #cancelSampling: CancelTimer | undefined = undefined;
   #cancelForgetting: CancelTimer | undefined = undefined;
@@ -409,7 +415,12 @@ export class Connections implements ConnectionHost {
   }
 
   isOverloaded(): boolean {
-    if (this.database.pendingRequests < this.#pendingRequestsMax) return false;
+    // To count takes a look at each partition.
+    this.#uncounted -= 1;
+    if (this.#uncounted > 0) return false;
+    const room = this.#pendingRequestsMax - this.database.pendingRequests;
+    this.#uncounted = Math.min(room / REQUESTS_A_COMMAND, UNCOUNTED_MAX);
+    if (room > 0) return false;
     this.#cancelRetry ??= this.clock.after(OVERLOAD_RETRY_MS, () => this.#retryAll());
     return true;
   }
@@ -417,16 +428,6 @@ export class Connections implements ConnectionHost {
   #retryAll(): void {
     this.#cancelRetry = undefined;
     for (const connection of this.#connections.values()) connection.flush();
-  }
-
-  takeWriter(): RespWriter {
-    return this.#writers.pop() ?? new RespWriter(WRITER_BYTES);
-  }
-
-  giveWriter(writer: RespWriter): void {
-    if (writer.bytes.length > WRITER_BYTES || this.#writers.length >= WRITERS_KEPT_MAX) return;
-    writer.clear();
-    this.#writers.push(writer);
   }
 
   flushLater(connection: Connection): void {

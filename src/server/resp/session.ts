@@ -1,7 +1,7 @@
 /** What a connection carries from command to command, as far as commands read and change it. */
 import type { Principal } from "../../access/access-control.js";
 import type { CommandSpec } from "../../commands/types.js";
-import { type KeyspaceId, keyspaceId } from "../../core/ids.js";
+import { keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { BlockedCommand } from "./blocked-command.js";
 import type { Protocol } from "./resp-writer.js";
@@ -10,6 +10,8 @@ import { ClientTransaction } from "./transaction.js";
 
 /** `skip-next`: what follows is not answered, once. */
 export type ReplyMode = "on" | "off" | "skip-next";
+
+export type Written = Readonly<Pick<RequestContext, "keyspace" | "unusedNumber" | "writeLevel">>;
 
 export class Session {
   readonly id: number;
@@ -36,8 +38,8 @@ export class Session {
   /** The connection ends when all that was asked before is answered. */
   closing = false;
   readonly context: RequestContext = freshContext();
-  /** By keyspace, the levels that it has written at. */
-  readonly written = new Map<KeyspaceId, Set<RequestContext["writeLevel"]>>();
+  /** Where it has written, and at which level; each once. */
+  readonly written: Written[] = [];
 
   constructor(id: number, remoteAddress: string, localAddress: string, nowMs: number) {
     this.id = id;
@@ -49,17 +51,19 @@ export class Session {
 
   onCommand(spec: CommandSpec): void {
     this.lastCommand = spec;
-    if (spec.access !== "write" && spec.group !== "scripting") return;
-    const { keyspace, writeLevel } = this.context;
-    const levels = this.written.get(keyspace);
-    if (levels === undefined) this.written.set(keyspace, new Set([writeLevel]));
-    else levels.add(writeLevel);
+    if (!mayWrite(spec)) return;
+    const { keyspace, unusedNumber, writeLevel } = this.context;
+    for (const one of this.written) {
+      if (one.keyspace === keyspace && one.unusedNumber === unusedNumber && one.writeLevel === writeLevel)
+        return;
+    }
+    this.written.push({ keyspace, unusedNumber, writeLevel });
   }
 
   /** As a new connection, but for its id and its library's name. */
   reset(): void {
     Object.assign(this.context, freshContext());
-    this.written.clear();
+    this.written.length = 0;
     this.principal = undefined;
     this.name = "";
     this.protocol = 2;
@@ -70,6 +74,11 @@ export class Session {
     this.subscriptions?.close();
     this.subscriptions = undefined;
   }
+}
+
+function mayWrite({ access, flags, name }: CommandSpec): boolean {
+  if (access !== "none") return access === "write";
+  return flags.includes("write") || name === "EVAL" || name === "EVALSHA";
 }
 
 function freshContext(): RequestContext {

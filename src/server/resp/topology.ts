@@ -123,8 +123,8 @@ function takeHalf(ranges: SlotRange[]): SlotRange[] {
 }
 
 /** The other nodes that are there: they copy what this one leads. */
-export const presentPeers = ({ database }: Pick<TopologySource, "database">): MemberInfo[] =>
-  database.status().members.filter((member) => !member.self && isPresent(member));
+export const presentPeers = ({ members }: ClusterStatus): MemberInfo[] =>
+  members.filter((member) => !member.self && isPresent(member));
 
 function isPresent({ state, respAddress }: MemberInfo): boolean {
   return state === "active" && respAddress !== "";

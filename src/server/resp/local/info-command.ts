@@ -7,12 +7,13 @@ import { type Reply, VerbatimReply } from "../../../commands/reply.js";
 import { Args } from "../../../commands/types.js";
 import { latin1ToBytes } from "../../../core/bytes.js";
 import { keyspaceId } from "../../../core/ids.js";
-import type { KeyspaceInfo } from "../../../node/protocol/database.js";
+import type { ClusterStatus, KeyspaceInfo } from "../../../node/protocol/database.js";
 import { numbersIn } from "../../public-keyspaces.js";
 import { presentPeers } from "../topology.js";
 import type { LocalHandler, LocalServices } from "./services.js";
 
 type Line = readonly [name: string, value: string | number];
+type Section = (services: LocalServices, status: ClusterStatus) => Line[];
 
 /** The release of Redis whose commands these are: clients choose by it what they may send. */
 const REDIS_VERSION = "7.0.15";
@@ -21,8 +22,7 @@ const BYTES_PER_KILOBYTE = 1024;
 const BYTES_PER_MEGABYTE = 1024 * 1024;
 const BYTES_PER_GIGABYTE = 1024 * BYTES_PER_MEGABYTE;
 
-function server(services: LocalServices): Line[] {
-  const status = services.database.status();
+function server(services: LocalServices, status: ClusterStatus): Line[] {
   return [
     ["redis_version", REDIS_VERSION],
     ["minikeydb_version", status.version],
@@ -97,9 +97,9 @@ const forPeople = (sizeBytes: number): string =>
     : `${(sizeBytes / BYTES_PER_GIGABYTE).toFixed(2)}G`;
 
 /** Clients send no command while `loading` is 1: it must not be while any keyspace can be used. */
-function persistence(services: LocalServices): Line[] {
+function persistence(services: LocalServices, status: ClusterStatus): Line[] {
   return [
-    ["loading", services.database.status().loading ? 1 : 0],
+    ["loading", status.loading ? 1 : 0],
     ["async_loading", 0],
     // Every write is on disk before it is answered.
     ["rdb_changes_since_last_save", 0],
@@ -138,10 +138,10 @@ function statistics(services: LocalServices): Line[] {
 }
 
 /** As `ROLE` tells it. */
-function replication(services: LocalServices): Line[] {
+function replication(_services: LocalServices, status: ClusterStatus): Line[] {
   return [
     ["role", "master"],
-    ["connected_slaves", presentPeers(services).length],
+    ["connected_slaves", presentPeers(status).length],
   ];
 }
 
@@ -158,8 +158,7 @@ function errorStatistics({ stats }: LocalServices): Line[] {
   return [...stats.errors].map(([word, count]) => [`errorstat_${word}`, `count=${count}`]);
 }
 
-function cluster(services: LocalServices): Line[] {
-  const status = services.database.status();
+function cluster(_services: LocalServices, status: ClusterStatus): Line[] {
   return [
     ["cluster_enabled", 1],
     ["cluster_id", status.clusterId],
@@ -169,8 +168,7 @@ function cluster(services: LocalServices): Line[] {
 }
 
 /** A line a keyspace, as in `Keyspace`: what this node's replicas say of themselves. Not there without any. */
-function eventual(services: LocalServices): Line[] {
-  const status = services.database.status();
+function eventual(status: ClusterStatus): Line[] {
   const numberOf = numbersIn(status);
   return status.replication.map((one): Line => {
     const { lag, lagMax, hints, tombstones, readRepairs, comparisons, repaired, lastRepair } = one;
@@ -192,7 +190,7 @@ function eventual(services: LocalServices): Line[] {
 }
 
 /** In the order in which Redis lists them; `keyspace` comes last, and asks the partitions. */
-const SECTIONS: readonly (readonly [title: string, lines: (services: LocalServices) => Line[]])[] = [
+const SECTIONS: readonly (readonly [title: string, lines: Section])[] = [
   ["Server", server],
   ["Clients", clients],
   ["Memory", memory],
@@ -214,13 +212,14 @@ export const infoCommand: LocalHandler = (services, _client, args) => {
   for (let i = 1; i < args.count; i += 1) wanted.add(args.text(i).toLowerCase());
   const all = wanted.size === 0 || ["all", "default", "everything"].some((word) => wanted.has(word));
   const isWanted = (title: string): boolean => all || wanted.has(title.toLowerCase());
+  const status = services.database.status();
   const sections = SECTIONS.filter(([title]) => isWanted(title)).map(([title, lines]) =>
-    sectionText(title, lines(services)),
+    sectionText(title, lines(services, status)),
   );
-  const eventualLines = isWanted(EVENTUAL_TITLE) ? eventual(services) : [];
+  const eventualLines = isWanted(EVENTUAL_TITLE) ? eventual(status) : [];
   if (eventualLines.length > 0) sections.push(sectionText(EVENTUAL_TITLE, eventualLines));
   if (!isWanted(KEYSPACE_TITLE)) return new VerbatimReply(sections.join("\r\n"));
-  return keyspaceLines(services).then(
+  return keyspaceLines(services, status).then(
     (lines) => new VerbatimReply([...sections, sectionText(KEYSPACE_TITLE, lines)].join("\r\n")),
   );
 };
@@ -230,8 +229,8 @@ function sectionText(title: string, lines: readonly Line[]): string {
 }
 
 /** A keyspace whose keys cannot be counted now is left out, as Redis leaves out an empty one. */
-async function keyspaceLines(services: LocalServices): Promise<Line[]> {
-  const keyspaces = services.database.status().keyspaces.toSorted((a, b) => a.number - b.number);
+async function keyspaceLines(services: LocalServices, status: ClusterStatus): Promise<Line[]> {
+  const keyspaces = status.keyspaces.toSorted((a, b) => a.number - b.number);
   const counts = await Promise.all(keyspaces.map((keyspace) => countKeys(services, keyspace)));
   return keyspaces.flatMap((keyspace, i): Line[] => {
     const count = counts[i];

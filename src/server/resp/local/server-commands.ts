@@ -10,16 +10,17 @@ import { timeoutArg } from "../../../commands/timeout-arg.js";
 import { hostAndPort } from "../../../core/address.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { KeyspaceId } from "../../../core/ids.js";
-import { DEFAULT_LEVELS, type RequestContext } from "../../../node/protocol/database.js";
+import { type ClusterStatus, DEFAULT_LEVELS, type RequestContext } from "../../../node/protocol/database.js";
 import { notJoined } from "../../../node/protocol/refusal.js";
 import { presentId } from "../../public-keyspaces.js";
+import type { Written } from "../session.js";
 import { presentPeers } from "../topology.js";
 import { ask } from "./ask.js";
 import type { LocalHandler, LocalServices } from "./services.js";
 
 /** Every node is a master, and the others copy what it leads. */
 const role: LocalHandler = (services) => {
-  const addresses = presentPeers(services).map((peer) => hostAndPort(peer.respAddress));
+  const addresses = presentPeers(services.database.status()).map((peer) => hostAndPort(peer.respAddress));
   return ["master", 0, addresses.map(([host, port]) => [host, `${port}`, "0"])];
 };
 
@@ -31,30 +32,29 @@ const wait: LocalHandler = (services, client, args) => {
   integerArg(args, 1);
   timeoutArg(args, 2);
   const { context, written } = client.session;
-  if (written.size === 0) return certainCopies(services, context.keyspace, context.writeLevel);
-  const counts = [...written].flatMap(([keyspace, levels]) =>
-    Array.from(levels, (level) => certainCopies(services, keyspace, level)),
-  );
-  return Math.min(...counts);
+  const status = services.database.status();
+  const countsOf = (all: readonly Written[]) => all.flatMap((one) => certainCopies(status, one) ?? []);
+  const counts = countsOf(written);
+  return counts.length > 0 ? Math.min(...counts) : (countsOf([context])[0] ?? 0);
 };
 
+/** Beside the first. Undefined when there is no such keyspace. */
 function certainCopies(
-  services: LocalServices,
-  keyspace: KeyspaceId,
-  writeLevel: RequestContext["writeLevel"],
-): number {
-  const consistency = services.database.keyspaceById(keyspace)?.consistency ?? "strong";
-  const level = writeLevel === "default" ? DEFAULT_LEVELS[consistency].write : writeLevel;
-  const replicas = fewestReplicas(services, keyspace);
+  status: ClusterStatus,
+  { keyspace, unusedNumber, writeLevel }: Written,
+): number | undefined {
+  const present = presentId(status, keyspace);
+  const found = status.keyspaces.find(({ id, number }) => id === present || number === unusedNumber);
+  if (found === undefined) return undefined;
+  const level = writeLevel === "default" ? DEFAULT_LEVELS[found.consistency].write : writeLevel;
+  const replicas = fewestReplicas(status, found.id);
   if (level === "all") return replicas - 1;
-  return consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);
+  return found.consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);
 }
 
 /** Of any partition of the keyspace; 1 when there are none. */
-function fewestReplicas({ database }: LocalServices, selected: KeyspaceId): number {
-  const status = database.status();
-  const keyspace = presentId(status, selected);
-  const counts = status.partitions
+function fewestReplicas({ partitions }: ClusterStatus, keyspace: KeyspaceId): number {
+  const counts = partitions
     .filter((partition) => partition.keyspace === keyspace)
     .map(({ replicas }) => replicas.filter((replica) => replica.role !== "learner").length);
   return counts.length === 0 ? 1 : Math.max(Math.min(...counts), 1);

@@ -207,7 +207,7 @@ test("WAIT says how many other replicas certainly have the connection's writes",
   assert.equal(await ask("WAIT 1 0"), 1);
 });
 
-for (const write of ["SET k v", "EVAL return 0", "BLPOP k 0.01"]) {
+for (const write of ["SET k v", "EVAL return 0", "BLPOP k 0.01", "FLUSHALL"]) {
   test(`WAIT goes by the level that ${write} was sent at`, async () => {
     const database = new MemoryDatabase({ clock: systemClock() });
     const { ask } = await connect(await startServer(database));
