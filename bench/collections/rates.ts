@@ -7,7 +7,7 @@
  */
 import { withCluster } from "../../test/support/cluster.js";
 import type { RespClient } from "../../test/support/resp-client.js";
-import { DURABLE, RedisServer, runBenchmark, VALUE_BYTES } from "../compare/redis.js";
+import { DURABLE, RATE_LIMITER, RedisServer, runBenchmark, VALUE_BYTES } from "../compare/redis.js";
 import { tableOf, whole } from "../compare/report.js";
 import { connectTo, sendAll, times } from "./fill.js";
 
@@ -22,12 +22,6 @@ const RUN_SECONDS = 1;
 const SCRIPT_TIMES_REDIS = 0.3;
 const VALUE = "x".repeat(VALUE_BYTES);
 
-/** The script of rate-limiter-flexible. */
-const RATE_LIMITER = `redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
-local consumed = redis.call('incrby', KEYS[1], ARGV[1])
-local ttl = redis.call('pttl', KEYS[1])
-if ttl == -1 then redis.call('expire', KEYS[1], ARGV[2]) ttl = 1000 * ARGV[2] end
-return {consumed, ttl}`;
 const SHA = "SHA";
 
 interface Load {

@@ -5,12 +5,13 @@
 import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { connect } from "../../test/support/library.js";
-import { type LoadFigures, VALUE_BYTES } from "./redis.js";
+import { type LoadFigures, RATE_LIMITER, VALUE_BYTES } from "./redis.js";
 
 const AT_ONCE = 200;
 const KEYS = 10_000;
 const KEYS_A_COMMAND = 3;
 const TTL_SECONDS = 3600;
+const SHORT_TTL_MS = 500;
 const MS_PER_SECOND = 1000;
 const VALUE = "v".repeat(VALUE_BYTES);
 
@@ -76,6 +77,18 @@ export function withOtherCommands(client: Redis, shareOfWrites: number, shareOfO
       Math.random() < shareOfOthers ? others[Math.floor(Math.random() * others.length)] : undefined;
     return (other ?? usual)();
   };
+}
+
+/** The same, with so large a share of a rate limiter's scripts among them. */
+export function withScripts(client: Redis, shareOfWrites: number, shareOfScripts: number): Request {
+  const usual = readsAndWrites(client, shareOfWrites);
+  return () =>
+    Math.random() < shareOfScripts ? client.eval(RATE_LIMITER, 1, `limit:${anyKey()}`, 1, 60) : usual();
+}
+
+/** Writes of new keys that live for a moment, as a cache has them. */
+export function expiringWrites(client: Redis): Request {
+  return () => client.set(`cache:${Math.random()}`, VALUE, "PX", SHORT_TTL_MS);
 }
 
 /** Keeps `atOnce` requests under way for so long, and tells of each answer how long it took and when it came. */

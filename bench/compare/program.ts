@@ -15,6 +15,7 @@ import { HttpClient, RespClient, startBareHttp } from "./http.js";
 import {
   type Connection,
   countBySecond,
+  expiringWrites,
   fill,
   measureRequests,
   openIoredis,
@@ -23,6 +24,7 @@ import {
   type Request,
   readsAndWrites,
   withOtherCommands,
+  withScripts,
 } from "./one-connection.js";
 import { Pairs } from "./pairs.js";
 import { RedisServer } from "./redis.js";
@@ -33,6 +35,7 @@ const SECONDS = 1.5;
 const FIRST_SECONDS = 10;
 const WRITES = 0.2;
 const OTHER_COMMANDS = 0.05;
+const SCRIPTS = 0.1;
 const HTTP_CONNECTIONS = 50;
 
 const TIMES_REDIS = 0.5;
@@ -95,6 +98,18 @@ async function openSides(cluster: Cluster, redis: RedisServer, bareHttpPort: num
       ours: withOtherCommands(ours, WRITES, OTHER_COMMANDS),
       theirs: withOtherCommands(theirs, WRITES, OTHER_COMMANDS),
       ...besideRedis,
+    },
+    {
+      what: "ioredis, 20 % writes, and 10 % scripts",
+      ours: withScripts(ours, WRITES, SCRIPTS),
+      theirs: withScripts(theirs, WRITES, SCRIPTS),
+      theirName: "redis-server",
+    },
+    {
+      what: "ioredis, writes of new keys that expire after 0.5 s",
+      ours: expiringWrites(ours),
+      theirs: expiringWrites(theirs),
+      theirName: "redis-server",
     },
     {
       what: "node-redis, 20 % writes",

@@ -33,6 +33,13 @@ export interface RedisBenchmark {
 export const DURABLE = ["--appendonly", "yes", "--appendfsync", "always"];
 export const KEY_SPACE = 100_000;
 export const VALUE_BYTES = 64;
+
+/** The script of rate-limiter-flexible. */
+export const RATE_LIMITER = `redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
+local consumed = redis.call('incrby', KEYS[1], ARGV[1])
+local ttl = redis.call('pttl', KEYS[1])
+if ttl == -1 then redis.call('expire', KEYS[1], ARGV[2]) ttl = 1000 * ARGV[2] end
+return {consumed, ttl}`;
 /** With `--cluster`, redis-benchmark puts a hash tag into its keys, another for each node: so many times the keys. */
 const CLUSTER_TAGS = 3;
 

@@ -47,4 +47,12 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     replacement: '(this.#scripts > 0 && kind !== "script" && kind !== "read")',
     attack: ORDER,
   },
+  {
+    name: "between-scripts-by-itself",
+    mistake: "A command between two scripts starts when they do, and not as one of them.",
+    file: "src/node/protocol/context-order.ts",
+    text: "      this.#count(kind, 1);\n      if (kind === next.kind) next.start();\n      else next.startAsScript?.();",
+    replacement: "      this.#count(next.kind, 1);\n      next.start();",
+    attack: ORDER,
+  },
 ];

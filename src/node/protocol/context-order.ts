@@ -16,7 +16,8 @@
  * | alone | | | | | | | |
  *
  * A script may read and write any keys, declared or not. So it starts beside other scripts alone, which keep their order among
- * themselves (transaction-place.ts).
+ * themselves (transaction-place.ts). Where scripts or slots writes come thick, each would cost a round in which nothing else
+ * begins. Then these, and the simple commands between them, count as scripts: they are carried out and committed together.
  *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
  * until the writes before it are committed, which keeps up nobody else. What is sent later cannot change what it shows
@@ -62,10 +63,18 @@ export interface DeferredCommand {
   /** What its arguments take while it waits. */
   readonly sizeBytes: number;
   start(): void;
+  /** Whether it can be carried out as scripts are. Absent: it cannot. */
+  mayBeScript?(): boolean;
+  /** In place of `start`. */
+  startAsScript?(): void;
 }
 
 /** Commands that have started are dropped from the list of those that wait by so many at a time. */
 const STARTED_KEPT_MAX = 1024;
+/** More commands between two transactions are cheaper by themselves, though the second then waits for them. */
+const BETWEEN_MAX = 64;
+
+const isTransaction = (kind: CommandKind): boolean => kind === "script" || kind === "slots-write";
 
 export class ContextOrder {
   #reads = 0;
@@ -84,6 +93,9 @@ export class ContextOrder {
   /** Those before `#head` have started, and nothing is kept of them. */
   #waiting: (DeferredCommand | undefined)[] = [];
   #head = 0;
+  /** Of those that wait: how many are transactions, and how many of the first are to count as scripts. */
+  #waitingTransactions = 0;
+  #asScripts = 0;
   /** It has had commands with places, and is to keep its queries apart from such. */
   #hasHadPlaces = false;
   #isStarting = false;
@@ -107,7 +119,7 @@ export class ContextOrder {
 
   /** Of a transaction that starts now. */
   newTransactionPlace(): TransactionPlace {
-    this.#lastTransaction = new TransactionPlace(this.#lastTransaction);
+    this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0);
     return this.#lastTransaction;
   }
 
@@ -198,6 +210,9 @@ export class ContextOrder {
   defer(command: DeferredCommand): void {
     this.#waiting.push(command);
     this.#keptBytes += command.sizeBytes;
+    if (!isTransaction(command.kind)) return;
+    this.#waitingTransactions += 1;
+    if (this.#scripts > 0 && !this.#isStarting) this.#startWaiting();
   }
 
   /** A command under way has been answered. Starts what may start now. */
@@ -255,17 +270,35 @@ export class ContextOrder {
   /** What is answered as soon as it starts finishes in here: this loop goes on, and no other begins inside it. */
   #startWaiting(): void {
     this.#isStarting = true;
-    while (this.#head < this.#waiting.length) {
-      const next = this.#waiting[this.#head];
-      if (next === undefined || !this.#commutes(next.kind, next.slots)) break;
+    for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head]) {
+      this.#asScripts ||= this.#countAsScripts(next);
+      const kind = this.#asScripts > 0 ? "script" : next.kind;
+      if (!this.#commutes(kind, next.slots)) break;
       this.#waiting[this.#head] = undefined;
       this.#keptBytes -= next.sizeBytes;
       this.#head += 1;
-      this.#count(next.kind, 1);
-      next.start();
+      if (this.#asScripts > 0) this.#asScripts -= 1;
+      if (isTransaction(next.kind)) this.#waitingTransactions -= 1;
+      this.#count(kind, 1);
+      if (kind === next.kind) next.start();
+      else next.startAsScript?.();
     }
     this.#isStarting = false;
     this.#forgetStarted();
+  }
+
+  /**
+   * How many of those that wait go together, from the first on. Behind scripts, all up to the next transaction. Else a slots
+   * write and all up to the next, when that is a script or a write stands between them: reads wait for no slots write.
+   */
+  #countAsScripts(first: DeferredCommand): number {
+    const begun = this.#scripts > 0 ? 0 : 1;
+    if (this.#waitingTransactions <= begun || (begun === 1 && first.kind !== "slots-write")) return 0;
+    const ahead = this.#waiting.slice(this.#head, this.#head + BETWEEN_MAX + 1);
+    const last = ahead.findIndex((one, i) => i >= begun && one !== undefined && isTransaction(one.kind));
+    const run = ahead.slice(0, last + 1);
+    const isWorthIt = begun === 0 || run.some((one) => one?.kind === "write" || one?.kind === "script");
+    return isWorthIt && run.every((one) => one?.kind === "script" || one?.mayBeScript?.()) ? run.length : 0;
   }
 
   /** A connection that never pauses always has something waiting. */

@@ -7,13 +7,16 @@
 export type Company = object;
 
 export class TransactionPlace {
+  /** It counts as a script in the order of its connection. */
+  readonly isAmongScripts: boolean;
   #previous: TransactionPlace | undefined;
   #company: Company | undefined;
   #isOver = false;
   #waiting: (() => void)[] = [];
 
   /** `previous`: of the transaction that the connection has sent before this one. */
-  constructor(previous: TransactionPlace | undefined) {
+  constructor(previous: TransactionPlace | undefined, isAmongScripts = false) {
+    this.isAmongScripts = isAmongScripts;
     this.#previous = previous;
     this.#passOver();
   }

@@ -26,10 +26,12 @@ import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js
 import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
 import type { Coordinator } from "./coordinator.js";
-import { keepCommand, type PlacedCommand } from "./placed-command.js";
+import type { PlacedCommand } from "./placed-command.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import type { Requests } from "./requests.js";
+import { ScriptCompany } from "./script-company.js";
 import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
+import { WaitingCommand } from "./waiting-command.js";
 
 export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
@@ -50,6 +52,7 @@ export class CommandDispatch {
   readonly #router: Router;
   readonly #gate: CommandGate;
   readonly #kinds: CommandKinds;
+  readonly #company: ScriptCompany;
   readonly #starter: CommandStarter;
   readonly #takeovers: ReplacedKeyspaces;
   readonly #unused: UnusedNumbers;
@@ -59,6 +62,7 @@ export class CommandDispatch {
     this.#router = parts.router;
     this.#gate = new CommandGate(parts);
     this.#kinds = new CommandKinds(parts);
+    this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
     this.#starter = new CommandStarter({ ...parts, takeovers: this.#takeovers, kinds: this.#kinds });
     this.#unused = new UnusedNumbers({
@@ -108,14 +112,7 @@ export class CommandDispatch {
     const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
     const needsSlots = kind === "query" ? order.hasSlotsWrites : order.hasTakenSlots;
     if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);
-    else this.#defer(command, order);
-  }
-
-  #defer(command: PlacedCommand, order: ContextOrder): void {
-    const kept = keepCommand(command);
-    const { spec, args, kind } = kept;
-    const start = () => this.#starter.startLater(kept);
-    order.defer({ kind, slots: slotsOf(spec, args), sizeBytes: args.bytes.length, start });
+    else order.defer(new WaitingCommand(command, this.#starter, this.#company));
   }
 
   /** For a number that no keyspace had when it was selected; otherwise the keyspace is gone. */

@@ -7,8 +7,10 @@
  */
 import type { Reply } from "../../commands/reply.js";
 import { copyArgs } from "../../commands/types.js";
+import { MinikeyError } from "../../core/errors.js";
 import { groupIn, type Router } from "../cluster/router.js";
 import { ContextOrder, type SlotsKind } from "../protocol/context-order.js";
+import type { ReplySink } from "../protocol/database.js";
 import { answer } from "../protocol/pending.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
@@ -76,6 +78,11 @@ export class CommandStarter {
     const kindNow = this.#parts.kinds.kindNow(spec, partition, kind, now);
     if (kindNow !== kind) context.order?.change(kind, kindNow);
     this.start({ ...command, partition, kind: kindNow, route: now });
+  }
+
+  /** A command that was kept, and counts as a script (script-company.ts). */
+  startAsScript(command: PlacedCommand): void {
+    this.#startScript(command.spec.access === "read" ? { ...command, sink: forRead(command.sink) } : command);
   }
 
   #startAfterTakeover(command: PlacedCommand): void {
@@ -193,3 +200,11 @@ export class CommandStarter {
     return () => this.#coordinator.transact(spec, kept, route, place, onReply, goOn);
   }
 }
+
+/** Whatever has become of the commit that it shared, a read has changed nothing. */
+const forRead = (sink: ReplySink): ReplySink => ({
+  onReply(reply) {
+    const isUnknown = reply instanceof MinikeyError && reply.outcome === "unknown";
+    sink.onReply(isUnknown ? refusalError("unreachable") : reply);
+  },
+});

@@ -235,7 +235,7 @@ export class Coordinator {
       readTogether: (keys) => this.#reads.read(keys, route),
       place,
       onCommitted,
-      isPlain: spec.needs === undefined,
+      isPlain: spec.needs === undefined && spec.routing === "transaction",
       isKnownToAll: spec.needs !== undefined || this.#versions.mayClientsUse(TRANSACTIONS),
       findsKeys: spec.isStaged,
     });

@@ -71,6 +71,7 @@ const WAITED_TIMEOUTS = 4;
 
 export class TransactionQueue implements TurnWork {
   isAwake = false;
+  readonly contended: ContendedKeys;
   readonly #host: QueueHost;
   /** In their order; those that run, too. */
   readonly #queued = new Map<TransactionPlace, Queued>();
@@ -78,11 +79,10 @@ export class TransactionQueue implements TurnWork {
   readonly #busy = new Map<Claim, number>();
   /** Of those that were committed since the last turn. */
   readonly #moved = new Set<Claim>();
-  readonly #contended: ContendedKeys;
 
   constructor(host: QueueHost) {
     this.#host = host;
-    this.#contended = new ContendedKeys(host.clock);
+    this.contended = new ContendedKeys(host.clock);
   }
 
   /** The transaction's reply, or why there is none. */
@@ -192,7 +192,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   #needsLatch(chain: readonly Queued[]): boolean {
-    return chain.some(({ transaction, keys }) => transaction.isKnownToAll && this.#contended.hasAny(keys));
+    return chain.some(({ transaction, keys }) => transaction.isKnownToAll && this.contended.hasAny(keys));
   }
 
   /** Whoever has come meanwhile goes into the same round. */
@@ -201,7 +201,7 @@ export class TransactionQueue implements TurnWork {
     const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
     const giveBack = this.#take(chain);
     const onGranted = (latch: Latch): void => {
-      if (latch.hasWaited) this.#contended.add(keys);
+      if (latch.hasWaited) this.contended.add(keys);
       giveBack();
       this.#beginRounds({ to: first, latch });
     };
@@ -269,7 +269,7 @@ export class TransactionQueue implements TurnWork {
     for (const member of members) {
       member.conflicts += 1;
       member.mode = member.conflicts >= LOCKED_FROM && member.transaction.isKnownToAll ? "locked" : "read";
-      if (member.conflicts >= LATCHED_FROM) this.#contended.add(member.keys);
+      if (member.conflicts >= LATCHED_FROM) this.contended.add(member.keys);
     }
     if (members[0].conflicts === 1) release();
     else this.#host.commits.afterPause(release);

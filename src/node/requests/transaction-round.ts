@@ -5,6 +5,7 @@
  * all. Nothing is answered before the versions of all that its chain has read were compared.
  */
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
+import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
 import { AssertionFailure } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
@@ -44,7 +45,7 @@ export interface Bundle<T> {
   readonly verdict: Promise<Verdict>;
 }
 
-/** A round takes no more transactions when it has written so much, or worked for so long. */
+/** A round takes no more transactions when it has written and answered so much, or worked for so long. */
 const ROUND_BYTES = 1024 * 1024;
 const ROUND_MS = 100;
 /** Or spent so much of a request's time on it, waiting included. */
@@ -69,7 +70,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   readonly #draft: Draft;
   readonly #terms: StagingTerms;
   readonly #deadlineMs: number;
-  #writtenBytes = 0;
+  #sizeBytes = 0;
   #workMs = 0;
   #hasFetched = false;
 
@@ -120,7 +121,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       return false;
     }
     for (const key of member.keys) if (isBusy(key)) return false;
-    this.#apply(view);
+    this.#apply(member, view);
     return true;
   }
 
@@ -183,7 +184,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     while (requests.currentRoute(route).keyspace.id === route.keyspace.id) {
       const view = this.#stage(member);
       if (!(view instanceof NotAtHand)) {
-        this.#apply(view);
+        this.#apply(member, view);
         return true;
       }
       const { key, page } = view;
@@ -233,7 +234,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   // --- Either way ---
 
   get #isFull(): boolean {
-    return this.#writtenBytes >= ROUND_BYTES || this.#workMs >= ROUND_MS;
+    return this.#sizeBytes >= ROUND_BYTES || this.#workMs >= ROUND_MS;
   }
 
   /** Runs the transaction, which notes its reply and its keys. Nothing else has changed yet. */
@@ -254,8 +255,8 @@ export class TransactionRound<T extends QueuedTransaction> {
     }
   }
 
-  #apply(view: StagedView): void {
-    this.#writtenBytes += view.writtenBytes;
+  #apply({ reply }: T, view: StagedView): void {
+    this.#sizeBytes += view.writtenBytes + valueBytesOf(reply);
     view.apply();
   }
 

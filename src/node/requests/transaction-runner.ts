@@ -12,6 +12,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { numberOf } from "../cluster/cluster-map.js";
 import type { Route } from "../cluster/router.js";
+import type { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latches } from "../latches/latches.js";
 import { refusalError } from "../protocol/refusal.js";
 import type { Transaction } from "./queued-transaction.js";
@@ -68,7 +69,8 @@ export class TransactionRunner {
 
   /** The command's reply. Rejects with `MinikeyError`, or has one for a reply. */
   async run(transaction: Transaction): Promise<Reply> {
-    const writes = transaction.isPlain ? this.#blindWritesOf(transaction) : undefined;
+    const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
+    const writes = mayBeBlind ? this.#blindWritesOf(transaction) : undefined;
     if (writes === undefined) return await this.#queueOf(transaction.route).run(transaction);
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
@@ -76,6 +78,10 @@ export class TransactionRunner {
     const reply = await within(this.#clock, limitMs, this.#write(transaction, writes));
     if (reply === undefined) throw unknownOutcome();
     return reply;
+  }
+
+  contendedIn(route: Route): ContendedKeys {
+    return this.#queueOf(route).contended;
   }
 
   #queueOf({ keyspace }: Route): TransactionQueue {

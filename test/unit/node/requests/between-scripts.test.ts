@@ -1,0 +1,167 @@
+/** Commands that a connection sends between scripts or other transactions: they keep their order, and share the commit. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { CommandStarter } from "../../../../src/node/requests/command-starter.js";
+import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
+import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
+
+const [A, B, C] = keysApart(3, 3);
+/** Adds to a key that it does not declare. */
+const add = (key: string) => ["EVAL", "return redis.call('INCR', ARGV[1])", "0", key];
+
+type Pipeline = readonly (readonly string[])[];
+
+async function connected(replicas = 3) {
+  await loadLua();
+  const cluster = await startedCluster({ partitions: 3, distanceMs: 5, replicas });
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(cluster.nodes[0]);
+  const send = async (all: Pipeline) => {
+    const answers = Promise.all(all.map((words) => connection.send(words, 60_000)));
+    return (await outcomeOf(cluster, "all are answered", answers)) as unknown[];
+  };
+  await pass(cluster, 500);
+  await send([add("first")]);
+  return { cluster, send };
+}
+
+test("a hundred scripts with reads and writes between them take a few rounds, and each sees those before it", async () => {
+  const { cluster, send } = await connected();
+  const counts = Array.from({ length: 100 }, (_, i) => 2 * i);
+  const beganMs = cluster.world.nowMs;
+  const answers = await send(
+    counts.flatMap((count) => [
+      add(A),
+      ["GET", A],
+      ["INCR", A],
+      ["SET", B, `${count}`],
+      ["MGET", A, B],
+      ["DEL", B, C],
+    ]),
+  );
+  assert.deepEqual(
+    answers,
+    counts.flatMap((count) => [count + 1, `${count + 1}`, count + 2, "OK", [`${count + 2}`, `${count}`], 1]),
+  );
+  assert(cluster.world.nowMs - beganMs < 500, `${cluster.world.nowMs - beganMs} ms`);
+});
+
+for (const transaction of ["MSET", "MULTI"]) {
+  test(`so do a hundred of ${transaction} over partitions`, async () => {
+    const { cluster, send } = await connected();
+    const setBoth = (value: string): Pipeline =>
+      transaction === "MSET"
+        ? [["MSET", A, value, B, value]]
+        : [["MULTI"], ["SET", A, value], ["SET", B, value], ["EXEC"]];
+    const counts = Array.from({ length: 100 }, (_, i) => 10 * i);
+    const beganMs = cluster.world.nowMs;
+    const answers = await send(
+      counts.flatMap((count) => [...setBoth(`${count}`), ["INCR", A], ["INCRBY", B, "2"]]),
+    );
+    assert.deepEqual(
+      answers.filter((answer) => typeof answer === "number"),
+      counts.flatMap((count) => [count + 1, count + 2]),
+    );
+    assert(cluster.world.nowMs - beganMs < 500, `${cluster.world.nowMs - beganMs} ms`);
+  });
+}
+
+test("what cannot go with scripts keeps its place between them", async () => {
+  const { send } = await connected();
+  const answers = await send([add(A), ["GET", A], ["RENAME", A, B], ["DBSIZE"], add(A), add(B), ["GET", B]]);
+  assert.deepEqual(answers, [1, "1", "OK", 2, 1, 2, "2"]);
+});
+
+test("an error between scripts is that command's alone", async () => {
+  const { send } = await connected();
+  const [first, failed, second] = await send([add(A), ["LPUSH", A, "x"], add(A)]);
+  assert.deepEqual([first, second], [1, 2]);
+  assert.match(String(failed), /WRONGTYPE|wrong kind/);
+});
+
+test("a read is refused for certain when nobody knows what became of the commit that it shared", async (t) => {
+  const { send } = await connected();
+  t.mock.method(TransactionCommits.prototype, "commit", async () => await Promise.reject(unknownOutcome()));
+  const [script, read, write] = (await send([add(A), ["GET", B], ["INCR", C], add(A)])).map(String);
+  assert.match(script, /all or none may be done/);
+  assert.match(write, /all or none may be done/);
+  assert.match(read, /no majority/);
+});
+
+test("a key that others write all the time is soon read by itself, and no longer makes scripts run again", async (t) => {
+  const { cluster, send } = await connected();
+  let isWriting = true;
+  const write = (): void => {
+    if (!isWriting) return;
+    cluster.submissions.submit(cluster.nodes[1], ["INCR", B], newContext(), () => undefined);
+    cluster.world.schedule(3, write);
+  };
+  write();
+  const pipeline = [add(A), ["GET", B], add(A)];
+  await send(pipeline);
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  for (let i = 0; i < 10; i += 1) {
+    await send(pipeline);
+    await pass(cluster, 400);
+  }
+  assert.equal(scripted.callCount(), 0);
+  isWriting = false;
+  await pass(cluster, 3_000);
+  assert.equal((await send(pipeline))[2], 24);
+  assert.equal(scripted.callCount(), 1);
+});
+
+test("a large value, or a large collection as a whole, is not copied into a draft", async (t) => {
+  const { cluster, send } = await connected();
+  await ask(cluster, cluster.nodes[0], ["SET", B, "x".repeat(100_000)]);
+  await send([["RPUSH", C, ...Array.from({ length: 100 }, () => "y".repeat(1_000))]]);
+  await pass(cluster, 500);
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  await send([add(A), ["EXPIRE", B, "100"], add(A), ["LRANGE", C, "0", "-1"], add(A)]);
+  assert.equal(scripted.callCount(), 0);
+  assert.deepEqual(await send([add(A), ["LLEN", C], add(A)]), [4, 100, 5]);
+  assert.equal(scripted.callCount(), 1);
+});
+
+test("a read is answered while a replica is away, though the scripts around it wait for all", async () => {
+  const { cluster, send } = await connected();
+  cluster.crash(cluster.nodes[2]);
+  await pass(cluster, 3_000);
+  const answers = await send([["CONSISTENCY", "WRITE", "all"], add(A), ["GET", B], add(A)]);
+  assert.equal(answers[2], null);
+});
+
+test("a command for a partition without a leader stays out of the scripts' commit", async (t) => {
+  const { cluster, send } = await connected(1);
+  const [first] = cluster.nodes;
+  const holderOf = (key: string) => first.node?.clusterMap.keyspaces[0].placement[partitionOfKey(key, 3)][0];
+  const far = [A, B, C].find((key) => holderOf(key) !== first.id) ?? assert.fail();
+  const near = [A, B, C].find((key) => holderOf(key) !== holderOf(far)) ?? assert.fail();
+  cluster.crash(cluster.nodeNamed(holderOf(far) ?? assert.fail()));
+  await pass(cluster, 3_000);
+  const shared = t.mock.method(TransactionCommits.prototype, "commit").mock;
+  const [before, refused, after] = await send([add(near), ["SET", far, "v"], add(near)]);
+  assert.deepEqual([before, after, shared.callCount()], [1, 2, 0]);
+  assert.match(String(refused), /no majority/);
+});
+
+test("long replies of scripts are not all made in one round", async (t) => {
+  const { cluster, send } = await connected();
+  const long = "x".repeat(600_000);
+  await ask(cluster, cluster.nodes[0], ["SET", `{${A}}long`, long]);
+  await pass(cluster, 500);
+  const commits = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
+  const script = [
+    "EVAL",
+    "redis.call('INCR', KEYS[1]) return redis.call('GET', KEYS[2])",
+    "2",
+    A,
+    `{${A}}long`,
+  ];
+  assert.deepEqual(await send([script, script, script, script]), [long, long, long, long]);
+  assert.equal(commits.callCount(), 2);
+});
