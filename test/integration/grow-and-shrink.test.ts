@@ -1,4 +1,4 @@
-/** The whole life of a cluster, under load: nodes enter it with `--join` and nothing else, one dies, and they leave it. */
+/** The whole life of a cluster, under load: nodes enter it with `--join` and nothing else, two die, and they leave it. */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
@@ -12,7 +12,8 @@ const PARTITIONS = 3;
 /** Few: whoever is on the way to a node when that is killed fails, and that counts. */
 const CLIENTS = 5;
 const REQUESTS_A_SECOND = 250;
-const REQUESTS_MIN = 2_000;
+/** So many that the share may be those that were on their way to a node when it was killed. */
+const REQUESTS_MIN = 7_000;
 /** The share of all. */
 const FAILED_MAX = 0.001;
 const LONG = { timeoutMs: 90_000 };
@@ -37,7 +38,7 @@ test("a node that was started alone becomes one of five, and the last is alone a
     // It need not be up yet, and any member will do.
     const others = ["third", "fourth", "last"];
     for (const id of others) await cluster.add(id, "--id", id, "--join", `localhost:${second.peerPort}`);
-    const [, , third, , last] = cluster.nodes;
+    const [, , third, fourth, last] = cluster.nodes;
     await cluster.waitReady(...cluster.nodes);
     // As a load balancer would, which asks `/ready`.
     const sendTo = (nodes: readonly ClusterNode[]) => {
@@ -47,8 +48,11 @@ test("a node that was started alone becomes one of five, and the last is alone a
     await waitFor("each partition has three copies", () => isSettled(cluster, last, 5), LONG);
     assert.deepEqual(await cluster.members(last), ["fourth", "last", "n1", "n2", "third"]);
 
-    await third.end("SIGKILL");
-    sendTo(cluster.nodes.filter((one) => one !== third));
+    const kill = async (victim: ClusterNode) => {
+      sendTo(cluster.nodes.filter((one) => one !== victim));
+      await victim.end("SIGKILL");
+    };
+    await kill(third);
     // Its disk is lost with it.
     rmSync(third.dataDir, { recursive: true });
     cluster.start(third, "--id", "third", ...joining(second));
@@ -57,6 +61,16 @@ test("a node that was started alone becomes one of five, and the last is alone a
     await waitFor("each has three again", () => isSettled(cluster, last, 5), LONG);
     const { members } = await cluster.view(last);
     assert.equal(members.find(({ id }) => id === "third")?.incarnation, 2);
+
+    // One dies while another hands its replicas on.
+    const draining = node("drain", fourth.id);
+    const isDraining = async () => (await node("list")).out.includes("drain");
+    await waitFor("the drain has begun", isDraining, LONG);
+    await kill(second);
+    cluster.start(second);
+    await cluster.waitReady(second);
+    assert.equal((await draining).out, "fourth holds nothing any more\n");
+    await waitFor("each has three without it", () => isSettled(cluster, last, 5), LONG);
 
     const leaving = cluster.nodes.filter((one) => one !== last);
     sendTo([last]);
@@ -79,9 +93,7 @@ test("a node that was started alone becomes one of five, and the last is alone a
     assert.match(third.lifeLog, /third was removed.*with an empty directory it can join again/);
 
     const failed = () => [...requests.failures.values()].reduce((sum, count) => sum + count, 0);
-    // On a slow machine fewer are asked while nodes come and go: the share is that of as many as it takes to tell.
-    const asked = Math.max(REQUESTS_MIN, failed() / FAILED_MAX);
-    await waitFor(`${asked} requests, of which ${failed()} failed`, () => requests.asked >= asked, LONG);
+    await waitFor(`${REQUESTS_MIN} requests are made`, () => requests.asked >= REQUESTS_MIN, LONG);
     await requests.stop();
     const reasons = JSON.stringify([...requests.failures]);
     assert(failed() <= FAILED_MAX * requests.asked, `${failed()} of ${requests.asked} failed: ${reasons}`);

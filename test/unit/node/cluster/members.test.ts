@@ -102,6 +102,14 @@ describe("a member leaves", () => {
     );
   });
 
+  it("and its keys are remembered, to be refused", () => {
+    const keys = [{ secret: "of the secret", key: "of n3" }];
+    const members = THREE.members.map((member) =>
+      member.id === N3 ? Object.assign({ keys }, member) : member,
+    );
+    assert.deepEqual(withoutMember({ ...THREE, members }, N3, forced).removed?.[0].keys, keys);
+  });
+
   it("never when a partition could not go on, nor as the last", () => {
     assert.throws(() => withoutMember(THREE, N3, without(N2, N3)), /partition 0 .* cannot go on without n3/);
     assert.throws(() => withoutMember(mapOf(3, 1), N3, forced), /cannot go on without n3/);
