@@ -1,4 +1,4 @@
-/** Keys that other nodes have wanted at the same time lately: each is remembered for one to two seconds. */
+/** Keys that other nodes have wanted at the same time lately: each is remembered for one to two generations. */
 import type { Key } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 
@@ -6,12 +6,14 @@ const GENERATION_MS = 1_000;
 
 export class ContendedKeys {
   readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #generationMs: number;
   #recent = new Set<Key>();
   #earlier = new Set<Key>();
   #sinceMs = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  constructor(clock: Pick<Clock, "monotonicMs">, generationMs = GENERATION_MS) {
     this.#clock = clock;
+    this.#generationMs = generationMs;
   }
 
   add(keys: Iterable<Key>): void {
@@ -29,8 +31,8 @@ export class ContendedKeys {
   #age(): void {
     const nowMs = this.#clock.monotonicMs();
     const ageMs = nowMs - this.#sinceMs;
-    if (ageMs < GENERATION_MS) return;
-    this.#earlier = ageMs < 2 * GENERATION_MS ? this.#recent : new Set();
+    if (ageMs < this.#generationMs) return;
+    this.#earlier = ageMs < 2 * this.#generationMs ? this.#recent : new Set();
     this.#recent = new Set();
     this.#sinceMs = nowMs;
   }

@@ -292,12 +292,13 @@ export class ContextOrder {
    * write and all up to the next, when that is a script or a write stands between them: reads wait for no slots write.
    */
   #countAsScripts(first: DeferredCommand): number {
-    const begun = this.#scripts > 0 ? 0 : 1;
-    if (this.#waitingTransactions <= begun || (begun === 1 && first.kind !== "slots-write")) return 0;
+    const hasScripts = this.#scripts > 0;
+    const searchFrom = hasScripts ? 0 : 1;
+    if (this.#waitingTransactions <= searchFrom || (!hasScripts && first.kind !== "slots-write")) return 0;
     const ahead = this.#waiting.slice(this.#head, this.#head + BETWEEN_MAX + 1);
-    const last = ahead.findIndex((one, i) => i >= begun && one !== undefined && isTransaction(one.kind));
+    const last = ahead.findIndex((one, i) => i >= searchFrom && one !== undefined && isTransaction(one.kind));
     const run = ahead.slice(0, last + 1);
-    const isWorthIt = begun === 0 || run.some((one) => one?.kind === "write" || one?.kind === "script");
+    const isWorthIt = hasScripts || run.some((one) => one?.kind === "write" || one?.kind === "script");
     return isWorthIt && run.every((one) => one?.kind === "script" || one?.mayBeScript?.()) ? run.length : 0;
   }
 

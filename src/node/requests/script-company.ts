@@ -8,7 +8,9 @@ import { outsideTransactions } from "../../commands/transact.js";
 import type { CommandSpec, Entry } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { isCollection } from "../../core/value-types.js";
+import type { Clock } from "../../ports/clock.js";
 import type { Route, Router } from "../cluster/router.js";
+import { ContendedKeys } from "../latches/contended-keys.js";
 import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
 import { groupOfKey } from "./local-reads.js";
 import type { PlacedCommand } from "./placed-command.js";
@@ -16,53 +18,66 @@ import type { Requests } from "./requests.js";
 import type { TransactionRunner } from "./transaction-runner.js";
 
 export interface ScriptCompanyParts {
+  readonly clock: Pick<Clock, "monotonicMs">;
   readonly router: Pick<Router, "current">;
   readonly requests: Pick<Requests, "isServed" | "replica">;
-  readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn"> };
+  readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits"> };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
 
 /** Of the arguments, and of each value that is known here: a draft copies what it reads, and writes values whole. */
 const SIZE_BYTES_MAX = 32 * 1024;
 const KEYS_MAX = 16;
+/** A key that rounds have lost on stays out for so long, and up to twice that. */
+const KEPT_OUT_MS = 10_000;
 
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
+  readonly #keptOut: ContendedKeys;
 
   constructor(parts: ScriptCompanyParts) {
     this.#parts = parts;
+    this.#keptOut = new ContendedKeys(parts.clock, KEPT_OUT_MS);
   }
 
   admits({ spec, args, kind, route: asked }: PlacedCommand): boolean {
-    const { router, coordinator, versions } = this.#parts;
+    const { router, versions } = this.#parts;
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
     if (kind !== "slots-write" && !isSimple(spec)) return false;
     const keys = keyIndexes(spec, args).map((i) => args.key(i));
-    if (keys.length > KEYS_MAX || !keys.every((key) => this.#isEasy(spec, key, route))) return false;
-    // One that others write all the time would have all run again and again. It is looked at anew when it is left alone.
-    const contended = coordinator.transactions.contendedIn(route);
-    const lost = keys.filter((key) => contended.hasAny([key]));
-    if (lost.length > 0) contended.add(lost);
-    return lost.length === 0;
+    if (keys.length > KEYS_MAX) return false;
+    this.#keepOutContended(keys, route);
+    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(spec, key, route));
   }
 
+  /** A round is run again when others have written one of its keys. With a key that they write all the time, each would be. */
+  #keepOutContended(keys: readonly Key[], route: Route): void {
+    const contended = this.#parts.coordinator.transactions.contendedIn(route);
+    if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
+  }
+
+  /** As far as this node knows. */
   #isEasy(spec: CommandSpec, key: Key, route: Route): boolean {
-    const { requests } = this.#parts;
+    const { requests, coordinator } = this.#parts;
     const group = groupOfKey(key, route);
-    const entry = requests.replica(group)?.machine.view.peek(key);
-    return requests.isServed(group) && (entry === undefined || isCheap(spec, entry));
+    if (!requests.isServed(group)) return false;
+    const machine = requests.replica(group)?.machine;
+    const isHeld = machine?.transactions.holderOf(key) !== undefined;
+    if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
+    const entry = machine?.view.peek(key);
+    return entry === undefined || isCheap(spec, entry);
   }
 }
 
-/** About the keys that it names, each by itself; and it rewrites no large collection, which a staged view would refuse. */
+/** About the keys that it names, each by itself; and it writes little more than it brings. */
 function isSimple(spec: CommandSpec): boolean {
   const { routing, access, group, keysInside } = spec;
   if (routing === "sum" || routing === "gather") return true;
   if (routing !== "single" || keysInside !== undefined || outsideTransactions(spec) !== undefined)
     return false;
-  return access === "read" || group === "string" || isFast(spec);
+  return access === "read" || (group === "string" && spec.name !== "SETRANGE") || isFast(spec);
 }
 
 /** A transaction reads a large collection page by page, wherever it stands. */

@@ -110,6 +110,11 @@ export class TransactionCommits {
     if ((await within(this.#clock, limitMs, isFree)) === undefined) throw refusalError("locked");
   }
 
+  /** Whether a transaction of this node has the key. */
+  isUnderWay(key: Key): boolean {
+    return this.#underWay.has(key);
+  }
+
   /** Calls `run` then, however long it takes. */
   whenFree(keys: readonly Key[], run: () => void): void {
     this.#underWay.after(keys, run);

@@ -64,6 +64,8 @@ const GATHERING_MS = 50;
 /** After so many conflicts. The first may have come of a replica that lags. */
 const LATCHED_FROM = 2;
 const LOCKED_FROM = 3;
+/** A chain that has waited for a lock in vain falls into so many: each try takes a request's time. */
+const PARTS_AFTER_LOCK = 16;
 /** The keys that all of a chain want are among the first. */
 const LATCHED_KEYS_MAX = 256;
 /** In times of a request, for which a transaction waits while nothing ahead of it moves. Abandoned locks go sooner. */
@@ -279,6 +281,7 @@ export class TransactionQueue implements TurnWork {
   #onError(members: readonly Queued[], error: MinikeyError, release: () => void): void {
     for (const member of members) member.refusal = error;
     if (error.code === "CONFLICT") {
+      for (const member of members) member.membersMax = Math.ceil(members.length / PARTS_AFTER_LOCK);
       this.#onConflict(members, release);
       return;
     }

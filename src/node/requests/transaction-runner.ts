@@ -80,7 +80,7 @@ export class TransactionRunner {
     return reply;
   }
 
-  contendedIn(route: Route): ContendedKeys {
+  contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {
     return this.#queueOf(route).contended;
   }
 

@@ -5,6 +5,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { CommandStarter } from "../../../../src/node/requests/command-starter.js";
+import { ScriptCompany } from "../../../../src/node/requests/script-company.js";
 import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
 
@@ -110,9 +111,11 @@ test("a key that others write all the time is soon read by itself, and no longer
   }
   assert.equal(scripted.callCount(), 0);
   isWriting = false;
-  await pass(cluster, 3_000);
-  assert.equal((await send(pipeline))[2], 24);
-  assert.equal(scripted.callCount(), 1);
+  for (let i = 0; i < 30; i += 1) {
+    await send(pipeline);
+    await pass(cluster, 800);
+  }
+  assert(scripted.callCount() > 0, "it shares commits again");
 });
 
 test("a large value, or a large collection as a whole, is not copied into a draft", async (t) => {
@@ -147,6 +150,45 @@ test("a command for a partition without a leader stays out of the scripts' commi
   const [before, refused, after] = await send([add(near), ["SET", far, "v"], add(near)]);
   assert.deepEqual([before, after, shared.callCount()], [1, 2, 0]);
   assert.match(String(refused), /no majority/);
+});
+
+for (const isSeen of [true, false]) {
+  test(`a command on a key that stays locked is refused alone, ${isSeen ? "and joins no commit" : "also when it has joined a commit"}`, async (t) => {
+    const { cluster, send } = await connected();
+    // Nobody ends the transaction.
+    t.mock.method(TransactionCommits.prototype, "finish", async () => await Promise.resolve(false));
+    const hold = t.mock.method(
+      TransactionCommits.prototype,
+      "commit",
+      async function (this: TransactionCommits) {
+        await this.hold([B], route, Number.POSITIVE_INFINITY);
+        return "committed";
+      },
+    );
+    const routes = t.mock.method(CommandStarter.prototype, "start").mock;
+    await send([["GET", B]]);
+    const [{ route }] = routes.calls[0].arguments;
+    await ask(cluster, cluster.nodes[1], ["MSET", A, "", C, ""]);
+    hold.mock.restore();
+    await pass(cluster, 500);
+    if (!isSeen) t.mock.method(ScriptCompany.prototype, "admits", () => true);
+    const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+    const [first, second, held, last] = await send([add(A), add(A), ["SET", B, "v"], add(A)]);
+    assert.deepEqual([first, second, scripted.callCount()], [1, 2, isSeen ? 0 : 1]);
+    assert.match(String(held), /held by a transaction/);
+    // Else it has waited behind that one for as long as a script may.
+    if (isSeen) assert.equal(last, 3);
+  });
+}
+
+test("a transaction that watches a key fails when a command before it in the same commit writes that", async () => {
+  const { send } = await connected();
+  await send([
+    ["SET", A, "1"],
+    ["WATCH", A],
+  ]);
+  const answers = await send([add(C), ["INCR", A], ["MULTI"], ["SET", B, "v"], ["EXEC"], ["GET", B], add(C)]);
+  assert.deepEqual(answers, [1, 2, "OK", "QUEUED", null, null, 2]);
 });
 
 test("long replies of scripts are not all made in one round", async (t) => {
