@@ -4,7 +4,8 @@
  * were like meanwhile; fails when something that was answered is lost or old.
  *
  * `--keys`: so many are loaded first. `--from`, `--nodes`: the fewest and the most nodes. `--rate`: requests a second.
- * `--rest`: seconds at rest before and after each step, to compare its p99 with.
+ * `--rest`: seconds at rest before and after each step, to compare its p99 with. `--bare`: the same clients ask a bare
+ * `node:http` server instead, which does nothing.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { cpus } from "node:os";
@@ -18,6 +19,7 @@ import { Requests } from "../../test/support/http-requests.js";
 import { RespClient } from "../../test/support/resp-client.js";
 import { runMinikey } from "../../test/support/run-minikey.js";
 import { waitFor } from "../../test/support/wait.js";
+import { startBareHttp } from "../compare/http.js";
 import { loadKeys } from "../compare/large.js";
 
 const { values: flags } = parseArgs({
@@ -28,6 +30,7 @@ const { values: flags } = parseArgs({
     clients: { type: "string", default: "1000" },
     rate: { type: "string", default: "1000" },
     rest: { type: "string", default: "10" },
+    bare: { type: "boolean", default: false },
   },
 });
 
@@ -214,8 +217,21 @@ async function run(cluster: GrowingCluster): Promise<void> {
   if (requests.broken.length > 0) process.exitCode = 1;
 }
 
+async function runBare(): Promise<void> {
+  const server = await startBareHttp();
+  endings.push(() => server.stop());
+  const requests = new Requests([server.port], Number(flags.clients), Number(flags.rate));
+  await sleep(WARM_UP_MS);
+  requests.take();
+  await sleep(1_000 * Number(flags.rest));
+  const { meanReadMs, meanWriteMs } = requests.take();
+  await requests.stop();
+  console.log(`mean read ${meanReadMs.toFixed(1)} ms, mean write ${meanWriteMs.toFixed(1)} ms`);
+}
+
 try {
-  await GrowingCluster.run({ after: (end) => void endings.push(end) }, run);
+  if (flags.bare) await runBare();
+  else await GrowingCluster.run({ after: (end) => void endings.push(end) }, run);
 } finally {
   for (const end of endings.toReversed()) await end();
 }
