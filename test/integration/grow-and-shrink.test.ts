@@ -12,8 +12,8 @@ const PARTITIONS = 3;
 /** Few: whoever is on the way to a node when that is killed fails, and that counts. */
 const CLIENTS = 5;
 const REQUESTS_A_SECOND = 250;
-/** So many that the share may be those that were on their way to a node when it was killed. */
-const REQUESTS_MIN = 7_000;
+/** A thousand for each client and kill: each may be on its way to the node that is killed. */
+const REQUESTS_MIN = 10_000;
 /** The share of all. */
 const FAILED_MAX = 0.001;
 const LONG = { timeoutMs: 90_000 };
@@ -62,7 +62,7 @@ test("a node that was started alone becomes one of five, and the last is alone a
     const { members } = await cluster.view(last);
     assert.equal(members.find(({ id }) => id === "third")?.incarnation, 2);
 
-    // One dies while another hands its replicas on.
+    // One dies as soon as another is told to hand its replicas on.
     const draining = node("drain", fourth.id);
     const isDraining = async () => (await node("list")).out.includes("drain");
     await waitFor("the drain has begun", isDraining, LONG);

@@ -62,8 +62,10 @@ test("a silent node is suspect and inactive after the times that were said", asy
       );
     await waitFor("all hear it", async () => (await states()).every((state) => state === "active"), LONG);
     silent.signal("SIGSTOP");
-    await waitFor("it is inactive by the defaults", async () => (await states())[0] === "inactive", LONG);
-    assert.equal((await states())[2], "suspect");
-    assert.notEqual((await states())[1], "inactive");
+    const waitUntil = async (wanted: RegExp) =>
+      await waitFor(`they say ${wanted}`, async () => wanted.test((await states()).join(" ")), LONG);
+    // Until its silent connections are ended, some seconds later.
+    await waitUntil(/ active suspect$/);
+    await waitUntil(/^inactive suspect suspect$/);
   });
 });

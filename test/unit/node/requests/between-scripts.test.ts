@@ -153,7 +153,7 @@ test("a command for a partition without a leader stays out of the scripts' commi
 });
 
 for (const isSeen of [true, false]) {
-  test(`a command on a key that stays locked is refused alone, ${isSeen ? "and joins no commit" : "also when it has joined a commit"}`, async (t) => {
+  test(`a command on a key that stays locked is refused ${isSeen ? "alone" : "with those behind it, once it has joined a commit"}`, async (t) => {
     const { cluster, send } = await connected();
     // Nobody ends the transaction.
     t.mock.method(TransactionCommits.prototype, "finish", async () => await Promise.resolve(false));
@@ -176,19 +176,20 @@ for (const isSeen of [true, false]) {
     const [first, second, held, last] = await send([add(A), add(A), ["SET", B, "v"], add(A)]);
     assert.deepEqual([first, second, scripted.callCount()], [1, 2, isSeen ? 0 : 1]);
     assert.match(String(held), /held by a transaction/);
-    // Else it has waited behind that one for as long as a script may.
-    if (isSeen) assert.equal(last, 3);
+    assert.match(String(last), isSeen ? /^3$/ : /held by a transaction/);
   });
 }
 
-test("a transaction that watches a key fails when a command before it in the same commit writes that", async () => {
+test("a transaction that watches a key fails when a command before it in the same commit writes that", async (t) => {
   const { send } = await connected();
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
   await send([
     ["SET", A, "1"],
     ["WATCH", A],
   ]);
   const answers = await send([add(C), ["INCR", A], ["MULTI"], ["SET", B, "v"], ["EXEC"], ["GET", B], add(C)]);
   assert.deepEqual(answers, [1, 2, "OK", "QUEUED", null, null, 2]);
+  assert.equal(scripted.callCount(), 3);
 });
 
 test("long replies of scripts are not all made in one round", async (t) => {
