@@ -91,8 +91,17 @@ const anonymous = await connect("rediss://10.77.0.1:6380", { tls, session: false
 
 const client = connect("rediss://10.77.0.1:6380", { tls, password: PASSWORD });
 await client.put("k", "here");
-const slots = (await client.command("CLUSTER", "SLOTS")) as [number, number, [unknown, number]][];
-const told = slots.map(([, , [host, port]]) => `${String(host)}:${port}`);
+let told: string[] = [];
+// Right after the start a node may lead nothing yet, or its address may not have reached the one that is asked.
+await waitFor(
+  "each node has slots",
+  async () => {
+    const slots = (await client.command("CLUSTER", "SLOTS")) as [number, number, [unknown, number]][];
+    told = slots.map(([, , [host, port]]) => `${String(host)}:${port}`);
+    return new Set(told).size === NUMBERS.length;
+  },
+  { timeoutMs: 60_000 },
+);
 const values = [await readAt("10.77.0.3")];
 
 // The third machine comes back elsewhere, and with IPv6.
