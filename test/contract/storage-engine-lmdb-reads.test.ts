@@ -5,15 +5,16 @@ import * as fc from "fast-check";
 import { groupId } from "../../src/core/ids.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
 import { LogRecorder } from "../support/log-recorder.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { readAll } from "./storage-engine.js";
 
-async function openEngine(t: TestContext): Promise<StorageEngine> {
+async function openEngine(t: TestContext, clock = systemClock()): Promise<StorageEngine> {
   const path = makeTempDir(t);
-  const engine = await openLmdbEngine({ path, clock: systemClock(), logger: new LogRecorder() });
+  const engine = await openLmdbEngine({ path, clock, logger: new LogRecorder() });
   t.after(() => engine.close());
   return engine;
 }
@@ -82,6 +83,28 @@ describe("storage engine on LMDB: reads", () => {
       }),
       { numRuns: 60 },
     );
+  });
+
+  it("leaves few keys for a count to look up while it is counted, and all when nobody has for minutes", async (t) => {
+    const clock = systemClock();
+    let nowMs = 0;
+    t.mock.method(clock, "monotonicMs", () => nowMs);
+    const engine = await openEngine(t, clock);
+    const store = (await openGroup(engine, 1)) as LmdbGroupStore;
+    const [table] = store.tables;
+    /** Writes that many keys, saves them, and tells how many of them a count in between has looked up. */
+    const lookupsAfter = async (keys: number): Promise<number> => {
+      for (let i = 0; i < keys; i += 1) store.put("data", `key ${i}`, storedValue("v"));
+      const before = table.visits;
+      assert.equal(store.count("data"), keys);
+      await engine.checkpoint();
+      return table.visits - before;
+    };
+    await lookupsAfter(1000);
+    assert.equal(await lookupsAfter(2000), 256);
+    nowMs += 180_000;
+    await engine.checkpoint();
+    assert.equal(await lookupsAfter(3000), 3000);
   });
 
   it("finds what was installed, whatever was read before", async (t) => {

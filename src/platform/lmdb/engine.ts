@@ -145,7 +145,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     assert(!this.#stores.has(group), "group % is open already", group);
     const record = this.#reader.groupRecord(group);
     const trees = record?.trees ?? this.#newTrees();
-    const tables = trees.map((state) => new LmdbTable(this.#reader, this.#overlayParts, state));
+    const tables = trees.map((state) => new LmdbTable(this.#reader, this.#overlayParts, this.#clock, state));
     const store = new LmdbGroupStore(this, group, record?.applied, tables);
     this.#stores.set(group, store);
     return store;

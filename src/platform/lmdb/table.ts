@@ -8,10 +8,12 @@
  *
  * Counting is exact without reading the table: the tree's count is stored with the group, and each overlay
  * knows its effect (see overlay.ts). A write seldom has to ask whether the tree has its key, because the read
- * that came before it, as in every read-modify-write, has just told.
+ * that came before it, as in every read-modify-write, has just told. For the others the next count asks, all at
+ * once; so in a table that is counted again and again, as monitoring does, few are left to it.
  */
 import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
+import type { Clock } from "../../ports/clock.js";
 import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
 import {
   BELOW_ABSENT,
@@ -33,10 +35,15 @@ import { TableRange } from "./table-range.js";
 
 /** Entries that share a page, when they are small. */
 const ENTRIES_A_PAGE = 24;
+/** After a count another is expected for so long, and until the next checkpoint. */
+const WATCHED_MS = 120_000;
+/** So many keys are left for it to look up. */
+const WATCHED_DOUBTS_MAX = 256;
 
 export class LmdbTable {
   readonly #reader: Reader;
   readonly #parts: OverlayParts;
+  readonly #clock: Pick<Clock, "monotonicMs">;
   #tree: number;
   #treeCount: number;
   #active: Overlay;
@@ -52,7 +59,12 @@ export class LmdbTable {
   #probedBelow: Below = BELOW_UNKNOWN;
   #probedValue: StoredValue | undefined;
   /** What lies below each overlay, as it asks for it. */
-  readonly #belowActive = { has: (key: Key): boolean => this.#hasBelow(key) };
+  readonly #belowActive = {
+    has: (key: Key): boolean => {
+      this.visits += 1;
+      return this.#hasBelow(key);
+    },
+  };
   readonly #belowFrozen = { has: (key: Key): boolean => this.#hasInTree(key) };
   #writes = 0;
   /**
@@ -60,10 +72,13 @@ export class LmdbTable {
    * checkpoint: ranges pass them once.
    */
   #floor: Key = "";
-  /** Keys looked at by ranges so far: for tests, which prove that a range reads little. */
+  /** When it was counted last; undefined when that is long ago. */
+  #countedMs: number | undefined;
+  /** Keys looked at by ranges and counts so far: for tests, which prove that these read little. */
   visits = 0;
 
-  constructor(reader: Reader, parts: OverlayParts, state: TreeState) {
+  constructor(reader: Reader, parts: OverlayParts, clock: Pick<Clock, "monotonicMs">, state: TreeState) {
+    this.#clock = clock;
     this.#reader = reader;
     this.#parts = parts;
     this.#active = new Overlay(parts);
@@ -154,12 +169,17 @@ export class LmdbTable {
   }
 
   count(): number {
+    this.#countedMs = this.#clock.monotonicMs();
+    return this.#count();
+  }
+
+  #count(): number {
     if (this.#active.isEmpty && this.#frozen === undefined) return this.#treeCount;
     return this.#active.count(this.#countBelow(), this.#belowActive);
   }
 
   isEmpty(): boolean {
-    return !this.#active.hasValues && this.count() === 0;
+    return !this.#active.hasValues && this.#count() === 0;
   }
 
   /** Of the tree alone: to count the overlays, or to go through them, takes time. */
@@ -192,6 +212,7 @@ export class LmdbTable {
   /** Sets the writes so far aside, to be saved. Returns about how many pages of the tree they change. */
   freeze(): number {
     assert(this.#frozen === undefined, "one checkpoint at a time");
+    if (this.#clock.monotonicMs() - (this.#countedMs ?? 0) > WATCHED_MS) this.#countedMs = undefined;
     if (this.#active.isEmpty) return 0;
     const writes = this.#active.size;
     this.#cache.dropSaved();
@@ -279,7 +300,7 @@ export class LmdbTable {
     return this.#frozen.count(this.#treeCount, this.#belowFrozen);
   }
 
-  /** What is known, without a search in the tree, about a key that is not in the active overlay. */
+  /** Of a key that is not in the active overlay. The tree is searched only when a count would do so anyway. */
   #knownBelow(key: Key): Below {
     if (this.#active.cleared) return BELOW_ABSENT;
     const frozen = this.#frozen;
@@ -289,7 +310,9 @@ export class LmdbTable {
       if (frozen.cleared) return BELOW_ABSENT;
     }
     if (this.#treeCount === 0) return BELOW_ABSENT;
-    return key === this.#probedKey ? this.#probedBelow : BELOW_UNKNOWN;
+    if (key === this.#probedKey) return this.#probedBelow;
+    if (this.#countedMs === undefined || this.#active.doubts < WATCHED_DOUBTS_MAX) return BELOW_UNKNOWN;
+    return this.#hasInTree(key) ? BELOW_PRESENT : BELOW_ABSENT;
   }
 }
 

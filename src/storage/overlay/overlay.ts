@@ -107,6 +107,11 @@ export class Overlay {
     return this.#live > 0;
   }
 
+  /** Keys that the next count has to ask about. */
+  get doubts(): number {
+    return this.#inDoubt.length;
+  }
+
   /** Memory taken. */
   get sizeBytes(): number {
     return this.#records.sizeBytes + this.#places.byteLength;
