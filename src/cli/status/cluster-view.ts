@@ -22,6 +22,8 @@ export interface NodeView {
     readonly state: string;
     /** Empty for none; left out by earlier versions. */
     readonly zone?: string;
+    /** Left out by version 0.1.0. */
+    readonly draining?: boolean;
     readonly peerAddress: string;
     readonly respAddress: string;
     readonly httpAddress: string;
@@ -56,8 +58,11 @@ export interface PartitionView {
 
 export interface NodeStatus {
   readonly id: string;
-  /** `ready`, `starting` (answers, is not ready), or `down` (does not answer). */
-  readonly state: "ready" | "starting" | "down";
+  /** `ready`, `starting` (answers, is not ready), `active` (has no HTTP port, others hear it), or `down` (does not answer). */
+  readonly state: "ready" | "starting" | "active" | "down";
+  /** It answers, or a node that does hears it. */
+  readonly isHeard: boolean;
+  readonly isDraining: boolean;
   /** Why it does not answer, where that is known. */
   readonly problem?: string;
   /** Empty for none. */
@@ -66,7 +71,7 @@ export interface NodeStatus {
   readonly httpAddress: string;
   readonly version: string | undefined;
   readonly uptimeSeconds: number | undefined;
-  /** Partitions that it leads and that it holds a replica of. */
+  /** Partitions that it leads and that it holds a replica of, one that is to go too. */
   readonly leads: number;
   readonly holds: number;
   /**
@@ -117,7 +122,7 @@ export function mergeViews(
     nodes: newest.members.map((member) => {
       const own = byId.get(member.id);
       const problem = own === undefined ? problemAt(member.httpAddress) : undefined;
-      return { ...nodeStatus(member, own, partitions), ...(problem === undefined ? {} : { problem }) };
+      return { ...nodeStatus(member, own, views, partitions), ...(problem === undefined ? {} : { problem }) };
     }),
     keyspaces: newest.keyspaces.map((keyspace) => {
       const { id, name, consistency, storage, replicas, partitions: count, splittingInto } = keyspace;
@@ -146,20 +151,27 @@ export function mergeViews(
 function nodeStatus(
   member: NodeView["members"][number],
   own: NodeView | undefined,
+  views: readonly NodeView[],
   partitions: readonly PartitionView[],
 ): NodeStatus {
   const replicas = partitions.flatMap((one) => one.replicas.filter((replica) => replica.node === member.id));
   const lags = replicas.map((replica) => replica.lag);
+  const isHeard = views.some(({ members }) =>
+    members.some(({ id, state }) => id === member.id && state === "active"),
+  );
+  const unasked = isHeard && member.httpAddress === "" ? "active" : "down";
   return {
     id: member.id,
-    state: own === undefined ? "down" : own.ready ? "ready" : "starting",
+    state: own === undefined ? unasked : own.ready ? "ready" : "starting",
+    isHeard,
+    isDraining: member.draining === true,
     zone: member.zone ?? "",
     respAddress: member.respAddress,
     httpAddress: member.httpAddress,
     version: own?.version,
     uptimeSeconds: own?.uptimeSeconds,
     leads: partitions.filter((one) => one.leader === member.id).length,
-    holds: replicas.length,
+    holds: replicas.length + partitions.filter(({ leaving }) => leaving?.includes(member.id)).length,
     lag: lags.some((lag) => lag < 0) ? undefined : lags.reduce((sum, lag) => sum + lag, 0),
   };
 }

@@ -16,6 +16,7 @@ import {
   type NodeView,
 } from "./cluster-view.js";
 import { describeUpgrade } from "./formats.js";
+import { describeMissedNodes } from "./missed-nodes.js";
 import { describeCopy, describeMoves } from "./moves.js";
 import { describeLag, describeRepair } from "./replication.js";
 
@@ -133,6 +134,7 @@ function describe(view: ClusterView, verbose: boolean): string {
     `cluster ${view.clusterId} · ${up} of ${view.nodes.length} nodes up · ${partitions}`,
     ...(upgrade === undefined ? [] : [upgrade]),
     ...(view.moves === undefined ? [] : describeMoves(view.moves, describeSeconds)),
+    ...describeMissedNodes(view),
     nodeTable(view),
     ...view.nodes.flatMap(describeProblem),
     keyspaceTable(view),
@@ -164,7 +166,7 @@ function nodeTable(view: ClusterView): string {
   for (const node of view.nodes) {
     table.push([
       node.id,
-      node.state === "down" ? "DOWN" : node.state,
+      describeState(node),
       ...(hasZones ? [node.zone] : []),
       node.respAddress,
       node.httpAddress,
@@ -175,6 +177,11 @@ function nodeTable(view: ClusterView): string {
     ]);
   }
   return table.toString();
+}
+
+function describeState({ state, isDraining, holds }: NodeStatus): string {
+  const own = state === "down" ? "DOWN" : state;
+  return isDraining ? `${own}, ${holds === 0 ? "drained" : "draining"}` : own;
 }
 
 /** A refused connection is what `DOWN` means; all else may be a node that runs, asked in the wrong way. */

@@ -22,6 +22,7 @@ export function healthOf(cluster: ClusterAnswer): Health {
   const away = cluster.members.filter(({ state, self }) => state !== "active" && !self).map(({ id }) => id);
   const findings = [
     ...stoppedPartitions(cluster, away),
+    ...partitionsWithoutCopy(cluster, away),
     ...missingNodes(cluster, away),
     ...ownState(cluster),
     ...failedBackup(cluster),
@@ -62,6 +63,24 @@ function* stoppedPartitions(cluster: ClusterAnswer, away: readonly string[]): It
         away.length === 0
           ? "A new leader is elected within a second or two."
           : `Start ${listed(away)} again. What is lost for good can be given up: minikey node recover`,
+    };
+  }
+}
+
+/** An eventual partition answers as long as one node does that has its data. */
+function* partitionsWithoutCopy(cluster: ClusterAnswer, away: readonly string[]): Iterable<Finding> {
+  for (const { id, name, consistency, partitions } of cluster.keyspaces) {
+    if (consistency !== "eventual") continue;
+    const lost = partitionsOf(cluster, id)
+      .map(({ replicas, leaving }) =>
+        replicas.flatMap(({ node, role }) => (role === "learner" ? [] : [node])).concat(leaving),
+      )
+      .filter((nodes) => nodes.length > 0 && nodes.every((node) => away.includes(node)));
+    if (lost.length === 0) continue;
+    yield {
+      weight: "bad",
+      text: `${lost.length} of ${partitions} partitions of ${name} have no copy that answers: their keys cannot be read or written.`,
+      advice: `Start ${listed([...new Set(lost.flat())])} again.`,
     };
   }
 }

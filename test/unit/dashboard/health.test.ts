@@ -64,6 +64,20 @@ describe("the cluster's health", () => {
     assert.equal(sentence, "All is well: 3 nodes answer, and every key is on 3 of them at least.");
   });
 
+  it("is bad when no node answers that has an eventual partition's data", () => {
+    const keyspaces = cluster().keyspaces.map((one) => ({ ...one, consistency: "eventual" as const }));
+    const on = (node: string, role: "replica" | "learner") => [{ node: nodeId(node), role, lag: 0 }];
+    const partitions = [
+      partition(0, null, { replicas: on("n1", "learner"), leaving: [nodeId("n3")] }),
+      partition(1, null, { replicas: on("n2", "replica"), leaving: [nodeId("n3")] }),
+    ];
+    const members = [member("n1"), member("n2"), away("n3")];
+    const { state, findings } = healthOf(cluster({ members, keyspaces, partitions }));
+    assert.equal(state, "bad");
+    assert.match(findings[0].text, /^1 of 2 partitions of default have no copy/);
+    assert.equal(findings[0].advice, "Start n3 again.");
+  });
+
   it("names the node that is away, and what to type", () => {
     const { state, findings } = healthOf(cluster({ members: [member("n1"), member("n2"), away("n3")] }));
     assert.equal(state, "warning");

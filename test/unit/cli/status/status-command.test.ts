@@ -41,6 +41,42 @@ test("moves are shown with how far they are, the time left, and what holds them 
   assert.match(lines.join("\n"), /n2 40 % of 100 MiB, n3 has no room/);
 });
 
+test("nodes that leave, have no HTTP port, or are missed by an eventual keyspace are shown as that", async (t) => {
+  const http: string = await listen(t, (_request, response) => {
+    const members = [
+      { id: "n1", state: "active", httpAddress: http, draining: true },
+      { id: "n2", state: "active", httpAddress: "" },
+      { id: "n3", state: "inactive", httpAddress: "", draining: true },
+    ];
+    const keyspaces = [{ id: 1, name: "ev", consistency: "eventual", partitions: 2 }];
+    const partitions = ["learner", "replica"].map((role, partition) => {
+      return {
+        keyspace: 1,
+        partition,
+        leader: null,
+        replicas: [{ node: "n2", role, lag: 0 }],
+        leaving: ["n3"],
+      };
+    });
+    response.end(
+      JSON.stringify({ nodeId: "n1", ready: true, members, keyspaces, partitions, replication: [] }),
+    );
+  });
+  const lines = await printed(t, { http });
+  assert.match(lines[0], /2 of 3 nodes up/);
+  assert.equal(lines[1], "ev: 1 of 2 partitions WITHOUT a copy that answers; start n3");
+  assert.match(lines[2], /^n3: its replicas of eventual keyspaces WAIT for it.*remove n3 --force`$/);
+  const rows = lines.filter((line) => /^│ n\d/.test(line)).map((line) => line.split(/ *│ */));
+  assert.deepEqual(
+    rows.map(([, , state, , , , replicas]) => [state, replicas]),
+    [
+      ["ready, drained", "0"],
+      ["active", "2"],
+      ["DOWN, draining", "2"],
+    ],
+  );
+});
+
 test("a node that refuses to answer is shown with its reason, whoever is asked first", async (t) => {
   const closed = await listen(t, (_request, response) => {
     response.writeHead(403).end(JSON.stringify({ error: "this node takes only TLS" }));
