@@ -210,6 +210,7 @@ export class MinikeyNode implements Database {
       clock,
       logger,
       transport,
+      peers: this.#peerRegistry,
       groups: this.#groups,
       requests: this.#requests,
       router: this.#router,

@@ -108,8 +108,9 @@ function isInPlace(source: StatusSource, place: Place): boolean {
   if (!voters.includes(replicaIn(place, member))) {
     // On its way in or out: those that are leaving have the votes that the group needs.
     if (place.keyspace?.moved?.[place.partition]?.leaving.length) return true;
-    // The metadata group has learners for good, but none in the place of a disk that was lost.
-    const isEnough = voters.length >= 3 && voters.length % 2 === 1;
+    // The metadata group has learners for good, and those that are drained, but none in the place of a disk that was lost.
+    const isEnough =
+      member.isDraining === true ? voters.length > 0 : voters.length >= 3 && voters.length % 2 === 1;
     const isExpected = voters.some((voter) => memberNumberOf(voter) === member.number);
     if (place.keyspace !== undefined || !isEnough || isExpected) return false;
   }

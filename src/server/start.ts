@@ -5,6 +5,7 @@ import { hostname } from "node:os";
 import { hostAndPort } from "../core/address.js";
 import { nodeId } from "../core/ids.js";
 import { systemClock } from "../platform/clock.js";
+import { freePort } from "../platform/free-port.js";
 import { openLogger } from "../platform/logger.js";
 import { openFilesMax } from "../platform/open-files.js";
 import { UNGREETED_MAX } from "../platform/tcp-transport.js";
@@ -61,10 +62,11 @@ const PROGRAM_REQUEST_TIMEOUT_MS = 9_000;
  * end. Rejects with `MinikeyError`: what `openNode` rejects with, and `PORT_IN_USE`.
  */
 export async function startServer(
-  config: NodeConfig,
+  given: NodeConfig,
   onFatal: (error: unknown) => void,
   host?: HostProgram,
 ): Promise<RunningServer> {
+  const config = await withPeerPort(given);
   const logger = host?.logger ?? (await openLogger({ level: config.logLevel }));
   const tls = await openTls(config, logger);
   const advertised = new Advertised(config);
@@ -213,6 +215,12 @@ function limitClients({ maxClients }: NodeConfig, peers: number, logger: Logger)
     logger.warn("takes fewer clients, as the limit on open files (ulimit -n) is low", fields);
   }
   return limit;
+}
+
+/** Port 0 is any free one. Which, the other nodes are told before it is opened. */
+async function withPeerPort(config: NodeConfig): Promise<NodeConfig> {
+  if (config.peerPort !== 0) return config;
+  return { ...config, peerPort: await freePort(listeningAddress(config.host)) };
 }
 
 /**

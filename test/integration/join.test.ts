@@ -1,9 +1,10 @@
 /** Nodes that may not join, and members that find each other again by themselves. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { GrowingCluster, joining } from "../support/growing-cluster.js";
+import { runMinikey } from "../support/run-minikey.js";
 import { waitFor } from "../support/wait.js";
 
 test("whoever cannot join is told why, and may try again; later starts need no --join", async (t) => {
@@ -42,5 +43,45 @@ test("whoever cannot join is told why, and may try again; later starts need no -
     cluster.start(newcomer);
     await cluster.waitReady(first, newcomer);
     assert.equal(await (await cluster.connect(first)).call("GET", "a"), "1");
+  });
+});
+
+test("a node joins with any free peer port, and is ready when one of two has been drained", async (t) => {
+  await GrowingCluster.run(t, async (cluster) => {
+    const first = await cluster.add("n1", "--partitions", "1");
+    await cluster.waitReady(first);
+    const second = await cluster.add("n2", "--peer-port", "0", ...joining(first));
+    await cluster.waitReady(second);
+    const drain = ["node", "drain", "n2", "--force", "--connect", `127.0.0.1:${first.respPort}`];
+    assert.equal((await runMinikey(drain)).out, "n2 holds nothing any more\n");
+    await second.end("SIGTERM");
+    cluster.start(second, "--peer-port", "0");
+    await cluster.waitReady(second);
+    assert.equal(await (await cluster.connect(second)).call("SET", "a", "1"), "OK");
+  });
+});
+
+test("members are found at other addresses: two of three at once, and one that has lost its disk", async (t) => {
+  await GrowingCluster.run(t, async (cluster) => {
+    const n1 = await cluster.add("n1", "--partitions", "1");
+    await cluster.waitReady(n1);
+    const n2 = await cluster.add("n2", "--id", "n2", ...joining(n1));
+    const n3 = await cluster.add("n3", "--id", "n3", ...joining(n1));
+    await cluster.waitReady(n2, n3);
+    await waitFor("all have a copy that votes", async () => {
+      const [{ replicas }] = (await cluster.view(n1)).partitions;
+      return replicas.filter(({ role }) => role !== "learner").length === 3;
+    });
+    assert.equal(await (await cluster.connect(n1)).call("SET", "a", "1"), "OK");
+    await Promise.all([n2.end("SIGKILL"), n3.end("SIGKILL")]);
+    for (const node of [n2, n3]) cluster.start(node, "--peer-port", "0");
+    await cluster.waitReady(n1, n2, n3);
+
+    await n3.end("SIGKILL");
+    rmSync(n3.dataDir, { recursive: true });
+    cluster.start(n3, "--id", "n3", "--peer-port", "0", ...joining(n1));
+    await cluster.waitReady(n3);
+    await n1.end("SIGTERM");
+    assert.equal(await (await cluster.connect(n3)).call("GET", "a"), "1");
   });
 });

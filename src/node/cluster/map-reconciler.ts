@@ -36,6 +36,7 @@ import { MapEditor } from "./map-editor.js";
 import { hasLeft } from "./members.js";
 import type { MetadataRequests } from "./metadata-document.js";
 import { holdersIn } from "./moved-partitions.js";
+import type { PeerRegistry } from "./peer-registry.js";
 import type { Router } from "./router.js";
 
 /** What following the map needs of requests. */
@@ -54,6 +55,7 @@ export interface MapReconcilerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly transport: Transport;
+  readonly peers: Pick<PeerRegistry, "addressOf" | "incarnationOf" | "isOwn" | "isReturning">;
   readonly groups: Groups;
   readonly requests: MapRequests;
   readonly router: Router;
@@ -151,13 +153,13 @@ export class MapReconciler {
     this.#follow().catch((error: unknown) => this.#options.onFatal(error));
   }
 
-  /** From time to time: founds the map where there is none, and puts this node's addresses right. */
+  /** From time to time: founds the map where there is none, and puts addresses right. */
   run(): void {
     const { clock, groups, logger } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#dialElsewhere(nowMs);
     if (nowMs - this.#askedMs < ANNOUNCE_AGAIN_MS) return;
-    const change = this.#neededChange(groups.get(META_GROUP)?.isLeader === true);
+    const change = this.#neededChange(groups.get(META_GROUP)?.isLeader === true) ?? this.#foundElsewhere();
     if (change === undefined) return;
     this.#askedMs = nowMs;
     this.change(change).catch((error: unknown) => {
@@ -228,6 +230,18 @@ export class MapReconciler {
     return { do: "announce", id: self, incarnation, peerAddress, respAddress, httpAddress };
   }
 
+  /** Of a member that was reached where it says to be. It cannot tell the map itself while the leader has moved, too. */
+  #foundElsewhere(): MapChange | undefined {
+    const { peers, transport } = this.#options;
+    for (const { id, incarnation, peerAddress: before, respAddress, httpAddress } of this.#map.members) {
+      const peerAddress = peers.addressOf(id);
+      if (peerAddress === before || peerAddress !== this.#dialled.get(id) || !transport.isUp(id)) continue;
+      if (!peers.isOwn(id) || peers.incarnationOf(id) !== incarnation) continue;
+      return { do: "announce", id, incarnation, peerAddress, respAddress, httpAddress };
+    }
+    return undefined;
+  }
+
   async #follow(): Promise<void> {
     const { self, groups, requests, router, listener } = this.#options;
     const meta = groups.get(META_GROUP);
@@ -267,22 +281,32 @@ export class MapReconciler {
   }
 
   /**
-   * A peer that is not up where the map has it is looked for where this node was told (`--cluster`), by turns:
-   * when all nodes have moved at once, no map can say so before they have met.
+   * A peer that is not up where the map has it is looked for, by turns, where it says to be and where this node was told
+   * (`--cluster`): no map can say where one has moved to before it has been found.
    */
   #dialElsewhere(nowMs: number): void {
     if (nowMs - this.#dialledMs < DIAL_ELSEWHERE_MS) return;
     this.#dialledMs = nowMs;
     const { transport } = this.#options;
     let isElsewhere = false;
-    for (const { id, peerAddress } of this.#map.members) {
-      const dialled = this.#dialled.get(id);
-      const other = dialled === peerAddress ? this.#told.get(id) : peerAddress;
-      if (dialled === undefined || other === undefined || other === dialled || transport.isUp(id)) continue;
-      this.#dialled.set(id, other);
+    for (const member of this.#map.members) {
+      const dialled = this.#dialled.get(member.id);
+      if (dialled === undefined || transport.isUp(member.id)) continue;
+      const places = this.#placesOf(member);
+      const next = places[(places.indexOf(dialled) + 1) % places.length];
+      if (next === dialled) continue;
+      this.#dialled.set(member.id, next);
       isElsewhere = true;
     }
     if (isElsewhere) transport.setPeers(this.#dialled);
+  }
+
+  /** Where a member may be, the map's address first. */
+  #placesOf({ id, peerAddress }: Member): string[] {
+    const { peers } = this.#options;
+    const said = peers.isOwn(id) || peers.isReturning(id) ? peers.addressOf(id) : "";
+    const others = [said, this.#told.get(id) ?? ""].filter((address) => address !== "");
+    return [...new Set([peerAddress, ...others])];
   }
 
   #isReplaced(map: ClusterMap): boolean {
