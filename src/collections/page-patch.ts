@@ -5,7 +5,7 @@
  * Only the partition can number pages. Until then new ones count from `FIRST_NEW_PAGE`, which no partition reaches.
  */
 import { assert } from "../core/assert.js";
-import { type Bytes, copyBytes } from "../core/bytes.js";
+import { type Bytes, pooledCopy } from "../core/bytes.js";
 import type { Pages } from "./editable-tree.js";
 import { Cursor, isLeaf, LEVEL_BYTES, type NodeBytes, pageAt, setPageAt, spanOf } from "./node.js";
 import { childPages, rootsOf } from "./record.js";
@@ -109,7 +109,7 @@ export function writePatch(patch: PagePatch, target: Pick<Pages, "newPage" | "wr
 
 /** A copy of a node, or of a record, that leads to other pages. */
 function renumbered({ bytes, start, end }: NodeBytes, numberOf: (page: number) => number): Bytes {
-  const copy = copyBytes(bytes, start, end);
+  const copy = pooledCopy(bytes, start, end);
   const cursor = new Cursor();
   for (const node of rootsOf(spanOf(copy))) {
     if (isLeaf(node)) continue;

@@ -9,7 +9,7 @@ import { isEmpty, type NodeBytes } from "../collections/node.js";
 import { DraftPages, type PagePatch } from "../collections/page-patch.js";
 import { hasPages, wholeOf } from "../collections/record.js";
 import { assert } from "../core/assert.js";
-import { type Bytes, copyBytes, type Key } from "../core/bytes.js";
+import { type Bytes, type Key, pooledCopy } from "../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
 import { NO_VERSION, type StagingBase } from "./staged-view.js";
 import type { Collections, Entry } from "./types.js";
@@ -34,7 +34,7 @@ export interface DraftSource {
   page(key: Key, page: number): NodeBytes;
 }
 
-/** One change to one key, in memory of its own. */
+/** One change to one key. Its bytes stay as they are. */
 export type StagedWrite =
   | { readonly action: "delete"; readonly key: Key }
   /** A collection comes as a whole. */
@@ -150,5 +150,5 @@ const putOf = (key: Key, { type, expiresAtMs }: Entry, { bytes, start, end }: No
   key,
   type,
   expiresAtMs,
-  value: copyBytes(bytes, start, end),
+  value: pooledCopy(bytes, start, end),
 });

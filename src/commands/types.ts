@@ -175,15 +175,18 @@ export class Args {
   }
 }
 
-/** The same arguments in memory of their own. */
-export function copyArgs(args: Args): Args {
+/** The same arguments in memory of their own, or in that of `copyOf`. */
+export function copyArgs(
+  args: Args,
+  copyOf: (bytes: Bytes, start: number, end: number) => Bytes = copyBytes,
+): Args {
   let start = args.count === 0 ? 0 : args.start(0);
   let end = start;
   for (let i = 0; i < args.count; i += 1) {
     start = Math.min(start, args.start(i));
     end = Math.max(end, args.end(i));
   }
-  const copy = new Args(copyBytes(args.bytes, start, end));
+  const copy = new Args(copyOf(args.bytes, start, end));
   for (let i = 0; i < args.count; i += 1) copy.push(args.start(i) - start, args.end(i) - start);
   return copy;
 }

@@ -120,6 +120,13 @@ export function copyBytes(source: Uint8Array, start = 0, end = source.length): B
   return copy;
 }
 
+/** A copy for what is short-lived: several times cheaper, and it keeps a few kilobytes of others alive. */
+export function pooledCopy(source: Bytes, start = 0, end = source.length): Bytes {
+  const copy = allocUnsafeBytes(end - start);
+  copyInto(copy, 0, source, start, end);
+  return copy;
+}
+
 export const utf8ToBytes = (text: string): Bytes => Buffer.from(text, "utf8");
 export const latin1ToBytes = (text: string): Bytes => Buffer.from(text, "latin1");
 /** What is no base64 in it is left out. */

@@ -11,7 +11,7 @@ import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
 import { Args, type Entry, type KeyPositions } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { retainReply } from "./retain-reply.js";
@@ -192,6 +192,7 @@ export function prepareArgs(
   return args;
 }
 
+/** Its writes lie in `bytes`. */
 function decodePreparePart(bytes: Bytes): PreparePart {
   const reader = new ByteReader(bytes, "transaction");
   const participants = reader.list(() => groupId(reader.varint()));
@@ -231,7 +232,7 @@ export const TXN_PREPARE: NodeCommandSpec = {
     const fence = transactions.fenceOf(id);
     if (fence !== undefined) return ["FENCED", fence];
     if (transactions.isFull) return "FULL";
-    const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
+    const part = decodePreparePart(copyBytes(args.bytes, args.start(2), args.end(2)));
     const { holder } = part;
     // Somebody has ended it, and the keys may have changed since.
     if (holder !== undefined && transactions.prepared(holder) === undefined) return "CONFLICT";
@@ -355,8 +356,8 @@ export const NODE_COMMANDS: readonly NodeCommandSpec[] = [
 ];
 
 /** An `Args` over freshly made bytes, for commands that a node gives itself. */
-export function makeArgs(parts: readonly (string | Bytes)[]): Args {
-  const args = new Args(allocOwnBytes(parts.reduce((sum, { length }) => sum + length, 0)));
+export function makeArgs(parts: readonly (string | Bytes)[], alloc = allocOwnBytes): Args {
+  const args = new Args(alloc(parts.reduce((sum, { length }) => sum + length, 0)));
   let at = 0;
   for (const part of parts) {
     if (typeof part === "string") writeKey(args.bytes, at, part);

@@ -12,7 +12,7 @@ import type { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
 import type { PagePatch } from "../../collections/page-patch.js";
 import type { StagedWrite } from "../../commands/draft.js";
-import { copyBytes } from "../../core/bytes.js";
+import type { Bytes } from "../../core/bytes.js";
 import { isCollection, typeNumber, typeOfNumber } from "../../core/value-types.js";
 import type { StoreView } from "./store-view.js";
 
@@ -30,7 +30,8 @@ export function encodeWrite(write: StagedWrite, writer: ByteWriter): void {
   else encodePatch(write.patch, writer);
 }
 
-export function decodeWrite(reader: ByteReader): StagedWrite {
+/** What it writes lies in the reader's bytes, unless `keep` copies it. */
+export function decodeWrite(reader: ByteReader, keep = (bytes: Bytes) => bytes): StagedWrite {
   const action = reader.u8();
   const key = reader.latin1();
   if (action === DELETE) return { action: "delete", key };
@@ -38,9 +39,9 @@ export function decodeWrite(reader: ByteReader): StagedWrite {
   const type = typeOfNumber(number);
   if (type === undefined) throw reader.error(`a value of type ${number}`);
   const expiresAtMs = reader.f64();
-  if (action < PATCH) return { action: "put", key, type, expiresAtMs, value: copyBytes(reader.blob()) };
+  if (action < PATCH) return { action: "put", key, type, expiresAtMs, value: keep(reader.blob()) };
   if (!isCollection(type)) throw reader.error(`pages of a ${type}`);
-  return { action: "patch", key, type, expiresAtMs, patch: decodePatch(reader) };
+  return { action: "patch", key, type, expiresAtMs, patch: decodePatch(reader, keep) };
 }
 
 function encodePatch({ record, pages, dropped, droppedTrees }: PagePatch, writer: ByteWriter): void {
@@ -53,9 +54,9 @@ function encodePatch({ record, pages, dropped, droppedTrees }: PagePatch, writer
   }
 }
 
-function decodePatch(reader: ByteReader): PagePatch {
-  const record = copyBytes(reader.blob());
-  const pages = reader.list(() => copyBytes(reader.blob()));
+function decodePatch(reader: ByteReader, keep: (bytes: Bytes) => Bytes): PagePatch {
+  const record = keep(reader.blob());
+  const pages = reader.list(() => keep(reader.blob()));
   const dropped = reader.list(() => reader.varint());
   return { record, pages, dropped, droppedTrees: reader.list(() => reader.varint()) };
 }

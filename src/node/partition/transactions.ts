@@ -21,7 +21,7 @@ import type { ByteWriter } from "../../codec/byte-writer.js";
 import type { StagedWrite } from "../../commands/draft.js";
 import { keyArguments } from "../../commands/key-positions.js";
 import type { Args, CommandSpec, KeyPositions } from "../../commands/types.js";
-import type { Key } from "../../core/bytes.js";
+import { copyBytes, type Key } from "../../core/bytes.js";
 import { type GroupId, groupId, type NodeId } from "../../core/ids.js";
 import { decodeWrite, encodeWrite } from "./staged-writes.js";
 
@@ -212,7 +212,7 @@ export class Transactions {
       const id = reader.latin1();
       const participants = reader.list(() => groupId(reader.varint()));
       const locked = reader.list(() => reader.latin1());
-      const writes = reader.list(decodeWrite);
+      const writes = reader.list(() => decodeWrite(reader, copyBytes));
       this.prepare({ id, participants, locked, writes });
     }
     for (let left = reader.varint(); left > 0; left -= 1) {

@@ -7,6 +7,7 @@
  */
 import type { Reply } from "../../commands/reply.js";
 import { copyArgs } from "../../commands/types.js";
+import { pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { groupIn, type Router } from "../cluster/router.js";
 import { ContextOrder, type SlotsKind } from "../protocol/context-order.js";
@@ -129,7 +130,7 @@ export class CommandStarter {
     const order = (context.order ??= new ContextOrder());
     const slots = slotsTakenBy(spec, args);
     order.takeSlots(kind, slots);
-    const kept = copyArgs(args);
+    const kept = copyArgs(args, pooledCopy);
     const keptBytes = kept.bytesUsed;
     order.keep(keptBytes);
     const onReply = (reply: Reply) => {
@@ -181,7 +182,7 @@ export class CommandStarter {
     order: ContextOrder,
     finish: () => void,
   ): () => void {
-    const kept = copyArgs(args);
+    const kept = copyArgs(args, pooledCopy);
     const keptBytes = kept.bytesUsed;
     order.keep(keptBytes);
     const place = order.newTransactionPlace();

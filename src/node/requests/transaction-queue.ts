@@ -187,7 +187,8 @@ export class TransactionQueue implements TurnWork {
       queued.sinceMs = nowMs;
       for (const claim of claimsOf(queued)) moved.add(claim);
     }
-    const timeouts = queued.transaction.isPlain ? 1 : WAITED_TIMEOUTS;
+    const { isPlain, place } = queued.transaction;
+    const timeouts = isPlain && !place.isAmongScripts ? 1 : WAITED_TIMEOUTS;
     if (nowMs - queued.sinceMs <= timeouts * this.#host.requests.requestTimeoutMs) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     return false;

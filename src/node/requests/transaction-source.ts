@@ -12,7 +12,7 @@ import { type DraftSource, NotAtHand } from "../../commands/draft.js";
 import { malformedAnswer } from "../../commands/errors.js";
 import { type Reply, Slice } from "../../commands/reply.js";
 import type { Entry } from "../../commands/types.js";
-import { allocUnsafeBytes, copyInto, type Key } from "../../core/bytes.js";
+import { type Key, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Route } from "../cluster/router.js";
@@ -145,8 +145,4 @@ function pagesFrom(page: number, count: number, { record, pages }: Read): number
 }
 
 /** What an engine gives lasts until the turn ends. */
-function ownCopy({ bytes, start, end }: NodeBytes): NodeBytes {
-  const copy = allocUnsafeBytes(end - start);
-  copyInto(copy, 0, bytes, start, end);
-  return spanOf(copy);
-}
+const ownCopy = ({ bytes, start, end }: NodeBytes): NodeBytes => spanOf(pooledCopy(bytes, start, end));

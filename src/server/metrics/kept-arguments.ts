@@ -3,7 +3,6 @@
  * answered, and taken apart only if it was slow. Long ones are cut as Redis cuts them; secrets are never kept.
  */
 import type { Args, CommandSpec } from "../../commands/types.js";
-import { type Bytes, copyBytes, latin1ToBytes } from "../../core/bytes.js";
 
 const ARGUMENTS_MAX = 32;
 const ARGUMENT_BYTES_MAX = 128;
@@ -19,23 +18,24 @@ const SHOWN_OF_SECRETS: ReadonlyMap<string, number> = new Map([
   ["ONCE", 4],
 ]);
 
-const REDACTED = latin1ToBytes("(redacted)");
+const REDACTED = "(redacted)";
 
-export type KeptArguments = readonly Bytes[];
+/** One character a byte: a string is much cheaper to make, and to collect, than a buffer. */
+export type KeptArguments = readonly string[];
 
 export function keepArguments({ name }: CommandSpec, args: Args): KeptArguments {
   const shown = SHOWN_OF_SECRETS.get(name) ?? args.count;
-  const kept: Bytes[] = [];
+  const kept: string[] = [];
   const count = args.count > ARGUMENTS_MAX ? ARGUMENTS_MAX - 1 : args.count;
   for (let i = 0; i < count; i += 1) kept.push(i < shown ? cut(args, i) : REDACTED);
-  if (count < args.count) kept.push(latin1ToBytes(`... (${args.count - count} more arguments)`));
+  if (count < args.count) kept.push(`... (${args.count - count} more arguments)`);
   return kept;
 }
 
-function cut(args: Args, i: number): Bytes {
+function cut(args: Args, i: number): string {
   const start = args.start(i);
   const end = args.end(i);
-  if (end - start <= ARGUMENT_BYTES_MAX) return copyBytes(args.bytes, start, end);
+  if (end - start <= ARGUMENT_BYTES_MAX) return args.key(i);
   const more = `... (${end - start - ARGUMENT_BYTES_MAX} more bytes)`;
-  return latin1ToBytes(args.bytes.latin1Slice(start, start + ARGUMENT_BYTES_MAX) + more);
+  return args.bytes.latin1Slice(start, start + ARGUMENT_BYTES_MAX) + more;
 }

@@ -2,8 +2,10 @@
  * SLOWLOG, LATENCY: what this node's servers measure, in Redis's form. MODULE: as a Redis without modules. Source: Redis
  * 7.0, `slowlog.c`, `latency.c`, `module.c`.
  */
+
 import { MapReply, OK, type Reply, VerbatimReply } from "../../../commands/reply.js";
 import { bytesReply } from "../../../commands/spec.js";
+import { latin1ToBytes } from "../../../core/bytes.js";
 import { Durations } from "../../../core/durations.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { parseInt64 } from "../../../core/int64.js";
@@ -25,7 +27,14 @@ const slowCommands: LocalHandler = ({ slowLog }, _client, args) => {
   }
   return slowLog.newest(Number(count) === -1 ? slowLog.length : Number(count)).map((command): Reply => {
     const { id, wallMs, tookUs, args: words, client, clientName } = command;
-    return [id, Math.floor(wallMs / 1000), tookUs, words.map(bytesReply), client, clientName];
+    return [
+      id,
+      Math.floor(wallMs / 1000),
+      tookUs,
+      words.map((word) => bytesReply(latin1ToBytes(word))),
+      client,
+      clientName,
+    ];
   });
 };
 

@@ -5,7 +5,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { isWord, numberArg } from "../../../commands/spec.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
-import { type Bytes, copyBytes } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
 import { askThis } from "./ask.js";
@@ -59,7 +59,10 @@ export function beginEvaluation(
     refusal: (spec, asked) => access.refusal(principal, spec, asked, context),
   });
   return {
-    args: makeArgs([SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys.length), ...given]),
+    args: makeArgs(
+      [SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys.length), ...given],
+      allocUnsafeBytes,
+    ),
     finish(reply) {
       const publications = scripts.end(run);
       // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
