@@ -16,8 +16,8 @@
  * | alone | | | | | | | |
  *
  * A script may read and write any keys, declared or not. So it starts beside other scripts alone, which keep their order among
- * themselves (transaction-place.ts). Where scripts or slots writes come thick, each would cost a round in which nothing else
- * begins. Then these, and the simple commands between them, count as scripts: they are carried out and committed together.
+ * themselves (transaction-place.ts). Where scripts or commands over several slots come thick, each would cost a round in which
+ * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts).
  *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
  * until the writes before it are committed, which keeps up nobody else. What is sent later cannot change what it shows
@@ -27,6 +27,7 @@
  */
 
 import type { GroupId } from "../../core/ids.js";
+import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
 import { TransactionPlace } from "./transaction-place.js";
 
 /**
@@ -71,10 +72,6 @@ export interface DeferredCommand {
 
 /** Commands that have started are dropped from the list of those that wait by so many at a time. */
 const STARTED_KEPT_MAX = 1024;
-/** More commands between two transactions are cheaper by themselves, though the second then waits for them. */
-const BETWEEN_MAX = 64;
-
-const isTransaction = (kind: CommandKind): boolean => kind === "script" || kind === "slots-write";
 
 export class ContextOrder {
   #reads = 0;
@@ -93,8 +90,8 @@ export class ContextOrder {
   /** Those before `#head` have started, and nothing is kept of them. */
   #waiting: (DeferredCommand | undefined)[] = [];
   #head = 0;
-  /** Of those that wait: how many are transactions, and how many of the first are to count as scripts. */
-  #waitingTransactions = 0;
+  /** Of those that wait: how many bring company, and how many of the first are to count as scripts. */
+  #bringingCompany = 0;
   #asScripts = 0;
   /** It has had commands with places, and is to keep its queries apart from such. */
   #hasHadPlaces = false;
@@ -210,8 +207,8 @@ export class ContextOrder {
   defer(command: DeferredCommand): void {
     this.#waiting.push(command);
     this.#keptBytes += command.sizeBytes;
-    if (!isTransaction(command.kind)) return;
-    this.#waitingTransactions += 1;
+    if (!bringsCompany(command)) return;
+    this.#bringingCompany += 1;
     if (this.#scripts > 0 && !this.#isStarting) this.#startWaiting();
   }
 
@@ -278,7 +275,7 @@ export class ContextOrder {
       this.#keptBytes -= next.sizeBytes;
       this.#head += 1;
       if (this.#asScripts > 0) this.#asScripts -= 1;
-      if (isTransaction(next.kind)) this.#waitingTransactions -= 1;
+      if (bringsCompany(next)) this.#bringingCompany -= 1;
       this.#count(kind, 1);
       if (kind === next.kind) next.start();
       else next.startAsScript?.();
@@ -287,19 +284,14 @@ export class ContextOrder {
     this.#forgetStarted();
   }
 
-  /**
-   * How many of those that wait go together, from the first on. Behind scripts, all up to the next transaction. Else a slots
-   * write and all up to the next, when that is a script or a write stands between them: reads wait for no slots write.
-   */
   #countAsScripts(first: DeferredCommand): number {
     const hasScripts = this.#scripts > 0;
-    const searchFrom = hasScripts ? 0 : 1;
-    if (this.#waitingTransactions <= searchFrom || (!hasScripts && first.kind !== "slots-write")) return 0;
+    const mayBeAny = hasScripts
+      ? this.#bringingCompany > 0
+      : this.#bringingCompany > 1 && bringsCompany(first);
+    if (!mayBeAny || (!hasScripts && first.kind === "script")) return 0;
     const ahead = this.#waiting.slice(this.#head, this.#head + BETWEEN_MAX + 1);
-    const last = ahead.findIndex((one, i) => i >= searchFrom && one !== undefined && isTransaction(one.kind));
-    const run = ahead.slice(0, last + 1);
-    const isWorthIt = hasScripts || run.some((one) => one?.kind === "write" || one?.kind === "script");
-    return isWorthIt && run.every((one) => one?.kind === "script" || one?.mayBeScript?.()) ? run.length : 0;
+    return countAsScripts(ahead as DeferredCommand[], hasScripts);
   }
 
   /** A connection that never pauses always has something waiting. */

@@ -28,8 +28,9 @@ export interface ScriptCompanyParts {
 /** Of the arguments, and of each value that is known here: a draft copies what it reads, and writes values whole. */
 const SIZE_BYTES_MAX = 32 * 1024;
 const KEYS_MAX = 16;
-/** A key that rounds have lost on stays out for so long, and up to twice that. */
+/** A key that rounds have lost on stays out for so long at least, in all keyspaces. */
 const KEPT_OUT_MS = 10_000;
+const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream"]);
 
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
@@ -77,7 +78,7 @@ function isSimple(spec: CommandSpec): boolean {
   if (routing === "sum" || routing === "gather") return true;
   if (routing !== "single" || keysInside !== undefined || outsideTransactions(spec) !== undefined)
     return false;
-  return access === "read" || (group === "string" && spec.name !== "SETRANGE") || isFast(spec);
+  return access === "read" || (SIMPLE_GROUPS.has(group) && spec.name !== "SETRANGE") || isFast(spec);
 }
 
 /** A transaction reads a large collection page by page, wherever it stands. */

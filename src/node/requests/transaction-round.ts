@@ -6,13 +6,13 @@
  */
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
-import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
-import { AssertionFailure } from "../../core/assert.js";
+import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
+import { lookAhead } from "./look-ahead.js";
 import {
   type Claim,
   claimsOf,
@@ -52,16 +52,8 @@ const ROUND_MS = 100;
 const FETCHING_SHARE = 0.2;
 /** It has the event loop for so long at a time. */
 const TURN_MS = 10;
-/** Read for a transaction that may not want them after all. */
-const KEYS_AHEAD_MAX = 10_000;
 /** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
 const LOCKED_READ_MS = 200;
-
-function neverWritten(): never {
-  throw new AssertionFailure("what looks ahead is not applied");
-}
-
-const NOT_WRITTEN = { set: neverWritten, setExpiry: neverWritten, delete: neverWritten };
 
 export class TransactionRound<T extends QueuedTransaction> {
   readonly #host: RoundHost;
@@ -180,6 +172,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   async #tryFetching(member: T, hold: Hold | undefined): Promise<boolean> {
     const { requests, clock } = this.#host;
     const { route } = this.#source;
+    let fetches = 0;
     // After a split the same versions lie in other pages.
     while (requests.currentRoute(route).keyspace.id === route.keyspace.id) {
       const view = this.#stage(member);
@@ -189,15 +182,19 @@ export class TransactionRound<T extends QueuedTransaction> {
       }
       const { key, page } = view;
       const isFetched =
-        page === undefined ? await this.#fetch(member, key, hold) : await this.#source.fetchPage(key, page);
+        page === undefined
+          ? await this.#fetch(member, key, fetches++, hold)
+          : await this.#source.fetchPage(key, page);
       if (!isFetched || clock.monotonicMs() > this.#deadlineMs) break;
     }
     return false;
   }
 
-  async #fetch(member: T, key: Key, hold: Hold | undefined): Promise<boolean> {
-    const { findsKeys, readTogether } = member.transaction;
-    if (findsKeys) member.keys = new Set([...member.keys, ...this.#lookAhead(member, key)]);
+  /** `fetches`: those for the same member before this one. */
+  async #fetch(member: T, key: Key, fetches: number, hold: Hold | undefined): Promise<boolean> {
+    const { findsKeys, readTogether, run } = member.transaction;
+    const lookout = { run, draft: this.#draft, terms: this.#terms, fetches };
+    if (findsKeys) member.keys = new Set([...member.keys, ...lookAhead(lookout, key)]);
     // The first time, those of all the others with them.
     const keys = keysOfAll(this.#hasFetched ? [member] : this.#members).filter(
       (one) => !this.#source.has(one),
@@ -207,28 +204,6 @@ export class TransactionRound<T extends QueuedTransaction> {
     const entries = await (hold === undefined ? reading : within(this.#host.clock, LOCKED_READ_MS, reading));
     if (entries !== undefined) this.#source.add(keys, entries);
     return entries !== undefined;
-  }
-
-  /** Keys that the transaction seems to want, too: those that it asks for when all that are missing count as absent. */
-  #lookAhead({ transaction }: T, first: Key): Key[] {
-    const missing = new Set([first]);
-    const draft = this.#draft;
-    const get: StagingBase["get"] = (key) => {
-      try {
-        return draft.get(key);
-      } catch (error) {
-        if (!(error instanceof NotAtHand) || missing.size === KEYS_AHEAD_MAX) throw error;
-        missing.add(key);
-        return undefined;
-      }
-    };
-    const base = { get, collections: draft.collections, ...NOT_WRITTEN };
-    try {
-      new StagedView(this.#terms, base).run(transaction.run);
-    } catch (error) {
-      if (!(error instanceof NotAtHand)) throw error;
-    }
-    return [...missing];
   }
 
   // --- Either way ---

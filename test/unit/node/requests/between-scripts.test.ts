@@ -71,6 +71,70 @@ for (const transaction of ["MSET", "MULTI"]) {
   });
 }
 
+const PATTERNS: Record<string, { commands: (i: string) => Pipeline; lastReply: (i: string) => unknown }> = {
+  "MULTI that shares one key with the next": {
+    commands: (i) => [["MULTI"], ["SET", `{${A}}${i}`, i], ["INCR", B], ["EXEC"]],
+    lastReply: (i) => ["OK", Number(i)],
+  },
+  "MSET and a read of it": {
+    commands: (i) => [
+      ["MSET", `{${A}}${i}`, i, `{${B}}${i}`, i],
+      ["GET", `{${A}}${i}`],
+    ],
+    lastReply: (i) => i,
+  },
+  "MGET of the same keys, which are written in between": {
+    commands: (i) => [
+      ["SET", A, i],
+      ["MGET", A, B],
+    ],
+    lastReply: (i) => [i, null],
+  },
+  "the steps of a reliable queue": {
+    commands: (i) => [
+      ["LPUSH", A, i],
+      ["RPOPLPUSH", A, B],
+      ["LREM", B, "1", i],
+    ],
+    lastReply: () => 1,
+  },
+};
+
+for (const [name, { commands, lastReply }] of Object.entries(PATTERNS)) {
+  test(`so does a hundred times ${name}`, async () => {
+    const { cluster, send } = await connected();
+    const numbers = Array.from({ length: 100 }, (_, i) => `${i + 1}`);
+    const { length } = commands("");
+    const beganMs = cluster.world.nowMs;
+    const answers = await send(numbers.flatMap(commands));
+    assert.deepEqual(
+      answers.filter((_, i) => i % length === length - 1),
+      numbers.map(lastReply),
+    );
+    assert(cluster.world.nowMs - beganMs < 500, `${cluster.world.nowMs - beganMs} ms`);
+  });
+}
+
+test("plain commands share no commit, also where some have no replica here", async (t) => {
+  const { send } = await connected(1);
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  const keys = [A, B, C, A, B, C, A, B, C];
+  await send(keys.flatMap((key) => ["INCR", "GET", "GET"].map((name) => [name, key])));
+  assert.equal(scripted.callCount(), 0);
+});
+
+test("a script that uses what it reads finds the keys of an index in a few rounds, without a replica of them", async () => {
+  const { cluster, send } = await connected(1);
+  const keys = Array.from({ length: 300 }, (_, i) => `item ${i}`);
+  await send([...keys.map((key) => ["HSET", key, "price", "2"]), ["RPUSH", A, ...keys]]);
+  const sum = `local n = 0
+    for _, key in ipairs(redis.call('LRANGE', KEYS[1], 0, -1)) do n = n + redis.call('HGET', key, 'price') end
+    return n`;
+  const beganMs = cluster.world.nowMs;
+  assert.deepEqual(await send([["EVAL", sum, "1", A]]), [600]);
+  assert(cluster.world.nowMs - beganMs < 500, `${cluster.world.nowMs - beganMs} ms`);
+});
+
 test("what cannot go with scripts keeps its place between them", async () => {
   const { send } = await connected();
   const answers = await send([add(A), ["GET", A], ["RENAME", A, B], ["DBSIZE"], add(A), add(B), ["GET", B]]);

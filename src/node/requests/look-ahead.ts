@@ -1,0 +1,71 @@
+/**
+ * The keys that a script seems to want beyond the one that is missing, so that they are fetched together: one by one, each
+ * would cost a round trip, and a run of all before it. Nothing that it does here counts.
+ *
+ * Missing keys count as absent. But a script that goes through an index uses what it reads, and ends at the first that is not
+ * there. When that has happened a few times, each counts as the last entry that was at hand: for ever more keys, as the script
+ * may as well be looking for one that is free.
+ */
+import { hasPages } from "../../collections/record.js";
+import { type Draft, NotAtHand } from "../../commands/draft.js";
+import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
+import type { Entry } from "../../commands/types.js";
+import { AssertionFailure } from "../../core/assert.js";
+import type { Key } from "../../core/bytes.js";
+import { isCollection } from "../../core/value-types.js";
+import type { Transaction } from "./queued-transaction.js";
+
+/** Read for a transaction that may not want them after all. */
+const KEYS_AHEAD_MAX = 10_000;
+const STAND_INS_FROM = 3;
+
+function neverWritten(): never {
+  throw new AssertionFailure("what looks ahead is not applied");
+}
+
+const NOT_WRITTEN = { set: neverWritten, setExpiry: neverWritten, delete: neverWritten };
+
+export interface Lookout {
+  readonly run: Transaction["run"];
+  readonly draft: Draft;
+  readonly terms: StagingTerms;
+  /** Times that keys were fetched for this run of the transaction. */
+  readonly fetches: number;
+}
+
+export function lookAhead(lookout: Lookout, first: Key): Key[] {
+  const { fetches } = lookout;
+  const keys = missingKeys(lookout, first, KEYS_AHEAD_MAX, false);
+  if (keys.length > 1 || fetches < STAND_INS_FROM) return keys;
+  return missingKeys(lookout, first, Math.min(4 ** fetches, KEYS_AHEAD_MAX), true);
+}
+
+function missingKeys(
+  { run, draft, terms }: Lookout,
+  first: Key,
+  countMax: number,
+  hasStandIns: boolean,
+): Key[] {
+  const missing = new Set([first]);
+  let standIn: Entry | undefined;
+  const get: StagingBase["get"] = (key) => {
+    try {
+      const entry = draft.get(key);
+      if (hasStandIns && entry !== undefined && isWhole(entry)) standIn = entry;
+      return entry;
+    } catch (error) {
+      if (!(error instanceof NotAtHand) || missing.size === countMax) throw error;
+      missing.add(key);
+      return standIn;
+    }
+  };
+  try {
+    new StagedView(terms, { get, collections: draft.collections, ...NOT_WRITTEN }).run(run);
+  } catch (error) {
+    if (!(error instanceof NotAtHand)) throw error;
+  }
+  return [...missing];
+}
+
+/** Pages belong to their key. */
+const isWhole = (entry: Entry): boolean => !isCollection(entry.type) || !hasPages(entry);
