@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { keyspaceId, type NodeId, nodeId } from "../../../../src/core/ids.js";
 import { type ClusterMap, foundersIn, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import {
+  disksGone,
   hasLeft,
   partitionsOf,
   withDraining,
@@ -148,5 +149,15 @@ describe("a member leaves", () => {
     assert.throws(() => withoutMember(moving, N1, forced), /cannot go on without n1/);
     const arrived = withArrived(moving, DEFAULT, 0, N2);
     assert.equal(withoutMember(arrived, N1, forced).members.length, 1);
+  });
+});
+
+describe("disks that are gone", () => {
+  it("are those of members that were removed or have another one, and none of a newcomer", () => {
+    const members = THREE.members.map((one) => (one.id === N2 ? { ...one, incarnation: 2 } : one));
+    const replaced = { ...THREE, members };
+    assert.equal(disksGone(THREE, join(THREE, "n4")), 0);
+    assert.equal(disksGone(THREE, replaced), 1);
+    assert.equal(disksGone(THREE, withoutMember(replaced, N3, forced)), 2);
   });
 });
