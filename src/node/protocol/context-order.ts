@@ -271,6 +271,11 @@ export class ContextOrder {
       this.#asScripts ||= this.#countAsScripts(next);
       const kind = this.#asScripts > 0 ? "script" : next.kind;
       if (!this.#commutes(kind, next.slots)) break;
+      // What it has waited for may have timed out.
+      if (kind !== next.kind && next.mayBeScript?.() !== true) {
+        this.#asScripts = 0;
+        continue;
+      }
       this.#waiting[this.#head] = undefined;
       this.#keptBytes -= next.sizeBytes;
       this.#head += 1;

@@ -182,7 +182,7 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   /** Reads that have places among what the group applies. */
-  placesIn(group: GroupId): BatchPlaces | undefined {
+  placesIn(group: GroupId): (BatchPlaces & Pick<PartitionReader, "writes">) | undefined {
     return this.#readers.get(group);
   }
 

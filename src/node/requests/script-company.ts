@@ -7,6 +7,7 @@ import { keyIndexes } from "../../commands/plan.js";
 import { outsideTransactions } from "../../commands/transact.js";
 import type { CommandSpec, Entry } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
+import type { GroupId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Route, Router } from "../cluster/router.js";
@@ -20,7 +21,7 @@ import type { TransactionRunner } from "./transaction-runner.js";
 export interface ScriptCompanyParts {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly router: Pick<Router, "current">;
-  readonly requests: Pick<Requests, "isServed" | "replica">;
+  readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
   readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits"> };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
@@ -51,6 +52,17 @@ export class ScriptCompany {
     if (keys.length > KEYS_MAX) return false;
     this.#keepOutContended(keys, route);
     return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(spec, key, route));
+  }
+
+  /** Whether it would overtake a write to its partitions that has timed out, and is still sent. By itself it comes behind that. */
+  wouldOvertake({ spec, args, route: asked, context }: PlacedCommand): boolean {
+    const { requests, router } = this.#parts;
+    const hasGivenUp = (group: GroupId) => requests.placesIn(group)?.writes.hasGivenUp === true;
+    const written = context.order?.lastWrites;
+    if (written === undefined || spec.access === "read") return false;
+    const route = router.current(asked);
+    const groups = keyIndexes(spec, args).map((i) => groupOfKey(args.key(i), route));
+    return groups.some((group) => written.has(group) && hasGivenUp(group));
   }
 
   /** A round is run again when others have written one of its keys. With a key that they write all the time, each would be. */

@@ -29,7 +29,8 @@ export class WaitingCommand implements DeferredCommand {
   }
 
   mayBeScript(): boolean {
-    return (this.#mayBeScript ??= this.#company.admits(this.#command));
+    this.#mayBeScript ??= this.#company.admits(this.#command);
+    return this.#mayBeScript && !this.#company.wouldOvertake(this.#command);
   }
 
   startAsScript(): void {

@@ -114,6 +114,11 @@ export class WritePlaces {
     this.onApplied(this.#decided);
   }
 
+  /** Some that were answered as failed may yet be applied: what is written by another way could overtake them. */
+  get hasGivenUp(): boolean {
+    return this.#givenUp.length > 0;
+  }
+
   /** Whether a read behind this write need not wait for it any more. */
   isSettled(write: number): boolean {
     return write <= this.applied || this.#givenUp.some(({ first, last }) => first <= write && write <= last);

@@ -7,6 +7,7 @@ import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { CommandStarter } from "../../../../src/node/requests/command-starter.js";
 import { ScriptCompany } from "../../../../src/node/requests/script-company.js";
 import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
+import { WritePlaces } from "../../../../src/node/requests/write-places.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
 
 const [A, B, C] = keysApart(3, 3);
@@ -120,6 +121,14 @@ test("plain commands share no commit, also where some have no replica here", asy
   const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
   const keys = [A, B, C, A, B, C, A, B, C];
   await send(keys.flatMap((key) => ["INCR", "GET", "GET"].map((name) => [name, key])));
+  assert.equal(scripted.callCount(), 0);
+});
+
+test("a write stays by itself while one before it has timed out and is still sent", async (t) => {
+  const { send } = await connected();
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  t.mock.getter(WritePlaces.prototype, "hasGivenUp", () => true);
+  assert.deepEqual(await send([["APPEND", B, "1"], add(A), ["APPEND", B, "2"], add(A)]), [1, 1, 2, 2]);
   assert.equal(scripted.callCount(), 0);
 });
 
