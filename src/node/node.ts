@@ -239,10 +239,9 @@ export class MinikeyNode implements Database {
     });
     this.members = this.#membership.changes;
     this.recovery = this.#membership.recovery;
+    const awayNodes = () => this.#view.away(this.#reconciler.map.members);
     this.#keyspaces = new Keyspaces({
-      ...options,
-      ...parts,
-      self: this.#self,
+      ...{ ...options, ...parts, self: this.#self, awayNodes },
       groups: this.#groups,
       requests: this.#requests,
       storageLag: () => this.#checkpoints.lag,
@@ -301,7 +300,7 @@ export class MinikeyNode implements Database {
     this.backups = new Backups({
       ...{ ...parts, ...options, self: this.#self, versions, groups: this.#groups, requests: this.#requests },
       ...{ eventual: this.#eventual.replicas, reconciler: this.#reconciler, bootstrap: this.#bootstrap },
-      ...{ checkpoints: this.#checkpoints, dispatch: this.#dispatch, nowMs: this.nowMs },
+      ...{ checkpoints: this.#checkpoints, dispatch: this.#dispatch, nowMs: this.nowMs, awayNodes },
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.waits = new Waits({

@@ -158,7 +158,7 @@ function partitionInfo(
   i: number,
 ): PartitionInfo {
   const group = groupOf(keyspace.id, partitionId(i));
-  const leader = source.leaderOf(group);
+  const leader = shownLeaderOf(source, group);
   return {
     keyspace: keyspace.id,
     partition: i,
@@ -176,6 +176,12 @@ function partitionInfo(
       return { node, role: roleOf(source, held), lag: lagOf(source, held) };
     }),
   };
+}
+
+/** Without a replica, requests go to whoever has led last: that one is shown only while it says that it does. */
+function shownLeaderOf(source: StatusSource, group: GroupId): NodeId | undefined {
+  const isHere = source.groups.get(group) !== undefined;
+  return !isHere && source.view.hasLostLeader(group) ? undefined : source.leaderOf(group);
 }
 
 interface Held {

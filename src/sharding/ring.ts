@@ -8,6 +8,9 @@
  * and 256 partitions: at most 1.20 times the mean on any of 4 to 20 nodes, for 1.0 to 1.2 times the moves of an
  * ideal placement when one joins.
  *
+ * That leaves the emptiest with next to nothing. So a node with less than 0.7 times the mean then takes from fuller ones,
+ * the partitions that it is nearest to first.
+ *
  * A partition may count for several. The heaviest are placed first, and the others go to the nodes that have room left.
  *
  * Nodes in one zone may fail together, so that a partition's replicas are spread over the zones first: a small zone
@@ -25,6 +28,8 @@ export const VIRTUAL_NODES = 128;
 
 /** How much more than the mean a node may hold. */
 const LOAD_FACTOR = 1.15;
+/** And how much of it is to be held at least. */
+const LEAST_FACTOR = 0.7;
 /** Bits of the digest that count: what a number holds exactly, and then some to spare. */
 const TOKEN_BYTES = 6;
 
@@ -39,6 +44,8 @@ export interface PlacementOptions {
   /** By partition, for how many it counts; left out for one. */
   readonly weights?: Readonly<Record<number, number>> | undefined;
   readonly virtualNodes?: number;
+  /** As release 0.1.0 places them: no node is filled up. */
+  readonly hasNoLeast?: boolean;
   /** Of nodes that may fail together; one that is left out is in a zone of its own. */
   readonly zones?: ReadonlyMap<NodeId, string>;
 }
@@ -72,7 +79,8 @@ export class Ring {
     replicas,
     salt,
     weights = {},
-  }: Pick<PlacementOptions, "partitions" | "replicas" | "salt" | "weights">): NodeId[][] {
+    hasNoLeast = false,
+  }: Pick<PlacementOptions, "partitions" | "replicas" | "salt" | "weights" | "hasNoLeast">): NodeId[][] {
     const nodes = this.#nodes;
     const count = Math.min(replicas, nodes.length);
     const all = Array.from({ length: partitions }, (_, partition) => ({
@@ -83,17 +91,49 @@ export class Ring {
     const fill = Math.ceil((LOAD_FACTOR * allWeight * count) / nodes.length);
     const loads = new Map(nodes.map((node) => [node, 0]));
     assert(loads.size === nodes.length, "a node is named twice");
-    const placement = all.map((): NodeId[] => []);
+    const placed: Placed[] = [];
     for (const { partition, weight } of all.sort((a, b) => b.weight - a.weight)) {
       const token = tokenOf(`partition ${salt}/${partition}`);
       const candidates = nodesClockwise(this.#points, token, nodes.length);
       const loadMax = fill - weight + 1;
       const chosen = chooseReplicas({ candidates, replicas: count, loads, loadMax, zoneOf: this.#zoneOf });
       for (const node of chosen) loads.set(node, loads.get(node)! + weight);
-      placement[partition] = chosen;
+      placed[partition] = { weight, candidates, chosen };
     }
-    return placement;
+    const least = hasNoLeast ? 0 : Math.floor((LEAST_FACTOR * allWeight * count) / nodes.length);
+    for (const node of nodes.toSorted())
+      if (loads.get(node)! < least) this.#fillUp(node, least, placed, loads);
+    return placed.map(({ chosen }) => chosen);
   }
+
+  /** From nodes that keep at least as much, and never so that a zone has more of a partition than the one that gives it had. */
+  #fillUp(node: NodeId, least: number, placed: readonly Placed[], loads: Map<NodeId, number>): void {
+    const loadOf = (one: NodeId) => loads.get(one)!;
+    const distanceOf = ({ candidates }: Placed) => candidates.indexOf(node);
+    for (const { weight, chosen } of placed.toSorted((a, b) => distanceOf(a) - distanceOf(b))) {
+      if (loadOf(node) >= least) return;
+      if (chosen.includes(node)) continue;
+      const near = (one: NodeId) =>
+        chosen.filter((other) => this.#zoneOf(other) === this.#zoneOf(one)).length;
+      const keepsZones = (one: NodeId) => this.#zoneOf(one) === this.#zoneOf(node) || near(node) < near(one);
+      const keepsEnough = (one: NodeId) => loadOf(one) - weight >= Math.max(least, loadOf(node) + weight);
+      const [giver] = chosen
+        .filter((one) => keepsZones(one) && keepsEnough(one))
+        .sort((a, b) => loadOf(b) - loadOf(a));
+      if (giver === undefined) continue;
+      chosen.splice(chosen.indexOf(giver), 1);
+      chosen.push(node);
+      loads.set(giver, loadOf(giver) - weight);
+      loads.set(node, loadOf(node) + weight);
+    }
+  }
+}
+
+interface Placed {
+  readonly weight: number;
+  /** The nearest first. */
+  readonly candidates: readonly NodeId[];
+  readonly chosen: NodeId[];
 }
 
 interface Choice {

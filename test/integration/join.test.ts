@@ -85,3 +85,27 @@ test("members are found at other addresses: two of three at once, and one that h
     assert.equal(await (await cluster.connect(n3)).call("GET", "a"), "1");
   });
 });
+
+test("a removal that has waited in vain for a vote to move says so", async (t) => {
+  await GrowingCluster.run(t, async (cluster) => {
+    const n1 = await cluster.add("n1", "--partitions", "1", "--replicas", "1");
+    await cluster.waitReady(n1);
+    for (const id of ["n2", "n3", "n4"])
+      await cluster.waitReady(await cluster.add(id, "--id", id, ...joining(n1)));
+    await waitFor("the partition is on n3 alone", async () => {
+      const [{ replicas, leaving = [] }] = (await cluster.view(n1)).partitions;
+      return replicas[0].node === "n3" && leaving.length === 0;
+    });
+    const [, n2, , n4] = cluster.nodes;
+    await Promise.all([n2.end("SIGKILL"), n4.end("SIGKILL")]);
+    const { err } = await runMinikey([
+      "node",
+      "remove",
+      "n2",
+      "--force",
+      "--connect",
+      `127.0.0.1:${n1.respPort}`,
+    ]);
+    assert.match(err, /n2 still votes on the cluster map/);
+  });
+});

@@ -134,7 +134,10 @@ function leave(id: string): never {
 }
 
 export async function withChannel<T>(flags: NodeFlags, use: (channel: Channel) => Promise<T>): Promise<T> {
-  const channel = await (await readEndpoints(flags)).openReady({ timeoutMs: TIMEOUT_MS });
+  const channel = await (await readEndpoints(flags)).openReady({
+    timeoutMs: TIMEOUT_MS,
+    stallMs: TIMEOUT_MS,
+  });
   try {
     return await use(channel);
   } finally {

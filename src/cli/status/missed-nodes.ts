@@ -1,4 +1,4 @@
-/** What `minikey status` says of nodes that eventual keyspaces cannot do without. Strong ones show it by their leaders. */
+/** What `minikey status` says of nodes that eventual keyspaces and drains cannot do without. */
 import type { ClusterView, PartitionView } from "./cluster-view.js";
 
 /** A line for each keyspace that has partitions without a copy, and for each node that a move waits for. */
@@ -20,6 +20,10 @@ export function describeMissedNodes({ nodes, keyspaces, partitions }: ClusterVie
     }
     for (const node of own.flatMap(({ leaving = [] }) => leaving)) if (away.has(node)) awaited.add(node);
   }
+  const isDraining = nodes.some((node) => node.isDraining && node.holds > 0);
+  const heirs = nodes.filter((node) => !node.isHeard && !node.isDraining).map(({ id }) => id);
+  if (isDraining && heirs.length > 0)
+    lines.push(`a drain may wait for ${heirs.join(", ")}: start what is down, or remove it`);
   return [...lines, ...[...awaited].map(describeAwaited)];
 }
 

@@ -37,6 +37,8 @@ export interface BackupsParts {
   readonly random: Random;
   readonly transport: Pick<Transport, "send" | "isUp">;
   readonly versions: Pick<LogVersions, "olderThan" | "unawareOf">;
+  /** Members that are inactive. */
+  readonly awayNodes: () => readonly NodeId[];
   readonly groups: Pick<Groups, "serving" | "get">;
   readonly eventual: CapturesHost["eventual"];
   readonly requests: Pick<Requests, "writeOwn" | "write" | "read" | "paused">;

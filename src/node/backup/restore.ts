@@ -44,6 +44,7 @@ export interface RestoreHost {
   readonly changeMap: (make: (map: ClusterMap) => ClusterMap) => Promise<void>;
   /** Nodes that cannot apply all that a backup may hold; undefined as long as some have not said. */
   readonly olderNodes: () => readonly NodeId[] | undefined;
+  readonly awayNodes: () => readonly NodeId[];
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: "majority", sink: ReplySink): void;
   submit(args: Args, context: RequestContext, sink: ReplySink): void;
   /** This node's disk is behind: what can wait is to wait. */
@@ -99,7 +100,7 @@ export class Restore {
 
   /** `keyspaces`: with the names that they are to get. Rejects with `MinikeyError` when they cannot be. */
   async begin(keyspaces: readonly BackedUpKeyspace[]): Promise<void> {
-    const { map, changeMap, olderNodes, self } = this.#host;
+    const { map, changeMap, olderNodes, awayNodes, self } = this.#host;
     const older = await this.#until(() => olderNodes(), "a node has yet to say what it can take part in");
     if (older.length > 0) {
       throw new MinikeyError(
@@ -109,7 +110,7 @@ export class Restore {
     }
     const names = keyspaces.map(({ name }) => name);
     await this.#requireEmpty(names);
-    await changeMap((now) => withRestoring(now, keyspaces, this.id, self));
+    await changeMap((now) => withRestoring(now, keyspaces, this.id, self, awayNodes()));
     const made = await this.#until(() => {
       const found = restoredBy(map(), this.id);
       return found.length === keyspaces.length ? found : undefined;

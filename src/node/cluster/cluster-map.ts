@@ -170,13 +170,24 @@ export function foundingMap(founding: Founding): ClusterMap {
   };
 }
 
-/** The keyspace with its place on the members that there are, but for those that drain. */
+export interface Placing {
+  /** Members that are not heard. */
+  readonly away?: readonly NodeId[] | undefined;
+  /** As `PlacementOptions` has it. */
+  readonly hasNoLeast?: boolean;
+}
+
+/** The keyspace with its place on the members that there are: not on those that drain, nor, if others will do, that are away. */
 export function makeKeyspace(
   map: Pick<ClusterMap, "members">,
   options: Omit<Keyspace, "placement" | "founders">,
+  { away = [], hasNoLeast = false }: Placing = {},
 ): Keyspace {
   const staying = map.members.filter(({ isDraining }) => isDraining !== true);
-  const members = staying.length === 0 ? map.members : staying;
+  const candidates = staying.length === 0 ? map.members : staying;
+  const there = candidates.filter(({ id }) => !away.includes(id));
+  const others = candidates.filter(({ id }) => away.includes(id));
+  const members = [...there, ...others].slice(0, Math.max(there.length, options.replicas));
   return {
     ...options,
     placement: placeReplicas({
@@ -185,6 +196,7 @@ export function makeKeyspace(
       partitions: options.partitions,
       replicas: options.replicas,
       salt: options.id,
+      hasNoLeast,
     }),
     founders: Object.fromEntries(
       map.members.map((member) => [member.id, replicaOf(member.number, member.incarnation)]),
@@ -417,7 +429,11 @@ function createKeyspace(
     return new MinikeyError("BAD_REQUEST", `a cluster makes at most ${KEYSPACES_MAX} keyspaces in its life`);
   }
   const id = keyspaceId(map.nextKeyspace);
-  const keyspace = makeKeyspace(map, { id, name, consistency, storage, replicas, partitions });
+  const keyspace = makeKeyspace(
+    map,
+    { id, name, consistency, storage, replicas, partitions },
+    { hasNoLeast: true },
+  );
   return { ...map, nextKeyspace: id + 1, keyspaces: [...map.keyspaces, keyspace] };
 }
 

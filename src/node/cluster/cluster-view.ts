@@ -78,6 +78,7 @@ export class ClusterView {
   readonly #listened: ListeningTime;
   readonly #known = new Map<GroupId, Known>();
   readonly #heardMs = new Map<NodeId, number>();
+  readonly #reportedMs = new Map<NodeId, number>();
   /** By their last reports. */
   readonly #slow = new Set<NodeId>();
   /** The same. */
@@ -103,6 +104,13 @@ export class ClusterView {
     return known.leader;
   }
 
+  /** The leader that was reported last is not heard, or has since reported without the group. */
+  hasLostLeader(group: GroupId): boolean {
+    const known = this.#known.get(group);
+    if (known === undefined) return false;
+    return this.stateOf(known.leader) !== "active" || known.reportedMs !== this.#reportedMs.get(known.leader);
+  }
+
   led(group: GroupId): LedGroup | undefined {
     return this.#known.get(group);
   }
@@ -113,6 +121,13 @@ export class ClusterView {
     const { suspectAfterMs = SUSPECT_AFTER_MS, inactiveAfterMs = INACTIVE_AFTER_MS } = this.#silences;
     if (silentMs < suspectAfterMs && !this.#lost.has(node)) return "active";
     return silentMs < inactiveAfterMs ? "suspect" : "inactive";
+  }
+
+  /** Those that are inactive. One that was never heard is given time from this node's start on. */
+  away(members: readonly { readonly id: NodeId }[]): NodeId[] {
+    const hasListened = this.#listened.nowMs() >= INACTIVE_AFTER_MS;
+    const isAway = (id: NodeId) => this.stateOf(id) === "inactive" && (hasListened || this.#heardMs.has(id));
+    return members.map(({ id }) => id).filter(isAway);
   }
 
   /** Those of `nodes` that are to lead nothing. None when too few others are left to gain anything by it. */
@@ -163,6 +178,7 @@ export class ClusterView {
     const news: GroupId[] = [];
     const nowMs = this.#clock.monotonicMs();
     this.onHeard(from);
+    this.#reportedMs.set(from, nowMs);
     this.sizes.onTold(from, report.sizes ?? [], report.freeBytes);
     this.filled.onTold(from, report);
     if (report.slow === true) this.#slow.add(from);

@@ -1,7 +1,7 @@
 /** Making and dropping keyspaces: the map is changed, and then this node is waited for to follow it. */
 
 import { MinikeyError } from "../../core/errors.js";
-import { type GroupId, groupOf, type KeyspaceId, partitionId } from "../../core/ids.js";
+import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
 import type { Database, KeyspaceInfo } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
 import { EVENTUAL_SPLITS, KEYSPACE_NUMBERS, type LogVersions, SPLITS } from "../replication/log-versions.js";
@@ -24,6 +24,8 @@ export interface KeyspacesParts extends SplitDriverHost, EventualSplitDriverHost
   /** For a keyspace that does not say. */
   readonly replicas: number;
   readonly partitions: number;
+  /** Members that are inactive. */
+  readonly awayNodes: () => readonly NodeId[];
   /** A replica of the group is open on this node. */
   isOpen(group: GroupId): boolean;
 }
@@ -76,12 +78,13 @@ export class Keyspaces {
     const isStrong = router.keyspaceByName(name)?.consistency === "strong";
     const needed = isStrong ? SPLITS : EVENTUAL_SPLITS;
     const older = await this.#until(() => versions.olderThan(needed), notTold);
-    const target = withSplit(reconciler.map, name, partitions, older).keyspaces.at(-1);
+    const away = this.#parts.awayNodes();
+    const target = withSplit(reconciler.map, name, partitions, older, away).keyspaces.at(-1);
     const source = router.keyspaceByName(name);
     if (source !== undefined && target !== undefined) {
       await this.#parts.splitRoom.check({ source, target, isTakenOver: false });
     }
-    await reconciler.editor.update((map) => withSplit(map, name, partitions, older));
+    await reconciler.editor.update((map) => withSplit(map, name, partitions, older, away));
     // Whoever asks this node for its status sees it from then on.
     await this.#until(
       () => router.keyspaceByName(name) === undefined || splitsIn(reconciler.map).length > 0 || undefined,
@@ -123,8 +126,9 @@ export class Keyspaces {
   }
 
   async #numberRules(): Promise<NumberRules> {
-    const { versions } = this.#parts;
-    return { nodesWithout: await this.#until(() => versions.olderThan(KEYSPACE_NUMBERS), notTold) };
+    const { versions, awayNodes } = this.#parts;
+    const nodesWithout = await this.#until(() => versions.olderThan(KEYSPACE_NUMBERS), notTold);
+    return { nodesWithout, away: awayNodes() };
   }
 
   /** A change would wait for the cluster to form, for as long as that takes. */

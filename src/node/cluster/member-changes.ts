@@ -179,7 +179,7 @@ const REFUSALS: ReadonlySet<string> = new Set(["BAD_REQUEST", "CONFLICT"]);
 const stillVotes = (id: NodeId): MinikeyError =>
   new MinikeyError(
     "CONFLICT",
-    `${id} still votes on the cluster map, as too few other nodes could: start those that are down, and try again`,
+    `${id} still votes on the cluster map, as too few other nodes could: start those that are down, or remove them first`,
   );
 
 const isOldAndThere = (id: NodeId): MinikeyError =>

@@ -14,6 +14,7 @@ import {
   keyspaceProblem,
   makeKeyspace,
   numberOf,
+  type Placing,
   replicasProblem,
 } from "./cluster-map.js";
 import { checkRoom, KEYSPACES_MAX } from "./keyspace-room.js";
@@ -25,7 +26,7 @@ export type NewKeyspace = Pick<Keyspace, "name" | "consistency" | "storage" | "r
   readonly number?: number | undefined;
 };
 
-export interface NumberRules {
+export interface NumberRules extends Pick<Placing, "away"> {
   /** Nodes of version 0.1.0. They go by the id alone: a keyspace must have the same number as id, while there are any. */
   readonly nodesWithout: readonly NodeId[];
 }
@@ -43,7 +44,7 @@ export function addKeyspace(map: ClusterMap, wanted: NewKeyspace, rules: NumberR
   const id = Math.max(map.nextKeyspace, number);
   checkRoom(map, id);
   if (isIdNumber && id !== number) throw numberNotKnown(number, upgradeFirst(map, rules.nodesWithout));
-  const keyspace = makeKeyspace(map, { ...wanted, id: keyspaceId(id), number });
+  const keyspace = makeKeyspace(map, { ...wanted, id: keyspaceId(id), number }, rules);
   return { ...map, nextKeyspace: id + 1, keyspaces: [...map.keyspaces, keyspace] };
 }
 

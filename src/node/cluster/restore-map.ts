@@ -47,6 +47,7 @@ export function withRestoring(
   wanted: readonly RestoredKeyspace[],
   restore: string,
   node: NodeId,
+  away: readonly NodeId[] = [],
 ): ClusterMap {
   const names = new Set(wanted.map(({ name }) => name));
   if (names.size < wanted.length)
@@ -68,7 +69,11 @@ export function withRestoring(
     // What is there was made for this cluster: its size, and its disks.
     const { storage, replicas, partitions } = present ?? keyspace;
     keyspaces.push({
-      ...makeKeyspace(rest, { ...keyspace, storage, replicas, partitions, id, name: hiddenName(name) }),
+      ...makeKeyspace(
+        rest,
+        { ...keyspace, storage, replicas, partitions, id, name: hiddenName(name) },
+        { away },
+      ),
       hidden: "restoring",
       restoring: { restore, node, name, number },
       ...(present === undefined

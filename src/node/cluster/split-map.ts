@@ -68,6 +68,7 @@ export function withSplit(
   name: string,
   partitions: number,
   nodesWithout: readonly NodeId[],
+  away: readonly NodeId[] = [],
 ): ClusterMap {
   const source = map.keyspaces.find((keyspace) => keyspace.name === name && isPublic(keyspace));
   if (source === undefined) throw new MinikeyError("KEYSPACE_NOT_FOUND", `no keyspace is named '${name}'`);
@@ -87,15 +88,10 @@ export function withSplit(
   if (source.consistency === "eventual") checkEventualSplit(source, partitions);
   checkRoom(map, map.nextKeyspace);
   const { consistency, storage, replicas, former = [] } = source;
+  const id = keyspaceId(map.nextKeyspace);
+  const wanted = { id, name: hiddenName(name, partitions), consistency, storage, replicas, partitions };
   const target: Keyspace = {
-    ...makeKeyspace(map, {
-      id: keyspaceId(map.nextKeyspace),
-      name: hiddenName(name, partitions),
-      consistency,
-      storage,
-      replicas,
-      partitions,
-    }),
+    ...makeKeyspace(map, wanted, { away }),
     ...(consistency === "eventual" ? placedLike(source, partitions) : {}),
     former: [...former, { id: source.id, partitions: source.partitions }],
     hidden: "filling",

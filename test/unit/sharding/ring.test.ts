@@ -45,6 +45,24 @@ describe("the ring", () => {
     );
   });
 
+  it("leaves no node with next to nothing, and none with less than its zone can give it", () => {
+    for (let count = 4; count <= 20; count += 1) {
+      const nodes = nodesNamed(count);
+      for (const partitions of [12, 24, 64]) {
+        const least = Math.min(...loadsOf(place(nodes, partitions, 3), nodes));
+        assert.ok(
+          least >= Math.floor((0.7 * 3 * partitions) / count),
+          `${least} of ${partitions} on ${count}`,
+        );
+      }
+    }
+    const nodes = nodesNamed(5);
+    const zones = new Map(nodes.map((node, i) => [node, `zone ${i >> 1}`]));
+    const placement = placeReplicas({ nodes, zones, partitions: 12, replicas: 3, salt: keyspaceId(0) });
+    assert.deepEqual(loadsOf(placement, nodes), [5, 7, 7, 5, 12]);
+    for (const chosen of placement) assert.equal(new Set(chosen.map((node) => zones.get(node))).size, 3);
+  });
+
   it("does not depend on the order in which nodes are named", () => {
     fc.assert(
       fc.property(cluster, ({ nodes, partitions, replicas, salt }) => {
@@ -86,7 +104,14 @@ describe("the ring", () => {
   it("gives every partition its replicas even where a lopsided ring leaves too few nodes with room", () => {
     const nodes = nodesNamed(4);
     const salt = keyspaceId(2);
-    const placement = placeReplicas({ nodes, partitions: 40, replicas: 3, salt, virtualNodes: 1 });
+    const placement = placeReplicas({
+      nodes,
+      partitions: 40,
+      replicas: 3,
+      salt,
+      virtualNodes: 1,
+      hasNoLeast: true,
+    });
     for (const chosen of placement) assert.equal(new Set(chosen).size, 3);
     // Room for 35 each: n3 and n4 are full before the last partitions have their three.
     assert.deepEqual(loadsOf(placement, nodes), [27, 20, 36, 37]);

@@ -77,6 +77,18 @@ test("nodes that leave, have no HTTP port, or are missed by an eventual keyspace
   );
 });
 
+test("a drain is shown with whom it may wait for", async (t) => {
+  const http: string = await listen(t, (_request, response) => {
+    const members = [
+      { id: "n1", state: "active", httpAddress: http, draining: true },
+      { id: "n2", state: "inactive", httpAddress: "" },
+    ];
+    const partitions = [{ keyspace: 0, partition: 0, leader: "n1", replicas: [{ node: "n1", lag: 0 }] }];
+    response.end(JSON.stringify({ nodeId: "n1", members, keyspaces: [], partitions, replication: [] }));
+  });
+  assert.match((await printed(t, { http }))[1], /^a drain may wait for n2: /);
+});
+
 test("a node that refuses to answer is shown with its reason, whoever is asked first", async (t) => {
   const closed = await listen(t, (_request, response) => {
     response.writeHead(403).end(JSON.stringify({ error: "this node takes only TLS" }));

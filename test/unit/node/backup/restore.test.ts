@@ -47,6 +47,7 @@ async function begunRestore(
       changeMap: async (make) => {
         map = make(map);
       },
+      awayNodes: () => [],
       olderNodes: () => [],
       writeOwn: (_group, _command, args, _level, sink) => write(args, sink),
       submit: (args, _context, sink) => write(args, sink),
