@@ -65,7 +65,7 @@ describe("the cluster's health", () => {
   });
 
   it("is bad when no node answers that has an eventual partition's data", () => {
-    const keyspaces = cluster().keyspaces.map((one) => ({ ...one, consistency: "eventual" as const }));
+    const keyspaces = [{ ...cluster().keyspaces[0], consistency: "eventual" as const }];
     const on = (node: string, role: "replica" | "learner") => [{ node: nodeId(node), role, lag: 0 }];
     const partitions = [
       partition(0, null, { replicas: on("n1", "learner"), leaving: [nodeId("n3")] }),
