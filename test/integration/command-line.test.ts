@@ -1,7 +1,7 @@
 /** The command `minikey` as a user has it: a cluster, and the other subcommands against it. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { get } from "node:http";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -230,3 +230,33 @@ test("nodes whose cluster process was killed stop by themselves", async (t) => {
 async function readPid(dataDir: string, id: string): Promise<number> {
   return Number(await readFile(join(dataDir, id, "lock"), "utf8"));
 }
+
+test("a cluster starts without a node that was removed, also when its directory is gone", async (t) => {
+  const { args, connect, data } = await makePlace(t);
+  const first = await startCluster(t, [...args, "--replicas", "2", "--partitions", "2"]);
+  const others = connect.replace(/:\d+,/, ":");
+  for (const action of ["drain", "remove"]) {
+    const { status, err } = await run(t, ["node", action, "n1", "--connect", others]);
+    assert.equal(status, 0, err);
+  }
+  await waitFor("the end of n1", () => first.err.includes("2 of 3 nodes run"));
+  first.child.kill("SIGINT");
+  await first.ended;
+
+  for (const isDeleted of [false, true]) {
+    if (isDeleted) await rm(join(data, "n1"), { recursive: true });
+    const again = new Minikey(t, [...args, "--json"]);
+    await waitFor("the nodes", () => again.out.endsWith("\n") || again.child.exitCode !== null, {
+      timeoutMs: 60_000,
+    });
+    again.child.kill("SIGINT");
+    const { status, out, err } = await again.ended;
+    assert.equal(status, 0, err);
+    assert.match(err, /^n1 was removed from the cluster: going on without it$/m);
+    const { nodes } = JSON.parse(out) as { nodes: { id: string }[] };
+    assert.deepEqual(
+      nodes.map(({ id }) => id),
+      ["n2", "n3"],
+    );
+  }
+});

@@ -50,13 +50,15 @@ export async function runCluster(flags: ClusterFlags): Promise<void> {
   const stop = new StopSignals(cluster);
   try {
     note(`starting ${shape.nodes} node${shape.nodes === 1 ? "" : "s"} …`);
-    await cluster.start();
-    announce(plans, dataDir, flags);
+    const removed = await cluster.start();
+    for (const { id } of removed) note(`${id} was removed from the cluster: going on without it`);
+    const members = cluster.nodes.map((node) => node.plan);
+    announce(members, dataDir, flags);
     cluster.watch((node, reason) => {
       const left = cluster.runningCount;
       note(`${node.plan.id} ${reason}`);
       note(
-        `  ${left} of ${plans.length} nodes run; ${node.plan.id}'s log is ${shortPath(node.plan.logPath)}`,
+        `  ${left} of ${members.length} nodes run; ${node.plan.id}'s log is ${shortPath(node.plan.logPath)}`,
       );
       if (left === 0) stop.onAllEnded();
     });

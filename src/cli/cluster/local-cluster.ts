@@ -31,7 +31,7 @@ export class LocalCluster {
     this.#options = options;
   }
 
-  /** In the order of the plans; empty before the start. */
+  /** In the order of the plans; empty before the start, and after it without those that were removed. */
   get nodes(): readonly NodeProcess[] {
     return this.#nodes;
   }
@@ -41,8 +41,11 @@ export class LocalCluster {
     return this.#nodes.filter((node) => node.end === undefined).length;
   }
 
-  /** Starts all nodes and waits until each is ready. When one is not, stops the others and fails with its reason. */
-  async start(): Promise<void> {
+  /**
+   * Starts all nodes and waits until each is ready, or has ended because the cluster has removed it; returns the plans of
+   * the latter. When one does neither, stops the others and fails with its reason.
+   */
+  async start(): Promise<readonly NodePlan[]> {
     this.#nodes = this.#options.plans.map(
       (plan) => new NodeProcess(plan, this.#options.command, this.#options.argsOf(plan)),
     );
@@ -53,6 +56,12 @@ export class LocalCluster {
       await this.stop();
       throw error;
     }
+    const removed = this.#nodes.filter((node) => node.wasRemoved);
+    this.#nodes = this.#nodes.filter((node) => !removed.includes(node));
+    if (this.#nodes.length === 0) {
+      throw new ExitError("all nodes here were removed from their cluster; a new one needs another --data");
+    }
+    return removed.map((node) => node.plan);
   }
 
   /** Calls back whenever a node ends that was not told to. */
@@ -96,6 +105,7 @@ export class LocalCluster {
     while (!(await isReady(url))) {
       // Another node failed, or the user changed their mind.
       if (this.#isStopping) throw new ExitError("");
+      if (node.wasRemoved) return;
       if (node.end !== undefined) {
         throw new ExitError(`${node.plan.id} did not start: it ${node.describeEnd(node.end)}`);
       }

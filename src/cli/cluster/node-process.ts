@@ -4,7 +4,7 @@
  * input then ends (`--stop-with-parent`).
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readSync, renameSync, statSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import type { NodePlan } from "./layout.js";
 
 export interface NodeEnd {
@@ -20,6 +20,8 @@ export class NodeProcess {
   readonly #child: ChildProcess;
   /** Resolves when the process has ended; never rejects. */
   readonly ended: Promise<NodeEnd>;
+  /** Where this run begins in the log: what stands before is of earlier ones. */
+  readonly #logStartBytes: number;
   #end: NodeEnd | undefined;
 
   /** @param command the program and its first arguments, before those of `minikey` */
@@ -28,6 +30,7 @@ export class NodeProcess {
     mkdirSync(plan.dataDir, { recursive: true });
     rotateLog(plan.logPath);
     const log = openSync(plan.logPath, "a", 0o600);
+    this.#logStartBytes = fstatSync(log).size;
     const [program, ...first] = command;
     // A process group of its own: Ctrl-C at the terminal reaches this process, which then stops the nodes in order.
     this.#child = spawn(program, [...first, ...args, "--stop-with-parent"], {
@@ -56,6 +59,13 @@ export class NodeProcess {
     return this.#end;
   }
 
+  /** It has ended because its cluster has removed it. Only its last words tell: the status is that of any failure. */
+  get wasRemoved(): boolean {
+    return (
+      this.#end?.code === 1 && this.lastLogLine().startsWith(`${this.plan.id} was removed from the cluster`)
+    );
+  }
+
   /** Calls back once, when the process has ended; at once when it has already. */
   onEnd(callback: (end: NodeEnd) => void): void {
     if (this.#end !== undefined) callback(this.#end);
@@ -74,7 +84,7 @@ export class NodeProcess {
   }
 
   lastLogLine(): string {
-    const line = readTail(this.plan.logPath).trimEnd().split("\n").at(-1) ?? "";
+    const line = readTail(this.plan.logPath, this.#logStartBytes).trimEnd().split("\n").at(-1) ?? "";
     return plainLogLine(line);
   }
 }
@@ -85,11 +95,11 @@ function rotateLog(path: string): void {
   if (size > LOG_BYTES_MAX) renameSync(path, `${path}.1`);
 }
 
-function readTail(path: string): string {
+function readTail(path: string, startBytes: number): string {
   const file = openSync(path, "r");
   try {
     const size = statSync(path).size;
-    const tail = Buffer.alloc(Math.min(size, LOG_TAIL_BYTES));
+    const tail = Buffer.alloc(Math.min(Math.max(0, size - startBytes), LOG_TAIL_BYTES));
     const read = readSync(file, tail, 0, tail.length, size - tail.length);
     return tail.toString("utf8", 0, read);
   } finally {

@@ -62,6 +62,17 @@ test("a node that does not start is named with its last words, and the others ar
   assert.equal(cluster.runningCount, 0);
 });
 
+test("a cluster of which every node was removed does not start", async (t) => {
+  const { cluster } = await makeCluster(t, { n1: "removed", n2: "removed", n3: "removed" });
+  await assert.rejects(cluster.start(), /all nodes here were removed/);
+});
+
+test("the last words of an earlier run do not make a failure a removal", async (t) => {
+  const { cluster, plans } = await makeCluster(t, { n2: "fails-silently" });
+  writeFileSync(plans[1].logPath, "minikey: n2 was removed from the cluster\n");
+  await assert.rejects(cluster.start(), /n2 did not start/);
+});
+
 test("a node that is never ready is named with its log, and the others are stopped", async (t) => {
   const { cluster, plans } = await makeCluster(t, { n3: "never-ready" }, { readyTimeoutMs: 5_000 });
   await assert.rejects(cluster.start(), (error: Error) => {

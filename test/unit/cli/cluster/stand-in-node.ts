@@ -4,8 +4,9 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
+import { hasLeftError } from "../../../../src/node/cluster/standing.js";
 
 const { values } = parseArgs({
   options: {
@@ -22,6 +23,11 @@ if (behaviour === "fails") {
   process.stderr.write("minikey: the disk is on fire\n");
   process.exit(1);
 }
+if (behaviour === "removed") {
+  process.stderr.write(`minikey: ${hasLeftError(basename(String(values.data))).message}\n`);
+  process.exit(1);
+}
+if (behaviour === "fails-silently") process.exit(1);
 if (behaviour === "stubborn") process.on("SIGTERM", () => {});
 else if (behaviour === "interrupted") process.on("SIGTERM", () => process.kill(process.pid, "SIGINT"));
 else process.on("SIGTERM", () => process.exit(0));
