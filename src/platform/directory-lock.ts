@@ -44,13 +44,24 @@ async function lockByAddress(directory: string, file: string, address: string): 
   for (let attempt = 1; ; attempt += 1) {
     const server = await listen(address);
     if (server !== undefined) {
-      await fs.promises.writeFile(file, `${process.pid}\n`, { mode: 0o600 });
-      return { release: () => new Promise((resolve) => server.close(() => resolve())) };
+      const lock: DirectoryLock = { release: () => new Promise((resolve) => server.close(() => resolve())) };
+      return await noteHolder(lock, () => fs.promises.writeFile(file, `${process.pid}\n`, { mode: 0o600 }));
     }
     const holder = await askHolder(address);
     // The holder may have gone between the two calls.
     if (holder === "gone" && attempt < ATTEMPTS) continue;
     throw inUse(directory, typeof holder === "number" ? holder : await readHolder(file));
+  }
+}
+
+/** Gives the lock up when `write` fails: nobody else could, and the process may go on and try again. */
+async function noteHolder(lock: DirectoryLock, write: () => Promise<void>): Promise<DirectoryLock> {
+  try {
+    await write();
+    return lock;
+  } catch (error) {
+    await lock.release();
+    throw error;
   }
 }
 
@@ -98,16 +109,18 @@ async function lockByFile(directory: string, file: string): Promise<DirectoryLoc
   const { O_RDWR, O_CREAT, O_NONBLOCK } = fs.constants;
   try {
     const handle = await fs.promises.open(file, O_RDWR | O_CREAT | O_NONBLOCK | O_EXLOCK, 0o600);
-    await handle.truncate(0);
-    await handle.write(`${process.pid}\n`, 0);
     let released = false;
-    return {
+    const lock: DirectoryLock = {
       async release() {
         if (released) return;
         released = true;
         await handle.close();
       },
     };
+    return await noteHolder(lock, async () => {
+      await handle.truncate(0);
+      await handle.write(`${process.pid}\n`, 0);
+    });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== "EAGAIN" && code !== "EWOULDBLOCK") throw error;

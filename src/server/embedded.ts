@@ -53,7 +53,7 @@ export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<Open
     secrets: [],
   });
   try {
-    await opened.node.start();
+    await opened.start();
     while (!opened.node.status().ready) {
       if (failure !== undefined) throw failure;
       await new Promise<void>((resolve) => {

@@ -1,7 +1,8 @@
 /**
  * Opens a node on this machine: the data directory and its lock, the log, the storage engines, the transport.
  */
-import { join } from "node:path";
+import { mkdir } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { MinikeyError } from "../core/errors.js";
 import type { NodeId } from "../core/ids.js";
 import { greetingOf } from "../node/cluster/bootstrap.js";
@@ -38,6 +39,7 @@ import {
   rebuildAgain,
   requireNoNodes,
 } from "./data-directory.js";
+import { asDiskFull } from "./full-disk.js";
 import { StorageMeasures } from "./metrics/storage-measures.js";
 import { openSecurity } from "./peer-security/credentials.js";
 
@@ -98,14 +100,24 @@ export interface OpenNode {
   readonly node: MinikeyNode;
   readonly clock: Clock;
   readonly storage: StorageMeasures;
+  /** Brings the node into its cluster. Rejects as `openNode` does. */
+  readonly start: () => Promise<void>;
   readonly stop: () => Promise<void>;
 }
 
 /**
- * Opens what the node needs; `node.start()` then brings it into its cluster. Rejects with `MinikeyError`:
+ * Opens what the node needs; `start()` then brings it into its cluster. Rejects with `MinikeyError`:
  * `BAD_CONFIG`, `DATA_IN_USE`, `DATA_CORRUPT`, `DATA_NEWER`, `WRONG_CLUSTER`, `DISK_FAILED`.
  */
 export async function openNode(settings: NodeSettings): Promise<OpenNode> {
+  const advise = (error: unknown): never => {
+    throw withAdvice(error, settings);
+  };
+  const opened = await lockAndOpen(settings).catch(advise);
+  return { ...opened, start: async () => await opened.node.start().catch(advise) };
+}
+
+async function lockAndOpen(settings: NodeSettings): Promise<Omit<OpenNode, "start">> {
   const disk = await openDataDirectory(settings.dataDir);
   const lock = await lockFor(settings.dataDir, disk);
   try {
@@ -119,7 +131,7 @@ export async function openNode(settings: NodeSettings): Promise<OpenNode> {
     return { node, clock: parts.clock, storage: measures, stop };
   } catch (error) {
     await lock.release();
-    throw withAdvice(error, settings);
+    throw error;
   }
 }
 
@@ -138,14 +150,24 @@ async function openDataDirectory(path: string): Promise<Disk> {
     return await openDisk(path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
+    const full = asDiskFull(code === "ENOENT" ? await findMkdirFailure(path) : error);
+    if (full !== undefined) throw full;
     const isTaken = code === "EEXIST" || code === "ENOTDIR";
     const why = isTaken ? "a file of that name is in the way" : (error as Error).message;
     throw new MinikeyError("BAD_CONFIG", `cannot make the data directory ${path}: ${why}`, { cause: error });
   }
 }
 
+/** A recursive `mkdir` of Node.js reports a full disk as ENOENT. A plain one of the first missing directory does not. */
+async function findMkdirFailure(path: string): Promise<unknown> {
+  const failure = await mkdir(path, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => error);
+  const lacksParent = failure?.code === "ENOENT" && dirname(path) !== path;
+  return lacksParent ? await findMkdirFailure(dirname(path)) : failure;
+}
+
 /** What a person can do about it is said together with what is wrong, and where. */
-function withAdvice(error: unknown, { dataDir, listen }: NodeSettings): unknown {
+function withAdvice(failure: unknown, { dataDir, listen }: NodeSettings): unknown {
+  const error = asDiskFull(failure) ?? failure;
   if (!(error instanceof MinikeyError)) return error;
   const advice = adviceFor(error, listen !== undefined);
   if (advice === undefined) return error;

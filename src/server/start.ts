@@ -74,7 +74,7 @@ export async function startServer(
   const firstPassword = await readFirstPassword(config);
   const peerCount = Math.max(config.cluster?.length ?? 1, await countMembers(config.data)) - 1;
   const clientLimit = limitClients(config, peerCount, logger);
-  const { node, clock, storage, stop } = await openNode({
+  const { node, clock, storage, ...opened } = await openNode({
     id: config.id === undefined ? undefined : nodeId(config.id),
     dataDir: config.data,
     founders: config.cluster?.map(({ id, address }) => ({ id: nodeId(id), address })),
@@ -132,7 +132,7 @@ export async function startServer(
     eventLoop.stop();
     await Promise.all(servers.map(async (server) => await server.stop()));
     tls?.stop();
-    await stop();
+    await opened.stop();
   };
   const leave = async () => {
     // Clients are answered until they have left: so what they ask for meanwhile finds its leaders elsewhere.
@@ -159,7 +159,7 @@ export async function startServer(
     );
     tls?.watchFiles();
     node.announce(advertised.respAddress(respPort), advertised.httpAddress(httpPort));
-    await node.start();
+    await opened.start();
     access.start(() => node.status().epoch > 0);
     backups.start();
     return {

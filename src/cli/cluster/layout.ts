@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CLUSTER_FILE, IDENTITY_FILE, lockDirectory, SECRET_FILE } from "../../server/directory-files.js";
+import { asDiskFull } from "../../server/full-disk.js";
 import { makeSecret } from "../../server/peer-security/cluster-secret.js";
 import { ExitError, usageError } from "../failure.js";
 
@@ -104,7 +105,10 @@ export async function claimDirectory(dataDir: string): Promise<void> {
   } catch (error) {
     throw new ExitError(`cannot make ${dataDir}: ${(error as Error).message}`);
   }
-  await lockDirectory(dataDir);
+  await lockDirectory(dataDir).catch((error: unknown) => {
+    const full = asDiskFull(error);
+    throw full === undefined ? error : new ExitError(`${dataDir}: ${full.message}; free some space there`);
+  });
 }
 
 export async function storeShape(dataDir: string, shape: Shape): Promise<void> {

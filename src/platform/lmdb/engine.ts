@@ -14,7 +14,9 @@
  * Invariant: a group's frozen overlay is dropped only after the commit that holds it is on disk. When a
  * commit fails nothing is written any more: reads stay right, `checkpoint` rejects, the node must stop.
  */
+
 import { randomBytes } from "node:crypto";
+import { dirname } from "node:path";
 import { assert } from "../../core/assert.js";
 import { copyBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -42,7 +44,7 @@ import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { type LmdbModule, type LmdbStore, MAP_BYTES, openStore } from "./binding.js";
 import { checkEnvironment, hasAddressSpace, makeEnvironment } from "./environment.js";
-import { freeBytesAt } from "./full-disk.js";
+import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
 import { LmdbInstall } from "./install.js";
 import { encodeGroupRecord, FORMAT_VERSION, type TreeState } from "./layout.js";
@@ -79,7 +81,9 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
     await checkEnvironment(path);
   } catch (error) {
     if (error instanceof MinikeyError) throw error;
-    throw new MinikeyError("DISK_FAILED", `opening ${path} failed: ${String(error)}`, { cause: error });
+    endPrintedLine(error);
+    const problem = describeFailure(error, freeBytesAt(dirname(path)));
+    throw new MinikeyError("DISK_FAILED", `opening ${path} failed: ${problem}`, { cause: error });
   }
   const mapBytes = (await hasAddressSpace()) ? MAP_BYTES : undefined;
   const scope = newScope();

@@ -12,7 +12,18 @@
  *     | 24 bytes   | u32     | u32      | 16 bytes  | u32       |     | main u64| u64      | u64      |
  *     +------------+---------+----------+-- … ------+-----------+-- … +---------+----------+----------+
  */
-import { chmod, type FileHandle, mkdir, open, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
+import {
+  chmod,
+  type FileHandle,
+  mkdir,
+  open,
+  readFile,
+  rename,
+  rm,
+  rmdir,
+  stat,
+  writeFile,
+} from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { asBytes, type Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -31,6 +42,8 @@ const PAGE_SIZE_AT = 48;
 const ROOT_AT = 136;
 const NO_PAGE = 0xffff_ffff_ffff;
 const PAGE_SIZES = new Set([4096, 8192, 16_384, 32_768, 65_536]);
+/** The lock file and the first pages, of the largest size. */
+const NEW_ENVIRONMENT_BYTES_MAX = 512 * 1024;
 
 /** Makes the environment at `path` unless there is one. */
 export async function makeEnvironment(lmdb: LmdbModule, path: string): Promise<void> {
@@ -38,6 +51,7 @@ export async function makeEnvironment(lmdb: LmdbModule, path: string): Promise<v
   const fresh = `${path}.new`;
   await rm(fresh, { recursive: true, force: true });
   await mkdir(fresh, { recursive: true, mode: OWNER_ONLY });
+  await requireRoom(fresh);
   const store = openStore(lmdb, fresh, COMPLETE_KEYS);
   store.transactionSync(() => {
     store.put(FORMAT_KEY, encodeFormat(FORMAT_VERSION));
@@ -48,6 +62,16 @@ export async function makeEnvironment(lmdb: LmdbModule, path: string): Promise<v
   if (await exists(path)) await rmdir(path);
   await rename(fresh, path);
   await syncDirectory(dirname(path));
+}
+
+/** Rejects as a write does on a full disk. LMDB would end the process with a signal, and without a word. */
+async function requireRoom(directory: string): Promise<void> {
+  const probe = join(directory, "room");
+  try {
+    await writeFile(probe, new Uint8Array(NEW_ENVIRONMENT_BYTES_MAX));
+  } finally {
+    await rm(probe, { force: true });
+  }
 }
 
 /** Releases up to 0.1.0 let all users of the machine in. */

@@ -1,5 +1,5 @@
 /** What a failed write says when the disk is full. */
-import { statfsSync } from "node:fs";
+import { statfsSync, writeSync } from "node:fs";
 
 /** Less than the smallest write that LMDB may have tried. */
 const FULL_BYTES = 1024 * 1024;
@@ -14,6 +14,19 @@ export function describeFailure(error: unknown, freeBytes: number): string {
   const problem = String(error);
   const isNamed = /no space left/i.test(problem);
   return freeBytes < FULL_BYTES && !isNamed ? `${problem}, no space left on the disk (ENOSPC)` : problem;
+}
+
+/**
+ * When the system refuses a write, LMDB prints that to stderr, without a newline, and throws an error with these words
+ * (`mdb_page_flush`). This ends its line, so that the next one can be found and parsed.
+ */
+export function endPrintedLine(error: unknown): void {
+  if (!String(error).includes("Attempting to write page")) return;
+  try {
+    writeSync(2, "\n");
+  } catch {
+    // Stderr is closed, or on the same disk: LMDB's text has not got there either.
+  }
 }
 
 /** What a process without privileges may still write where `path` is; infinite when the system does not say. */

@@ -9,7 +9,7 @@ import { allocOwnBytes, asBytes, type Bytes, copyBytes, EMPTY_BYTES } from "../.
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbStore, openStore } from "./binding.js";
-import { describeFailure, freeBytesAt } from "./full-disk.js";
+import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { passGate, waitersAt } from "./gate.js";
 import { GentleWork } from "./gentle-work.js";
 import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
@@ -121,6 +121,7 @@ function main(): void {
     try {
       return work();
     } catch (error) {
+      endPrintedLine(error);
       return { job, deltas: EMPTY_DELTAS, done: false, error: describeFailure(error, freeBytesAt(path)) };
     }
   };
