@@ -231,7 +231,7 @@ async function readPid(dataDir: string, id: string): Promise<number> {
   return Number(await readFile(join(dataDir, id, "lock"), "utf8"));
 }
 
-test("a cluster starts without a node that was removed, also when its directory is gone", async (t) => {
+test("a cluster starts without a node that was removed, also on other ports or when its directory is gone", async (t) => {
   const { args, connect, data } = await makePlace(t);
   const first = await startCluster(t, [...args, "--replicas", "2", "--partitions", "2"]);
   const others = connect.replace(/:\d+,/, ":");
@@ -243,9 +243,10 @@ test("a cluster starts without a node that was removed, also when its directory 
   first.child.kill("SIGINT");
   await first.ended;
 
-  for (const isDeleted of [false, true]) {
-    if (isDeleted) await rm(join(data, "n1"), { recursive: true });
-    const again = new Minikey(t, [...args, "--json"]);
+  for (const change of ["none", "ports", "directory"]) {
+    if (change === "directory") await rm(join(data, "n1"), { recursive: true });
+    const place = change === "ports" ? (await makePlace(t, data)).args : args;
+    const again = new Minikey(t, [...place, "--json"]);
     await waitFor("the nodes", () => again.out.endsWith("\n") || again.child.exitCode !== null, {
       timeoutMs: 60_000,
     });

@@ -105,6 +105,7 @@ export class LocalCluster {
     while (!(await isReady(url))) {
       // Another node failed, or the user changed their mind.
       if (this.#isStopping) throw new ExitError("");
+      node.stopIfRefused();
       if (node.wasRemoved) return;
       if (node.end !== undefined) {
         throw new ExitError(`${node.plan.id} did not start: it ${node.describeEnd(node.end)}`);

@@ -4,7 +4,16 @@
  * input then ends (`--stop-with-parent`).
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, statSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  renameSync,
+  statSync,
+} from "node:fs";
 import type { NodePlan } from "./layout.js";
 
 export interface NodeEnd {
@@ -23,6 +32,7 @@ export class NodeProcess {
   /** Where this run begins in the log: what stands before is of earlier ones. */
   readonly #logStartBytes: number;
   #end: NodeEnd | undefined;
+  #isDismissed = false;
 
   /** @param command the program and its first arguments, before those of `minikey` */
   constructor(plan: NodePlan, command: readonly string[], args: readonly string[]) {
@@ -61,9 +71,18 @@ export class NodeProcess {
 
   /** It has ended because its cluster has removed it. Only its last words tell: the status is that of any failure. */
   get wasRemoved(): boolean {
+    if (this.#isDismissed) return this.#end !== undefined;
     return (
       this.#end?.code === 1 && this.lastLogLine().startsWith(`${this.plan.id} was removed from the cluster`)
     );
+  }
+
+  /** Stops a node that its peers refuse as removed: one that finds them on other ports than before does not end by itself. */
+  stopIfRefused(): void {
+    const refusal = `it refuses this node: ${this.plan.id} was removed from the cluster`;
+    if (this.#isDismissed || !readTail(this.plan.logPath, this.#logStartBytes).includes(refusal)) return;
+    this.#isDismissed = true;
+    this.signal("SIGTERM");
   }
 
   /** Calls back once, when the process has ended; at once when it has already. */
@@ -96,6 +115,8 @@ function rotateLog(path: string): void {
 }
 
 function readTail(path: string, startBytes: number): string {
+  // Somebody may have deleted the log of a node that runs.
+  if (!existsSync(path)) return "";
   const file = openSync(path, "r");
   try {
     const size = statSync(path).size;
