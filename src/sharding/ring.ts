@@ -55,7 +55,7 @@ interface Point {
   readonly node: NodeId;
 }
 
-/** The nodes of each partition, the nearest first. The same on every machine, whatever was placed before. */
+/** The nodes of each partition, as a rule the nearest first. The same on every machine, whatever was placed before. */
 export function placeReplicas(options: PlacementOptions): NodeId[][] {
   return new Ring(options).place(options);
 }

@@ -24,6 +24,8 @@ export interface NodeView {
     readonly zone?: string;
     /** Left out by version 0.1.0. */
     readonly draining?: boolean;
+    /** That it holds, those of splits and restores too. Left out by version 0.1.0. */
+    readonly replicas?: number;
     readonly peerAddress: string;
     readonly respAddress: string;
     readonly httpAddress: string;
@@ -171,7 +173,9 @@ function nodeStatus(
     version: own?.version,
     uptimeSeconds: own?.uptimeSeconds,
     leads: partitions.filter((one) => one.leader === member.id).length,
-    holds: replicas.length + partitions.filter(({ leaving }) => leaving?.includes(member.id)).length,
+    holds:
+      member.replicas ??
+      replicas.length + partitions.filter(({ leaving }) => leaving?.includes(member.id)).length,
     lag: lags.some((lag) => lag < 0) ? undefined : lags.reduce((sum, lag) => sum + lag, 0),
   };
 }

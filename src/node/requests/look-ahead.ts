@@ -18,12 +18,25 @@ import type { Transaction } from "./queued-transaction.js";
 /** Read for a transaction that may not want them after all. */
 const KEYS_AHEAD_MAX = 10_000;
 const STAND_INS_FROM = 3;
+/** Behind a stand-in, without another key that is missing: it may lead a script that follows links in a circle. */
+const READS_IN_VAIN_MAX = 256;
 
 function neverWritten(): never {
   throw new AssertionFailure("what looks ahead is not applied");
 }
 
 const NOT_WRITTEN = { set: neverWritten, setExpiry: neverWritten, delete: neverWritten };
+
+/** Counts also the reads that it answers by itself. */
+class CountingView extends StagedView {
+  readsLeft = Number.POSITIVE_INFINITY;
+
+  override get(key: Key): Entry | undefined {
+    this.readsLeft -= 1;
+    if (this.readsLeft < 0) throw new NotAtHand(key);
+    return super.get(key);
+  }
+}
 
 export interface Lookout {
   readonly run: Transaction["run"];
@@ -56,11 +69,13 @@ function missingKeys(
     } catch (error) {
       if (!(error instanceof NotAtHand) || missing.size === countMax) throw error;
       missing.add(key);
+      if (standIn !== undefined) view.readsLeft = READS_IN_VAIN_MAX;
       return standIn;
     }
   };
+  const view = new CountingView(terms, { get, collections: draft.collections, ...NOT_WRITTEN });
   try {
-    new StagedView(terms, { get, collections: draft.collections, ...NOT_WRITTEN }).run(run);
+    view.run(run);
   } catch (error) {
     if (!(error instanceof NotAtHand)) throw error;
   }

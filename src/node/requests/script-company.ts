@@ -54,7 +54,7 @@ export class ScriptCompany {
     return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(spec, key, route));
   }
 
-  /** Whether it would overtake a write to its partitions that has timed out, and is still sent. By itself it comes behind that. */
+  /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
   wouldOvertake({ spec, args, route: asked, context }: PlacedCommand): boolean {
     const { requests, router } = this.#parts;
     const hasGivenUp = (group: GroupId) => requests.placesIn(group)?.writes.hasGivenUp === true;
@@ -79,7 +79,8 @@ export class ScriptCompany {
     const machine = requests.replica(group)?.machine;
     const isHeld = machine?.transactions.holderOf(key) !== undefined;
     if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
-    const entry = machine?.view.peek(key);
+    if (machine === undefined) return !mayGoThroughCollection(spec);
+    const entry = machine.view.peek(key);
     return entry === undefined || isCheap(spec, entry);
   }
 }
@@ -98,5 +99,8 @@ function isCheap(spec: CommandSpec, entry: Entry): boolean {
   if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
   return !hasPages(entry) || isFast(spec) || spec.routing === "transaction";
 }
+
+const mayGoThroughCollection = (spec: CommandSpec): boolean =>
+  spec.routing === "single" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
 
 const isFast = ({ flags }: CommandSpec): boolean => flags.includes("fast");

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { StagedView } from "../../../../src/commands/staged-view.js";
 import { CommandStarter } from "../../../../src/node/requests/command-starter.js";
 import { ScriptCompany } from "../../../../src/node/requests/script-company.js";
 import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
@@ -142,6 +143,22 @@ test("a script that uses what it reads finds the keys of an index in a few round
   const beganMs = cluster.world.nowMs;
   assert.deepEqual(await send([["EVAL", sum, "1", A]]), [600]);
   assert(cluster.world.nowMs - beganMs < 500, `${cluster.world.nowMs - beganMs} ms`);
+});
+
+test("one that follows links is not led in a circle meanwhile", async (t) => {
+  const { send } = await connected(1);
+  await send(Array.from({ length: 30 }, (_, i) => ["SET", `link ${i}`, `link ${i + 1}`]));
+  const reads = t.mock.method(StagedView.prototype, "get").mock;
+  const walk = "local n, key = 0, 'link 0' while key do n, key = n + 1, redis.call('GET', key) end return n";
+  assert.deepEqual(await send([["EVAL", walk, "0"]]), [31]);
+  assert(reads.callCount() < 10_000, `${reads.callCount()} reads`);
+});
+
+test("a write that may go through a large collection stays by itself where no replica tells its size", async (t) => {
+  const { send } = await connected(1);
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  for (const key of [A, B, C]) await send([add("first"), ["LREM", key, "0", "x"], add("first")]);
+  assert(scripted.callCount() < 3, `${scripted.callCount()} of 3`);
 });
 
 test("what cannot go with scripts keeps its place between them", async () => {
