@@ -28,6 +28,7 @@ test("a node that can split strong keyspaces alone holds up the split of an even
     router,
     versions: { olderThan: (version: number) => (version > SPLITS ? [nodeId("n2")] : []) },
     splitRoom: { check: async () => await Promise.resolve() },
+    awayNodes: () => [],
     reconciler: {
       get map() {
         return map;
