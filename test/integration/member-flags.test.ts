@@ -43,14 +43,8 @@ test("a silent node is suspect and inactive after the times that were said", asy
   await GrowingCluster.run(t, async (cluster) => {
     const early = await cluster.add("n1", "--partitions", "1");
     await cluster.waitReady(early);
-    const late = await cluster.add(
-      "n2",
-      "--suspect-after",
-      "5m",
-      "--inactive-after",
-      "6m",
-      ...joining(early),
-    );
+    const patient = ["--suspect-after", "5m", "--inactive-after", "6m"];
+    const late = await cluster.add("n2", "--id", "n2", ...patient, ...joining(early));
     const between = await cluster.add("n3", "--id", "n3", "--inactive-after", "6m", ...joining(early));
     const silent = await cluster.add("n4", "--id", "n4", ...joining(early));
     await cluster.waitReady(...cluster.nodes);
