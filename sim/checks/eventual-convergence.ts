@@ -122,8 +122,15 @@ function differenceOf(a: Replica, b: Replica, overMs: number): string | undefine
   const isSame = sameFingerprints(a.standing.fingerprints, b.standing.fingerprints);
   const isGoing = [...a.records.values(), ...b.records.values()].some((record) => isGone(record, overMs));
   const tombstones = a.standing.tombstones + b.standing.tombstones;
-  return isSame || isGoing || tombstones > 0 ? undefined : "other fingerprints of the same records";
+  // One has dropped with a deletion what the other keeps beside a later value, until they compare their trees.
+  const isKeptByOne = [...a.records].some(([key, one]) => overText(one) !== overText(b.records.get(key)));
+  return isSame || isGoing || isKeptByOne || tombstones > 0
+    ? undefined
+    : "other fingerprints of the same records";
 }
+
+const overText = (record: EventualRecord | undefined): string =>
+  (record?.seen ?? []).map(({ origin, number }) => `${origin}:${number}`).join();
 
 /** Deletions go on each replica by itself, and so does what expires by `overMs`. */
 function isGone(record: EventualRecord | undefined, overMs = 0): boolean {

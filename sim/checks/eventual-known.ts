@@ -4,7 +4,7 @@
  * was written over. Worked out again here, without the product's merge: what the two make of the same writes is
  * compared. Of counters that expire it knows nothing.
  */
-import type { BaseType, CounterSlot, EventualRecord, Stamped } from "../../src/eventual/types.js";
+import type { BaseType, CounterSlot, Dot, EventualRecord, Stamped } from "../../src/eventual/types.js";
 
 /** Who wins: positive when `a` does. */
 export function compareWrites(a: Stamped, b: Stamped): number {
@@ -91,17 +91,17 @@ export class KnownKey {
   /** The write, or something later that replaces it, is known. */
   covers({ kind, base, ...write }: Part): boolean {
     const { origin, number } = write;
-    if (kind === "slot") {
-      return (
-        Math.max(this.slots.get(origin)?.number ?? 0, this.writtenOver.get(origin)?.number ?? 0) >= number
-      );
-    }
+    if (kind === "slot") return (this.slots.get(origin)?.number ?? 0) >= number || this.isWrittenOver(write);
     if (this.base === undefined) return false;
     if (kind === "base" || base === undefined) return compareWrites(this.base, write) >= 0;
     const order = compareWrites(this.base, base);
     return (
       order > 0 || (order === 0 && this.expiry !== undefined && compareWrites(this.expiry.by, write) >= 0)
     );
+  }
+
+  isWrittenOver({ origin, number }: Dot): boolean {
+    return (this.writtenOver.get(origin)?.number ?? 0) >= number;
   }
 
   /** 0 for never. */

@@ -7,7 +7,7 @@
  * | one dot, one write | a replica's number means two writes |
  * | dominance | a write is not later than what its replica had of the key, or does not say what it writes over |
  * | durable before told | a record, or a vector, leaves a node before its disk has what it says |
- * | truthful vectors | a replica's vector has a write that it neither holds nor knows to be followed or deleted everywhere |
+ * | truthful vectors | a replica's vector has a write that it neither holds nor knows to be followed or deleted everywhere, or lacks what that wrote over |
  * | replicas go forward | a key's record is replaced by something older, or removed while it is a value |
  * | deletions end everywhere | a tombstone is dropped that some replica's disk does not have |
  * | no resurrection | a replica holds a value again whose deletion was dropped |
@@ -21,7 +21,7 @@
 import type { Entry } from "../../src/codec/raft-types.js";
 import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
-import type { EventualRecord, Stamped } from "../../src/eventual/types.js";
+import type { Dot, EventualRecord, SeenSlot, Stamped } from "../../src/eventual/types.js";
 import type { GroupStore, StoredValue } from "../../src/ports/storage-engine.js";
 import type { LogAppend, RecoveredGroup } from "../../src/storage/log/types.js";
 import type { Trace } from "../world/trace.js";
@@ -39,6 +39,8 @@ interface Write {
   readonly part: Part;
   /** Of a base: what it wrote; undefined for a deletion. */
   readonly text: string | undefined;
+  /** The additions that it wrote over: that holds whichever base wins. */
+  readonly over: readonly SeenSlot[];
   /** It went with the disks that had it. */
   isLost: boolean;
 }
@@ -85,6 +87,19 @@ class Seen {
   /** It was dropped with the key's deletion. */
   hasDropped(key: string, part: Part): boolean {
     return this.dropped.get(key)?.covers(part) === true || this.before?.hasDropped(key, part) === true;
+  }
+
+  /** That the addition was written over was dropped with the key's deletion. */
+  hasDroppedOver(key: string, slot: Dot): boolean {
+    return (
+      this.dropped.get(key)?.isWrittenOver(slot) === true || this.before?.hasDroppedOver(key, slot) === true
+    );
+  }
+
+  /** Some disk has that the addition was written over. */
+  knowsOver(key: string, slot: Dot): boolean {
+    const isHere = [...this.disks.values()].some(({ known }) => known.get(key)?.isWrittenOver(slot) === true);
+    return isHere || this.before?.knowsOver(key, slot) === true;
   }
 
   diskOf(node: NodeId): Disk {
@@ -230,7 +245,8 @@ export class EventualSafety {
       if (ofDot.some((known) => known.part.kind === part.kind)) continue;
       const isValue = part.kind === "base" && record.type !== "none" && record.type !== "expired";
       const text = isValue ? record.bytes.latin1Slice(record.start, record.end) : undefined;
-      const write: Write = { key, part, text, isLost: false };
+      const over = record.seen.filter(({ by }) => by.origin === part.origin && by.number === part.number);
+      const write: Write = { key, part, text, over, isLost: false };
       ofDot.push(write);
       const ofKey = seen.writesOf.get(key);
       if (ofKey === undefined) seen.writesOf.set(key, [write]);
@@ -405,9 +421,9 @@ export class EventualSafety {
       for (const [number, parts] of seen.writes.get(origin) ?? []) {
         if (number <= from || number > upTo) continue;
         for (const write of parts) {
-          const { key, part } = write;
-          if (disk.known.get(key)?.covers(part) === true || isOver(seen, write)) continue;
-          const text = `says that it has ${origin} up to ${upTo}, and lacks ${partText(part)} to ${key}`;
+          const lacking = lackingOf(seen, disk, write);
+          if (lacking === undefined) continue;
+          const text = `says that it has ${origin} up to ${upTo}, and lacks ${lacking} to ${write.key}`;
           this.#report(property, `${node}: group ${group} ${text}`);
         }
       }
@@ -512,16 +528,20 @@ export class EventualSafety {
   }
 }
 
+/** What the disk should have of the write, and has not; in words. */
+function lackingOf(seen: Seen, disk: Disk, write: Write): string | undefined {
+  const { key, part, over } = write;
+  const known = disk.known.get(key);
+  if (known?.covers(part) !== true && !isOver(seen, write)) return partText(part);
+  const isLacking = (slot: Dot) =>
+    known?.isWrittenOver(slot) !== true && !seen.hasDroppedOver(key, slot) && seen.knowsOver(key, slot);
+  const slot = over.find(isLacking);
+  return slot && `that ${slot.origin}:${slot.number} was written over by ${partText(part)}`;
+}
+
 /** Deleted everywhere, or lost with all disks that had it, or an addition that somebody knows was written over. */
 function isOver(seen: Seen, { key, part, isLost }: Write): boolean {
-  if (isLost || seen.hasDropped(key, part)) return true;
-  const isWrittenOver = ({ known }: Disk) =>
-    (known.get(key)?.writtenOver.get(part.origin)?.number ?? 0) >= part.number;
-  if (part.kind !== "slot") return false;
-  for (let each: Seen | undefined = seen; each !== undefined; each = each.before) {
-    if ([...each.disks.values()].some(isWrittenOver)) return true;
-  }
-  return false;
+  return isLost || seen.hasDropped(key, part) || (part.kind === "slot" && seen.knowsOver(key, part));
 }
 
 function isNowhere({ disks }: Seen, { key, part }: Write): boolean {

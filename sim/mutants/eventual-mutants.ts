@@ -219,6 +219,14 @@ const MOVING: readonly Mutant[] = [
     attack: { ...MOVES, options: { faults: ["move", "late"], pauseMs: 10 } },
   },
   {
+    name: "eventual-written-over-not-compared",
+    mistake: "Records count as equal though one lacks what was written over, and the vector is taken over.",
+    file: "src/eventual/fingerprints.ts",
+    text: "for (const over of seen) {",
+    replacement: "for (const over of seen.slice(0, 0)) {",
+    attack: AWAY,
+  },
+  {
     name: "eventual-dropped-beside-newcomers",
     mistake: "A round does not wait for replicas that are still being filled, and may have the value.",
     file: "src/node/eventual/tombstone-rounds.ts",

@@ -8,9 +8,10 @@
  *   32 nodes        of 32 leaves each                               8 bytes each
  *   1,024 leaves    of the records whose key's hash leads there     8 bytes each
  * ```
- * Of a record counts which writes it is of, not what they said, and nothing of what counts no more: a value that has
- * expired on one replica and not yet on another is no difference, nor is what was written over, which one replica may
- * have dropped while another has it still.
+ * Of a record counts which writes it is of, not what they said: a value that has expired on one replica and not yet on
+ * another is no difference. What was written over counts, and so does a slot that has ended: whoever finds a record equal
+ * takes over the other's vector, and never takes these parts afterwards. Without them, an earlier slot that a third
+ * replica brings would count there, and nowhere else.
  *
  * "Sum" is the exclusive or of 64 bits that are mixed well for each record, so that records come and go in any order
  * and at the same cost. It protects against mistakes, not against people who choose keys in order to deceive it.
@@ -19,7 +20,6 @@ import type { ByteReader } from "../codec/byte-reader.js";
 import type { ByteWriter } from "../codec/byte-writer.js";
 import { assert } from "../core/assert.js";
 import type { Key } from "../core/bytes.js";
-import { endedBefore, isSplit, seenOfOrigin } from "./counter.js";
 import { isPlain, numberOf, originOf, readEventual, type StoredRecord } from "./record.js";
 import type { EventualRecord } from "./types.js";
 
@@ -60,10 +60,12 @@ export class Fingerprint {
       this.#addWrite(expiry.origin, expiry.number);
     }
     for (const slot of slots) {
-      if (endedBefore(slot, base)) continue;
       this.#add(2);
       this.#addWrite(slot.origin, slot.number);
-      if (isSplit(slot, seen)) this.#add(seenOfOrigin(slot, seen)?.number ?? 0);
+    }
+    for (const over of seen) {
+      this.#add(3);
+      this.#addWrite(over.origin, over.number);
     }
     this.#end();
   }

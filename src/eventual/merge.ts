@@ -7,7 +7,7 @@
  * was written over of it, by its number. A slot is left out when all of it was written over, which no merge undoes.
  */
 import { laterStamp, NO_STAMP, type Stamp } from "../core/hybrid-clock.js";
-import { mergeByOrigin, mergeSeen, seenOfOrigin } from "./counter.js";
+import { endedBefore, mergeByOrigin, mergeSeen, seenOfOrigin } from "./counter.js";
 import type { BaseType, CounterSlot, Dot, EventualRecord, SeenSlot, Stamped } from "./types.js";
 import type { VersionVector } from "./version-vector.js";
 
@@ -65,6 +65,24 @@ export function isCovered({ base, expiry, slots, seen }: EventualRecord, vector:
   if (base.stamp !== NO_STAMP && !vector.has(base)) return false;
   if (expiry !== undefined && !vector.has(expiry)) return false;
   return slots.every((slot) => vector.has(slot)) && seen.every(({ by }) => vector.has(by));
+}
+
+/**
+ * What a replica with that vector makes of its record and one from elsewhere; `here` itself when that brings nothing.
+ *
+ * Of a record that is no news, what counts no more is taken all the same, if both have the same base. One replica may
+ * have dropped that with a deletion, while another had the key written anew first, and keeps it: they would differ for ever.
+ */
+export function mergeFromElsewhere(
+  here: EventualRecord | undefined,
+  other: EventualRecord,
+  vector: VersionVector,
+): EventualRecord | undefined {
+  if (!isCovered(other, vector)) return here === undefined ? other : merge(here, other);
+  if (here === undefined || here.base.stamp === NO_STAMP || compareStamped(here.base, other.base) !== 0)
+    return here;
+  const ended = other.slots.filter((slot) => endedBefore(slot, here.base));
+  return merge(here, { ...here, slots: ended, seen: other.seen });
 }
 
 /** The writes of which something is in the record. */

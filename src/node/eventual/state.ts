@@ -8,12 +8,13 @@
  *   meta     m, leaf (2 bytes), key  → nothing; of every record: from a leaf of the Merkle tree to its keys
  *            t, key                  → mark (6 bytes); of every record with a deleted or expired base
  *            h, number (6 bytes)     → key; own writes that not all replicas have (hints.ts)
+ *            f                       → nothing; the fingerprints are of all that records have (0.1.0 leaves parts out)
  * ```
  * Invariants:
  * - What `apply` does depends on the entries applied so far and on the store alone, so that a restart, which applies
  *   what the log holds after the last checkpoint, comes to the same. What is done beside the log (values that expire,
  *   tombstones that go) may be undone by a restart, and is done again later.
- * - A record in which nothing is new to the vector, as it was before the record's batch, is not merged: it was here,
+ * - A record in which nothing is new to the vector, as it was before the record's batch, changes no value: it was here,
  *   and is here still, or was followed by something later, or dropped (docs/adr/0014, "Deletes").
  */
 import { ByteReader } from "../../codec/byte-reader.js";
@@ -28,7 +29,7 @@ import { BatchReader } from "../../eventual/batch.js";
 import { droppedUpTo, expired, isSettled, withoutTombstone } from "../../eventual/change.js";
 import { DROPPED_AFTER_MS, exists, isUnended } from "../../eventual/counter.js";
 import { Fingerprint, Fingerprints } from "../../eventual/fingerprints.js";
-import { isCovered, merge } from "../../eventual/merge.js";
+import { mergeFromElsewhere } from "../../eventual/merge.js";
 import {
   expiresAtOf,
   isLaterStored,
@@ -65,6 +66,7 @@ export const VIEW_BYTES = 4;
 
 const LEAF_PREFIX = "m";
 const TOMBSTONE_PREFIX = "t";
+const WHOLE_FINGERPRINTS_KEY = "f";
 const MARK_BYTES = 6;
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -87,6 +89,7 @@ export class EventualState {
   #isComplete: boolean;
   #letGoIn: number | undefined;
   #hasInherited = false;
+  #isMarkedWhole = false;
   /** Records of keys that are there, those included whose time has come. */
   #live = 0;
   #tombstones = 0;
@@ -129,9 +132,22 @@ export class EventualState {
     this.#composed = reader.u48();
     this.#latestPlain = reader.f64() as Stamp;
     this.vector = VersionVector.decode(reader);
-    this.fingerprints = Fingerprints.decode(reader);
+    const fingerprints = Fingerprints.decode(reader);
     this.hints.decode(reader);
     reader.expectEnd();
+    this.#isMarkedWhole = store.peek("meta", WHOLE_FINGERPRINTS_KEY) !== undefined;
+    // Those of plain records are the same in every version.
+    this.fingerprints = this.#isMarkedWhole || this.#composed === 0 ? fingerprints : this.#takeFingerprints();
+  }
+
+  #takeFingerprints(): Fingerprints {
+    const fingerprints = new Fingerprints();
+    for (const [key, record] of this.#store.range("data")) {
+      this.#fingerprint.ofStored(key, record);
+      fingerprints.toggleFingerprint(this.#fingerprint);
+    }
+    this.#markWhole();
+    return fingerprints;
   }
 
   /** Has all that was ever answered at `quorum`. */
@@ -294,11 +310,9 @@ export class EventualState {
         return;
       }
     }
-    const news = readEventual(incoming);
-    if (isCovered(news, this.vector)) return;
     const known = here && readEventual(here);
-    const merged = known === undefined ? news : merge(known, news);
-    if (merged !== known) this.#write(key, here, merged);
+    const merged = mergeFromElsewhere(known, readEventual(incoming), this.vector);
+    if (merged !== undefined && merged !== known) this.#write(key, here, merged);
   }
 
   // --- What is done beside the log ---
@@ -399,6 +413,7 @@ export class EventualState {
     this.#leave(key, here, false);
     this.#store.delete("data", key);
     this.#store.delete("meta", leafPrefix(this.#fingerprint.leaf) + key);
+    this.#markWhole();
   }
 
   #enter(key: Key, record: StoredRecord): void {
@@ -408,6 +423,7 @@ export class EventualState {
     const expiresAtMs = isValue(record) ? expiresAtOf(record) : 0;
     if (expiresAtMs !== 0) this.#store.put("expiry", expiryKey(expiresAtMs, key), NO_VALUE);
     if (isTombstone(record)) this.#addTombstone(key);
+    this.#markWhole();
   }
 
   /** `here` is no longer the key's record. */
@@ -436,6 +452,15 @@ export class EventualState {
   #toggle(key: Key, record: StoredRecord): void {
     this.#fingerprint.ofStored(key, record);
     this.fingerprints.toggleFingerprint(this.#fingerprint);
+  }
+
+  /** While there are records that are not plain. A row, not a flag of the state: 0.1.0 passes over it, so a node can go back. */
+  #markWhole(): void {
+    const isNeeded = this.#composed > 0;
+    if (isNeeded === this.#isMarkedWhole) return;
+    this.#isMarkedWhole = isNeeded;
+    if (isNeeded) this.#store.put("meta", WHOLE_FINGERPRINTS_KEY, NO_VALUE);
+    else this.#store.delete("meta", WHOLE_FINGERPRINTS_KEY);
   }
 
   // --- Checkpoints ---

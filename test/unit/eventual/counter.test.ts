@@ -58,6 +58,7 @@ class World {
     else if (act === "copy") this.#copies.push(replica.copy());
     else if (act === "take") this.#take(replica, amount);
     else if (act === "meet") this.#meet(i, amount % REPLICAS);
+    else if (act === "compare") this.#compare(replica, this.replicas[amount % REPLICAS]);
     else if (act === "round") replica.beginRound();
     else if (act === "drop") replica.finishRound(REPLICAS - 1);
     else if (act === "drop alone") this.#dropAlone(i);
@@ -77,6 +78,13 @@ class World {
   #take(replica: ModelReplica, amount: number): void {
     const copy = this.#copies.at(amount % Math.max(this.#copies.length, 1));
     if (copy !== undefined && copy.from !== replica.id) replica.take(copy);
+  }
+
+  /** As trees are compared: a record with the same fingerprint is not sent, and the vector is taken over all the same. */
+  #compare(replica: ModelReplica, other: ModelReplica): void {
+    if (replica === other) return;
+    const isSame = fingerprintOf(replica.record) === fingerprintOf(other.record);
+    replica.take(isSame ? other.copy({ withRecord: false }) : other.copy());
   }
 
   /** What a read found elsewhere: a record, and nothing of what else is there. */
@@ -188,7 +196,20 @@ const skews = fc.array(
 const small = fc.array(fc.integer({ min: -200, max: 200 }), { minLength: REPLICAS, maxLength: REPLICAS });
 
 const RUNS = { numRuns: 600 };
-const LIFE = ["add", "add", "set", "delete", "elsewhere", "copy", "take", "take", "meet", "meet", "meet"];
+const LIFE = [
+  "add",
+  "add",
+  "set",
+  "delete",
+  "elsewhere",
+  "copy",
+  "take",
+  "take",
+  "meet",
+  "meet",
+  "compare",
+  "compare",
+];
 
 test("a counter ends equal everywhere, at its latest base and every addition that no base has seen", () => {
   fc.assert(
@@ -203,7 +224,7 @@ test("a counter ends equal everywhere, at its latest base and every addition tha
   );
 });
 
-test("that stays so when deletions are dropped on the way, and copies from any time come late", () => {
+test("a counter ends equal also when deletions are dropped on the way, and copies from any time come late", () => {
   fc.assert(
     fc.property(skews, steps(...LIFE, "delete", "round", "drop", "drop alone", "repair"), (aheadMs, life) => {
       const world = new World(aheadMs);
@@ -217,6 +238,33 @@ test("that stays so when deletions are dropped on the way, and copies from any t
     }),
     { numRuns: 600 },
   );
+});
+
+const [BYSTANDER, WINNER, LOSER] = [0, 1, 2];
+
+/** The loser's additions count no more, for the reason that `ending` gives; a bystander has the first of them. */
+function valuesAfter(...ending: readonly (readonly [act: string, amount: number])[]): (string | undefined)[] {
+  const world = new World([0, 0, 0]);
+  const does = (replica: number, act: string, amount: number) => world.do({ act, replica, amount });
+  does(LOSER, "add", 407);
+  does(BYSTANDER, "meet", LOSER);
+  for (const [act, amount] of ending) does(LOSER, act, amount);
+  does(WINNER, "set", 2);
+  does(LOSER, "meet", WINNER);
+  does(WINNER, "compare", LOSER);
+  does(BYSTANDER, "add", 401);
+  does(WINNER, "meet", BYSTANDER);
+  const atOnce = world.replicas[WINNER].value(world.nowMs(WINNER));
+  world.settle();
+  return [atOnce, world.agreedValue()];
+}
+
+test("who takes over a vector has all that its writes wrote over, whichever value won", () => {
+  assert.deepEqual(valuesAfter(["set", 1]), ["2001", "2001"]);
+});
+
+test("who takes over a vector knows which additions have expired, though they count no more", () => {
+  assert.deepEqual(valuesAfter(["expire", 11], ["add", 402], ["wait", 200]), ["2001", "2001"]);
 });
 
 test("an expiry takes nothing from what is added, set or deleted at the same time", () => {
@@ -251,6 +299,7 @@ test("keys that expire end equal everywhere, also when what has expired is dropp
     "expire",
     "delete",
     "meet",
+    "compare",
     "wait",
     "wait",
     "drop alone",

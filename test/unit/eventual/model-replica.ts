@@ -19,7 +19,7 @@ import {
   withoutTombstone,
 } from "../../../src/eventual/change.js";
 import { addTo, DROPPED_AFTER_MS, exists, isUnended, shown } from "../../../src/eventual/counter.js";
-import { isCovered, latestStamp, merge } from "../../../src/eventual/merge.js";
+import { latestStamp, mergeFromElsewhere } from "../../../src/eventual/merge.js";
 import { isTombstone, readEventual, recordBytes, writeEventual } from "../../../src/eventual/record.js";
 import type { EventualRecord, Stamped } from "../../../src/eventual/types.js";
 import { VersionVector } from "../../../src/eventual/version-vector.js";
@@ -120,8 +120,8 @@ export class ModelReplica {
       this.record = expired(record);
   }
 
-  copy(): Copy {
-    if (this.record !== undefined) batches.record(KEY, this.record);
+  copy({ withRecord = true } = {}): Copy {
+    if (withRecord && this.record !== undefined) batches.record(KEY, this.record);
     const { id, vector } = this;
     return {
       from: id,
@@ -147,7 +147,7 @@ export class ModelReplica {
   takeRecord({ batch, known }: Copy): void {
     checkBatch(batch);
     const reader = new BatchReader(batch);
-    while (reader.next()) this.#merge(readEventual(reader));
+    while (reader.next()) this.record = mergeFromElsewhere(this.record, readEventual(reader), this.vector);
     for (const write of known) this.known.add(write);
   }
 
@@ -177,11 +177,6 @@ export class ModelReplica {
     return isTombstone({ bytes, start: 0, end: bytes.length })
       ? `${stamp} ${origin} ${record.type}`
       : undefined;
-  }
-
-  #merge(news: EventualRecord): void {
-    if (isCovered(news, this.vector)) return;
-    this.record = this.record === undefined ? news : merge(this.record, news);
   }
 
   #end(nowMs: number, record: EventualRecord): void {

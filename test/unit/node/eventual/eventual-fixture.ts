@@ -1,4 +1,6 @@
 /** One replica of an eventual partition on a simulated disk, told what to do in words; and how it may die. */
+
+import assert from "node:assert/strict";
 import { plain } from "../../../../sim/cluster/client.js";
 import { DurableState, SimEngine, SimLog, type SimStore } from "../../../../sim/disk/durable.js";
 import { SimProcess, World } from "../../../../sim/world/world.js";
@@ -9,6 +11,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import type { CommandSpec } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, type ReplicaId } from "../../../../src/core/ids.js";
+import { BatchWriter } from "../../../../src/eventual/batch.js";
 import { EventualReplica } from "../../../../src/node/eventual/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
@@ -182,4 +185,14 @@ export function recordsOf(store: Pick<SimStore, "range">): Map<string, string> {
   return new Map(
     [...store.range("data")].map(([key, { bytes, start, end }]) => [key, bytes.latin1Slice(start, end)]),
   );
+}
+
+/** As a comparison of trees does. */
+export async function sendRecord(from: LoneEventual, to: LoneEventual, key: string): Promise<void> {
+  const stored = from.replica.state.stored(key);
+  assert.ok(stored);
+  const writer = new BatchWriter();
+  writer.stored(key, stored);
+  assert.ok(to.replica.take(writer.take(), () => undefined));
+  await to.pass();
 }

@@ -15,7 +15,7 @@ import { DROPPED_AFTER_MS } from "../../../../src/eventual/counter.js";
 import { DropRound } from "../../../../src/eventual/drop-round.js";
 import { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
-import { GROUP, LoneEventual, type LoneOptions, recordsOf, specOf } from "./eventual-fixture.js";
+import { GROUP, LoneEventual, type LoneOptions, recordsOf, sendRecord, specOf } from "./eventual-fixture.js";
 
 const [A, B, C] = [1, 2, 3].map((number) => replicaOf(number, 1));
 const HOUR_MS = 3_600_000;
@@ -424,6 +424,9 @@ test("a counter that expires though its replica did not know of it goes once tha
   await a.run("SET", "n", "7");
   await sync(a, b);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "7");
+  // The slot that has ended is kept by one of them; the next comparison brings it to the other.
+  await sendRecord(b, a, "n");
+  assert.equal(a.read("GET", "n"), "7");
   assert.equal(sameFingerprints(b.replica.state.fingerprints, a.replica.state.fingerprints), true);
 });
 
