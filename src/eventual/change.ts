@@ -147,9 +147,12 @@ export function withoutTombstone(here: EventualRecord): EventualRecord | undefin
   };
 }
 
-/** What is stamped later than this is later than all of such a record, wherever it still is, and than its expiry. */
+/**
+ * What is stamped later than this is later than all that goes of such a record, wherever it still is, and than its expiry.
+ * Additions that count stay: the floor of a replica that has dropped the rest before they were made is enough.
+ */
 export function droppedUpTo(here: EventualRecord): Stamp {
-  const latest = latestStamp(here);
+  const latest = latestStamp({ ...here, slots: here.slots.filter((slot) => !counts(slot, here, 0)) });
   return here.type === "expired" ? laterStamp(latest, clearlyAfter(here.expiresAtMs)) : latest;
 }
 

@@ -12,6 +12,7 @@ import type { CommandSpec } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, type ReplicaId } from "../../../../src/core/ids.js";
 import { BatchWriter } from "../../../../src/eventual/batch.js";
+import type { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { EventualReplica } from "../../../../src/node/eventual/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
@@ -195,4 +196,10 @@ export async function sendRecord(from: LoneEventual, to: LoneEventual, key: stri
   writer.stored(key, stored);
   assert.ok(to.replica.take(writer.take(), () => undefined));
   await to.pass();
+}
+
+/** As at the end of a round in which all others had what this one has. */
+export function dropAll({ replica }: LoneEventual, noted: VersionVector = replica.state.vector): void {
+  const mark = replica.state.markTombstones();
+  while (replica.dropTombstones(mark, noted, 2));
 }

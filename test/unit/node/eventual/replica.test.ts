@@ -13,9 +13,16 @@ import { logIndex, type ReplicaId, replicaId, replicaOf } from "../../../../src/
 import { BatchReader, BatchWriter } from "../../../../src/eventual/batch.js";
 import { DROPPED_AFTER_MS } from "../../../../src/eventual/counter.js";
 import { DropRound } from "../../../../src/eventual/drop-round.js";
-import { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
-import { GROUP, LoneEventual, type LoneOptions, recordsOf, sendRecord, specOf } from "./eventual-fixture.js";
+import {
+  dropAll,
+  GROUP,
+  LoneEventual,
+  type LoneOptions,
+  recordsOf,
+  sendRecord,
+  specOf,
+} from "./eventual-fixture.js";
 
 const [A, B, C] = [1, 2, 3].map((number) => replicaOf(number, 1));
 const HOUR_MS = 3_600_000;
@@ -294,12 +301,6 @@ test("onMerged is called in the order of takes, once all of it is on disk and sh
 });
 
 // --- Deletions ---
-
-/** As at the end of a round in which all others had what this one has. */
-function dropAll({ replica }: LoneEventual, noted: VersionVector = replica.state.vector): void {
-  const mark = replica.state.markTombstones();
-  while (replica.dropTombstones(mark, noted, 2));
-}
 
 test("a dropped deletion leaves nothing, and what it deleted is not taken again", async () => {
   const [a, b] = await trio();

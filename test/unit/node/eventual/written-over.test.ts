@@ -6,9 +6,11 @@ import { eventualStateProblems } from "../../../../sim/checks/eventual-state.js"
 import { DurableState } from "../../../../sim/disk/durable.js";
 import { World } from "../../../../sim/world/world.js";
 import { replicaOf } from "../../../../src/core/ids.js";
-import { GROUP, LoneEventual, recordsOf, sendRecord } from "./eventual-fixture.js";
+import { dropAll, GROUP, LoneEventual, recordsOf, sendRecord } from "./eventual-fixture.js";
 
 const [A, B] = [1, 2].map((number) => replicaOf(number, 1));
+
+const HOUR_MS = 3_600_000;
 
 const ignore = (): void => undefined;
 
@@ -24,8 +26,7 @@ test("what one replica has dropped with a deletion, and another keeps beside a l
   await a.run("INCRBY", "n", "5");
   await a.run("DEL", "n");
   await sendWrites(a, b);
-  const { state } = a.replica;
-  a.replica.dropTombstones(state.markTombstones(), state.vector, 10);
+  dropAll(a);
   await a.run("SET", "n", "7");
   await sendWrites(a, b);
   assert.equal(isEqual(), false);
@@ -34,6 +35,20 @@ test("what one replica has dropped with a deletion, and another keeps beside a l
   assert.equal(isEqual(), true);
   assert.deepEqual(recordsOf(a.store), recordsOf(b.store));
   assert.equal(a.read("GET", "n"), "7");
+});
+
+test("a deletion that one replica has dropped goes on the others, though a clock far ahead has counted on since", async () => {
+  const world = new World(1);
+  const a = await new LoneEventual(world, A, { aheadMs: HOUR_MS }).start();
+  const b = await new LoneEventual(world, B).start();
+  await a.run("INCRBY", "n", "5");
+  await a.run("DEL", "n");
+  dropAll(a);
+  await a.run("INCR", "n");
+  await sendWrites(a, b);
+  b.replica.state.raiseFloor(a.replica.state.floor);
+  dropAll(b);
+  assert.deepEqual(recordsOf(b.store), recordsOf(a.store));
 });
 
 test("the fingerprints that 0.1.0 has stored of counters are taken anew, once", async () => {
