@@ -9,7 +9,7 @@ import { type Keyspace, numberOf } from "./cluster-map.js";
 import { EventualSplitDriver, type EventualSplitDriverHost } from "./eventual-split-driver.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { requireMoves } from "./member-changes.js";
-import { addKeyspace, addOnDemand, type NumberRules, withReplicas } from "./new-keyspace.js";
+import { addKeyspace, addOnDemand, type MakingRules, withReplicas } from "./new-keyspace.js";
 import type { Router } from "./router.js";
 import { SplitDriver, type SplitDriverHost } from "./split-driver.js";
 import { isPublic, splitsIn, withCalledOff, withSplit } from "./split-map.js";
@@ -58,7 +58,7 @@ export class Keyspaces {
       replicas: options.replicas ?? replicas,
       partitions: options.partitions ?? partitions,
     };
-    const rules = await this.#numberRules();
+    const rules = await this.#makingRules();
     await reconciler.editor.update((map) => addKeyspace(map, wanted, rules));
     return await this.#until(() => this.#openedHere(options.name));
   }
@@ -66,7 +66,7 @@ export class Keyspaces {
   /** Resolves once this node knows a keyspace of the number, which is made if there is none. */
   async createOnDemand(number: number): Promise<void> {
     const { reconciler, router } = this.#parts;
-    const rules = await this.#numberRules();
+    const rules = await this.#makingRules();
     await reconciler.editor.update((map) => addOnDemand(map, number, rules));
     await this.#until(() => router.keyspaceByNumber(number));
   }
@@ -125,7 +125,7 @@ export class Keyspaces {
     await this.#until(() => router.keyspaceByName(name)?.replicas === replicas || undefined);
   }
 
-  async #numberRules(): Promise<NumberRules> {
+  async #makingRules(): Promise<MakingRules> {
     const { versions, awayNodes } = this.#parts;
     const nodesWithout = await this.#until(() => versions.olderThan(KEYSPACE_NUMBERS), notTold);
     return { nodesWithout, away: awayNodes() };

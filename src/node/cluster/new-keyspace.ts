@@ -26,7 +26,7 @@ export type NewKeyspace = Pick<Keyspace, "name" | "consistency" | "storage" | "r
   readonly number?: number | undefined;
 };
 
-export interface NumberRules extends Pick<Placing, "away"> {
+export interface MakingRules extends Pick<Placing, "away"> {
   /** Nodes of version 0.1.0. They go by the id alone: a keyspace must have the same number as id, while there are any. */
   readonly nodesWithout: readonly NodeId[];
 }
@@ -36,7 +36,7 @@ const NUMBER_MAX = KEYSPACES_MAX - 1;
 const NAME_LENGTH_MAX = 64;
 
 /** Throws `MinikeyError` when there cannot be such a keyspace. */
-export function addKeyspace(map: ClusterMap, wanted: NewKeyspace, rules: NumberRules): ClusterMap {
+export function addKeyspace(map: ClusterMap, wanted: NewKeyspace, rules: MakingRules): ClusterMap {
   const problem = keyspaceProblem(map, wanted);
   if (problem !== undefined) throw problem;
   const isIdNumber = rules.nodesWithout.length > 0;
@@ -88,7 +88,7 @@ function freeNumber(map: ClusterMap, wanted: number | undefined): number {
 }
 
 /** The map with a keyspace of that number: a strong one like `default`, under a free name, unless there is one. */
-export function addOnDemand(map: ClusterMap, number: number, rules: NumberRules): ClusterMap {
+export function addOnDemand(map: ClusterMap, number: number, rules: MakingRules): ClusterMap {
   if (map.keyspaces.some((keyspace) => isPublic(keyspace) && numberOf(keyspace) === number)) return map;
   const [{ replicas, partitions }] = map.keyspaces;
   const names = new Set(map.keyspaces.map(({ name }) => name));
