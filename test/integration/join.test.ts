@@ -61,7 +61,7 @@ test("a node joins with any free peer port, and is ready when one of two has bee
   });
 });
 
-test("members are found at other addresses: two of three at once, and one that has lost its disk", async (t) => {
+test("members are found at other addresses: two of three at once, one that has lost its disk, and one that is rebuilt", async (t) => {
   await GrowingCluster.run(t, async (cluster) => {
     const n1 = await cluster.add("n1", "--partitions", "1");
     await cluster.waitReady(n1);
@@ -81,6 +81,10 @@ test("members are found at other addresses: two of three at once, and one that h
     rmSync(n3.dataDir, { recursive: true });
     cluster.start(n3, "--id", "n3", "--peer-port", "0", ...joining(n1));
     await cluster.waitReady(n3);
+
+    await n2.end("SIGKILL");
+    cluster.start(n2, "--rebuild", "--peer-port", "0");
+    await cluster.waitReady(n2);
     await n1.end("SIGTERM");
     assert.equal(await (await cluster.connect(n3)).call("GET", "a"), "1");
   });

@@ -55,7 +55,7 @@ export interface MapReconcilerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly transport: Transport;
-  readonly peers: Pick<PeerRegistry, "addressOf" | "incarnationOf" | "isOwn">;
+  readonly peers: Pick<PeerRegistry, "addressOf" | "incarnationOf" | "isOwn" | "isReturning">;
   readonly groups: Groups;
   readonly requests: MapRequests;
   readonly router: Router;
@@ -304,7 +304,8 @@ export class MapReconciler {
   /** Where a member may be, the map's address first. */
   #placesOf({ id, peerAddress }: Member): string[] {
     const { peers } = this.#options;
-    const said = peers.isOwn(id) ? peers.addressOf(id) : "";
+    // One without data has to hear whether it is let in again.
+    const said = peers.isOwn(id) || peers.isReturning(id) ? peers.addressOf(id) : "";
     const others = [said, this.#told.get(id) ?? ""].filter((address) => address !== "");
     return [...new Set([peerAddress, ...others])];
   }
