@@ -170,8 +170,8 @@ function medianMs({ nodes, world }: SimCluster): number {
 }
 
 /** What expires later than this, no node can have seen as expired, whatever its clock said. */
-function latestMs({ world, skewMs }: SimCluster): number {
-  return EPOCH_MS + world.nowMs + skewMs + CLOCKS_APART_MS;
+function latestMs({ world, skewMs, wallClocks }: SimCluster): number {
+  return EPOCH_MS + world.nowMs + skewMs + wallClocks.furthestAheadMs + CLOCKS_APART_MS;
 }
 
 /** Every replica has what the writes that are on disks come to, by their definition. */

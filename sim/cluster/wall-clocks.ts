@@ -11,6 +11,8 @@ interface Clocks {
 export class WallClocks {
   readonly #cluster: Clocks;
   readonly #ahead: { readonly fromMs: number; untilMs: number }[] = [];
+  /** The furthest that they ever were. */
+  furthestAheadMs = 0;
 
   constructor(cluster: Clocks) {
     this.#cluster = cluster;
@@ -24,6 +26,7 @@ export class WallClocks {
   setAhead(aheadMs: number): () => void {
     const span = { fromMs: this.#cluster.world.nowMs, untilMs: Number.POSITIVE_INFINITY };
     this.#ahead.push(span);
+    this.furthestAheadMs = Math.max(this.furthestAheadMs, aheadMs);
     this.#set(aheadMs);
     return () => {
       this.#set(0);
