@@ -1,6 +1,6 @@
 /**
  * A read of the newest that so many replicas have: their records of the keys are merged, and a replica that had less is
- * sent the result (read repair). The same way goes a query of keys that no replica here has: at `one` it asks whom
+ * sent what the others had (read repair). The same way goes a query of keys that no replica here has: at `one` it asks whom
  * other commands of the partition go to (`forwarded.ts`), so that it sees what its connection has written.
  *
  * ```
@@ -265,13 +265,13 @@ export class LevelRead {
     const { host, repairs } = this.#parts;
     for (const [node, answer] of share.answers) {
       const lacks = new BatchWriter();
+      let records = 0;
       share.keys.forEach((key, i) => {
-        const record = merged[i];
-        const had = answer[i];
-        if (record !== undefined && (had === undefined || merge(had, record) !== had))
-          lacks.record(key, record);
+        const [record, had] = [merged[i], answer[i]];
+        if (record === undefined || !addsTo(had, record)) return;
+        records += 1;
+        for (const part of partsOf(record, share, i)) if (addsTo(had, part)) lacks.record(key, part);
       });
-      const { records } = lacks;
       if (records === 0) continue;
       const batch = lacks.take();
       if (node === host.self) {
@@ -305,6 +305,18 @@ function readAnswer(reader: ByteReader, count: number): Answer {
   }
   reader.expectEnd();
   return records;
+}
+
+const addsTo = (had: EventualRecord | undefined, record: EventualRecord): boolean =>
+  had === undefined || merge(had, record) !== had;
+
+/**
+ * The answers for the `i`th key that `merged` is made of. Only what some replica has had may be sent: in a merge of
+ * answers of different times, a value whose deletion was dropped meanwhile would come back with what was added since.
+ */
+function partsOf(merged: EventualRecord, { answers }: Share, i: number): readonly EventualRecord[] {
+  const all = [...answers.values()].flatMap((answer) => answer[i] ?? []);
+  return all.includes(merged) ? [merged] : all;
 }
 
 function mergeAnswers({ keys, answers }: Share): Answer {

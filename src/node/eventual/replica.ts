@@ -21,7 +21,7 @@ import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { allocOwnBytes, type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type HybridClock, stampAt } from "../../core/hybrid-clock.js";
 import { type GroupId, keyspaceOf, type LogIndex, logIndex, type ReplicaId, term } from "../../core/ids.js";
@@ -38,7 +38,7 @@ import { nodeStopping } from "../protocol/refusal.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import { encodeInheritance, type Inheritance } from "./inheritance.js";
 import type { CommandReplica, WriteDone } from "./parts.js";
-import { EventualState, VIEW_BYTES } from "./state.js";
+import { EventualState, FLOOR_BYTES, VIEW_BYTES } from "./state.js";
 import { EventualView, type StagedBatch } from "./view.js";
 
 /** What a replica tells the rest of its node. */
@@ -290,9 +290,14 @@ export class EventualReplica implements CommandReplica {
     return true;
   }
 
-  /** From now on the replica answers: it has all that was ever answered at `quorum`. */
+  /**
+   * From now on the replica answers: it has all that was ever answered at `quorum`. Of deletions that were dropped before
+   * it came it has the floor alone, which a restart must not lose.
+   */
   becomeComplete(): void {
-    this.#mark(EMPTY_BYTES);
+    const data = allocOwnBytes(FLOOR_BYTES);
+    data.writeDoubleLE(this.state.floor, 0);
+    this.#mark(data);
   }
 
   /** Nothing is written, taken or answered until `resume`. */

@@ -8,14 +8,14 @@
  *   meta     m, leaf (2 bytes), key  → nothing; of every record: from a leaf of the Merkle tree to its keys
  *            t, key                  → mark (6 bytes); of every record with a deleted or expired base
  *            h, number (6 bytes)     → key; own writes that not all replicas have (hints.ts)
- *            f                       → nothing; the fingerprints are of all that records have (0.1.0 leaves parts out)
+ *            f                       → whose the sums of fingerprints are (fingerprint-seal.ts)
  * ```
  * Invariants:
  * - What `apply` does depends on the entries applied so far and on the store alone, so that a restart, which applies
  *   what the log holds after the last checkpoint, comes to the same. What is done beside the log (values that expire,
  *   tombstones that go) may be undone by a restart, and is done again later.
- * - A record in which nothing is new to the vector, as it was before the record's batch, changes no value: it was here,
- *   and is here still, or was followed by something later, or dropped (docs/adr/0014, "Deletes").
+ * - A record in which nothing is new to the vector, as it was before the record's batch, brings no value and no addition:
+ *   it was here, and is here still, or was followed by something later, or dropped (docs/adr/0014, "Deletes").
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -53,6 +53,7 @@ import {
   type StoredValue,
 } from "../../ports/storage-engine.js";
 import { dueKeys, expiryKey } from "../partition/expiry-table.js";
+import { FingerprintSeal, type SealedState } from "./fingerprint-seal.js";
 import { Hints } from "./hints.js";
 import { decodeInheritance } from "./inheritance.js";
 
@@ -61,12 +62,13 @@ const STATE_FORMAT = 2;
 const COMPLETE = 1;
 const LET_GO = 2;
 const INHERITED = 4;
-/** Of an entry that lets go; a longer one is an inheritance, and an empty one says that the replica is complete. */
+/** Of an entry that lets go. */
 export const VIEW_BYTES = 4;
+/** Of one that says that the replica is complete, with its floor (0.1.0 writes none); a longer one is an inheritance. */
+export const FLOOR_BYTES = 8;
 
 const LEAF_PREFIX = "m";
 const TOMBSTONE_PREFIX = "t";
-const WHOLE_FINGERPRINTS_KEY = "f";
 const MARK_BYTES = 6;
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -81,6 +83,7 @@ export class EventualState {
   /** Of values and deletions in the latest of them, the latest stamp. */
   othersStamp: Stamp = NO_STAMP;
   readonly #store: GroupStore;
+  readonly #seal: FingerprintSeal;
   /** Of the record that was counted last. */
   readonly #fingerprint = new Fingerprint();
   /** Where the keys lie that are merged next. */
@@ -89,7 +92,6 @@ export class EventualState {
   #isComplete: boolean;
   #letGoIn: number | undefined;
   #hasInherited = false;
-  #isMarkedWhole = false;
   /** Records of keys that are there, those included whose time has come. */
   #live = 0;
   #tombstones = 0;
@@ -112,6 +114,7 @@ export class EventualState {
     this.self = self;
     this.#isComplete = isFounder;
     this.hints = new Hints(store, hintsMax);
+    this.#seal = new FingerprintSeal(store);
     const { restored } = store;
     if (restored === undefined) {
       this.vector = new VersionVector();
@@ -135,9 +138,7 @@ export class EventualState {
     const fingerprints = Fingerprints.decode(reader);
     this.hints.decode(reader);
     reader.expectEnd();
-    this.#isMarkedWhole = store.peek("meta", WHOLE_FINGERPRINTS_KEY) !== undefined;
-    // Those of plain records are the same in every version.
-    this.fingerprints = this.#isMarkedWhole || this.#composed === 0 ? fingerprints : this.#takeFingerprints();
+    this.fingerprints = this.#seal.holds(this.#sealed) ? fingerprints : this.#takeFingerprints();
   }
 
   #takeFingerprints(): Fingerprints {
@@ -146,8 +147,13 @@ export class EventualState {
       this.#fingerprint.ofStored(key, record);
       fingerprints.toggleFingerprint(this.#fingerprint);
     }
-    this.#markWhole();
+    this.#seal.renew(this.#sealed);
     return fingerprints;
+  }
+
+  get #sealed(): SealedState {
+    const tombstonesGone = this.#nextMark - 1 - this.#tombstones;
+    return { appliedIndex: this.#appliedIndex, tombstonesGone, isComposed: this.#composed > 0 };
   }
 
   /** Has all that was ever answered at `quorum`. */
@@ -235,17 +241,20 @@ export class EventualState {
       this.#appliedIndex,
     );
     this.#appliedIndex = entry.index;
-    if (entry.kind === "command") {
-      this.#mergeBatch(entry.data, keys);
-      return;
+    if (entry.kind === "command") this.#mergeBatch(entry.data, keys);
+    else this.#applyMark(entry.data);
+    this.#seal.renew(this.#sealed);
+  }
+
+  /** An entry without records; its length says what it is. */
+  #applyMark(data: Bytes): void {
+    if (data.length > FLOOR_BYTES) this.#inherit(data);
+    else if (data.length === VIEW_BYTES) this.#letGoIn = data.readUInt32LE(0);
+    else {
+      if (data.length === FLOOR_BYTES) this.raiseFloor(data.readDoubleLE(0) as Stamp);
+      this.#letGoIn = undefined;
+      this.#isComplete = true;
     }
-    const { data } = entry;
-    if (data.length > VIEW_BYTES) {
-      this.#inherit(data);
-      return;
-    }
-    this.#letGoIn = data.length === 0 ? undefined : data.readUInt32LE(0);
-    if (this.#letGoIn === undefined) this.#isComplete = true;
   }
 
   /** All records are here by now; nothing was written here before. */
@@ -348,6 +357,7 @@ export class EventualState {
       if (bytes.readUIntBE(start, MARK_BYTES) < mark) found.push(this.#lookedUpTo);
     }
     for (const key of found) this.#drop(key, noted, now);
+    if (found.length > 0) this.#seal.renew(this.#sealed);
     return looked === countMax;
   }
 
@@ -413,7 +423,6 @@ export class EventualState {
     this.#leave(key, here, false);
     this.#store.delete("data", key);
     this.#store.delete("meta", leafPrefix(this.#fingerprint.leaf) + key);
-    this.#markWhole();
   }
 
   #enter(key: Key, record: StoredRecord): void {
@@ -423,7 +432,6 @@ export class EventualState {
     const expiresAtMs = isValue(record) ? expiresAtOf(record) : 0;
     if (expiresAtMs !== 0) this.#store.put("expiry", expiryKey(expiresAtMs, key), NO_VALUE);
     if (isTombstone(record)) this.#addTombstone(key);
-    this.#markWhole();
   }
 
   /** `here` is no longer the key's record. */
@@ -452,15 +460,6 @@ export class EventualState {
   #toggle(key: Key, record: StoredRecord): void {
     this.#fingerprint.ofStored(key, record);
     this.fingerprints.toggleFingerprint(this.#fingerprint);
-  }
-
-  /** While there are records that are not plain. A row, not a flag of the state: 0.1.0 passes over it, so a node can go back. */
-  #markWhole(): void {
-    const isNeeded = this.#composed > 0;
-    if (isNeeded === this.#isMarkedWhole) return;
-    this.#isMarkedWhole = isNeeded;
-    if (isNeeded) this.#store.put("meta", WHOLE_FINGERPRINTS_KEY, NO_VALUE);
-    else this.#store.delete("meta", WHOLE_FINGERPRINTS_KEY);
   }
 
   // --- Checkpoints ---

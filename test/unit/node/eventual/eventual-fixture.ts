@@ -203,3 +203,9 @@ export function dropAll({ replica }: LoneEventual, noted: VersionVector = replic
   const mark = replica.state.markTombstones();
   while (replica.dropTombstones(mark, noted, 2));
 }
+
+/** Everything that `from` wrote, in order. */
+export async function sendWrites(from: LoneEventual, to: LoneEventual): Promise<void> {
+  for (const { batch } of from.written) assert.ok(to.replica.take(batch, () => undefined));
+  await to.pass();
+}

@@ -5,6 +5,7 @@ import { allocBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { KeysView } from "../../../../src/node/eventual/key-views.js";
+import { dropAll, sendWrites } from "./eventual-fixture.js";
 import { Peers, REQUEST_TIMEOUT_MS } from "./peers.js";
 
 const three = async () => await Peers.start([{}, {}, {}]);
@@ -54,6 +55,24 @@ test("what several replicas have added to a counter is added up", async () => {
   for (const [i, peer] of peers.nodes.entries()) await peer.ask(["INCRBY", "n", `${i + 1}`]);
   assert.equal(await peers.nodes[0].ask(["GET", "n"], ALL), "6");
   assert.equal(await peers.nodes[1].ask(["COMPUTE", "x", "WHERE", "x", "=", "QUERY", "n"], ALL), "6");
+});
+
+test("a value that is deleted, dropped and counted on between two answers does not come back by the repair", async () => {
+  const peers = await Peers.start([{}, {}, { hasReplica: false }]);
+  const [early, late, reader] = peers.nodes;
+  const [a, b] = [early.lone ?? assert.fail(), late.lone ?? assert.fail()];
+  await early.ask(["SET", "n", "100"]);
+  await sendWrites(a, b);
+  peers.delaysMs.set("n3>n2", 1_000);
+  const { answers } = reader.submit(["GET", "n"], ALL);
+  await peers.pass(10);
+  await early.ask(["DEL", "n"]);
+  await sendWrites(a, b);
+  for (const lone of [a, b]) dropAll(lone);
+  await late.ask(["INCR", "n"]);
+  await peers.pass(2_100);
+  assert.equal(answers.length, 1);
+  assert.deepEqual([await early.ask(["GET", "n"]), await late.ask(["GET", "n"])], ["1", "1"]);
 });
 
 test("a majority is enough, and no fewer than that are waited for in vain", async () => {

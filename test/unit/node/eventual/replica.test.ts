@@ -21,6 +21,7 @@ import {
   type LoneOptions,
   recordsOf,
   sendRecord,
+  sendWrites,
   specOf,
 } from "./eventual-fixture.js";
 
@@ -38,12 +39,6 @@ async function started(
 async function trio(): Promise<[LoneEventual, LoneEventual, LoneEventual]> {
   const world = new World(1);
   return [await started(A, world), await started(B, world), await started(C, world)];
-}
-
-/** Everything that `from` wrote, in order. */
-async function sync(from: LoneEventual, to: LoneEventual): Promise<void> {
-  for (const { batch } of from.written) assert.ok(to.replica.take(batch, ignore));
-  await to.pass();
 }
 
 const ignore = (): void => undefined;
@@ -143,7 +138,7 @@ test("a value comes after one from a clock hours ahead, whether that is merged o
   const world = new World(1);
   const [a, ahead] = [await started(A, world), await started(B, world, { aheadMs: 5 * HOUR_MS })];
   await ahead.run("SET", "k", "ahead");
-  await sync(ahead, a);
+  await sendWrites(ahead, a);
   await a.run("SET", "k", "later");
   assert.equal(a.read("GET", "k"), "later");
   for (const value of ["1", "2", "3"]) a.write("SET", "k", value);
@@ -251,7 +246,7 @@ test("replicas that have taken the same, in any order and again, have the same r
           to.replica.take(batch, ignore);
         }
       }
-      for (const to of all) for (const from of all) if (from !== to) await sync(from, to);
+      for (const to of all) for (const from of all) if (from !== to) await sendWrites(from, to);
       for (const each of all) {
         assert.deepEqual(recordsOf(each.store), recordsOf(all[0].store));
         assert.ok(sameFingerprints(each.replica.state.fingerprints, all[0].replica.state.fingerprints));
@@ -267,12 +262,12 @@ test("no increment is lost to increments elsewhere, nor one that a SET has not s
   const [a, b, c] = await trio();
   for (const each of [a, b, c]) await each.run("INCR", "n");
   await b.run("INCRBY", "n", "10");
-  for (const to of [a, b, c]) for (const from of [a, b, c]) if (from !== to) await sync(from, to);
+  for (const to of [a, b, c]) for (const from of [a, b, c]) if (from !== to) await sendWrites(from, to);
   for (const each of [a, b, c]) assert.equal(each.read("GET", "n"), "13");
   await a.run("SET", "n", "100");
   await b.run("INCR", "n");
-  await sync(a, b);
-  await sync(b, a);
+  await sendWrites(a, b);
+  await sendWrites(b, a);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "101");
 });
 
@@ -284,7 +279,7 @@ test("what comes before something earlier is taken, but the vector waits for wha
   await b.pass();
   assert.equal(b.read("GET", "y"), "2");
   assert.equal(b.replica.state.vector.get(A), 0);
-  await sync(a, b);
+  await sendWrites(a, b);
   assert.equal(b.replica.state.vector.get(A), 2);
 });
 
@@ -306,12 +301,12 @@ test("a dropped deletion leaves nothing, and what it deleted is not taken again"
   const [a, b] = await trio();
   await a.run("SET", "k", "v");
   await b.run("SET", "other", "v");
-  await sync(a, b);
+  await sendWrites(a, b);
   await b.run("DEL", "k");
   dropAll(b);
   assert.deepEqual([...recordsOf(b.store).keys()], ["other"]);
   assert.equal(b.replica.state.tombstones, 0);
-  await sync(a, b);
+  await sendWrites(a, b);
   assert.equal(b.read("EXISTS", "k"), 0);
 });
 
@@ -339,8 +334,8 @@ test("a key that is set anew comes after a deletion from a clock ahead, also whe
   const ahead = await started(C, world, { aheadMs: 5 * HOUR_MS });
   await ahead.run("SET", "k", "far ahead");
   await ahead.run("DEL", "k");
-  await sync(ahead, a);
-  await sync(ahead, b);
+  await sendWrites(ahead, a);
+  await sendWrites(ahead, b);
   dropAll(a);
   assert.equal(a.replica.state.tombstones, 1, "before its time other keys would have to come after it");
   // As another replica tells that has dropped it.
@@ -352,10 +347,10 @@ test("a key that is set anew comes after a deletion from a clock ahead, also whe
   dropAll(a);
   assert.equal(a.replica.state.tombstones, 0);
   await a.run("SET", "k", "new");
-  await sync(a, b);
+  await sendWrites(a, b);
   for (const each of [a, b]) assert.equal(each.read("GET", "k"), "new");
   // Late, and not taken: neither the value nor its deletion.
-  await sync(ahead, a);
+  await sendWrites(ahead, a);
   assert.equal(a.read("GET", "k"), "new");
   // The floor is known after a restart, too.
   await a.checkpointed();
@@ -369,10 +364,10 @@ test("a counter that is counted again after its deletion has the same records wh
   const [a, b] = await trio();
   await a.run("INCRBY", "n", "5");
   await a.run("DEL", "n");
-  await sync(a, b);
+  await sendWrites(a, b);
   dropAll(a);
   await a.run("INCR", "n");
-  await sync(a, b);
+  await sendWrites(a, b);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "1");
   dropAll(b);
   assert.deepEqual(recordsOf(a.store), recordsOf(b.store));
@@ -384,7 +379,7 @@ test("a counter that is counted again after its deletion has the same records wh
 test("what has expired is hidden at once, dropped when time is sure, and comes back with a later expiry", async () => {
   const [a, b] = await trio();
   await a.run("SET", "k", "value", "PX", "300");
-  await sync(a, b);
+  await sendWrites(a, b);
   await b.run("PEXPIRE", "k", "100000");
   await a.pass(300);
   assert.equal(a.read("GET", "k"), null);
@@ -398,7 +393,7 @@ test("what has expired is hidden at once, dropped when time is sure, and comes b
   a.replicas.sweep();
   assert.equal(a.replica.state.tombstones, 1);
   assert.equal(recordsOf(a.store).get("k")?.includes("value"), false);
-  await sync(b, a);
+  await sendWrites(b, a);
   assert.equal(a.read("GET", "k"), "value");
   assert.deepEqual(recordsOf(a.store), recordsOf(b.store));
   assert.deepEqual(eventualStateProblems(a.replica.state, a.store), []);
@@ -408,8 +403,8 @@ test("a counter that expires though its replica did not know of it goes once tha
   const [a, b] = await trio();
   await a.run("SET", "n", "5", "PX", "300");
   await b.run("INCR", "n");
-  await sync(a, b);
-  await sync(b, a);
+  await sendWrites(a, b);
+  await sendWrites(b, a);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "6");
   await a.pass(300 + DROPPED_AFTER_MS);
   for (const each of [a, b]) each.replicas.sweep();
@@ -418,12 +413,12 @@ test("a counter that expires though its replica did not know of it goes once tha
   dropAll(b);
   b.replicas.sweep();
   await b.pass();
-  await sync(b, a);
+  await sendWrites(b, a);
   dropAll(a);
   assert.equal(recordsOf(a.store).size, 0);
   // Who has dropped it sets it anew, who has not hears of that.
   await a.run("SET", "n", "7");
-  await sync(a, b);
+  await sendWrites(a, b);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "7");
   // The slot that has ended is kept by one of them; the next comparison brings it to the other.
   await sendRecord(b, a, "n");
@@ -569,7 +564,7 @@ test("a deletion stays while a write that knew nothing of it is on its way to th
   await a.pass();
   assert.deepEqual([write.answer?.reply, a.read("GET", "k")], ["OK", null]);
   assert.equal(round.isSettled(state.vector), false, "the write may still come");
-  await sync(a, b);
+  await sendWrites(a, b);
   assert.equal(b.read("GET", "k"), null);
   assert.equal(round.isSettled(state.vector), true);
 });
