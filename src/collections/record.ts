@@ -134,7 +134,10 @@ export interface CollectionPart {
   readonly after: number;
 }
 
-/** A whole collection in parts of about `sizeBytes`, or of one item: at least one part. */
+/**
+ * A whole collection in parts of about `sizeBytes`, or of one item: at least one part. The next may be asked for in a later
+ * turn: no page's memory is held meanwhile.
+ */
 export function* partsOf(
   type: CollectionType,
   record: NodeBytes,
@@ -145,14 +148,15 @@ export function* partsOf(
   let leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
   let after = 0;
   for (const { bytes, start, end } of itemTree(type, record, pages).leaves()) {
-    if (leaf.end > LEVEL_BYTES && leaf.end + end - start > sizeBytes) {
-      yield { leaf, after };
-      after += countOf(leaf, shape);
-      leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
-    }
+    const full = leaf.end > LEVEL_BYTES && leaf.end + end - start > sizeBytes ? leaf : undefined;
+    if (full !== undefined) leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     const at = leaf.end;
     leaf.splice(at, at, end - start);
     bytes.copy(leaf.bytes, at, start, end);
+    if (full === undefined) continue;
+    const count = countOf(full, shape);
+    yield { leaf: full, after };
+    after += count;
   }
   yield { leaf, after };
 }

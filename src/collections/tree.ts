@@ -177,8 +177,9 @@ export class Tree {
     const { size } = this;
     for (let position = 0; position < size; ) {
       const { leaf, before } = this.leafAt(position);
-      yield { bytes: leaf.bytes, start: leaf.start + LEVEL_BYTES, end: leaf.end };
+      // Before the yield: the leaf's memory may be gone after it.
       position = before + countOf(leaf, this.shape);
+      yield { bytes: leaf.bytes, start: leaf.start + LEVEL_BYTES, end: leaf.end };
     }
   }
 }

@@ -6,7 +6,7 @@ import { spanOf } from "../../../../src/collections/node.js";
 import { itemTree } from "../../../../src/collections/record.js";
 import { Slice } from "../../../../src/commands/reply.js";
 import { runCommand } from "../../../../src/commands/run.js";
-import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { type Bytes, concatBytes, copyBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { PartitionCapture } from "../../../../src/node/backup/partition-capture.js";
 import { answerAt, fieldArgs, KV_FIELD } from "../../../../src/node/partition/field-command.js";
@@ -183,6 +183,27 @@ test("a large collection is copied into a new partition in steps, the latest sta
   assert.equal(fieldOf(target.view, "h", "field 9"), "changed");
   write(target, ["SPLIT.FINISH", "3", "1", "0", "0", "99"]);
   assert.equal(write(target, ["HLEN", "h"])[0], FIELDS);
+});
+
+test("between two steps of a copy nothing is held of the engine's memory, which is used for other pages then", async () => {
+  const source = await newMachine();
+  fill(source, "h", FIELDS);
+  const { view } = source;
+  const copied = [{ key: "h", entry: view.peek("h") }];
+  const lent: Bytes[] = [];
+  const read = (page: number) => {
+    const { bytes, start, end } = view.pages.read(page);
+    const own = spanOf(copyBytes(bytes, start, end));
+    lent.push(own.bytes);
+    return own;
+  };
+  const steps: Bytes[] = [];
+  for (const step of encodeCopiedKeys(copied, { read })) {
+    steps.push(step);
+    for (const bytes of lent.splice(0)) bytes.fill(1);
+  }
+  assert.ok(steps.length > 2);
+  assert.ok(concatBytes(steps).equals(concatBytes([...encodeCopiedKeys(copied, view.pages)])));
 });
 
 test("after a restart the next pages have numbers of their own", async () => {
