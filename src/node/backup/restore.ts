@@ -72,7 +72,7 @@ const LOOK_AGAIN_MS = 10;
 interface Filled {
   readonly keyspace: Keyspace;
   /** Above all versions that it had. */
-  readonly revision: number;
+  revision: number;
   /** By partition. */
   readonly gathered: Map<number, ByteWriter>;
 }
@@ -147,6 +147,7 @@ export class Restore {
     const { changeMap, map } = this.#host;
     await this.#sendAll(true);
     await this.#drain();
+    for (const filled of this.#filled) await this.#raiseVersionsOfReplaced(filled);
     await this.#requireEmpty(this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? ""));
     await changeMap((now) => withRestored(this.#requireKept(now), this.id));
     this.#isOver = true;
@@ -173,7 +174,21 @@ export class Restore {
     }
   }
 
-  async #gather({ keyspace, gathered, revision }: Filled, record: BackedUpRecord): Promise<void> {
+  /** What is written to the empty keyspace in its last moments is to be later than the backup's value of that key. */
+  async #raiseVersionsOfReplaced({ keyspace, revision }: Filled): Promise<void> {
+    const replaced = keyspace.former?.at(-1);
+    // Were it gone, the restore would be refused in a moment.
+    if (replaced === undefined || !this.#host.map().keyspaces.some(({ id }) => id === replaced.id)) return;
+    for (let partition = 0; partition < replaced.partitions; partition += 1) {
+      await this.#send(replaced, partition, new Map(), revision);
+    }
+    await this.#drain();
+  }
+
+  async #gather(filled: Filled, record: BackedUpRecord): Promise<void> {
+    // Transactions that were under way at the backup's moment have versions above its revision.
+    filled.revision = Math.max(filled.revision, record.version, 1);
+    const { keyspace, gathered, revision } = filled;
     if (!isFirstRecord(record)) await this.#drain();
     const partition = partitionOfSlot(slotOfKey(record.key), keyspace.partitions);
     const writer = gathered.get(partition) ?? new ByteWriter(1024);
@@ -195,7 +210,7 @@ export class Restore {
   }
 
   async #send(
-    keyspace: Keyspace,
+    keyspace: Pick<Keyspace, "id">,
     partition: number,
     gathered: Map<number, ByteWriter>,
     revision: number,

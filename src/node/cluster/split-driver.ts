@@ -176,7 +176,12 @@ export class SplitDriver {
         this.#write(group.id, SPLIT_GIVEUP, [SPLIT_GIVEUP.name, `${source.into}`]).catch(() => undefined);
       }
       // It has lost what it had taken over (lost-majority.ts), and those that it had it from are deleted.
-      if (target !== undefined && isOver(keyspace) && keyspaces.some(({ id }) => id === keyspace)) {
+      // Not so one that is being restored: it has yet to take over.
+      if (
+        target !== undefined &&
+        isOver(keyspace) &&
+        keyspaces.some((one) => one.id === keyspace && !one.restoring)
+      ) {
         this.#write(group.id, SPLIT_OPEN, [SPLIT_OPEN.name]).catch(() => undefined);
       }
     }
@@ -198,7 +203,7 @@ export class SplitDriver {
   /** Once every partition is copied but for a little. */
   async #takeOver({ source, target }: KeyspaceSplit): Promise<void> {
     const { logger, reconciler } = this.#host;
-    const stages = await this.#stagesOf(source);
+    const stages = await this.#stagesOf(source, target);
     if (stages.has("BEHIND")) {
       await reconciler.editor.update((map) => withGivenUp(map, target.id));
       logger.warn("a keyspace is not split: more changes than can be copied", {
@@ -227,13 +232,17 @@ export class SplitDriver {
     logger.info("a keyspace is split", { keyspace: target.name, partitions: target.partitions });
   }
 
-  /** Of all its partitions; `SILENT` when one cannot be asked. */
-  async #stagesOf({ id, partitions }: Keyspace): Promise<ReadonlySet<SplitStage | "SILENT">> {
+  /** Of all its partitions; `SILENT` when one cannot be asked. `into`: in that split, not in one that was called off. */
+  async #stagesOf(
+    { id, partitions }: Keyspace,
+    into?: Keyspace,
+  ): Promise<ReadonlySet<SplitStage | "SILENT">> {
+    const words = into === undefined ? [SPLIT_ASK.name] : [SPLIT_ASK.name, `${into.id}`];
     const stages = await Promise.all(
       Array.from({ length: partitions }, async (_, partition) => {
         const group = groupOf(id, partitionId(partition));
         try {
-          return (await this.#write(group, SPLIT_ASK, [SPLIT_ASK.name])) as SplitStage;
+          return (await this.#write(group, SPLIT_ASK, words)) as SplitStage;
         } catch (error) {
           if (error instanceof MinikeyError) return "SILENT";
           throw error;

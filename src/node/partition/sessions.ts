@@ -39,6 +39,9 @@ const REPLY_OVERHEAD_BYTES = 64;
 /** Log entries after which an origin has either got its replies or will not ask for them. */
 const ORIGIN_REPLIES_KEPT_ENTRIES = 100_000;
 
+/** For `forgottenUpTo`: the session's replies are given again, and it carries out nothing new. */
+const ENDED = 2 ** 48 - 1;
+
 export interface OriginSession {
   /** In seconds, by the origin's clock. */
   readonly opened: number;
@@ -120,8 +123,9 @@ export class Sessions {
 
   /** The second up to which clients' sessions were forgotten, when this may be one of them; undefined when not. */
   forgottenWith(client: string): number | undefined {
-    if (this.#clients.has(client) || openedOf(client) > this.#clientsForgotten) return undefined;
-    return this.#clientsForgotten;
+    const session = this.#clients.get(client);
+    if (session !== undefined && session.forgottenUpTo !== ENDED) return undefined;
+    return openedOf(client) > this.#clientsForgotten ? undefined : this.#clientsForgotten;
   }
 
   /**
@@ -139,7 +143,7 @@ export class Sessions {
     if (session === undefined) return undefined;
     const reply = session.replies.get(sequence);
     if (reply !== undefined) return { reply };
-    return sequence <= session.forgottenUpTo ? "forgotten" : undefined;
+    return sequence <= session.forgottenUpTo && session.forgottenUpTo !== ENDED ? "forgotten" : undefined;
   }
 
   remember(client: string, sequence: number, reply: Reply): void {
@@ -279,6 +283,13 @@ export class Sessions {
     this.#readClients(reader);
     reader.expectEnd();
     this.#forgetClients(undefined);
+  }
+
+  /** Of several partitions one may have forgotten a session that another has sent: what it lacks is not new for certain. */
+  endThoseMaybeForgotten(): void {
+    for (const [client, session] of this.#clients) {
+      if (openedOf(client) <= this.#clientsForgotten) session.forgottenUpTo = ENDED;
+    }
   }
 }
 

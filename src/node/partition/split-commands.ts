@@ -9,7 +9,7 @@
  * | `SPLIT.SEAL into term` | carry out nothing more but the end of transactions |
  * | `SPLIT.ANEW into term` | a new partition has lost what was copied: begin again |
  * | `SPLIT.GIVEUP into` | the split is not to be |
- * | `SPLIT.ASK` | how far is it? |
+ * | `SPLIT.ASK [into]` | how far is it, in that split? |
  *
  * | to a new one | |
  * | --- | --- |
@@ -51,7 +51,7 @@ export const LACKING = "LACKING";
 /**
  * How far a partition is. `COPYING`: not yet. `READY`: the little that has changed since can be copied in a moment.
  * `BEHIND`: too much changes. `BUSY`: it is sealed, and transactions are not over. `SEALED`: nothing changes any more.
- * `FILLING`: a new one that is not complete. `OPEN`: it takes no part in a split.
+ * `FILLING`: a new one that is not complete. `OPEN`: it takes no part in a split, or not in that one.
  */
 export type SplitStage = "COPYING" | "READY" | "BEHIND" | "BUSY" | "SEALED" | "FILLING" | "OPEN";
 
@@ -185,7 +185,18 @@ export const SPLIT_GIVEUP = step(
   checkNumbers(1),
 );
 
-export const SPLIT_ASK = step("SPLIT.ASK", 215, 1, (state) => stageOf(state));
+export const SPLIT_ASK = step(
+  "SPLIT.ASK",
+  215,
+  -1,
+  (state, args) => {
+    const isOfAnother = args.count > 1 && state.split.source?.into !== numberAt(args, 1);
+    return isOfAnother ? "OPEN" : stageOf(state);
+  },
+  (args) => {
+    if (args.count > 1) numberAt(args, 1);
+  },
+);
 
 function stageOf({ split: { source, target }, transactions, view }: PartitionState): SplitStage {
   if (target !== undefined) return "FILLING";
@@ -344,6 +355,7 @@ export const SPLIT_OPEN = step("SPLIT.OPEN", 220, 1, (state) => {
 
 function openTarget(state: PartitionState, target: SplitTarget): void {
   state.split.open(target);
+  if (state.split.hasSeveralSources) state.sessions.endThoseMaybeForgotten();
   state.raiseTime(target.timeMs);
 }
 

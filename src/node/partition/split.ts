@@ -21,6 +21,8 @@ export function checkSplit(reader: ByteReader): void {
 }
 
 export class Split {
+  /** It takes over from more than one partition. */
+  readonly hasSeveralSources: boolean;
   readonly #view: StoreView;
   readonly #transactions: Transactions;
   #source: SplitSource | undefined;
@@ -28,6 +30,7 @@ export class Split {
 
   /** `sources`: the partitions that it takes over from; none for one that is its keyspace's from the beginning. */
   constructor(view: StoreView, transactions: Transactions, sources: readonly number[]) {
+    this.hasSeveralSources = sources.length > 1;
     this.#view = view;
     this.#transactions = transactions;
     this.#set(undefined, sources.length === 0 ? undefined : new SplitTarget(sources));
@@ -74,6 +77,8 @@ export class Split {
   open(target: SplitTarget): void {
     this.#view.resumeAt(target.revision);
     this.#set(this.#source, undefined);
+    // Clients may have begun to wait here for what came afterwards, as a copy.
+    this.#view.awaited?.noteAllWritten();
   }
 
   #set(source: SplitSource | undefined, target: SplitTarget | undefined): void {

@@ -1,10 +1,12 @@
 /** Backups and restores on whole simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
 import type { BackupManifest } from "../../../../src/codec/backup-file.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
+import { MapEditor } from "../../../../src/node/cluster/map-editor.js";
 import { memberNamed } from "../../../../src/node/cluster/members.js";
 import type { BackupControl } from "../../../../src/node/protocol/backup-control.js";
 import { BACKUPS } from "../../../../src/node/replication/log-versions.js";
@@ -58,6 +60,37 @@ test("a backup of three nodes is restored into five, and each of them answers fr
     assert.equal(await ask(five, node, ["DBSIZE"]), keys.length + 1);
   }
   assert.deepEqual(await ask(five, five.nodes[4], ["LRANGE", "list", "0", "-1"]), elements);
+});
+
+test("what is written to the empty keyspace in the last moments of a long restore stays, over the backup's value, too", async (t) => {
+  const one = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  for (let i = 0; i < 50; i += 1) await ask(one, one.nodes[0], ["MSET", "k0", "backup", "other", "backup"]);
+  const { manifest, pieces } = await backupOf(one);
+
+  const cluster = await startedCluster({ nodes: 3, partitions: 2, storage: "model" });
+  const begun = await outcomeOf(cluster, "it has begun", backupsOf(cluster).restore(manifest.keyspaces));
+  const writing = begun as Awaited<ReturnType<BackupControl["restore"]>>;
+  for (const { keyspace, records } of pieces)
+    await outcomeOf(cluster, "it is sent", writing.put(keyspace, records));
+  await pass(cluster, 1_000);
+  const changes = t.mock.method(MapEditor.prototype, "update").mock;
+  const finished = writing.finish();
+  await until(cluster, "it was found empty", () => changes.callCount() > 0);
+  const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
+  const answers: unknown[] = [];
+  for (const [i, key] of keys.entries()) {
+    cluster.submissions.submit(cluster.nodes[i % 3], ["SET", key, "client"], newContext(), (answer) =>
+      answers.push(answer),
+    );
+    await pass(cluster, 0.5);
+  }
+  assert.equal(await outcomeOf(cluster, "it is restored", finished), undefined);
+  await until(cluster, "all are answered", () => answers.length === keys.length);
+  assert.deepEqual(new Set(answers), new Set(["OK"]));
+  assert.deepEqual(await ask(cluster, cluster.nodes[1], ["MGET", "other", ...keys]), [
+    "backup",
+    ...keys.map(() => "client"),
+  ]);
 });
 
 test("nothing is restored while nodes may go back to a version without collections", async () => {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { OK } from "../../../../src/commands/reply.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { Sessions } from "../../../../src/node/partition/sessions.js";
 import { encodeCopiedKeys } from "../../../../src/node/partition/split-commands.js";
 import { SplitSource } from "../../../../src/node/partition/split-source.js";
 import { apply, newMachine, type Words } from "./partition-fixture.js";
@@ -30,6 +31,32 @@ test("a late step of a split that was given up changes nothing in the next one",
   write("SPLIT.SEAL", "6", "2");
   for (const into of ["5", "7"]) assert.deepEqual(write("SPLIT.COPY", into, "3").replies, ["DEPOSED"]);
   assert.equal(write("SET", "a", "2").status, "blocked", "others have taken over");
+});
+
+test("a partition that was ready for a split that was given up is not for the next", async () => {
+  const { machine, write } = await newPartition();
+  write("SPLIT.COPY", "5", "1");
+  machine.split.source?.onCopied({ revision: 0, copiedTo: undefined, isAtEnd: true, taken: new Map() });
+  assert.deepEqual([write("SPLIT.ASK", "5").replies, write("SPLIT.ASK", "6").replies], [["READY"], ["OPEN"]]);
+});
+
+test("a write that one of two old partitions has forgotten is not carried out again in a session that the other knows", async () => {
+  const [forgetting, knowing] = [new Sessions(), new Sessions()];
+  knowing.remember("1000_old", 4, 44);
+  knowing.remember("3000_new", 1, 11);
+  forgetting.remember("1000_old", 5, 1);
+  for (let i = 0; i < 16_384; i += 1) forgetting.remember(`500_${i}`, 1, 1);
+  const { machine, write } = await newPartition([0, 1]);
+  for (const [source, sessions] of [forgetting, knowing].entries()) {
+    for (const part of sessions.clientParts(1 << 24, false))
+      write("SPLIT.SESSIONS", `${source}`, "1", "0", part);
+    write("SPLIT.FINISH", `${source}`, "1", "0", "0", "9");
+  }
+  machine.restore(machine.capture());
+  const once = (session: string, number: number) =>
+    write("ONCE", session, `${number}`, "INCR", "n").replies[0];
+  assert.match(String(once("1000_old", 5)), /sessions opened up to second 1000 were forgotten/);
+  assert.deepEqual([once("1000_old", 4), once("3000_new", 1), once("3000_new", 2)], [44, 11, 1]);
 });
 
 test("changes are noted up to a limit: past it the split is behind, and all would be copied anew", async () => {

@@ -11,7 +11,7 @@ import { memberNumberOf } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";
-import { ask, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
+import { ask, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 /** As a connection does it. */
 function wait(
@@ -62,6 +62,29 @@ test("clients of all nodes are served in the order in which they came", async ()
   await until(cluster, "three more are served", () => served.length === 9);
   await pass(cluster, 3_000);
   assert.deepEqual(new Set(served.slice(6)), new Set([6, 7, 8]));
+});
+
+test("nobody is forgotten whose element is pushed to the old partition while new ones take over", async () => {
+  const cluster = await startedCluster({ nodes: 3, partitions: 1, storage: "model" });
+  const [first, second, far] = cluster.nodes;
+  for (const near of [first, second]) cluster.world.network.setDistance(far.id, near.id, 30);
+  const keys = Array.from({ length: 200 }, (_, i) => `jobs ${i}`);
+  const waiting = new Set(keys);
+  for (const [i, key] of keys.entries())
+    wait(cluster.nodes[i % 3], ["BLPOP", key, "0"], () => waiting.delete(key));
+  await pass(cluster, 500);
+  await outcomeOf(cluster, "the split has begun", first.node?.splitKeyspace("default", 2));
+  for (const [i, key] of keys.entries()) {
+    cluster.submissions.submit(
+      cluster.nodes[(i + 1) % 3],
+      ["RPUSH", key, "x"],
+      newContext(),
+      () => undefined,
+    );
+    await pass(cluster, 4);
+  }
+  assert.equal(first.node?.clusterMap.keyspaces[0].partitions, 2);
+  await until(cluster, "all are served", () => waiting.size === 0);
 });
 
 test("while leaders die each element goes to one client, and nobody is forgotten", async () => {
