@@ -154,6 +154,7 @@ function onPreVoteRequest(replica: Replica, request: VoteRequest): void {
 
 function onRealVoteRequest(replica: Replica, request: VoteRequest): void {
   const { from } = request;
+  if (!request.transfer && replica.ticks < replica.refuseVotesUntilTick) return;
   const isFree = replica.vote === from || (replica.vote === NOBODY && replica.leader === NOBODY);
   if (!isFree || !replica.log.isUpToDate(request.lastIndex, request.lastTerm)) {
     replica.send(voteResponse(replica, from, false, true, replica.term));

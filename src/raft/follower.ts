@@ -45,6 +45,8 @@ export function onHeartbeat(replica: Replica, heartbeat: Heartbeat): void {
   const { id, options, persistence, term } = replica;
   const { from: leader, readRound } = heartbeat;
   const response = { type: "heartbeat-response", from: id, to: leader, term, readRound } as const;
+  // The promise holds also when a later term is heard of, and the leader forgotten.
+  if (options.readMode === "lease") replica.refuseVotesUntilTick = replica.ticks + options.electionTicks;
   // A lease rests on it also after a restart, which waits with its votes only if it knows of a term.
   if (options.readMode === "lease" && !persistence.isTermDurable(term)) replica.sendDurably(response);
   else replica.send(response);

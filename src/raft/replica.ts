@@ -65,7 +65,7 @@ export class Replica {
   electionTimeout = 0;
   /** The connection to the leader broke and none has been heard of since: elections follow quickly. */
   isOrphaned = false;
-  /** No vote is given before this tick: a lease may rest on what this replica promised before it restarted. */
+  /** No vote is given before this tick: a lease may rest on what this replica has promised, also before it restarted. */
   refuseVotesUntilTick = 0;
 
   /** On a leader: an entry of its own term is committed, so that `commit` is the cluster's (§6.4 step 1). */
