@@ -183,8 +183,12 @@ export class SimLog implements WriteAheadLog {
     }
     if (hardState !== undefined) logged.hardState = hardState;
     if (snapshot !== undefined) {
+      // As the real log: what follows the snapshot's last entry stays, if that was here.
+      const last = [logged.snapshot, ...logged.entries].find(({ index }) => index === snapshot.index);
+      logged.entries = logged.entries.filter(
+        ({ index }) => last?.term === snapshot.term && index > snapshot.index,
+      );
       logged.snapshot = snapshot;
-      logged.entries = [];
     }
     if (entries.length === 0) return;
     const [{ index: first }] = entries;

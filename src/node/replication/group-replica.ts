@@ -88,6 +88,8 @@ export class GroupReplica {
   isRetiring = false;
   #isBlank: boolean;
   #isClosed = false;
+  /** A snapshot is in the store, and the next `advance` tells the log. */
+  #isInstallUnlogged = false;
   readonly #host: GroupHost;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
@@ -226,6 +228,7 @@ export class GroupReplica {
   /** Carries out what the core asks for, until it asks for nothing more in this turn. */
   advance(): void {
     while (this.core.hasReady()) this.#handle(this.core.ready());
+    this.#isInstallUnlogged = false;
   }
 
   /** Whether followers are on their way here by a snapshot. */
@@ -238,6 +241,8 @@ export class GroupReplica {
     const durable = this.store.durableIndex();
     const covered = this.#checkpointed;
     if (durable === 0 || covered?.index !== durable) return;
+    // The log has yet to hear of the snapshot. Shortened to it, it would take what follows for entries of the same history.
+    if (this.#receiver.isCommitting || this.#isInstallUnlogged) return;
     // As in memory: who does not know the members has no snapshot for those who need what was dropped.
     if (covered.configuration.voters.length > 0) this.#host.log.compact(this.id, covered);
   }
@@ -409,6 +414,7 @@ export class GroupReplica {
 
   /** After a snapshot was installed. */
   #onInstalled(): void {
+    this.#isInstallUnlogged = true;
     this.#isBlank = false;
     // Before any read is carried out: some had their place before writes that the snapshot holds.
     this.#host.onInstalled(this);

@@ -38,6 +38,11 @@ export class SnapshotReceiver {
     return this.#receipt !== undefined && !this.#isOvertaken(this.#receipt);
   }
 
+  /** The store may hold the snapshot already. */
+  get isCommitting(): boolean {
+    return this.#receipt?.isCommitting === true;
+  }
+
   get storedBytes(): number {
     return this.#receipt?.storedBytes ?? 0;
   }

@@ -23,11 +23,11 @@ const entries = (from: number, to: number, entryTerm = 1) =>
 async function install(replica: LoneReplica, { meta, first, rest }: SnapshotChunks): Promise<void> {
   let offset = 0;
   for (const chunk of [first, ...rest]) {
-    replica.snapshotChunk(1, meta, offset, chunk, false);
+    replica.snapshotChunk(meta.term, meta, offset, chunk, false);
     offset += chunk.length;
     await replica.pass(5);
   }
-  replica.snapshotChunk(1, meta, offset, first.subarray(0, 0), true);
+  replica.snapshotChunk(meta.term, meta, offset, first.subarray(0, 0), true);
 }
 
 test("a snapshot is installed, and the log goes on behind it", async () => {
@@ -72,6 +72,21 @@ test("a checkpoint right behind an installation stores the state that belongs to
   replica.crash();
   await replica.start();
   assert.equal(replica.group.machine.appliedIndex, 9);
+});
+
+test("a checkpoint that ends before the log hears of an installation keeps no entries of another history in it", async () => {
+  const replica = await new LoneReplica().start();
+  replica.append(1, START, entries(1, 20), 2);
+  await replica.pass();
+  replica.onInstalled = () => {
+    replica.group.capture();
+    replica.group.onCheckpointed();
+  };
+  await install(replica, await snapshotAt(9, 2));
+  await replica.pass();
+  replica.crash();
+  await replica.start();
+  assert.equal(replica.group.core.lastIndex, 9);
 });
 
 test("a crash between the installation and its record in the log leaves a replica that goes on", async () => {

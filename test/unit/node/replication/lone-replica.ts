@@ -48,6 +48,7 @@ export class LoneReplica {
   readonly world = new World(1);
   readonly durable: DurableState;
   readonly sent: Message[] = [];
+  onInstalled: () => void = ignore;
   #engine: SimEngine | undefined;
   #group: GroupReplica | undefined;
   #process = new SimProcess(this.world, 0);
@@ -92,7 +93,7 @@ export class LoneReplica {
       placesIn: () => undefined,
       onApplied: ignore,
       onRoleChange: ignore,
-      onInstalled: ignore,
+      onInstalled: () => this.onInstalled(),
       onDiskFailure: (error) => {
         throw error;
       },
@@ -170,12 +171,12 @@ export interface SnapshotChunks {
 }
 
 /** A snapshot of a replica that has applied `writeEntry(1)` to `writeEntry(index)`. */
-export async function snapshotAt(index: number): Promise<SnapshotChunks> {
+export async function snapshotAt(index: number, lastTerm = 1): Promise<SnapshotChunks> {
   const store = await newStore();
   const machine = machineOn(store, CONFIGURATION);
   store.onCheckpoint(() => machine.capture());
-  for (let i = 1; i <= index; i += 1) machine.apply(writeEntry(i));
-  const meta: SnapshotMeta = { index: logIndex(index), term: term(1), configuration: CONFIGURATION };
+  for (let i = 1; i <= index; i += 1) machine.apply(writeEntry(i, i === index ? lastTerm : 1));
+  const meta: SnapshotMeta = { index: logIndex(index), term: term(lastTerm), configuration: CONFIGURATION };
   const snapshot = await store.snapshot();
   const rest: Bytes[] = [];
   for (;;) {
