@@ -9,12 +9,13 @@
  *  ├──────┼─────────┬──┴─────────────────────────┬─────────┐
  *  │ 2 u8 │ kind u8 │ channel (varint, Latin-1)  │ bytes … │  message
  *  ├──────┼─────────┴┬─────────┬─────────────────┴─────────┘
- *  │ 3 u8 │ isEnd u8 │ bytes … │                       part of a message's frame that is too long to be sent in one
+ *  │ 3 u8 │ flags u8 │ bytes … │                       part of a message's frame that is too long to be sent in one
  *  ├──────┼──────────┴─────────┘
  *  │ 4 u8 │ varint │                                     taken: so many bytes of messages
  *  └──────┴────────┘
  * ```
- * Flags of topics: 1: all that was told before does not hold any more; 2: there are no more to come for now.
+ * Flags of topics: 1: all that was told before does not hold any more; 2: there are no more to come for now. Of a
+ * part: 1: it is the last; 2: it is the first.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -30,8 +31,16 @@ const TAKEN = 4;
 
 const IS_ANEW = 1;
 const IS_ALL = 2;
+const IS_LAST = 1;
+const IS_FIRST = 2;
 
 const KINDS = ["channel", "pattern", "shard"] as const satisfies readonly TopicKind[];
+
+/** Where a part is in its message. */
+export interface PartPlace {
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+}
 
 /** How many clients of the sender listen to a topic. */
 export interface TopicNews {
@@ -52,7 +61,7 @@ export type PubSubFrame =
   | TopicsFrame
   | { readonly type: "heard"; readonly number: number }
   | { readonly type: "message"; readonly message: PublishedMessage }
-  | { readonly type: "part"; readonly isEnd: boolean; readonly bytes: Bytes }
+  | ({ readonly type: "part"; readonly bytes: Bytes } & PartPlace)
   | { readonly type: "taken"; readonly bytes: number };
 
 export function encodeTopics({ number, isAnew, isAll, topics }: Omit<TopicsFrame, "type">): Bytes {
@@ -99,10 +108,10 @@ export function encodeMessage({ kind, channel, bytes, start, end }: PublishedMes
 }
 
 /** The head of a part, whose bytes follow. */
-export function partHead(isEnd: boolean): Bytes {
+export function partHead({ isFirst, isLast }: PartPlace): Bytes {
   const head = allocUnsafeBytes(2);
   head[0] = PART;
-  head[1] = isEnd ? 1 : 0;
+  head[1] = (isFirst ? IS_FIRST : 0) | (isLast ? IS_LAST : 0);
   return head;
 }
 
@@ -122,8 +131,9 @@ export function decodePubSub(body: Bytes): PubSubFrame {
       return { type: "message", message: messageBehind(reader, body, kind, channel) };
     }
     case PART: {
-      const isEnd = reader.u8() === 1;
-      return { type: "part", isEnd, bytes: reader.raw(reader.remaining) };
+      const flags = reader.u8();
+      const place = { isFirst: (flags & IS_FIRST) !== 0, isLast: (flags & IS_LAST) !== 0 };
+      return { type: "part", ...place, bytes: reader.raw(reader.remaining) };
     }
     case TAKEN:
       return { type: "taken", bytes: reader.varint() };

@@ -18,7 +18,14 @@ import type { Transport } from "../../ports/transport.js";
 import { encodePubSubFrame } from "../protocol/peer-frames.js";
 import type { TopicKind } from "../protocol/pubsub-control.js";
 import type { Announcement } from "./announcement.js";
-import { encodeHeard, encodeTaken, encodeTopics, partHead, type TopicNews } from "./frames.js";
+import {
+  encodeHeard,
+  encodeTaken,
+  encodeTopics,
+  type PartPlace,
+  partHead,
+  type TopicNews,
+} from "./frames.js";
 
 /** In one frame: the next follows when it was heard. */
 const TOPICS_BYTES = 64 * 1024;
@@ -135,7 +142,12 @@ export class PeerLink {
     if (!isLong && this.#queueBytes === 0 && this.#trySend(message)) return true;
     for (let at = 0; isLong && at < message.length; at += PART_BYTES) {
       const end = Math.min(message.length, at + PART_BYTES);
-      this.#enqueue(concatBytes([partHead(end === message.length), message.subarray(at, end)]));
+      this.#enqueue(
+        concatBytes([
+          partHead({ isFirst: at === 0, isLast: end === message.length }),
+          message.subarray(at, end),
+        ]),
+      );
     }
     if (!isLong) this.#enqueue(message);
     this.flush();
@@ -168,19 +180,20 @@ export class PeerLink {
     this.flush();
   }
 
-  /** Returns the message's frame with its last part. */
-  join(part: Bytes, isEnd: boolean): Bytes | undefined {
+  /** Returns the message's frame with its last part. One whose beginning or end went with a connection is lost whole. */
+  join(part: Bytes, { isFirst, isLast }: PartPlace): Bytes | undefined {
+    if (isFirst) this.#parts = [];
+    else if (this.#parts.length === 0) return undefined;
     this.#parts.push(part);
-    if (!isEnd) return undefined;
+    if (!isLast) return undefined;
     const whole = concatBytes(this.#parts);
     this.#parts = [];
     return whole;
   }
 
-  /** The other begins anew: what is not whole will never be. */
+  /** The other tells its topics anew; that may come between the parts of a message. */
   beginAnew(): void {
     this.told = "nothing";
-    this.#parts = [];
     this.#takenBytes = 0;
   }
 

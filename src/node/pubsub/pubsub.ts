@@ -169,7 +169,7 @@ export class PubSub implements PubSubControl {
         link.take(body);
         break;
       case "part": {
-        const whole = link.join(frame.bytes, frame.isEnd);
+        const whole = link.join(frame.bytes, frame);
         const message = whole && decodePubSub(whole);
         if (message?.type === "message") this.#deliver(message.message);
         link.take(body);

@@ -1,0 +1,35 @@
+/** Long messages between two nodes, which travel in parts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { nodeId } from "../../../../src/core/ids.js";
+import { PeerLink } from "../../../../src/node/pubsub/peer-link.js";
+import { HandClock } from "../../../support/hand-clock.js";
+
+function newLink() {
+  const transport = { send: () => true, isUp: () => true };
+  const link = new PeerLink(nodeId("n2"), {
+    clock: new HandClock(),
+    transport,
+    ownSubscribers: () => 0,
+    nextNumber: () => 1,
+  });
+  const join = (text: string, place: "first" | "last") =>
+    link.join(latin1ToBytes(text), { isFirst: place === "first", isLast: place === "last" })?.latin1Slice();
+  return { link, join };
+}
+
+test("a message stays whole when the other node tells its first topics between two parts", () => {
+  const { link, join } = newLink();
+  join("a", "first");
+  link.beginAnew();
+  assert.equal(join("b", "last"), "ab");
+});
+
+test("parts whose beginning or end was lost are in no message", () => {
+  const { join } = newLink();
+  assert.equal(join("tail", "last"), undefined);
+  join("head", "first");
+  join("a", "first");
+  assert.equal(join("b", "last"), "ab");
+});
