@@ -2,7 +2,15 @@
  * One command to a `Database`, as a promise: for callers that are not on a protocol's hot path (HTTP, the
  * embedded client). RESP submits directly and pays no promise per command.
  */
-import { LongList, MapReply, type Reply, SetReply, Slice } from "../commands/reply.js";
+import {
+  LongList,
+  MapReply,
+  NO_LIST,
+  ProtocolReply,
+  type Reply,
+  SetReply,
+  Slice,
+} from "../commands/reply.js";
 import { Args } from "../commands/types.js";
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, utf8Length } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
@@ -87,6 +95,9 @@ function copyReply(reply: Reply): Reply {
     return new MapReply(reply.entries.map(([key, value]) => [copyReply(key), copyReply(value)] as const));
   }
   if (reply instanceof SetReply) return new SetReply(reply.items.map((item) => copyReply(item)));
+  if (reply instanceof ProtocolReply && reply !== NO_LIST) {
+    return new ProtocolReply(copyReply(reply.resp2), copyReply(reply.resp3));
+  }
   return reply;
 }
 

@@ -153,10 +153,11 @@ export class PartitionCopy {
     const { pages } = this.#group.machine.view;
     const taken = new Map<number, number>();
     const release = pages.keep();
+    const kept = { read: (page: number) => pages.find(page) ?? throwEmptied() };
     const replies = await Promise.all(
       Array.from(byTarget, async ([target, copied]) => {
         let reply: Reply = source.taken.get(target) ?? 0;
-        for (const records of encodeCopiedKeys(copied, pages)) {
+        for (const records of encodeCopiedKeys(copied, kept)) {
           reply = await this.#ask(SPLIT_PUT, target, reply, records);
           if (typeof reply !== "number") return reply;
           taken.set(target, reply);
@@ -327,4 +328,9 @@ export class PartitionCopy {
       this.#host.clock.after(delayMs, resolve);
     });
   }
+}
+
+/** Pages are kept through all but that. The step is taken again. */
+function throwEmptied(): never {
+  throw new MinikeyError("CONFLICT", "the partition was emptied while a large collection was copied");
 }

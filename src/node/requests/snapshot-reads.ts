@@ -160,8 +160,8 @@ class SnapshotRead {
     this.#host = host;
     this.#results = Array.from<Looked | undefined>({ length: lookups.length });
     this.#deadlineMs = host.clock.monotonicMs() + host.requests.requestTimeoutMs + STEPS_GRACE_MS;
+    this.#keeps = keeps;
     this.#cutUp();
-    this.#keeps = keeps || this.#parts.length > 1;
   }
 
   #cutUp(): void {
@@ -238,8 +238,10 @@ class SnapshotRead {
   #note(part: Part, reply: Reply): void {
     part.revision = revisionOf(reply);
     part.changedAt = 0;
+    // Other parts answer later; there may be more of them since a split.
+    const keeps = this.#keeps || this.#parts.length > 1;
     part.positions.forEach((position, i) => {
-      const { changedAt, looked } = answerAt(reply, i, this.#results[position], this.#keeps);
+      const { changedAt, looked } = answerAt(reply, i, this.#results[position], keeps);
       part.changedAt = Math.max(part.changedAt, changedAt);
       this.#results[position] = looked;
     });

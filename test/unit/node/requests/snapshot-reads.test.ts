@@ -18,6 +18,7 @@ import { retainReply } from "../../../../src/node/partition/retain-reply.js";
 import { StoreView } from "../../../../src/node/partition/store-view.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
 
+import { MOVED } from "../../../../src/node/requests/moved-commands.js";
 import { ReplyBudget } from "../../../../src/node/requests/reply-budget.js";
 import { type SnapshotHost, SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { partitionTable } from "../../../../src/sharding/partitions.js";
@@ -325,6 +326,24 @@ test("a stale read asks once, with its guarantee, and takes what it gets", async
   partitions.deliverAll();
   assert.deepEqual(read(), ["1", undefined]);
   assert.deepEqual([...partitions.guarantees], ["stale"]);
+});
+
+test("a read of one partition that a split cuts up keeps the first answer in memory of its own", async (t) => {
+  const partitions = await Partitions.open();
+  partitions.write({ [a]: "of a", [b]: "of b" });
+  partitions.catchUp();
+  const unsplit = { ...ROUTE, partitionOf: () => table[0] };
+  const current = t.mock.method(partitions.requests, "currentRoute", () => unsplit);
+  const outcome = look(partitions, [a, b], unsplit);
+  current.mock.mockImplementation(() => ROUTE);
+  partitions.open[0].reply = MOVED;
+  partitions.deliverAll();
+  const [early] = partitions.open;
+  partitions.deliver(early);
+  for (const item of [early.reply].flat(3))
+    if (item instanceof Slice) item.bytes.fill(0x37, item.start, item.end);
+  partitions.deliverAll();
+  assert.deepEqual(outcome(), ["of a", "of b"]);
 });
 
 test("one partition's refusal is the answer, whatever the others say later", async () => {
