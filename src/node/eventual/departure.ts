@@ -23,8 +23,10 @@ import type { Standing } from "../../eventual/sync-message.js";
 import type { VersionVector } from "../../eventual/version-vector.js";
 import type { LinkedReplica } from "./partition-parts.js";
 
-/** The others are asked again how they stand. */
-const ASK_MS = 500;
+/** What the others are to have is noted anew. */
+const NOTE_MS = 500;
+/** They are asked again how they stand: what third ones have written is on their disks a moment after their answer. */
+const ASK_MS = 20;
 /** To hand on the last writes takes a message there and back, and a disk. */
 const PAUSE_MAX_MS = 500;
 /** After that was not enough. */
@@ -53,6 +55,7 @@ export class Departure {
   /** What was here when the others were asked last. */
   #noted: VersionVector | undefined;
   #notedMs = 0;
+  #askedMs = 0;
   #pausedMs = 0;
   /** Before that it is not tried again. */
   #nextMs = 0;
@@ -87,22 +90,30 @@ export class Departure {
     } else if (replica.isPaused) {
       if (this.#isQuiet && this.#haveAll(state.vector)) this.#letGo(membership.mark);
       else if (nowMs - this.#pausedMs > PAUSE_MAX_MS) this.#resume(nowMs + AGAIN_MS);
+      else this.#ask(nowMs);
     } else if (membership.isLeaving(self) && replica.isComplete && nowMs >= this.#nextMs && this.#canBegin) {
       if (this.#noted === undefined || !this.#haveAll(this.#noted)) {
+        this.#note(nowMs);
         this.#ask(nowMs);
         return;
       }
       trees.close();
       replica.pause();
       this.#pausedMs = nowMs;
+      this.#askedMs = nowMs;
       this.#links.tellAll(true);
     }
   }
 
-  #ask(nowMs: number): void {
-    if (this.#noted !== undefined && nowMs - this.#notedMs < ASK_MS) return;
+  #note(nowMs: number): void {
+    if (this.#noted !== undefined && nowMs - this.#notedMs < NOTE_MS) return;
     this.#noted = this.#links.replica.state.vector.copy();
     this.#notedMs = nowMs;
+  }
+
+  #ask(nowMs: number): void {
+    if (nowMs - this.#askedMs < ASK_MS) return;
+    this.#askedMs = nowMs;
     this.#links.tellAll(true);
   }
 

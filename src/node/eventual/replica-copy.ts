@@ -24,8 +24,10 @@ const STEP_BYTES = 128 * 1024;
 const STEP_KEYS = 1_000;
 /** As many changes can be copied in a moment. */
 const READY_CHANGES_MAX = 1_000;
-/** With more, steps follow each other without a rest: else it might never end while much is written. */
+/** With more, changes come first, and steps follow each other without a rest: else it might never end while much is written. */
 const HURRIED_CHANGES = 10_000;
+/** The same once each record has been copied. */
+const HURRIED_AT_END = READY_CHANGES_MAX / 2;
 /** More are not remembered: then all is copied again. */
 const CHANGES_MAX = 100_000;
 /** Own writes that the new replicas remember for others; of those before them, trees tell. */
@@ -87,7 +89,8 @@ export class ReplicaCopy {
 
   /** Commands wait for the new replicas, which take over soon; or changes come faster than they are copied. */
   get isUrgent(): boolean {
-    return (this.#isSealed && this.#isAtEnd) || this.#changed.size > HURRIED_CHANGES;
+    if (!this.#isAtEnd) return this.#changed.size > HURRIED_CHANGES;
+    return this.#isSealed || this.#changed.size > HURRIED_AT_END;
   }
 
   /** The new partitions are the keyspace now: the old replica takes nothing more, but for what is on its way to the disk. */
@@ -131,7 +134,7 @@ export class ReplicaCopy {
   }
 
   /**
-   * Copies the next records, first those that have changed. Resolves once they are on this disk; with false when it is too
+   * Copies the next records; those that have changed when all were copied once, or when they are too many. Resolves once they are on this disk; with false when it is too
    * far behind to take them all now.
    */
   async step(): Promise<boolean> {
@@ -165,7 +168,7 @@ export class ReplicaCopy {
       sizeBytes += key.length + stored.end - stored.start;
     };
     const isFull = () => looked >= STEP_KEYS || sizeBytes >= STEP_BYTES;
-    for (const key of this.#changed) {
+    for (const key of this.#isAtEnd || this.isUrgent ? this.#changed : []) {
       if (isFull()) return [...shares.values()];
       looked += 1;
       this.#changed.delete(key);

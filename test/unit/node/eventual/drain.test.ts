@@ -1,8 +1,10 @@
 /** Commands of an eventual keyspace while its partitions move between nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
-import { ask, until } from "../scenario.js";
+import { holdersIn } from "../../../../src/node/cluster/moved-partitions.js";
+import { ask, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
 const LEVELS = ["one", "quorum", "all"] as const;
@@ -43,4 +45,23 @@ test("no command fails at any level while a node is emptied, and what was writte
     const answer = await ask(cluster, first, ["GET", `k${i}`], { keyspace, readLevel: "all" });
     assert.equal(answer, LEVELS[i % 3]);
   }
+});
+
+test("a replica leaves soon under steady writes, though those that stay have slower disks", async () => {
+  const { cluster, keyspace } = await eventualCluster(3, { nodes: 4, partitions: 1 });
+  const [writing, leaving, ...slow] = cluster.nodes;
+  for (const { durable } of slow)
+    Object.assign(durable, { slowUntilMs: Number.POSITIVE_INFINITY, slowMs: 20 });
+  const isHolding = () => {
+    const found = writing.node?.clusterMap.keyspaces.find(({ id }) => id === keyspace) ?? assert.fail();
+    return found.placement.some((_, partition) => holdersIn(found, partition).includes(leaving.id));
+  };
+  setDraining(cluster, leaving.id, true);
+  const giveUpMs = cluster.world.nowMs + 5_000;
+  for (let i = 0; isHolding() && cluster.world.nowMs < giveUpMs; i += 1) {
+    const context = newContext({ keyspace, writeLevel: "one" });
+    cluster.submissions.submit(writing, ["SET", `k${i % 200}`, "v"], context, () => undefined);
+    await pass(cluster, 0.5);
+  }
+  assert.equal(isHolding(), false);
 });
