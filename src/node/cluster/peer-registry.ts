@@ -57,6 +57,11 @@ export class PeerRegistry {
     return greeting?.stage === "formed" && greeting.clusterId === this.#options.identity().clusterId;
   }
 
+  /** All that are connected, and say that they are members. */
+  get own(): NodeId[] {
+    return [...this.#greetings.keys()].filter((peer) => this.isOwn(peer));
+  }
+
   /** Which of its disks the peer has come with; 0 while it has no place in a cluster, or is not connected. */
   incarnationOf(peer: NodeId): number {
     return this.#greetings.get(peer)?.incarnation ?? 0;

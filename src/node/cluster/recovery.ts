@@ -15,12 +15,18 @@
  * - The choice is the same whoever makes it: without a leader no log grows.
  */
 import { MinikeyError } from "../../core/errors.js";
-import { groupOf, keyspaceOf, META_GROUP, type NodeId, partitionId } from "../../core/ids.js";
+import { groupOf, keyspaceOf, META_GROUP, type NodeId, partitionId, partitionOf } from "../../core/ids.js";
 import { shorten } from "../../core/text.js";
 import type { Clock } from "../../ports/clock.js";
 import type { RecoveryControl, RecoveryPlan } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
-import { type ClusterMap, type Keyspace, memberReplica } from "./cluster-map.js";
+import {
+  type ClusterMap,
+  type Keyspace,
+  type Member,
+  memberReplica,
+  partitionReplica,
+} from "./cluster-map.js";
 import {
   hasLostMajority,
   lossOf,
@@ -31,13 +37,16 @@ import {
   withoutLost,
 } from "./lost-majority.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { memberNamed } from "./members.js";
+import { isRemoved, memberNamed } from "./members.js";
+import { holdersIn } from "./moved-partitions.js";
+import type { PeerRegistry } from "./peer-registry.js";
 import { RecoveryOrders, type RecoveryOrdersParts } from "./recovery-orders.js";
 import { type Comeback, type LogsByNode, RecoveryPeers, type RecoveryPeersParts } from "./recovery-peers.js";
 
 export interface RecoveryParts extends RecoveryOrdersParts, Omit<RecoveryPeersParts, "orders"> {
   readonly clock: Clock;
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
+  readonly peers: Pick<PeerRegistry, "own">;
 }
 
 /** Whoever is there has been heard by then. */
@@ -73,17 +82,23 @@ export class Recovery implements RecoveryControl {
     if (clock.monotonicMs() - this.#startedMs < HEARD_AFTER_MS) {
       throw new MinikeyError("CONFLICT", "this node has just been started: ask again in a few seconds");
     }
-    const lost = map.members.map(({ id }) => id).filter((id) => !this.orders.isThere(id));
-    if (lost.length === 0) throw nothingLost(map);
+    const newer = this.#parts.peers.own.find(
+      (id) => memberNamed(map, id) === undefined && !isRemoved(map, id),
+    );
+    if (newer !== undefined) throw hasNewerMap(newer);
+    const unheard = map.members.map(({ id }) => id).filter((id) => !this.orders.isThere(id));
+    const answering = await this.#peers.answering(map, unheard);
+    const behind = await this.#behindOf(map, answering);
+    const lost = unheard.filter((id) => !behind.includes(id));
+    if (lost.length === 0) throw (await this.#stoppedByEmptyDisks(map)) ?? nothingLost(map);
     const without = new Set(lost);
     const mapLogs = await this.#peers.logs(map, without, keyspaceOf(META_GROUP));
-    const answering = await this.#peers.answering(map, lost);
     const back = answering.find((id) => this.orders.isGivenUp(id));
     if (back !== undefined)
       throw hasComeBack(back, votesOnMap(map, back, mapLogs) ? [...mapLogs.keys()] : []);
     requireSilent(lost, mapLogs);
-    if (answering.length > 0)
-      throw notLost(answering[0], "it answers, though the other nodes do not hear it");
+    const there = answering.find((id) => lost.includes(id));
+    if (there !== undefined) throw notLost(there, "it answers, though the other nodes do not hear it");
     requireNewestMap(map, mapLogs);
     const isMapLost = comebackOfMap(map, without, mapLogs) !== undefined;
     const keyspaces: RecoveryPlan["keyspaces"][number][] = [];
@@ -100,6 +115,33 @@ export class Recovery implements RecoveryControl {
       );
     }
     return { lost, survivors: [...mapLogs.keys()], isMapLost, keyspaces };
+  }
+
+  /** Those that are not heard as they were away when this node joined: they do not know of it, and are left all the same. */
+  async #behindOf(map: ClusterMap, answering: readonly NodeId[]): Promise<NodeId[]> {
+    const asked = new Set(answering.filter((id) => !this.orders.isGivenUp(id)));
+    const others = new Set(map.members.map(({ id }) => id).filter((id) => !asked.has(id)));
+    const answers = await this.#peers.logs(map, others, keyspaceOf(META_GROUP));
+    return [...answers].filter(([, { epoch }]) => epoch < map.epoch).map(([id]) => id);
+  }
+
+  /** All members are there, but some with empty disks, and partitions have no majority without what was on these. */
+  async #stoppedByEmptyDisks(map: ClusterMap): Promise<MinikeyError | undefined> {
+    if (map.recovering !== undefined || map.members.every(({ incarnation }) => incarnation === 1))
+      return undefined;
+    const emptied = new Set<NodeId>();
+    for (const keyspace of map.keyspaces.filter(({ consistency }) => consistency === "strong")) {
+      const logs = allLogs(await this.#peers.logs(map, new Set(), keyspace.id));
+      for (const { newest } of comebacksIn(map, keyspace, logs).comebacks) {
+        for (const id of emptiedIn(map, keyspace, newest)) emptied.add(id);
+      }
+    }
+    if (emptied.size === 0) return undefined;
+    const names = [...emptied].join(", ");
+    return refusal(
+      `partitions have no majority without the data that ${names} had before: stop ${names}, and ask again in a few ` +
+        "seconds; a node that was given up can join with an empty directory",
+    );
   }
 
   async recover(ids: readonly NodeId[]): Promise<void> {
@@ -237,6 +279,15 @@ function comebacksIn(
   return { comebacks, isWhole };
 }
 
+/** The holders of a partition whose earlier disks its newest replica still counts on; all of them when nothing is left. */
+function emptiedIn(map: ClusterMap, keyspace: Keyspace, { group, members }: ReplicaLog): NodeId[] {
+  const partition = partitionOf(group);
+  const holders = holdersIn(keyspace, partition);
+  const isEmptied = (member: Member) =>
+    member.incarnation > 1 && !members.voters.includes(partitionReplica(member, keyspace, partition));
+  return map.members.filter((member) => holders.includes(member.id) && isEmptied(member)).map(({ id }) => id);
+}
+
 const notLost = (id: NodeId, why: string): MinikeyError =>
   new MinikeyError("CONFLICT", `${id} is not lost: ${why}`);
 
@@ -273,9 +324,12 @@ function requireSilent(lost: readonly NodeId[], logs: LogsByNode): void {
 /** Members that this node has yet to hear of would not be asked. */
 function requireNewestMap({ epoch }: ClusterMap, logs: LogsByNode): void {
   for (const [node, answer] of logs) {
-    if (answer.epoch > epoch) throw refusal(`${node} has a newer cluster map than this node: ask it instead`);
+    if (answer.epoch > epoch) throw hasNewerMap(node);
   }
 }
+
+const hasNewerMap = (node: NodeId): MinikeyError =>
+  refusal(`${node} has a newer cluster map than this node: ask it instead`);
 
 function requireSame(ids: readonly NodeId[], lost: readonly NodeId[], map: ClusterMap): void {
   const stranger = ids.find((id) => memberNamed(map, id) === undefined);

@@ -275,3 +275,52 @@ for (const [moment, hasCome] of [
     for (const key of keys) assert.equal(await ask(cluster, second, ["SET", key, "after"]), "OK");
   });
 }
+
+test("a node that has missed a join gives up nobody: the newcomer does, and all go on from what it has", async () => {
+  const cluster = await startedCluster({ nodes: 4, newcomers: 1, partitions: 4 });
+  const [behind, second, third, newcomer] = cluster.nodes;
+  const keys = keysApart(4, 4);
+  await changeMap(cluster, second);
+  await pass(cluster, 1_000);
+  cluster.crash(behind);
+  await pass(cluster, SILENT_MS);
+  cluster.startSoon(newcomer);
+  await pass(cluster, 15_000);
+  for (const key of keys) assert.equal(await ask(cluster, second, ["SET", key, "new"]), "OK");
+  await pass(cluster, 1_000);
+  const { partitions } = newcomer.node?.status() ?? assert.fail();
+  const held = keys.filter((key) =>
+    partitions[partitionOfKey(key, 4)].replicas.some(({ node }) => node === newcomer.id),
+  );
+  assert(held.length > 0);
+  for (const sim of [second, third]) cluster.crash(sim);
+  cluster.startSoon(behind);
+  await pass(cluster, 2 * SILENT_MS);
+
+  assert.match(
+    String(await recover(cluster, behind, [second, third])),
+    /n4 has a newer cluster map .*: ask it/,
+  );
+  assert.equal(await recover(cluster, newcomer, [second, third]), undefined);
+  await pass(cluster, 2_000);
+  for (const key of held) assert.equal(await ask(cluster, behind, ["GET", key]), "new");
+});
+
+test("one of two replicas is back with an empty disk: it is said what to do, and that loses nothing", async () => {
+  const cluster = await startedCluster({ nodes: 3, replicas: 2, partitions: 3 });
+  const [first, , emptied] = cluster.nodes;
+  const keys = keysApart(3, 3);
+  for (const key of keys) await ask(cluster, first, ["SET", key, "v"]);
+  cluster.crash(emptied);
+  cluster.wipe(emptied);
+  cluster.startSoon(emptied);
+  await pass(cluster, 2 * SILENT_MS);
+  assert.match(
+    String(await recover(cluster, first, [emptied])),
+    /data that n3 had before: stop n3, and ask again/,
+  );
+  cluster.crash(emptied);
+  await pass(cluster, SILENT_MS);
+  assert.equal(await recover(cluster, first, [emptied]), undefined);
+  for (const key of keys) assert.equal(await ask(cluster, first, ["GET", key]), "v");
+});
