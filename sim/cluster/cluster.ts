@@ -60,7 +60,7 @@ export interface SimClusterOptions {
   readonly weighing?: NodeOptions["weighing"];
   /** What each message takes longer between two nodes, at most; 0 when absent. */
   readonly distanceMs?: number;
-  /** Nothing or little unless given, so that snapshots are sent often. */
+  /** Unless given, mostly nothing or little, so that snapshots are sent often. */
   readonly logBytesKept?: number;
   /** Default: twice what asks for a checkpoint. */
   readonly unsavedBytesMax?: number;
@@ -101,7 +101,8 @@ export interface SimNode extends NodeDisk {
   isDamaged: boolean;
 }
 
-const LOG_BYTES_KEPT = 4 * 1024;
+/** By seed. With as much as a server keeps, newcomers read every earlier map. */
+const LOG_BYTES_KEPT = [0, 4_096, 0, 4_096, 0, 4_096, 0, 16 * 1024 * 1024];
 /** Never reached here. In lives of even seeds it is 0 instead: what is written waits for others, as on busy nodes. */
 const CALM_WRITES_MAX = 500;
 const UNSAVED_BYTES_MAX = 64 * 1024 * 1024;
@@ -409,7 +410,8 @@ export class SimCluster {
         replaceAfterMs: this.#options.replaceAfterMs,
         ...this.#options.silences,
         weighing: this.#options.weighing,
-        logBytesKept: this.#options.logBytesKept ?? (this.#options.seed % 2) * LOG_BYTES_KEPT,
+        logBytesKept:
+          this.#options.logBytesKept ?? LOG_BYTES_KEPT[this.#options.seed % LOG_BYTES_KEPT.length],
         unsavedBytesMax: this.#options.unsavedBytesMax ?? UNSAVED_BYTES_MAX,
         ...(this.eventual?.settings.hintsMax === undefined
           ? {}

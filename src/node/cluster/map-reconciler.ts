@@ -10,6 +10,7 @@ import {
   type GroupId,
   keyspaceOf,
   META_GROUP,
+  memberNumberOf,
   type NodeId,
   partitionOf,
   type ReplicaId,
@@ -246,9 +247,11 @@ export class MapReconciler {
     const { self, groups, requests, router, listener } = this.#options;
     const meta = groups.get(META_GROUP);
     const map = meta && readMap(meta.machine.view);
-    if (map === undefined || map.epoch <= this.#map.epoch) return;
+    if (meta === undefined || map === undefined || map.epoch <= this.#map.epoch) return;
+    // A newcomer reads earlier maps in the log, too: a member that was removed may have had its name.
+    if (map.members.some(({ id, number }) => id === self && number !== memberNumberOf(meta.replica))) return;
     if (this.#groupManager === undefined || this.#isStopped || this.#isReplaced(map)) return;
-    if (meta !== undefined && this.#map.epoch > 0 && hasNewKeyspace(map, this.#map)) {
+    if (this.#map.epoch > 0 && hasNewKeyspace(map, this.#map)) {
       // Without a majority, a node that has been started again would take its number for an unused one, and find it empty.
       meta.core.recordCommit();
       groups.wake(meta);

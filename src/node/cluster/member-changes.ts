@@ -90,7 +90,9 @@ export class MemberChanges {
       if (!isLost) await reconciler.editor.update(mark);
       await this.#untilTaken(async () => {
         if (!isLost && isMeant(reconciler.map) && this.#votes(id)) throw stillVotes(id);
-        await reconciler.editor.update((map) => (isMeant(map) ? withoutMember(map, id, rules) : map));
+        await reconciler.editor.update((map) =>
+          isMeant(map) ? withoutMember(map, id, { ...rules, isFinal: !isLost }) : map,
+        );
       });
     } catch (error) {
       if (isMarked) await this.#unmark(id, isMeant);

@@ -96,6 +96,8 @@ export interface RemovalRules {
    * is gone with its disk. Nobody while that is not known.
    */
   readonly votersOf: (keyspace: Keyspace, partition: number) => readonly (NodeId | undefined)[];
+  /** It is removed at once: where it is being filled, it may have got its vote since that was told. */
+  readonly isFinal?: boolean;
   /** Whether the node's replica of an eventual partition has its data. */
   readonly isFilled: (keyspace: Keyspace, partition: number, node: NodeId) => boolean;
 }
@@ -145,10 +147,12 @@ function canGoOn(
   keyspace: Keyspace,
   partition: number,
   id: NodeId,
-  { isActive, votersOf, isFilled }: RemovalRules,
+  { isActive, votersOf, isFilled, isFinal }: RemovalRules,
 ): boolean {
   const isLeft = (node: NodeId | undefined) => node !== undefined && node !== id && isActive(node);
   if (keyspace.consistency === "eventual") {
+    // Its keys are in the partitions that have taken over, which are asked about themselves.
+    if (keyspace.hidden === "replaced") return true;
     const left = countedIn(keyspace, partition).filter(isLeft);
     const hasData = (node: NodeId) => isFilled(keyspace, partition, node);
     // It may be the last one with a write that an emptied disk had, too: while it is there, that can be had of it.
@@ -157,7 +161,10 @@ function canGoOn(
   const voters = votersOf(keyspace, partition);
   // One that is leaving and votes no more is still needed to end the change by which it lost its vote.
   const isGoing = keyspace.moved?.[partition]?.leaving.includes(id) === true && !voters.includes(id);
-  return !isGoing && voters.filter(isLeft).length * 2 > voters.length;
+  const placed = keyspace.placement[partition];
+  const isComing = isFinal === true && placed.includes(id) && !voters.includes(id);
+  const possible = isComing ? [voters, [...voters, id], placed] : [voters];
+  return !isGoing && possible.every((some) => some.filter(isLeft).length * 2 > some.length);
 }
 
 /** Through the same steps as a move, so that a group's first voters stay known. */

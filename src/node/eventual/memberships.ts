@@ -5,6 +5,7 @@ import {
   incarnationOf,
   type KeyspaceId,
   keyspaceOf,
+  memberNumberOf,
   type NodeId,
   nodeId,
   partitionOf,
@@ -96,7 +97,9 @@ class MapIndex {
       if (member === undefined) continue;
       const current = incarnationOf(partitionReplica(member, keyspace, partition));
       const founder = keyspace.founders[node];
-      const first = founder === undefined ? 1 : incarnationOf(founder);
+      // A founder that was removed may have had the same name.
+      const first =
+        founder !== undefined && memberNumberOf(founder) === member.number ? incarnationOf(founder) : 1;
       add(member.number, first, left.includes(node) ? current + 1 : current);
     }
     if (moved === undefined) return retired;

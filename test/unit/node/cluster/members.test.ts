@@ -129,6 +129,16 @@ describe("a member leaves", () => {
     assert.equal(withoutMember(THREE, N1, forced).members.length, 2);
   });
 
+  it("when it is the last with an eventual keyspace that others have taken over from", () => {
+    const map = mapOf(3, 1);
+    const eventual = (hidden: { readonly hidden?: "replaced" }): ClusterMap => ({
+      ...map,
+      keyspaces: [{ ...map.keyspaces[0], consistency: "eventual", ...hidden }],
+    });
+    assert.throws(() => withoutMember(eventual({}), N3, without(N3)), /cannot go on without n3/);
+    assert.equal(withoutMember(eventual({ hidden: "replaced" }), N3, without(N3)).members.length, 2);
+  });
+
   it("when it is gone before it had the data, though half of the replicas go with it", () => {
     const two = mapOf(2, 2);
     assert.throws(() => withoutMember(two, N2, without(N2)), /cannot go on without n2/);

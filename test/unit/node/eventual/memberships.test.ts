@@ -58,3 +58,10 @@ test("when all replicas that counted are gone for good, those that were to be fi
   assert.equal(show(changed)["counted"], "4.1");
   assert.equal(membershipOf(changed, GROUP)?.counted[0], replicaOf(4, 1));
 });
+
+test("the lost disks of a member are retired, whichever disk a founder of its name had", () => {
+  const map = after(replacing(n3));
+  const [keyspace] = map.keyspaces;
+  const founders = { ...keyspace.founders, [n3]: replicaOf(9, 3) };
+  assert.equal(show({ ...map, keyspaces: [{ ...keyspace, founders }] })["retired"], "3.1");
+});

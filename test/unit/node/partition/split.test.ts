@@ -55,7 +55,7 @@ test("a write that one of two old partitions has forgotten is not carried out ag
   machine.restore(machine.capture());
   const once = (session: string, number: number) =>
     write("ONCE", session, `${number}`, "INCR", "n").replies[0];
-  assert.match(String(once("1000_old", 5)), /sessions opened up to second 1000 were forgotten/);
+  assert.match((once("1000_old", 5) as Error).message, /sessions opened up to second 1000 were forgotten/);
   assert.deepEqual([once("1000_old", 4), once("3000_new", 1), once("3000_new", 2)], [44, 11, 1]);
 });
 
