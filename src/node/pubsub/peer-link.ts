@@ -68,8 +68,8 @@ interface Telling {
 
 export class PeerLink {
   readonly node: NodeId;
-  /** Of what its clients listen to. With `some`, more is to come, and every message is sent there. */
-  told: "nothing" | "some" | "all" = "nothing";
+  /** Of what its clients listen to. Until then every message is sent there. */
+  hasToldAll = false;
   readonly #host: PeerLinkHost;
   /** By kind and name, in the order in which they are to be told. */
   #untold = new Map<string, Untold>();
@@ -193,7 +193,7 @@ export class PeerLink {
 
   /** The other tells its topics anew; that may come between the parts of a message. */
   beginAnew(): void {
-    this.told = "nothing";
+    this.hasToldAll = false;
     this.#takenBytes = 0;
   }
 
@@ -219,7 +219,9 @@ export class PeerLink {
   }
 
   #sendTopics(): boolean {
-    if (this.#telling === undefined && this.#untold.size > 0) this.#telling = this.#nextTelling();
+    // Also that nobody listens is told once.
+    const hasNews = this.#untold.size > 0 || this.#isAnew;
+    if (this.#telling === undefined && hasNews) this.#telling = this.#nextTelling();
     const telling = this.#telling;
     if (telling !== undefined && !telling.isSent) {
       telling.isSent = this.#host.transport.send(this.node, encodePubSubFrame(telling.frame));

@@ -88,7 +88,7 @@ export class PubSub implements PubSubControl {
     });
     let frame: Bytes | undefined;
     for (const link of this.#links.values()) {
-      if (link.told === "nothing" || (link.told === "all" && nodes?.has(link.node) !== true)) continue;
+      if (link.hasToldAll && nodes?.has(link.node) !== true) continue;
       frame ??= encodeMessage(message);
       if (!link.send(frame)) this.#onDropped(link);
     }
@@ -205,7 +205,7 @@ export class PubSub implements PubSubControl {
     for (const { kind, name, subscribers } of topics) {
       this.#table.setElsewhere(kind, name, link.node, subscribers);
     }
-    link.told = isAll ? "all" : "some";
+    link.hasToldAll = isAll;
     link.answerHeard(number);
   }
 

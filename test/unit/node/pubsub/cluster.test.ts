@@ -6,6 +6,25 @@ import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import type { Subscriber } from "../../../../src/node/protocol/pubsub-control.js";
 import { outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
+test("nothing is lost that a node publishes as soon as it is ready, before it has heard who listens", async () => {
+  const cluster = await startedCluster({ nodes: 5, partitions: 3 });
+  const [restarted, ...others] = cluster.nodes.toReversed();
+  let heard = 0;
+  const onMessage = () => (heard += 1) > 0;
+  for (const { node } of others) void node?.pubsub.subscribe("channel", ["c"], { onMessage });
+  await pass(cluster, 2_000);
+  cluster.crash(restarted);
+  await pass(cluster, 3_000);
+  cluster.startSoon(restarted);
+  await until(cluster, "it is ready", () => restarted.node?.status().ready === true);
+  const bytes = latin1ToBytes("m");
+  for (let i = 0; i < 100; i += 1) {
+    restarted.node?.pubsub.publish({ kind: "channel", channel: "c", bytes, start: 0, end: 1 });
+    await pass(cluster, 5);
+  }
+  assert.equal(heard, 100 * others.length);
+});
+
 test("a subscriber misses nothing but what is published while its node cannot be reached", async () => {
   const cluster = await startedCluster({ distanceMs: 5 });
   const [first, second, third] = cluster.nodes;
@@ -31,7 +50,12 @@ test("a subscriber misses nothing but what is published while its node cannot be
   await until(cluster, "the cut is noticed", () => publish(second, "lost") === 0);
   assert.equal(publish(third, "3"), 1);
   heal();
-  await until(cluster, "the nodes have met again", () => publish(second, "4") === 1);
+  await until(
+    cluster,
+    "the nodes have met again",
+    () => second.node?.pubsub.subscriberCount("channel", "c") === 1,
+  );
+  assert.equal(publish(second, "4"), 1);
   await until(cluster, "that is heard", () => heard.includes("4"));
   assert.deepEqual(heard.toSorted(), ["1", "2", "3", "4"]);
 

@@ -173,9 +173,12 @@ test("once a subscription is confirmed, nothing published on another node is mis
 test("without subscribers nothing is sent, and with some only to their nodes", async () => {
   const peers = new Peers();
   const [first, second] = peers.nodes;
+  // They tell each other that nobody listens.
+  await peers.pass(1_000);
+  const atFirst = peers.frames;
   for (let i = 0; i < 100; i += 1) publish(first, "news", "1");
   await peers.pass(1_000);
-  assert.equal(peers.frames, 0);
+  assert.equal(peers.frames, atFirst);
   await listen(peers, second, "channel", "news");
   const before = peers.frames;
   for (let i = 0; i < 100; i += 1) publish(first, "news", "1");
