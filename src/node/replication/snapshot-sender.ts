@@ -24,6 +24,8 @@ import type { SnapshotGroup } from "./snapshot-group.js";
 
 /** One chunk is under way at a time: large, so that in a hurry a busy event loop's turns do not set the pace. */
 const CHUNK_BYTES = 1024 * 1024;
+/** Then a member's snapshot is let go of: while one is held, the engine uses no room again, of any group. */
+const UNHEARD_MS = 10_000;
 /** The log kept for a member may double with each snapshot that was outrun, so often. */
 const DOUBLINGS_MAX = 2;
 /** For how many times as long as a chunk takes a snapshot rests that is in no hurry; less after each that was outrun. */
@@ -42,6 +44,8 @@ interface Transfer {
   /** When the chunk sent last left. */
   sentMs: number | undefined;
   readonly gentle: GentleChunks;
+  /** When its member was last known to be there. */
+  heardMs: number;
 }
 
 export class SnapshotSender {
@@ -115,8 +119,11 @@ export class SnapshotSender {
   sweep(): void {
     if (this.#transfers.size === 0 && this.#sent.size === 0) return;
     const { progress } = this.#group.core.status();
-    for (const to of [...this.#transfers.keys()]) {
-      const isWaiting = progress.some((member) => member.id === to && member.state === "snapshot");
+    const nowMs = this.#group.monotonicMs();
+    for (const [to, transfer] of [...this.#transfers]) {
+      const member = progress.find(({ id }) => id === to);
+      if (member?.recentlyActive === true) transfer.heardMs = nowMs;
+      const isWaiting = member?.state === "snapshot" && nowMs - transfer.heardMs < UNHEARD_MS;
       if (!isWaiting && !this.#busy.has(to)) this.#drop(to);
     }
     for (const to of [...this.#sent.keys()]) {
@@ -197,6 +204,7 @@ export class SnapshotSender {
       offsetBytes: 0,
       done: false,
       sentMs: undefined,
+      heardMs: this.#group.monotonicMs(),
       gentle: new GentleChunks(),
     };
     this.#transfers.set(to, transfer);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { SimCluster, type SimNode } from "../../../../sim/cluster/cluster.js";
+import { SimStore } from "../../../../sim/disk/durable.js";
 import { ask, pass, until } from "../scenario.js";
 
 /** What happened, as the nodes log it. */
@@ -106,4 +107,32 @@ test("a snapshot that writes outrun by more than memory may hold is given up, an
   stop();
   await until(cluster, "it has caught up", isCaughtUp, 300_000);
   assert.equal(linesWith(lines, "installed a snapshot").length, 1);
+});
+
+test("the snapshot for a node that has died meanwhile is let go of, though nothing is written", async (t) => {
+  const { cluster } = await started(1);
+  const [first, second, third] = cluster.nodes;
+  await fill(cluster, first);
+  await pass(cluster, 5_000);
+  let held = 0;
+  const take = Reflect.get(SimStore.prototype, "snapshot");
+  t.mock.method(SimStore.prototype, "snapshot", async function (this: SimStore) {
+    const snapshot = await take.call(this);
+    held += 1;
+    return { ...snapshot, release: () => (held -= 1) };
+  });
+  cluster.crash(third);
+  cluster.wipe(third);
+  for (const near of [first, second]) cluster.world.network.setDistance(third.id, near.id, 50);
+  cluster.startSoon(third);
+  await until(cluster, "a snapshot is under way", () => held > 0);
+  await pass(cluster, 150);
+  cluster.crash(third);
+  await pass(cluster, 3_000);
+  assert.equal(held, 1);
+  await pass(cluster, 12_000);
+  assert.equal(held, 0);
+  for (const near of [first, second]) cluster.world.network.setDistance(third.id, near.id, 1);
+  cluster.startSoon(third);
+  await until(cluster, "it gets another", () => cluster.isReady);
 });
