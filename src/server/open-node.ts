@@ -297,6 +297,8 @@ async function openStorage(
 ): Promise<Storage> {
   const opened: { close(): Promise<void> }[] = [];
   try {
+    // First: it removes unfinished files, whose room the log may need.
+    const memoryEngine = await openMemoryEngine({ disk, directory: MEMORY_DIRECTORY, clock, logger });
     const { log, report } = await openLog(disk, LOG_DIRECTORY, {
       random,
       clock,
@@ -309,7 +311,6 @@ async function openStorage(
     const path = join(dataDir, DISK_DIRECTORY);
     const diskEngine = await openLmdbEngine({ path, clock, logger, exitGate, onFailure });
     opened.push(diskEngine);
-    const memoryEngine = await openMemoryEngine({ disk, directory: MEMORY_DIRECTORY, clock, logger });
     measures.watch(log, [diskEngine, memoryEngine]);
     return { log, report, diskEngine, memoryEngine };
   } catch (error) {

@@ -56,7 +56,8 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
   ) {
     this.#host = host;
     this.group = group;
-    this.restored = restored;
+    // 0.1.0 could save a group that was just being opened: it has no state.
+    this.restored = restored?.index === 0 && restored.state.length === 0 ? undefined : restored;
     this.#durable = restored;
     this.tables = tables;
   }
@@ -155,6 +156,8 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
 
   /** Whether a checkpoint of `applied` adds nothing to what is on disk, but for writes to tables. */
   isDurable(applied: AppliedState): boolean {
+    // It is being opened, and nobody says yet what its state is.
+    if (applied === NOTHING_APPLIED) return true;
     return this.#durable?.index === applied.index && this.#durable.term === applied.term;
   }
 }

@@ -242,6 +242,23 @@ function rangesContract(open: OpenEngine): void {
 }
 
 function checkpointsContract(open: OpenEngine): void {
+  it("saves nothing of a new group before it is said what its state is", async (t) => {
+    const { engine } = await openFor(t, open);
+    await engine.openGroup(GROUP);
+    await engine.checkpoint();
+    assert.deepEqual(await engine.listGroups(), []);
+  });
+
+  it("takes a group that 0.1.0 has saved at such a moment for a new one", async (t) => {
+    const { engine, close, directory } = await openFor(t, open);
+    const store = await engine.openGroup(GROUP);
+    store.onCheckpoint(() => ({ ...appliedState(0), state: allocBytes(0) }));
+    await engine.checkpoint();
+    await close();
+    const again = await openFor(t, open, directory);
+    assert.equal((await again.engine.openGroup(GROUP)).restored, undefined);
+  });
+
   it("brings back, after a restart, exactly what the last checkpoint found", async (t) => {
     const { engine, close, directory } = await openFor(t, open);
     const index = { value: 41 };

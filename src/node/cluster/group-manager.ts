@@ -63,8 +63,8 @@ export interface GroupManagerOptions {
   readonly raft: Omit<RaftOptions, "id">;
   readonly diskEngine: StorageEngine;
   readonly memoryEngine: StorageEngine;
-  /** What the log held at start, by group. */
-  readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
+  /** What the log held at start, by group. The manager takes it over, and lets go of the entries. */
+  readonly recovered: Map<GroupId, RecoveredGroup>;
   readonly lookup: OpcodeLookup;
   readonly clock: Clock;
   readonly onReplica?: (replica: GroupReplica) => void;
@@ -94,7 +94,7 @@ export class GroupManager {
     this.#options = options;
     this.#groups = groups;
     this.#eventual = eventual;
-    this.#recovered = new Map(options.recovered);
+    this.#recovered = options.recovered;
   }
 
   /** `founders`: the voters that the metadata group starts with. */
@@ -193,6 +193,13 @@ export class GroupManager {
     });
   }
 
+  /** A group is opened once: its entries, which may be many, are its own from then on. */
+  #takeRecovered(id: GroupId): RecoveredGroup | undefined {
+    const recovered = this.#recovered.get(id);
+    if (recovered !== undefined) this.#recovered.set(id, { ...recovered, entries: [] });
+    return recovered;
+  }
+
   async #openPartition(wanted: Wanted, valueBytesMax: number): Promise<void> {
     const { group, replica, keyspace, partition } = wanted;
     const founders = firstNodesOf(keyspace, partition).map((node) => keyspace.founders[node]);
@@ -212,7 +219,7 @@ export class GroupManager {
       isFounder: before === undefined && founders.includes(replica),
       isHeir: wanted.isHeir,
       store,
-      recovered: this.#recovered.get(group),
+      recovered: this.#takeRecovered(group),
       valueBytesMax,
     });
   }
@@ -229,7 +236,7 @@ export class GroupManager {
     const store = await engine.openGroup(id);
     // A replica that came later (or again) starts as nobody, and is told who it is.
     const founding = founders.includes(self) ? { ...NOBODY, voters: [...founders] } : NOBODY;
-    const restored = restore(store, this.#recovered.get(id), founding);
+    const restored = restore(store, this.#takeRecovered(id), founding);
     const { configuration } = restored.snapshot;
     const machine = new PartitionMachine(store, configuration, valueBytesMax, lookup, sources);
     const core = new Raft({ ...raft, id: self }, restored);

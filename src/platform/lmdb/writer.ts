@@ -159,6 +159,8 @@ export class Writer {
 
   #onReply(reply: WriterReply): void {
     this.#hasAnswered = true;
+    // Jobs that were under way at a failure have been failed with it.
+    if (this.#failure !== undefined) return;
     if (reply.error !== undefined) {
       this.#fail(reply.error);
       return;

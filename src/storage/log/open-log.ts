@@ -34,6 +34,11 @@ export async function openLog(
     const scan = await scanLog(readers, replay);
     const groups = await loadGroups(scan, ledger);
     await proveDurable(scan);
+    // An open file keeps its room, which a full disk needs for the next one.
+    for (const reader of scan.unused) {
+      readers.splice(readers.indexOf(reader), 1);
+      await reader.file.close();
+    }
     await removeUnused(disk, directory, scan);
     const log = await SegmentedLog.start({
       disk,

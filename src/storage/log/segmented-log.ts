@@ -173,7 +173,8 @@ export class SegmentedLog implements WriteAheadLog {
   }
 
   dropGroup(group: GroupId, onDurable: () => void): void {
-    if (this.#failure !== undefined) return;
+    // Whoever is still deleting when the node stops goes on after its next start.
+    if (this.#failure !== undefined || this.#closing) return;
     this.#ledger.drop(group);
     this.#filling.unit.addDropped(group);
     this.#filling.callbacks.push(onDurable);

@@ -26,7 +26,7 @@ export interface RecoveredGroup {
 }
 
 export interface RecoveryReport {
-  readonly groups: ReadonlyMap<GroupId, RecoveredGroup>;
+  readonly groups: Map<GroupId, RecoveredGroup>;
   /** Where a torn tail was cut off, for the log of the node; undefined when there was none. */
   readonly tornTail:
     | { readonly file: string; readonly offsetBytes: number; readonly lostBytes: number }

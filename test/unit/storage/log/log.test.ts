@@ -271,6 +271,17 @@ describe("the log's segments", () => {
     assert.deepEqual([...report.groups.keys()], [groupId(1)]);
   });
 
+  it("are not written to by whoever still drops groups when the log is closed", async () => {
+    const failures: unknown[] = [];
+    const { log } = await open(undefined, { onFailure: (error) => failures.push(error) });
+    await write(log, 1, [entry(1, 1, "x")]);
+    await log.close();
+    log.dropGroup(groupId(1), () => assert.fail("it is not on disk"));
+    log.flush();
+    await turn();
+    assert.deepEqual(failures, []);
+  });
+
   it("are made ahead of need, and no append waits for that", async () => {
     let release: () => void = () => undefined;
     const held = new Promise<void>((resolve) => {
