@@ -147,8 +147,11 @@ export class Restore {
     const { changeMap, map } = this.#host;
     await this.#sendAll(true);
     await this.#drain();
+    const names = this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? "");
+    await this.#requireEmpty(names);
     for (const filled of this.#filled) await this.#raiseVersionsOfReplaced(filled);
-    await this.#requireEmpty(this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? ""));
+    // What was written before that has a lower version.
+    await this.#requireEmpty(names);
     await changeMap((now) => withRestored(this.#requireKept(now), this.id));
     this.#isOver = true;
     this.#onOver();

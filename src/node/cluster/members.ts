@@ -96,7 +96,7 @@ export interface RemovalRules {
    * is gone with its disk. Nobody while that is not known.
    */
   readonly votersOf: (keyspace: Keyspace, partition: number) => readonly (NodeId | undefined)[];
-  /** It is removed at once: where it is being filled, it may have got its vote since that was told. */
+  /** The removal itself, not a look ahead: where the node is being filled, it may have got a vote that is not told yet. */
   readonly isFinal?: boolean;
   /** Whether the node's replica of an eventual partition has its data. */
   readonly isFilled: (keyspace: Keyspace, partition: number, node: NodeId) => boolean;
@@ -163,6 +163,7 @@ function canGoOn(
   const isGoing = keyspace.moved?.[partition]?.leaving.includes(id) === true && !voters.includes(id);
   const placed = keyspace.placement[partition];
   const isComing = isFinal === true && placed.includes(id) && !voters.includes(id);
+  // As told; with its vote added; and with the whole move done.
   const possible = isComing ? [voters, [...voters, id], placed] : [voters];
   return !isGoing && possible.every((some) => some.filter(isLeft).length * 2 > some.length);
 }

@@ -57,7 +57,7 @@ export class PeerRegistry {
     return greeting?.stage === "formed" && greeting.clusterId === this.#options.identity().clusterId;
   }
 
-  /** All that are connected, and say that they are members. */
+  /** All that have greeted as members. One that this node does not dial may be gone since. */
   get own(): NodeId[] {
     return [...this.#greetings.keys()].filter((peer) => this.isOwn(peer));
   }

@@ -1,6 +1,6 @@
 /** Asks the members of the cluster, this node included, what a recovery (recovery.ts) has to know of them, and tells them what to do. */
 import { MinikeyError } from "../../core/errors.js";
-import type { NodeId } from "../../core/ids.js";
+import { keyspaceOf, META_GROUP, type NodeId } from "../../core/ids.js";
 import type { Transport } from "../../ports/transport.js";
 import type { ClusterMap } from "./cluster-map.js";
 import type { Identity } from "./identity.js";
@@ -58,6 +58,12 @@ export class RecoveryPeers {
     return new Map(answers);
   }
 
+  /** Of the cluster map that a node at that address has, which this node's may not know; 0 when it does not answer. */
+  async epochOf(node: NodeId, address: string): Promise<number> {
+    const answer = await this.#askAt(address, node, { ask: "logs", keyspace: keyspaceOf(META_GROUP) });
+    return answer.answer === "logs" ? answer.epoch : 0;
+  }
+
   /** Those of `nodes` that run with their data, whoever hears them. */
   async answering(map: ClusterMap, nodes: readonly NodeId[]): Promise<readonly NodeId[]> {
     const { transport, identity } = this.#parts;
@@ -107,10 +113,13 @@ export class RecoveryPeers {
   }
 
   async #ask(map: ClusterMap, node: NodeId, asked: Asked): Promise<RecoveryAnswer> {
+    return await this.#askAt(memberNamed(map, node)?.peerAddress ?? "", node, asked);
+  }
+
+  async #askAt(address: string, node: NodeId, asked: Asked): Promise<RecoveryAnswer> {
     const { self, transport, identity, orders } = this.#parts;
     const question: RecoveryQuestion = { ...asked, clusterId: identity().clusterId };
     if (node === self) return await orders.answer(question);
-    const address = memberNamed(map, node)?.peerAddress ?? "";
     let reason = "it is not known where it is";
     for (const answer of address === "" ? [] : await transport.ask(address, JSON.stringify(question))) {
       if (!answer.isReached) reason = answer.problem;

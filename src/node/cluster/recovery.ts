@@ -37,7 +37,7 @@ import {
   withoutLost,
 } from "./lost-majority.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { isRemoved, memberNamed } from "./members.js";
+import { memberNamed } from "./members.js";
 import { holdersIn } from "./moved-partitions.js";
 import type { PeerRegistry } from "./peer-registry.js";
 import { RecoveryOrders, type RecoveryOrdersParts } from "./recovery-orders.js";
@@ -46,7 +46,7 @@ import { type Comeback, type LogsByNode, RecoveryPeers, type RecoveryPeersParts 
 export interface RecoveryParts extends RecoveryOrdersParts, Omit<RecoveryPeersParts, "orders"> {
   readonly clock: Clock;
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
-  readonly peers: Pick<PeerRegistry, "own">;
+  readonly peers: Pick<PeerRegistry, "own" | "addressOf">;
 }
 
 /** Whoever is there has been heard by then. */
@@ -82,10 +82,7 @@ export class Recovery implements RecoveryControl {
     if (clock.monotonicMs() - this.#startedMs < HEARD_AFTER_MS) {
       throw new MinikeyError("CONFLICT", "this node has just been started: ask again in a few seconds");
     }
-    const newer = this.#parts.peers.own.find(
-      (id) => memberNamed(map, id) === undefined && !isRemoved(map, id),
-    );
-    if (newer !== undefined) throw hasNewerMap(newer);
+    await this.#requireNoNewcomer(map);
     const unheard = map.members.map(({ id }) => id).filter((id) => !this.orders.isThere(id));
     const answering = await this.#peers.answering(map, unheard);
     const behind = await this.#behindOf(map, answering);
@@ -117,7 +114,15 @@ export class Recovery implements RecoveryControl {
     return { lost, survivors: [...mapLogs.keys()], isMapLost, keyspaces };
   }
 
-  /** Those that are not heard as they were away when this node joined: they do not know of it, and are left all the same. */
+  /** One that joined while this node was away would not be asked, though it may have the newest data. */
+  async #requireNoNewcomer(map: ClusterMap): Promise<void> {
+    const { peers } = this.#parts;
+    for (const id of peers.own.filter((peer) => memberNamed(map, peer) === undefined)) {
+      if ((await this.#peers.epochOf(id, peers.addressOf(id))) > map.epoch) throw hasNewerMap(id);
+    }
+  }
+
+  /** Those of `answering` with an earlier map: it may not have this node, which they then do not speak to. They are left. */
   async #behindOf(map: ClusterMap, answering: readonly NodeId[]): Promise<NodeId[]> {
     const asked = new Set(answering.filter((id) => !this.orders.isGivenUp(id)));
     const others = new Set(map.members.map(({ id }) => id).filter((id) => !asked.has(id)));
@@ -279,7 +284,7 @@ function comebacksIn(
   return { comebacks, isWhole };
 }
 
-/** The holders of a partition whose earlier disks its newest replica still counts on; all of them when nothing is left. */
+/** The holders of a partition that have come back with another disk, which has no vote in it. */
 function emptiedIn(map: ClusterMap, keyspace: Keyspace, { group, members }: ReplicaLog): NodeId[] {
   const partition = partitionOf(group);
   const holders = holdersIn(keyspace, partition);

@@ -134,8 +134,8 @@ export class ReplicaCopy {
   }
 
   /**
-   * Copies the next records; those that have changed when all were copied once, or when they are too many. Resolves once they are on this disk; with false when it is too
-   * far behind to take them all now.
+   * Copies the next records; those that have changed when all were copied once, or when they are too many. Resolves once they
+   * are on this disk; with false when it is too far behind to take them all now.
    */
   async step(): Promise<boolean> {
     if (this.#isClosed) return false;

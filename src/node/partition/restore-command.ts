@@ -1,7 +1,8 @@
 /**
  * `RESTORE.PUT revision records`: keys out of a backup, for a partition that nobody uses yet (cluster/restore-map.ts), with
  * the versions that they had. `revision`: later than all versions that the keyspace has ever given, so that none is given
- * twice; without records it goes to the empty partitions that are replaced, too. Harmless when it comes twice. Never in a log while a node of the cluster does not know it (`LogVersions`).
+ * twice; without records it goes to the empty partitions that are replaced, too. Harmless when it comes twice. Never in a log
+ * while a node of the cluster does not know it (`LogVersions`).
  *
  * The parts of a large collection must come in their order: one that comes early is ignored (backup/restore.ts).
  */

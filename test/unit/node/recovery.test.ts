@@ -324,3 +324,20 @@ test("one of two replicas is back with an empty disk: it is said what to do, and
   assert.equal(await recover(cluster, first, [emptied]), undefined);
   for (const key of keys) assert.equal(await ask(cluster, first, ["GET", key]), "v");
 });
+
+test("a newcomer that has greeted a node that missed its join, and is lost too, is not waited for", async () => {
+  const cluster = await startedCluster({ nodes: 4, newcomers: 1, partitions: 1 });
+  const [behind, second, third, newcomer] = cluster.nodes;
+  await changeMap(cluster, second);
+  await pass(cluster, 1_000);
+  cluster.crash(behind);
+  await pass(cluster, SILENT_MS);
+  cluster.startSoon(newcomer);
+  await pass(cluster, SILENT_MS);
+  for (const sim of [second, third]) cluster.crash(sim);
+  cluster.startSoon(behind);
+  await pass(cluster, SILENT_MS);
+  cluster.crash(newcomer);
+  await pass(cluster, SILENT_MS);
+  assert.equal(await recover(cluster, behind, [second, third]), undefined);
+});
