@@ -11,6 +11,7 @@ import type { GroupSnapshot, GroupStore, StorageEngine } from "../../src/ports/s
 import { appliedState, contentOf, storedValue, TABLE_NAMES, valueText } from "../support/engine-model.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { storageEngineModelContract } from "./storage-engine-model.js";
+import { newGroupsContract } from "./storage-engine-new-groups.js";
 import { diskRoomContract } from "./storage-engine-room.js";
 
 export type OpenEngine = (directory: string) => Promise<StorageEngine>;
@@ -61,6 +62,7 @@ export function storageEngineContract(name: string, open: OpenEngine): void {
   describe(`storage engine ${name}: snapshots`, () => snapshotsContract(open));
   describe(`storage engine ${name}: installation`, () => installationContract(open));
   describe(`storage engine ${name}: groups`, () => groupsContract(open));
+  describe(`storage engine ${name}: new groups`, () => newGroupsContract(open));
   describe(`storage engine ${name}: room on disk`, () => diskRoomContract(open));
   describe(`storage engine ${name}: any sequence of calls`, () => storageEngineModelContract(open));
 }
@@ -242,23 +244,6 @@ function rangesContract(open: OpenEngine): void {
 }
 
 function checkpointsContract(open: OpenEngine): void {
-  it("saves nothing of a new group before it is said what its state is", async (t) => {
-    const { engine } = await openFor(t, open);
-    await engine.openGroup(GROUP);
-    await engine.checkpoint();
-    assert.deepEqual(await engine.listGroups(), []);
-  });
-
-  it("takes a group that 0.1.0 has saved at such a moment for a new one", async (t) => {
-    const { engine, close, directory } = await openFor(t, open);
-    const store = await engine.openGroup(GROUP);
-    store.onCheckpoint(() => ({ ...appliedState(0), state: allocBytes(0) }));
-    await engine.checkpoint();
-    await close();
-    const again = await openFor(t, open, directory);
-    assert.equal((await again.engine.openGroup(GROUP)).restored, undefined);
-  });
-
   it("brings back, after a restart, exactly what the last checkpoint found", async (t) => {
     const { engine, close, directory } = await openFor(t, open);
     const index = { value: 41 };

@@ -11,8 +11,11 @@ test("nothing is lost that a node publishes as soon as it is ready, before it ha
   const [restarted, ...others] = cluster.nodes.toReversed();
   let heard = 0;
   const onMessage = () => (heard += 1) > 0;
-  for (const { node } of others) void node?.pubsub.subscribe("channel", ["c"], { onMessage });
+  const subscribed = others.map(
+    async ({ node }) => await node?.pubsub.subscribe("channel", ["c"], { onMessage }),
+  );
   await pass(cluster, 2_000);
+  await Promise.all(subscribed);
   cluster.crash(restarted);
   await pass(cluster, 3_000);
   cluster.startSoon(restarted);
