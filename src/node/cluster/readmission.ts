@@ -49,6 +49,8 @@ export class Readmission {
     }
     const known = this.#reconciler.map.members.find((member) => member.id === from);
     if (known === undefined) {
+      // Left without an answer, it asks whether it was removed (rebuild.ts); a refusal would have it wait for good.
+      if (rebuild === true) return;
       this.#note(from, {
         kind: "rejoin-refused",
         disk,

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { lockedKeys, openTransactions } from "../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
-import { ask, keysApart, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 /** Sends all at once; the answers come in the order of the commands. */
 async function sendTogether(
@@ -92,8 +92,14 @@ test("of two reads of one connection, each of one key or of several, the later s
 
 test("a read of several partitions does not make what is sent after it wait for what was sent before", async () => {
   const cluster = await startedCluster({ replicas: 3, partitions: 3 });
-  const [sim] = cluster.nodes;
-  const [a, b, c] = keysApart(3, 3);
+  const [sim, far, near] = cluster.nodes;
+  // Until each leads one.
+  await pass(cluster, 10_000);
+  const leaderOf = (key: string) => sim.node?.status().partitions[partitionOfKey(key, 3)].leader;
+  const [a, b, c] = [far, near, sim].map(
+    ({ id }) => keysApart(3, 3).find((key) => leaderOf(key) === id) ?? assert.fail(id),
+  );
+  for (const { id } of [sim, near]) cluster.world.network.setDistance(far.id, id, 20);
   const context = newContext();
   const answered: string[] = [];
   const send = (...words: string[]) =>
