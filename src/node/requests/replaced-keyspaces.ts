@@ -74,6 +74,7 @@ export class ReplacedKeyspaces {
       clock,
       handover: requests.handover,
       groups,
+      isPart: (command) => this.#placeOf(command, keyspace) === undefined,
       isAlone: (command) => this.#isAlone(command, keyspace),
       goOn: (command, onAnswered) => this.#goOn(command, keyspace, onAnswered),
       onOpen: () => {

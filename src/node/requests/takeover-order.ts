@@ -5,6 +5,7 @@
  */
 import type { GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import type { RequestContext } from "../protocol/database.js";
 import type { Handover } from "./handover.js";
 import type { MovedCommand } from "./moved-commands.js";
 
@@ -13,6 +14,8 @@ export interface TakeoverOrderParts {
   readonly handover: Pick<Handover, "hasLeft" | "takeRest" | "end">;
   /** The old partitions of which something was asked. */
   readonly groups: readonly GroupId[];
+  /** Whether it is a part of a command, which is cut up anew. */
+  isPart(command: MovedCommand): boolean;
   /** Whether the command now concerns several partitions, and so has no place among others. */
   isAlone(command: MovedCommand): boolean;
   /** Has the new partitions carry it out. */
@@ -58,8 +61,26 @@ export class TakeoverOrder {
       clock.after(LOOK_AGAIN_MS, () => this.look());
       return;
     }
-    this.#moved = handover.takeRest(groups);
+    this.#moved = this.#writesLast(handover.takeRest(groups));
     this.#goOn();
+  }
+
+  /**
+   * A write that has become a transaction waits for this node's earlier ones, and nothing starts beside it: their parts
+   * must not be behind it. With the parts go the reads that follow no write of their connection, as these may be older.
+   */
+  #writesLast(moved: readonly MovedCommand[]): readonly MovedCommand[] {
+    const first: MovedCommand[] = [];
+    const last: MovedCommand[] = [];
+    const writing = new Set<RequestContext>();
+    for (const command of moved) {
+      const { context, level } = command;
+      const isWrite = level !== undefined && !this.#parts.isPart(command);
+      if (isWrite && context !== undefined) writing.add(context);
+      const isLast = isWrite || (context !== undefined && writing.has(context));
+      (isLast ? last : first).push(command);
+    }
+    return [...first, ...last];
   }
 
   /** The node stops: whatever waits here starts, before that is refused. */
