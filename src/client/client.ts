@@ -304,6 +304,9 @@ export class Client {
     if (/^(?:multi|watch)$/i.test(String(args[0]))) {
       throw new MinikeyError("UNSUPPORTED", "MULTI and WATCH are not supported here: use a Redis client");
     }
+    if (/^client$/i.test(String(args[0])) && /^reply$/i.test(String(args[1]))) {
+      throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
+    }
     return requestOf(this.#channel, args, {
       readLevel: options.readConsistency,
       writeLevel: options.writeConsistency,

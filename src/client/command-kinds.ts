@@ -13,12 +13,17 @@ const CHANGING_LOCALS: ReadonlySet<string> = new Set(["KEYSPACE", "NODE", "PUBLI
 export function kindOf(args: readonly Argument[]): CommandKind {
   const spec = COMMANDS.byName(String(args[0]));
   if (spec === undefined) return "write";
-  if (spec.access === "read") return "read";
+  if (spec.access === "read" || (spec.name === "KEYSPACE" && /^list$/i.test(String(args[1])))) return "read";
   if (spec.access === "none") {
     return CHANGING_LOCALS.has(spec.name) || spec.flags.includes("write") ? "write" : "read";
   }
   // A caller's own ONCE carries a number already.
   return hasOneKey(spec, args.length) && spec.name !== "ONCE" ? "write-once" : "write";
+}
+
+/** The keyspace that a `SELECT` asks for; undefined for any other command. */
+export function selectedBy(args: readonly Argument[]): string | undefined {
+  return args.length === 2 && /^select$/i.test(String(args[0])) ? String(args[1]) : undefined;
 }
 
 /** Whether the command, with this many arguments (its name included), names exactly one key, as its first argument. */

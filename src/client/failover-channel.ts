@@ -7,16 +7,18 @@
  * deadline, and nothing is answered twice.
  *
  * A node that owes answers and sends nothing for `stallMs` counts as lost: a stopped process keeps its
- * sockets open.
+ * sockets open. One that reaches no majority is left, too: it may be the one that is cut off.
  */
+import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import { backoffMs } from "./backoff.js";
+import { selectedBy } from "./command-kinds.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
-import { Outgoing } from "./outgoing.js";
+import { Outgoing, withOwnBytes } from "./outgoing.js";
 import { Queue } from "./queue.js";
 import { Sessions } from "./session.js";
 import {
@@ -63,7 +65,13 @@ export class FailoverChannel implements Channel {
   readonly #readyWaiters: { resolve: () => void; reject: (error: MinikeyError) => void }[] = [];
   readonly #closeWaiters: (() => void)[] = [];
   readonly #listening: Listening;
+  /** What the current connection's node has refused as it is not ready, in its order: the next one is asked. */
+  readonly #refused: Outgoing[] = [];
   #connection: NodeConnection | undefined;
+  /** What the next connection selects. */
+  #keyspace: FailoverOptions["keyspace"];
+  /** A majority may be missing everywhere: no node is left for that before this time. */
+  #staysUntilMs = Number.NEGATIVE_INFINITY;
   /** Of the next connection. */
   #firstInFlightMax = IN_FLIGHT_MAX;
   /** The current connection takes nothing new; it is left when its last answer is in. */
@@ -88,6 +96,7 @@ export class FailoverChannel implements Channel {
     this.#addresses = addresses;
     this.#options = options;
     this.#world = world;
+    this.#keyspace = options.keyspace;
     this.#sessions = new Sessions(world);
     this.#listening = new Listening((request) => this.submit(request), world.clock);
   }
@@ -115,7 +124,7 @@ export class FailoverChannel implements Channel {
       this.#cancelSweep = clock.every(SWEEP_EVERY_MS, () => this.#sweep());
     }
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs;
-    this.#queue.push(new Outgoing(request, clock.monotonicMs() + timeoutMs, this.#onAnswered));
+    this.#queue.push(new Outgoing(withOwnBytes(request), clock.monotonicMs() + timeoutMs, this.#onAnswered));
     this.#scheduleFlush();
   }
 
@@ -169,6 +178,7 @@ export class FailoverChannel implements Channel {
     this.#cancelSweep?.();
     this.#cancelSweep = undefined;
     this.#queue.takeAll();
+    this.#refused.length = 0;
     this.#finishCloseIfIdle();
   }
 
@@ -225,9 +235,9 @@ export class FailoverChannel implements Channel {
     }
     if (this.#connection !== undefined || this.#cancelBackoff !== undefined) return;
     const address = this.#addresses[this.#addressIndex];
-    const { username, password, keyspace, connectTimeoutMs } = this.#options;
+    const { username, password, connectTimeoutMs } = this.#options;
     const firstInFlightMax = this.#firstInFlightMax;
-    const setup = { username, password, keyspace, connectTimeoutMs, firstInFlightMax };
+    const setup = { username, password, keyspace: this.#keyspace, connectTimeoutMs, firstInFlightMax };
     const connection: NodeConnection = new NodeConnection(
       address,
       setup,
@@ -277,7 +287,7 @@ export class FailoverChannel implements Channel {
     if (unanswered.length > 0) {
       this.#firstInFlightMax = Math.max(1, Math.floor(unanswered.length / FEWER_AFTER_LOSS));
     }
-    const again: Outgoing[] = [];
+    const again = this.#refused.splice(0);
     for (const outgoing of unanswered) {
       outgoing.lastError = reason;
       outgoing.isUncertain ||= outgoing.wasSent;
@@ -339,20 +349,44 @@ export class FailoverChannel implements Channel {
   #onReply(outgoing: Outgoing, reply: WireReply): void {
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
       this.#failures = 0;
+      if (reply instanceof Status) this.#keepSelection(outgoing.request);
       outgoing.answer(reply);
     } else if (reply.code === "NOT_READY" || reply.code === "STOPPING") {
       outgoing.lastError = reply;
       // Refused before anything was done; a numbered write may have been sent before this attempt.
       if (outgoing.sequence === 0) outgoing.wasSent = false;
       this.#isRetiring = true;
-      this.#queue.prepend([outgoing]);
+      this.#refused.push(outgoing);
     } else if (reply.code === "SESSION_FORGOTTEN" && outgoing.sequence !== 0) {
       this.#onForgotten(outgoing, reply);
     } else {
+      if (reply.code === "NO_QUORUM") this.#onNoMajority();
+      if (reply.code === "KEYSPACE_NOT_FOUND") this.#onKeyspaceGone(outgoing.request);
       outgoing.isUncertain ||= reply.outcome === "unknown";
       if (outgoing.mayRetry && this.#isUnsettled(outgoing, reply)) this.#sendLater(outgoing, reply);
       else outgoing.answer(reply);
     }
+  }
+
+  /** A caller's own `SELECT` holds for later connections. The next one finds out what kind of keyspace that is. */
+  #keepSelection({ args }: WireRequest): void {
+    const selected = selectedBy(args);
+    if (selected === undefined || selected === String(this.#keyspace ?? 0)) return;
+    this.#keyspace = selected;
+    this.#isRetiring = true;
+  }
+
+  #onNoMajority(): void {
+    const nowMs = this.#world.clock.monotonicMs();
+    if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
+    this.#staysUntilMs = nowMs + this.#options.stallMs;
+    this.#isRetiring = true;
+  }
+
+  /** Another may get its name, which only a new connection looks up. `KEYSPACE` speaks of the one that it names. */
+  #onKeyspaceGone({ args }: WireRequest): void {
+    const isByName = !/^\d+$/.test(String(this.#keyspace ?? 0));
+    if (isByName && !/^keyspace$/i.test(String(args[0]))) this.#isRetiring = true;
   }
 
   /** Asking again may bring a better answer: what was refused now may have been carried out before. */
@@ -401,6 +435,7 @@ export class FailoverChannel implements Channel {
       if (!outgoing.isAnswered && outgoing.deadlineMs <= nowMs) this.#expire(outgoing);
     };
     this.#queue.forEach(onWaiting);
+    this.#refused.forEach(onWaiting);
     this.#connection?.forEachInFlight(onWaiting);
     const connection = this.#connection;
     if (connection?.isReady === true && connection.silentMs(nowMs) > this.#options.stallMs) {

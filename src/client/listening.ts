@@ -83,13 +83,12 @@ export class Listening {
     });
   }
 
-  async #subscribe(channel: string, topic: Topic, timeoutMs?: number): Promise<void> {
+  #subscribe(channel: string, topic: Topic, timeoutMs?: number): Promise<WireReply> {
     topic.isUnderWay = true;
-    try {
-      await this.#ask(["SUBSCRIBE", channel], timeoutMs);
-    } finally {
+    // Not after an `await`: the connection may end in the same turn.
+    return this.#ask(["SUBSCRIBE", channel], timeoutMs, () => {
       topic.isUnderWay = false;
-    }
+    });
   }
 
   #ping(): void {
@@ -97,9 +96,10 @@ export class Listening {
     this.#ask(["PING"], TIMEOUT_MS).catch(() => undefined);
   }
 
-  #ask(args: readonly Argument[], timeoutMs?: number): Promise<WireReply> {
+  #ask(args: readonly Argument[], timeoutMs?: number, onAnswered?: () => void): Promise<WireReply> {
     return new Promise((resolve, reject) => {
       const onReply = (reply: WireReply): void => {
+        onAnswered?.();
         if (reply instanceof MinikeyError) reject(reply);
         else resolve(reply);
       };

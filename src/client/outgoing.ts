@@ -62,6 +62,15 @@ export class Outgoing {
   }
 }
 
+/** It is written later, perhaps several times, and its caller may use its buffers again at once. */
+export function withOwnBytes(request: WireRequest): WireRequest {
+  if (request.args.every((argument) => typeof argument !== "object")) return request;
+  const args = request.args.map((argument) =>
+    typeof argument === "object" ? Buffer.from(argument) : argument,
+  );
+  return { ...request, args };
+}
+
 function withoutOutcome(error: MinikeyError): MinikeyError {
   return new MinikeyError(error.code, error.message, { outcome: "none", cause: error });
 }

@@ -43,6 +43,12 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     assert.equal(await client.type("none"), null);
   });
 
+  testIt("a buffer may be used again as soon as the call has returned", async (client) => {
+    const buffer = Buffer.alloc(1);
+    await Promise.all(["a", "b", "c"].map((letter) => client.put(buffer.fill(letter), buffer)));
+    assert.deepEqual(await client.command("MGET", "a", "b", "c"), ["a", "b", "c"]);
+  });
+
   testIt("bytes of another realm are bytes, as a key, a value and an argument", async (client) => {
     const bytes = runInNewContext("Uint8Array.of(107, 101, 121)") as Uint8Array;
     assert.ok(!(bytes instanceof Uint8Array));

@@ -1,5 +1,6 @@
 /** One client's way to the node in a thread. */
 import { MinikeyError } from "../../core/errors.js";
+import { selectedBy } from "../command-kinds.js";
 import {
   type Channel,
   clientClosed,
@@ -12,7 +13,7 @@ import type { Keyspace, SharedConnections } from "./shared-connections.js";
 
 export class SharedChannel implements Channel {
   readonly #connections: SharedConnections;
-  readonly #keyspace: Keyspace;
+  #keyspace: Keyspace;
   readonly #listening = new Set<StopListening>();
   #open = 0;
   #isClosed = false;
@@ -29,10 +30,15 @@ export class SharedChannel implements Channel {
       return;
     }
     this.#open += 1;
-    const connection = this.#connections.of(this.#keyspace);
+    // A `SELECT` must not change a connection that others use: this client goes over to that of the keyspace.
+    const before = this.#keyspace;
+    const keyspace = selectedBy(request.args) ?? before;
+    this.#keyspace = keyspace;
+    const connection = this.#connections.of(keyspace);
     const onReply = (reply: WireReply): void => {
-      if (reply instanceof MinikeyError && reply.code === "KEYSPACE_NOT_FOUND") {
-        this.#connections.retire(this.#keyspace, connection);
+      if (reply instanceof MinikeyError) {
+        if (reply.code === "KEYSPACE_NOT_FOUND") this.#connections.retire(keyspace, connection);
+        if (keyspace !== before && keyspace === this.#keyspace) this.#keyspace = before;
       }
       this.#open -= 1;
       request.onReply(reply);
@@ -45,6 +51,10 @@ export class SharedChannel implements Channel {
   async listen(channel: string, onMessage: OnMessage): Promise<StopListening> {
     if (this.#isClosed) throw clientClosed();
     const stop = await this.#connections.of(0).listen(channel, onMessage);
+    if (this.#isClosed) {
+      await stop();
+      throw clientClosed();
+    }
     this.#listening.add(stop);
     return async () => {
       this.#listening.delete(stop);

@@ -28,9 +28,10 @@ export class SharedConnections {
     return connection;
   }
 
-  /** Its keyspace is gone: another may get the name, which only a new connection finds. */
+  /** Its keyspace is gone: another may get the name, which only a new connection finds. The default one is never gone. */
   retire(keyspace: Keyspace, connection: FailoverChannel): void {
     const name = String(keyspace);
+    if (name === "0") return;
     if (this.#connections.get(name) === connection) this.#connections.delete(name);
     connection.close().catch((error: unknown) => {
       setImmediate(() => {

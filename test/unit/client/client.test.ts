@@ -44,7 +44,7 @@ for (const [name, options] of [
   });
 }
 
-test("a MULTI is refused by itself: other calls share its connection", async (t) => {
+test("MULTI and CLIENT REPLY are refused by the client: other calls share its connection", async (t) => {
   const server = await startMemoryServer();
   const client = connect(server.address);
   t.after(async () => {
@@ -52,6 +52,7 @@ test("a MULTI is refused by itself: other calls share its connection", async (t)
     await server.stop();
   });
   await assert.rejects(client.command("multi"), { code: "UNSUPPORTED" });
+  await assert.rejects(client.command("client", "reply", "skip"), { code: "UNSUPPORTED" });
   assert.equal(await client.put("k", "v"), true);
 });
 

@@ -7,6 +7,8 @@ test("reads may be sent again, writes of one key with a number, others never", (
   assert.equal(kindOf(["Set", "k", "v"]), "write-once");
   assert.equal(kindOf(["MSET", "a", "1", "b", "2"]), "write");
   assert.equal(kindOf(["FLUSHDB"]), "write");
+  assert.equal(kindOf(["KEYSPACE", "list"]), "read");
+  assert.equal(kindOf(["KEYSPACE", "DROP", "list"]), "write");
   assert.equal(kindOf(["FLUSHALL"]), "write");
   assert.equal(kindOf(["publish", "channel", "message"]), "write");
   assert.equal(kindOf(["RESTORE", "k", "0", "dump", "REPLACE"]), "write");

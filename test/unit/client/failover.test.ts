@@ -206,6 +206,31 @@ test("a node that is stopping or loading is left for another, and the write appl
   assert.deepEqual(third.received, ["SET k v"]);
 });
 
+test("writes that a node has refused go to the next one in their order", async () => {
+  const first = await startNode(() => "-LOADING the log is being read\r\n");
+  const second = await startNode(() => "+OK\r\n");
+  const client = open([first.address, second.address], { session: false });
+  await Promise.all(["1", "2", "3"].map((value) => client.put("k", value)));
+  assert.deepEqual(second.received, ["SET k 1", "SET k 2", "SET k 3"]);
+});
+
+test("a node that reaches no majority is left, but not each of them at every call", async () => {
+  const refuse = () => "-CLUSTERDOWN no majority\r\n";
+  const [cutOff, healthy] = [await startNode(refuse), await startNode(echoValue)];
+  const client = open([cutOff.address, healthy.address]);
+  await assert.rejects(getText(client, "k"), { code: "NO_QUORUM" });
+  assert.equal(await getText(client, "k"), "value of k");
+
+  const nodes = [await startNode(refuse), await startNode(refuse)];
+  const addresses = nodes.map(({ address }) => address);
+  const other = open(addresses, { stallMs: 60_000 });
+  for (let i = 0; i < 5; i += 1) await assert.rejects(getText(other, "k"), { code: "NO_QUORUM" });
+  assert.deepEqual(
+    nodes.map(({ connections }) => connections),
+    [1, 1],
+  );
+});
+
 test("a write refused by a loading node was certainly not applied", async () => {
   const node = await startNode((_, self) => {
     setImmediate(() => void self.stop());

@@ -46,3 +46,20 @@ test("a node that goes silent is left by those who only listen", async () => {
   await client.subscribe("a", () => undefined);
   await waitFor("another node is asked", () => server.database.pubsub.subscriberCount("channel", "a") === 1);
 });
+
+test("a channel that is confirmed as its connection ends is asked for again", async () => {
+  const confirmation = ">3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n";
+  // Both replies come at once.
+  const stopping = await ScriptedNode.start((command) =>
+    command.startsWith("SUBSCRIBE") ? `-STOPPING the node is stopping\r\n${confirmation}` : "",
+  );
+  const server = await startMemoryServer();
+  cleanups.push(
+    () => server.stop(),
+    () => stopping.stop(),
+  );
+  const client = connect([stopping.address, server.address]);
+  cleanups.push(() => client.close());
+  await Promise.all([client.get("k"), client.subscribe("a", () => undefined)]);
+  await waitFor("another node is asked", () => server.database.pubsub.subscriberCount("channel", "a") === 1);
+});

@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import type { EmbeddedNode, LogLine, StartNodeOptions } from "../../../src/client/index.js";
 import { makeSecret } from "../../../src/server/peer-security/cluster-secret.js";
 import { freePorts } from "../../../torture/machine/ports.js";
-import { MinikeyError, startNode } from "../../support/library.js";
+import { connect, MinikeyError, startNode } from "../../support/library.js";
 import { makeTempDir } from "../../support/temp-dir.js";
 
 /** Stopped before its directory is removed, unless the test has done so. */
@@ -101,6 +101,55 @@ test("a client of a keyspace that is dropped and made again finds the new one", 
     await sessions.put("k", value);
     await db.dropKeyspace("sessions");
     await assert.rejects(sessions.get("k"), { code: "KEYSPACE_NOT_FOUND" });
+  }
+});
+
+test("a keyspace that is missing ends nobody's subscriptions, and closing a client ends its own", async (t) => {
+  const { node } = await start(t, {});
+  const db = node.client();
+  await db.subscribe("news", () => undefined);
+  await assert.rejects(db.dropKeyspace("none"), { code: "KEYSPACE_NOT_FOUND" });
+  assert.equal(await db.publish("news", "1"), 1);
+
+  const other = node.client();
+  const refused = assert.rejects(other.subscribe("other", () => undefined));
+  await other.close();
+  await refused;
+  assert.equal(await db.publish("other", "1"), 0);
+});
+
+test("a SELECT holds for the client that has sent it, and for no other", async (t) => {
+  const { node } = await start(t, {});
+  const [selecting, other] = [node.client(), node.client()];
+  await other.createKeyspace("second", { number: 1, partitions: 1 });
+  await Promise.all([
+    selecting.command("SELECT", 1),
+    selecting.put("k", "second"),
+    other.put("k", "default"),
+  ]);
+  await assert.rejects(selecting.command("SELECT", 999));
+  assert.deepEqual([await selecting.get("k"), await other.get("k")], ["second", "default"]);
+});
+
+test("a client over a socket keeps its keyspace: one that it has selected, and one that is made again", async (t) => {
+  const [respPort] = await freePorts(1);
+  const { node, dataDir } = await start(t, { respPort });
+  const selecting = connect(`127.0.0.1:${respPort}`);
+  const byName = selecting.keyspace("second");
+  try {
+    await selecting.createKeyspace("second", { number: 1, partitions: 1 });
+    await byName.put("k", "old");
+    await selecting.dropKeyspace("second");
+    await selecting.createKeyspace("second", { number: 2, partitions: 1 });
+    await assert.rejects(byName.get("k"), { code: "KEYSPACE_NOT_FOUND" });
+    await byName.put("k", "new");
+
+    await selecting.command("SELECT", 2);
+    await node.stop();
+    const again = await startNode({ dataDir, respPort });
+    assert.equal(await selecting.get("k").finally(() => again.stop()), "new");
+  } finally {
+    await Promise.all([selecting.close(), byName.close()]);
   }
 });
 
