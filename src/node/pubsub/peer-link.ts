@@ -70,6 +70,8 @@ export class PeerLink {
   readonly node: NodeId;
   /** Of what its clients listen to. Until then every message is sent there. */
   hasToldAll = false;
+  /** The number of what it has told last of them. It tells that again until it is answered. */
+  lastTold: number | undefined;
   readonly #host: PeerLinkHost;
   /** By kind and name, in the order in which they are to be told. */
   #untold = new Map<string, Untold>();

@@ -198,10 +198,11 @@ export class PubSub implements PubSubControl {
   }
 
   #onTopics(link: PeerLink, { number, isAnew, isAll, topics }: TopicsFrame): void {
-    if (isAnew) {
+    if (isAnew && number !== link.lastTold) {
       this.#table.forget(link.node);
       link.beginAnew();
     }
+    link.lastTold = number;
     for (const { kind, name, subscribers } of topics) {
       this.#table.setElsewhere(kind, name, link.node, subscribers);
     }

@@ -266,6 +266,26 @@ test("a node that did not listen yet is told again", async () => {
   assert.deepEqual(listener.got, ["c: heard"]);
 });
 
+test("messages go on flowing after first topics were told several times among them", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  const listener = await listen(peers, second, "channel", "c");
+  const publishSome = () => Array.from({ length: 200 }, () => publish(first, "c", "x".repeat(1_000)));
+  peers.setDown(first.id, true);
+  peers.setDown(first.id, false);
+  for (let i = 0; i < 4; i += 1) {
+    publishSome();
+    peers.report();
+    peers.report();
+  }
+  for (let i = 0; i < 6; i += 1) {
+    await peers.pass(10);
+    publishSome();
+  }
+  await peers.pass(10);
+  assert.equal(listener.got.length, 2_000);
+});
+
 test("many topics are told in several frames, and until all are known everything is sent", async () => {
   const peers = new Peers(2);
   const [first, second] = peers.nodes;
