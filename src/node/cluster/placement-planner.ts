@@ -46,10 +46,10 @@ export function planMoves(map: ClusterMap, view: PlannerView, places = new Place
   const traffic = new Traffic(map, view);
   let next = map;
   for (const wanted of changes) {
-    const change = withStandIns(map, wanted, view);
-    const { keyspace, partition, nodes } = change;
-    if (!isDue(map, change, view) || !traffic.admit(change)) continue;
-    next = withPlacement(next, keyspace.id, partition, nodes);
+    const choices = [withStandIns(map, wanted, view), ...calledOff(map, wanted, view)];
+    const change = choices.find((choice) => isDue(map, choice, view));
+    if (change === undefined || !traffic.admit(change)) continue;
+    next = withPlacement(next, change.keyspace.id, change.partition, change.nodes);
   }
   return next;
 }
@@ -133,6 +133,16 @@ function withStandIns(map: ClusterMap, change: Change, view: PlannerView): Chang
     .slice(0, full.length);
   const others = [...chosen, ...standIns.map(({ id }) => id)];
   return others.length > there.length ? { keyspace, partition, nodes: others } : change;
+}
+
+/** A move to a node that is down and is to be removed: the partition stays where it is, until it can go elsewhere. */
+function calledOff(map: ClusterMap, { keyspace, partition }: Change, view: PlannerView): Change[] {
+  const coming = view.comingTo(groupOf(keyspace.id, partitionId(partition))) ?? [];
+  const isLost = (node: NodeId) => memberNamed(map, node)?.isDraining === true && !view.isActive(node);
+  if (keyspace.consistency !== "strong" || !coming.some(isLost)) return [];
+  const holders = [...keyspace.placement[partition], ...(keyspace.moved?.[partition]?.leaving ?? [])];
+  const nodes = holders.filter((node) => !coming.includes(node));
+  return nodes.length === 0 ? [] : [{ keyspace, partition, nodes }];
 }
 
 function isDue(map: ClusterMap, { keyspace, partition, nodes }: Change, view: PlannerView): boolean {

@@ -60,3 +60,26 @@ test("a newcomer that is removed by force as it gets its first vote takes no par
   await pass(cluster, 3_000);
   for (const key of keys) assert.equal(await ask(cluster, first, ["GET", key]), "v");
 });
+
+test("two newcomers that have died before they had a vote can be removed, whichever first", async () => {
+  const cluster = await startedCluster({
+    nodes: 5,
+    newcomers: 2,
+    replicas: 2,
+    partitions: 6,
+    replaceAfterMs: 600_000,
+  });
+  const [first] = cluster.nodes;
+  const newcomers = cluster.nodes.slice(3);
+  for (const sim of newcomers) cluster.startSoon(sim);
+  const replicas = () => first.node?.status().partitions.flatMap((partition) => partition.replicas) ?? [];
+  await until(cluster, "both learn", () =>
+    newcomers.every(({ id }) => replicas().some(({ node, role }) => node === id && role === "learner")),
+  );
+  for (const sim of newcomers) cluster.crash(sim);
+  await pass(cluster, 7_000);
+  for (const { id } of newcomers) {
+    assert.equal(await outcomeOf(cluster, "it is removed", first.node?.members.remove(id, true)), undefined);
+  }
+  assert.equal(await ask(cluster, first, ["DEL", ...keysApart(6, 6)]), 0);
+});
