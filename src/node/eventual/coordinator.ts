@@ -36,6 +36,7 @@ import type { PlacedCommand } from "../requests/placed-command.js";
 import { LocalRead, ReadTurn } from "../requests/read-turn.js";
 import { runFanOut } from "./fan-out-runner.js";
 import { ForwardedCommand } from "./forwarded.js";
+import { ForwardedWrites } from "./forwarded-writes.js";
 import { encodeRun, readKind, readRun } from "./frames.js";
 import { KeysView } from "./key-views.js";
 import { LevelRead, type LevelReading, type Records, RepairCounts } from "./level-read.js";
@@ -62,6 +63,7 @@ export class EventualCoordinator {
   readonly #requests: PeerRequests;
   readonly #retryQueue: RetryQueue;
   readonly #served: ServedRequests;
+  readonly #forwarded = new ForwardedWrites();
   readonly #once = new OnceMemory();
   readonly #windows = new ReadWindows();
   /** Commands not answered yet, those of other nodes included. */
@@ -99,6 +101,14 @@ export class EventualCoordinator {
     const { read, write } = levelsOf(route);
     if ((spec.access === "read" ? read : write) !== "one" || spec.opcode === ONCE.opcode) return false;
     return this.#host.replica(group)?.isComplete === true && !this.#retryQueue.isWaiting(group);
+  }
+
+  /** Whether writes are left that were passed on for a partition which has since been split, or got a replica here. */
+  hasWritesLeft(): boolean {
+    const host = this.#host;
+    return this.#forwarded.hasSome(
+      (group) => host.successorsOf(group).length > 0 || host.replica(group)?.isComplete === true,
+    );
   }
 
   /** Carries out a command that is not refused. */
@@ -291,7 +301,8 @@ export class EventualCoordinator {
       return;
     }
     this.#open += 1;
-    const parts = { host: this.#host, requests: this.#requests, retryQueue: this.#retryQueue };
+    const [host, retryQueue] = [this.#host, this.#retryQueue];
+    const parts = { host, requests: this.#requests, retryQueue, writes: this.#forwarded };
     const deadlineMs = this.#deadlineMs();
     const onDone: Done = (reply) => {
       this.#open -= 1;
@@ -312,8 +323,8 @@ export class EventualCoordinator {
       runAnew: (run) => this.#runAnew(spec, readRun(readKind(run).reader).args, group, level, onDone),
     });
     // Writes in the order in which they came: some wait for a replica.
-    const isBehind = spec.access === "write" && this.#retryQueue.follow(group, () => command.ask());
-    if (!isBehind) command.ask();
+    const isBehind = spec.access === "write" && this.#retryQueue.follow(group, () => command.start());
+    if (!isBehind) command.start();
   }
 
   /** Others have taken over from the partition, which has not carried the command out. `args` stay as they are. */

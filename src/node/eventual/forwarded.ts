@@ -1,7 +1,7 @@
 /**
  * A command that another node's replica carries out, as there is none here that may. A read goes to the next replica,
  * too, when one does not answer soon, and the first answer counts: one that works on much is not given up for it. A
- * write goes to the next only when it has certainly not been taken.
+ * write goes to the next only when it has certainly not been taken, and in its turn (forwarded-writes.ts).
  */
 
 import type { ByteReader } from "../../codec/byte-reader.js";
@@ -14,6 +14,7 @@ import { type EventualLevel, tooFewAnswered, tooFewReachable, tooMuchToDo } from
 import { nodeStopping } from "../protocol/refusal.js";
 import type { Done } from "../requests/gather.js";
 
+import type { ForwardedWrite, ForwardedWrites } from "./forwarded-writes.js";
 import { BUSY, DONE, MOVED, numberRun, RAN, readOutcome } from "./frames.js";
 import type { EventualHost } from "./parts.js";
 import type { Asker, PeerRequests, Unanswered } from "./peer-requests.js";
@@ -26,6 +27,7 @@ export interface ForwardingParts {
   readonly host: EventualHost;
   readonly requests: PeerRequests;
   readonly retryQueue: RetryQueue;
+  readonly writes: ForwardedWrites;
 }
 
 export interface Forwarding {
@@ -42,7 +44,7 @@ export interface Forwarding {
   readonly runAnew: (run: Bytes) => void;
 }
 
-export class ForwardedCommand implements Asker {
+export class ForwardedCommand implements Asker, ForwardedWrite {
   readonly #parts: ForwardingParts;
   readonly #command: Forwarding;
   readonly #tried = new Set<NodeId>();
@@ -52,6 +54,8 @@ export class ForwardedCommand implements Asker {
   #isBusy = false;
   /** One has the partition no more, as a map says that this node does not follow yet. */
   #isBehind = false;
+  /** A write that is under way among others. */
+  #hasCompany = false;
   #isDone = false;
 
   constructor(parts: ForwardingParts, command: Forwarding) {
@@ -59,29 +63,61 @@ export class ForwardedCommand implements Asker {
     this.#command = command;
   }
 
+  start(): void {
+    const { group, isWrite } = this.#command;
+    if (isWrite) this.#parts.writes.add(group, this);
+    else this.#ask();
+  }
+
+  sendTo(node: NodeId): boolean {
+    const { host } = this.#parts;
+    const { group } = this.#command;
+    const isHolder = host.holdersOf(group).includes(node) && host.transport.isUp(node);
+    this.#hasCompany = isHolder && this.#isInTime && this.#otherMeans() === undefined && this.#askOne(node);
+    return this.#hasCompany;
+  }
+
+  seek(): void {
+    const { group, level } = this.#command;
+    if (this.#isInTime || this.#otherMeans() !== undefined) this.#ask();
+    else this.#giveUp(tooFewAnswered(level, this.#parts.host.holdersOf(group).length, 0));
+  }
+
+  get #isInTime(): boolean {
+    return this.#parts.host.clock.monotonicMs() < this.#command.deadlineMs;
+  }
+
+  /** What carries it out when no other node is to be asked. */
+  #otherMeans(): ((run: Bytes) => void) | undefined {
+    const { host } = this.#parts;
+    const { group, runHere, runAnew } = this.#command;
+    if (host.successorsOf(group).length > 0) return runAnew;
+    return host.replica(group)?.isComplete === true ? runHere : undefined;
+  }
+
   /** Asks the next replica that can be reached; when there is none, waits for one if that may help. */
-  ask(): void {
-    const { host, retryQueue } = this.#parts;
-    const { group, level, deadlineMs, run, runHere, runAnew } = this.#command;
-    if (host.successorsOf(group).length > 0) {
+  #ask(): void {
+    const { host, retryQueue, writes } = this.#parts;
+    const { group, level, deadlineMs, run } = this.#command;
+    const otherMeans = this.#otherMeans();
+    if (otherMeans !== undefined) {
       this.#isDone = true;
-      runAnew(run);
+      otherMeans(run);
+      writes.onEnd(group, this);
       return;
     }
     const replica = host.replica(group);
-    if (replica?.isComplete === true) {
-      this.#isDone = true;
-      runHere(run);
-      return;
-    }
     // Nobody else has all of it yet. The pause is short; where it is not, others are asked after all.
-    if (replica?.isPaused === true && retryQueue.waitForRoom(group, deadlineMs, () => this.ask())) return;
+    if (replica?.isPaused === true && retryQueue.waitForRoom(group, deadlineMs, () => this.#ask())) return;
     const holders = host.holdersOf(group);
+    // A read finds there what was written last through this node.
+    const taker = writes.takerOf(group);
+    if (taker !== undefined && holders.includes(taker) && this.#mayAsk(taker) && this.#askOne(taker)) return;
     for (const node of holders) if (this.#mayAsk(node) && this.#askOne(node)) return;
     // Each is asked once, however long it takes: it may have sent a long answer.
     if (this.#open > 0) return;
     this.#tried.clear();
-    const retry = () => this.ask();
+    const retry = () => this.#ask();
     const isWaiting =
       this.#isBusy || this.#isBehind
         ? retryQueue.waitForRoom(group, deadlineMs, retry)
@@ -111,23 +147,31 @@ export class ForwardedCommand implements Asker {
     return isAsked;
   }
 
-  onAnswer(_from: NodeId, reader: ByteReader): void {
+  onAnswer(from: NodeId, reader: ByteReader): void {
     const outcome = readOutcome(reader);
     const reply = outcome === DONE ? decodeReplyFrom(reader) : undefined;
     reader.expectEnd();
     this.#open -= 1;
     if (this.#isDone) return;
+    const { writes } = this.#parts;
+    const { group, isWrite } = this.#command;
     if (reply !== undefined && !isElsewhere(reply)) {
+      if (isWrite && !this.#hasCompany) writes.onFound(group, from);
       this.#finish(reply);
       return;
     }
     if (outcome === BUSY) this.#isBusy = true;
     if (outcome === MOVED) this.#isBehind = true;
-    this.ask();
+    if (this.#hasCompany) {
+      this.#hasCompany = false;
+      writes.onRefused(group);
+    } else {
+      this.#ask();
+    }
   }
 
   onSlow(): void {
-    if (!this.#isDone && !this.#command.isWrite) this.ask();
+    if (!this.#isDone && !this.#command.isWrite) this.#ask();
   }
 
   onUnanswered(from: NodeId, why: Unanswered): void {
@@ -142,7 +186,7 @@ export class ForwardedCommand implements Asker {
     } else if (why === "late") {
       this.#giveUp(tooFewAnswered(level, this.#parts.host.holdersOf(group).length, 0));
     } else {
-      this.ask();
+      this.#ask();
     }
   }
 
@@ -153,6 +197,7 @@ export class ForwardedCommand implements Asker {
   #finish(reply: Reply): void {
     this.#isDone = true;
     this.#command.done(reply);
+    this.#parts.writes.onEnd(this.#command.group, this);
   }
 }
 

@@ -140,6 +140,10 @@ export class ContextOrder {
     return this.#writes > 0;
   }
 
+  get hasWideWrites(): boolean {
+    return this.#wideWrites > 0;
+  }
+
   /** Whether commands wait for their turn. */
   get hasWaiting(): boolean {
     return this.#head < this.#waiting.length;

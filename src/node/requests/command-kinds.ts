@@ -10,6 +10,8 @@ export interface CommandKindsParts {
   readonly eventual: {
     /** Whether the command needs not wait for others of its context on the same partition, nor they for it. */
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
+    /** Whether writes are left that were passed on by a way which new ones do not take. */
+    hasWritesLeft(): boolean;
   };
 }
 
@@ -23,6 +25,7 @@ export class CommandKinds {
   /** `partition`: that of all its keys, −1 when there are several or none. */
   kindOf(spec: CommandSpec, partition: number, route: Route, order: ContextOrder): CommandKind {
     if (spec.isStaged) return "script";
+    if (route.eventual !== undefined && this.#mayOvertake(order)) return "alone";
     const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
     if (spec.routing === "transaction" && partition === -1 && route.eventual === undefined)
       return "slots-write";
@@ -39,6 +42,11 @@ export class CommandKinds {
     const isElsewhere =
       kind === "read" && !this.#parts.requests.readsHere(groupIn(route.keyspace, partition));
     return isElsewhere ? "slots-read" : kind;
+  }
+
+  /** Writes of the context may be among those that are left, and nothing waits for them so far. */
+  #mayOvertake(order: ContextOrder): boolean {
+    return order.hasWideWrites && !order.hasWaiting && this.#parts.eventual.hasWritesLeft();
   }
 
   /** Whether the command has its place among those of its context, in each of its partitions, without waiting for them. */

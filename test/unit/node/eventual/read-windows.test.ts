@@ -16,7 +16,7 @@ async function underWayOf(t: TestContext, gets: number, value: string): Promise<
   const outsider = cluster.nodes.find(({ id }) => id !== holder) ?? assert.fail();
   await pass(cluster, 1_000);
   assert.equal(await ask(cluster, outsider, ["SET", "k", value], { keyspace }), "OK");
-  const asked = t.mock.method(ForwardedCommand.prototype, "ask").mock;
+  const asked = t.mock.method(ForwardedCommand.prototype, "start").mock;
   const context = newContext({ keyspace });
   const underWay: number[] = [];
   for (let i = 0; i < gets; i += 1) {

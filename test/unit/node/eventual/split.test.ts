@@ -1,10 +1,11 @@
 /** An eventual keyspace that gets more partitions while it is used. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import type { KeyspaceId } from "../../../../src/core/ids.js";
 import { isPublic } from "../../../../src/node/cluster/split-map.js";
-import { ask, outcomeOf, until } from "../scenario.js";
+import { ask, outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
 const LEVELS = ["one", "quorum", "all"] as const;
@@ -101,4 +102,36 @@ test("an eventual split is called off at any moment, and the next one ends", asy
   await split(cluster, first, 6);
   await until(cluster, "it is over", () => isSplit(cluster, 6) && cluster.isReady);
   assert.equal(((await ask(cluster, first, ["KEYS", "*"], { keyspace })) as unknown[]).length, 100);
+});
+
+test("writes that nodes without a replica pass on keep their order through a split", async () => {
+  const { cluster, keyspace } = await eventualCluster(1);
+  const [first] = cluster.nodes;
+  for (const a of cluster.nodes) {
+    for (const b of cluster.nodes) if (a.id < b.id) cluster.world.network.setDistance(a.id, b.id, 5);
+  }
+  const keys = Array.from({ length: 100 }, (_, i) => `k${i}`).filter((key) => partitionOfKey(key, 6) === 0);
+  const senders = cluster.nodes.map((sim, i) => ({
+    sim,
+    key: keys[i],
+    context: newContext({ keyspace }),
+    answers: [] as unknown[],
+  }));
+  await split(cluster, first, 6);
+  let sent = 0;
+  for (let left = 50; left > 0; left -= cluster.nodes.every((sim) => partitionsOn(sim) === 6) ? 1 : 0) {
+    const turn = sent;
+    for (const { sim, key, context, answers } of senders) {
+      cluster.submissions.submit(sim, ["INCR", key], context, (answer) => {
+        answers[turn] = answer;
+      });
+    }
+    sent += 1;
+    await pass(cluster, 1);
+  }
+  await until(cluster, "all is answered", () =>
+    senders.every(({ answers }) => answers.flat().length === sent),
+  );
+  const counts = Array.from({ length: sent }, (_, i) => i + 1);
+  for (const { answers } of senders) assert.deepEqual(answers, counts);
 });
