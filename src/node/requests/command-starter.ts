@@ -46,13 +46,18 @@ export class CommandStarter {
   }
 
   start(command: PlacedCommand): void {
-    const { spec, args, partition, kind, route, context, sink } = command;
+    const { kind, route } = command;
     if (route.eventual !== undefined) this.#parts.eventual.start(command);
     else if (kind === "slots-read" || kind === "query") this.#startSlotsRead(command, kind);
     else if (kind === "slots-write") this.#startSlotsWrite(command);
     else if (kind === "script") this.#startScript(command);
     else if (this.#takeovers.isUnderWay(route)) this.#startAfterTakeover(command);
-    else if (spec.routing === "query") this.#coordinator.query(spec, args, route, sink, context);
+    else this.#startPlain(command);
+  }
+
+  #startPlain(command: PlacedCommand): void {
+    const { spec, args, partition, kind, route, context, sink } = command;
+    if (spec.routing === "query") this.#coordinator.query(spec, args, route, sink, context);
     else if (partition === -1) this.#startWide(command);
     else if (spec.access === "write") {
       this.#requests.write(groupIn(route.keyspace, partition), spec.opcode, args, route.level, sink, context);
@@ -62,23 +67,26 @@ export class CommandStarter {
   }
 
   /** A command that was kept, by the map of now. */
-  startLater(command: PlacedCommand): void {
+  startLater(kept: PlacedCommand): void {
+    const command = this.#placeAnew(kept);
+    if (command === undefined) return;
+    if (command.kind !== kept.kind) command.context.order?.change(kept.kind, command.kind);
+    this.start(command);
+  }
+
+  /** Undefined when that has answered it. */
+  #placeAnew(command: PlacedCommand): PlacedCommand | undefined {
     const { spec, args, kind, route, context, sink } = command;
     const now = this.#parts.router.current(route);
-    if (now === route) {
-      this.start(command);
-      return;
-    }
+    if (now === route) return command;
     try {
       checkKeysInside(spec, args, now.partitionOf);
     } catch (error) {
       answer(sink, context, kind, asReply(error));
-      return;
+      return undefined;
     }
     const partition = partitionFor(spec, args, now);
-    const kindNow = this.#parts.kinds.kindNow(spec, partition, kind, now);
-    if (kindNow !== kind) context.order?.change(kind, kindNow);
-    this.start({ ...command, partition, kind: kindNow, route: now });
+    return { ...command, partition, kind: this.#parts.kinds.kindNow(spec, partition, kind, now), route: now };
   }
 
   /** A command that was kept, and counts as a script (script-company.ts). */
@@ -93,7 +101,10 @@ export class CommandStarter {
     context.order?.keep(keptBytes);
     this.#takeovers.whenOver(route, () => {
       context.order?.letGo(keptBytes);
-      this.startLater(kept);
+      const placed = this.#placeAnew(kept);
+      // After yet another split it may need others of its connection to wait, and these have begun.
+      if (placed?.kind === kept.kind) this.#startPlain(placed);
+      else if (placed !== undefined) answer(kept.sink, context, kept.kind, refusalError("unreachable"));
     });
   }
 

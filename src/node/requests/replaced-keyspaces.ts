@@ -7,10 +7,10 @@ import { COMMANDS } from "../../commands/table.js";
 import type { CommandSpec } from "../../commands/types.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
-import type { Keyspace } from "../cluster/cluster-map.js";
+import { type Keyspace, numberOf } from "../cluster/cluster-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
 import { answer } from "../protocol/pending.js";
-import { asReply } from "../protocol/refusal.js";
+import { asReply, refusalError } from "../protocol/refusal.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
 import type { Coordinator } from "./coordinator.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
@@ -26,7 +26,8 @@ export interface ReplacedKeyspacesParts {
 
 export class ReplacedKeyspaces {
   readonly #parts: ReplacedKeyspacesParts;
-  readonly #underWay = new Map<KeyspaceId, TakeoverOrder>();
+  /** By the keyspace's number, which stays. Of several the earliest opens last. */
+  readonly #underWay = new Map<number, readonly TakeoverOrder[]>();
   /** Keyspaces as of the last map. */
   #keyspaces: readonly Keyspace[] = [];
 
@@ -37,17 +38,17 @@ export class ReplacedKeyspaces {
   /** Commands that wait for one. */
   get pending(): number {
     let pending = 0;
-    for (const takeover of this.#underWay.values()) pending += takeover.pending;
+    for (const takeover of this.#all()) pending += takeover.pending;
     return pending;
   }
 
   isUnderWay({ keyspace }: Route): boolean {
-    return this.#underWay.has(keyspace.id);
+    return this.#underWay.size > 0 && this.#underWay.has(numberOf(keyspace));
   }
 
   /** Calls `start` once nothing that was sent before can be overtaken: at once, as a rule. */
   whenOver({ keyspace }: Route, start: () => void): void {
-    const takeover = this.#underWay.get(keyspace.id);
+    const takeover = this.#underWay.get(numberOf(keyspace))?.[0];
     if (takeover === undefined) start();
     else takeover.hold(start);
   }
@@ -62,7 +63,11 @@ export class ReplacedKeyspaces {
 
   /** The node stops, and its requests are closed next. */
   close(): void {
-    for (const takeover of [...this.#underWay.values()]) takeover.close();
+    for (const takeover of this.#all().reverse()) takeover.close();
+  }
+
+  #all(): TakeoverOrder[] {
+    return [...this.#underWay.values()].flat();
   }
 
   #begin(former: KeyspaceId): void {
@@ -70,19 +75,35 @@ export class ReplacedKeyspaces {
     const keyspace = router.publicKeyspace(former);
     const groups = requests.handover.begin(former);
     if (keyspace === undefined || groups.length === 0) return;
-    const takeover = new TakeoverOrder({
+    const number = numberOf(keyspace);
+    const takeover: TakeoverOrder = new TakeoverOrder({
       clock,
       handover: requests.handover,
       groups,
-      isPart: (command) => this.#placeOf(command, keyspace) === undefined,
+      timeoutMs: requests.requestTimeoutMs,
+      isWriteOrTransaction: (command) => this.#isWriteOrTransaction(command, keyspace),
       isAlone: (command) => this.#isAlone(command, keyspace),
       goOn: (command, onAnswered) => this.#goOn(command, keyspace, onAnswered),
-      onOpen: () => {
-        if (this.#underWay.get(keyspace.id) === takeover) this.#underWay.delete(keyspace.id);
-      },
+      refuse: (command) =>
+        answer(command.sink, command.context, kindOf(command), refusalError("unreachable")),
+      onOpen: () => this.#onOpen(number, takeover),
     });
-    this.#underWay.set(keyspace.id, takeover);
+    const earlier = this.#underWay.get(number) ?? [];
+    earlier.at(-1)?.waitFor(takeover);
+    this.#underWay.set(number, [...earlier, takeover]);
     takeover.look();
+  }
+
+  #onOpen(number: number, takeover: TakeoverOrder): void {
+    const others = this.#underWay.get(number)?.filter((each) => each !== takeover) ?? [];
+    if (others.length === 0) this.#underWay.delete(number);
+    else this.#underWay.set(number, others);
+  }
+
+  #isWriteOrTransaction(command: MovedCommand, keyspace: Keyspace): boolean {
+    const place = this.#placeOf(command, keyspace);
+    if (place === undefined) return false;
+    return command.level !== undefined || (place.partition === -1 && place.spec.routing === "transaction");
   }
 
   /** Whether a moved command has no place among others: it concerns several partitions, or is read on another node. */
@@ -92,7 +113,7 @@ export class ReplacedKeyspaces {
     const isRead = command.level === undefined && command.context !== undefined;
     return (
       place.partition === -1 ||
-      (isRead && !this.#parts.requests.readsHere(groupIn(keyspace, place.partition)))
+      (isRead && !this.#parts.requests.readsHere(groupIn(place.route.keyspace, place.partition)))
     );
   }
 
@@ -116,7 +137,7 @@ export class ReplacedKeyspaces {
   #goOn(command: MovedCommand, keyspace: Keyspace, onAnswered: () => void): void {
     const { coordinator, requests } = this.#parts;
     const { args, sink, context, level } = command;
-    const kind = level === undefined ? "read" : "write";
+    const kind = kindOf(command);
     const onReply = (reply: Reply) => {
       sink.onReply(reply);
       onAnswered();
@@ -142,3 +163,5 @@ export class ReplacedKeyspaces {
     else requests.write(group, spec.opcode, args, level, { onReply }, context);
   }
 }
+
+const kindOf = ({ level }: MovedCommand): "read" | "write" => (level === undefined ? "read" : "write");

@@ -285,6 +285,7 @@ export class Requests implements WriterHost, ReaderHost {
     const isMoving = this.#host.isReplaced(group) && !this.#isClosed;
     const kinds = isMoving ? [this.#ownWriters] : [this.#writers, this.#ownWriters, this.#readers];
     const open = kinds.map((kind) => kind.get(group));
+    const reader = isMoving ? undefined : this.#readers.get(group);
     // Commands that wait for those answered here start now: they must find nothing to wait in.
     for (const kind of kinds) kind.delete(group);
     if (!isMoving) {
@@ -292,6 +293,8 @@ export class Requests implements WriterHost, ReaderHost {
       this.#lost.forget(group);
     }
     for (const each of open) each?.close(this.#ownRefusalOf(group));
+    // Some may wait there for commands that have gone on in other partitions.
+    reader?.end();
   }
 
   // --- The turn ---

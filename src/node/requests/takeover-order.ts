@@ -14,12 +14,15 @@ export interface TakeoverOrderParts {
   readonly handover: Pick<Handover, "hasLeft" | "takeRest" | "end">;
   /** The old partitions of which something was asked. */
   readonly groups: readonly GroupId[];
-  /** Whether it is a part of a command, which is cut up anew. */
-  isPart(command: MovedCommand): boolean;
+  /** What has not gone on in this time is refused. */
+  readonly timeoutMs: number;
+  /** Whether it writes, or has become a transaction. Not so a part of a command, which is cut up anew. */
+  isWriteOrTransaction(command: MovedCommand): boolean;
   /** Whether the command now concerns several partitions, and so has no place among others. */
   isAlone(command: MovedCommand): boolean;
   /** Has the new partitions carry it out. */
   goOn(command: MovedCommand, onAnswered: () => void): void;
+  refuse(command: MovedCommand): void;
   /** New commands need not be held any more. */
   onOpen(): void;
 }
@@ -30,12 +33,15 @@ export class TakeoverOrder {
   readonly #parts: TakeoverOrderParts;
   #moved: readonly MovedCommand[] | undefined;
   #next = 0;
+  #deadlineMs = 0;
   /** Moved commands under way in the new partitions. */
   #open = 0;
   /** One of them has no place among others: nothing starts beside it. */
   #hasAlone = false;
   /** What came meanwhile. */
-  #held: (() => void)[] = [];
+  readonly #held: (() => void)[] = [];
+  /** For a later takeover. */
+  #isWaiting = false;
   #isGoingOn = false;
   #isOver = false;
 
@@ -53,31 +59,40 @@ export class TakeoverOrder {
     this.#held.push(start);
   }
 
+  /** The new partitions have been replaced in turn: what has gone on in them comes before the rest. */
+  waitFor(later: TakeoverOrder): void {
+    this.#isWaiting = true;
+    later.hold(() => {
+      this.#isWaiting = false;
+      this.#goOn();
+    });
+  }
+
   /** Begins, and looks again until all that was sent has come to its end. */
   look(): void {
     if (this.#isOver) return;
-    const { clock, handover, groups } = this.#parts;
+    const { clock, handover, groups, timeoutMs } = this.#parts;
     if (!handover.hasLeft(groups)) {
       clock.after(LOOK_AGAIN_MS, () => this.look());
       return;
     }
-    this.#moved = this.#writesLast(handover.takeRest(groups));
+    this.#moved = this.#partsFirst(handover.takeRest(groups));
+    this.#deadlineMs = clock.monotonicMs() + timeoutMs;
     this.#goOn();
   }
 
   /**
-   * A write that has become a transaction waits for this node's earlier ones, and nothing starts beside it: their parts
-   * must not be behind it. With the parts go the reads that follow no write of their connection, as these may be older.
+   * What has become a transaction waits for this node's earlier ones, and nothing starts beside it: their parts must not
+   * be behind it. With the parts go the reads that follow no write of their connection, as these may be older.
    */
-  #writesLast(moved: readonly MovedCommand[]): readonly MovedCommand[] {
+  #partsFirst(moved: readonly MovedCommand[]): readonly MovedCommand[] {
     const first: MovedCommand[] = [];
     const last: MovedCommand[] = [];
-    const writing = new Set<RequestContext>();
+    const behind = new Set<RequestContext | undefined>();
     for (const command of moved) {
-      const { context, level } = command;
-      const isWrite = level !== undefined && !this.#parts.isPart(command);
-      if (isWrite && context !== undefined) writing.add(context);
-      const isLast = isWrite || (context !== undefined && writing.has(context));
+      const { context } = command;
+      const isLast = behind.has(context) || this.#parts.isWriteOrTransaction(command);
+      if (isLast && context !== undefined) behind.add(context);
       (isLast ? last : first).push(command);
     }
     return [...first, ...last];
@@ -93,21 +108,25 @@ export class TakeoverOrder {
   }
 
   #goOn(): void {
-    if (this.#isGoingOn || this.#isOver || this.#moved === undefined) return;
+    if (this.#isGoingOn || this.#isWaiting || this.#isOver || this.#moved === undefined) return;
     this.#isGoingOn = true;
     while (this.#next < this.#moved.length && !this.#hasAlone) {
       const command = this.#moved[this.#next];
       const isAlone = this.#parts.isAlone(command);
       if (isAlone && this.#open > 0) break;
-      this.#hasAlone = isAlone;
       this.#next += 1;
+      if (this.#parts.clock.monotonicMs() > this.#deadlineMs) {
+        this.#parts.refuse(command);
+        continue;
+      }
+      this.#hasAlone = isAlone;
       this.#open += 1;
       this.#parts.goOn(command, () => this.#onAnswered());
     }
+    const isThrough = this.#next === this.#moved.length && !this.#hasAlone;
+    if (isThrough) this.#startHeld();
     this.#isGoingOn = false;
-    if (this.#next < this.#moved.length || this.#hasAlone) return;
-    this.#startHeld();
-    if (this.#open > 0) return;
+    if (!isThrough || this.#open > 0) return;
     this.#isOver = true;
     this.#parts.handover.end(this.#parts.groups);
   }
@@ -118,10 +137,10 @@ export class TakeoverOrder {
     this.#goOn();
   }
 
+  /** One that is answered at once lets later ones of its connection start: these are held, too, and come last. */
   #startHeld(): void {
+    for (const start of this.#held) start();
+    this.#held.length = 0;
     this.#parts.onOpen();
-    const held = this.#held;
-    this.#held = [];
-    for (const start of held) start();
   }
 }

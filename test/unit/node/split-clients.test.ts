@@ -124,27 +124,3 @@ test("the writes of a pipeline that meets a sealed partition are carried out onc
   assert.deepEqual(answers, [counts, counts]);
   assert.deepEqual(await ask(cluster, first, ["MGET", ...keys]), [`${sent}`, `${sent}`]);
 });
-
-test("a command that has become a transaction does not wait for one that is held behind it", async () => {
-  const cluster = await startedCluster({ nodes: 3, partitions: 2, storage: "model" });
-  const [first, second, origin] = cluster.nodes;
-  const { network } = cluster.world;
-  const keys = keysApart(8, 8);
-  const [from, to] = keys.filter((key) => partitionOfKey(key, 2) === 0);
-  const [other] = keys.filter((key) => partitionOfKey(key, 2) === 1);
-  assert.equal(await outcomeOf(cluster, "it has begun", first.node?.splitKeyspace("default", 8)), undefined);
-  await until(cluster, "all know of it", () => origin.node?.clusterMap.keyspaces.length === 2);
-  for (const { id } of [first, second]) network.cut(origin.id, id);
-  await until(cluster, "others have taken over", () => first.node?.clusterMap.keyspaces[0].partitions === 8);
-  await ask(cluster, first, ["MGET", ...keys]);
-  const replies: unknown[] = [];
-  for (const words of [
-    ["COPY", from, to],
-    ["MSETNX", from, "1", other, "1"],
-  ]) {
-    cluster.submissions.submit(origin, words, newContext(), (reply) => replies.push(reply));
-  }
-  network.healAll();
-  await until(cluster, "both are answered", () => replies.length === 2);
-  assert.deepEqual(await ask(cluster, first, ["MGET", from, other]), ["1", "1"]);
-});
