@@ -23,7 +23,10 @@ export function kindOf(args: readonly Argument[]): CommandKind {
 
 /** The keyspace that a `SELECT` asks for; undefined for any other command. */
 export function selectedBy(args: readonly Argument[]): string | undefined {
-  return args.length === 2 && /^select$/i.test(String(args[0])) ? String(args[1]) : undefined;
+  const [name] = args;
+  // Every command is asked: most are told apart by the length.
+  const mayBe = args.length === 2 && (typeof name !== "string" || name.length === "select".length);
+  return mayBe && String(name).toLowerCase() === "select" ? String(args[1]) : undefined;
 }
 
 /** Whether the command, with this many arguments (its name included), names exactly one key, as its first argument. */

@@ -76,6 +76,12 @@ export class FailoverChannel implements Channel {
   #firstInFlightMax = IN_FLIGHT_MAX;
   /** The current connection takes nothing new; it is left when its last answer is in. */
   #isRetiring = false;
+  /** Through no fault of its node, which is asked again. */
+  #isRenewing = false;
+  /** A caller has selected another keyspace on the current connection, which may be an eventual one. */
+  #hasSelected = false;
+  /** Commands that are sent again in a moment. */
+  #pausing = 0;
   #addressIndex = 0;
   /** Addresses that failed since the last one that answered. */
   #failures = 0;
@@ -221,8 +227,11 @@ export class FailoverChannel implements Channel {
   }
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */
-  #mayLeave(next: Outgoing, { isEventual }: NodeConnection): boolean {
-    const isNumbered = this.#options.session && next.request.kind === "write-once" && !isEventual;
+  #mayLeave(next: Outgoing, { isEventual, inFlightCount }: NodeConnection): boolean {
+    // What came before a `SELECT` may have to be sent again, to the keyspace of before.
+    if (selectedBy(next.request.args) !== undefined) return inFlightCount + this.#pausing === 0;
+    const mayRepeat = this.#options.session && !isEventual && !this.#hasSelected;
+    const isNumbered = mayRepeat && next.request.kind === "write-once";
     return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
   }
 
@@ -264,6 +273,7 @@ export class FailoverChannel implements Channel {
 
   #onReady(): void {
     this.#isRetiring = false;
+    this.#hasSelected = false;
     for (const waiter of this.#readyWaiters.splice(0)) waiter.resolve();
     this.#scheduleFlush();
   }
@@ -298,7 +308,10 @@ export class FailoverChannel implements Channel {
     this.#queue.prepend(again);
     if (!isCurrent) return;
     this.#listening.onConnectionLost();
+    const isRenewing = this.#isRenewing;
+    this.#isRenewing = false;
     if (refused) this.#failEverything(reason);
+    else if (isRenewing) this.#scheduleFlush();
     else this.#tryNextAddress(reason);
   }
 
@@ -360,7 +373,7 @@ export class FailoverChannel implements Channel {
     } else if (reply.code === "SESSION_FORGOTTEN" && outgoing.sequence !== 0) {
       this.#onForgotten(outgoing, reply);
     } else {
-      if (reply.code === "NO_QUORUM") this.#onNoMajority();
+      if (reply.code === "NO_QUORUM") this.#onNoMajority(outgoing.request);
       if (reply.code === "KEYSPACE_NOT_FOUND") this.#onKeyspaceGone(outgoing.request);
       outgoing.isUncertain ||= reply.outcome === "unknown";
       if (outgoing.mayRetry && this.#isUnsettled(outgoing, reply)) this.#sendLater(outgoing, reply);
@@ -368,15 +381,17 @@ export class FailoverChannel implements Channel {
     }
   }
 
-  /** A caller's own `SELECT` holds for later connections. The next one finds out what kind of keyspace that is. */
+  /** A caller's own `SELECT` holds for later connections. */
   #keepSelection({ args }: WireRequest): void {
     const selected = selectedBy(args);
     if (selected === undefined || selected === String(this.#keyspace ?? 0)) return;
     this.#keyspace = selected;
-    this.#isRetiring = true;
+    this.#hasSelected = true;
   }
 
-  #onNoMajority(): void {
+  /** At `all`, and in eventual keyspaces, one replica that is away is reason enough for that answer. */
+  #onNoMajority({ readLevel, writeLevel }: WireRequest): void {
+    if (readLevel === "all" || writeLevel === "all" || this.#connection?.isEventual === true) return;
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
     this.#staysUntilMs = nowMs + this.#options.stallMs;
@@ -386,7 +401,9 @@ export class FailoverChannel implements Channel {
   /** Another may get its name, which only a new connection looks up. `KEYSPACE` speaks of the one that it names. */
   #onKeyspaceGone({ args }: WireRequest): void {
     const isByName = !/^\d+$/.test(String(this.#keyspace ?? 0));
-    if (isByName && !/^keyspace$/i.test(String(args[0]))) this.#isRetiring = true;
+    if (!isByName || this.#isRetiring || /^keyspace$/i.test(String(args[0]))) return;
+    this.#isRetiring = true;
+    this.#isRenewing = true;
   }
 
   /** Asking again may bring a better answer: what was refused now may have been carried out before. */
@@ -404,7 +421,9 @@ export class FailoverChannel implements Channel {
       else outgoing.fail(reply.message);
       return;
     }
+    this.#pausing += 1;
     clock.after(RETRY_AFTER_MS, () => {
+      this.#pausing -= 1;
       this.#queue.prepend([outgoing]);
       this.#flush();
     });

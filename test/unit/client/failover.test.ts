@@ -214,10 +214,21 @@ test("writes that a node has refused go to the next one in their order", async (
   assert.deepEqual(second.received, ["SET k 1", "SET k 2", "SET k 3"]);
 });
 
+test("a write that is sent again goes to the keyspace that it was meant for, not to one selected since", async () => {
+  const first = await startNode((command) => (command === "SELECT 1" ? "+OK\r\n" : "-LOADING not yet\r\n"));
+  const second = await startNode(() => "+OK\r\n");
+  const client = open([first.address, second.address], { session: false });
+  await Promise.all([client.put("k", "v"), client.command("SELECT", 1)]);
+  await client.put("k", "w");
+  assert.deepEqual([second.received, second.connections], [["SET k v", "SELECT 1", "SET k w"], 1]);
+});
+
 test("a node that reaches no majority is left, but not each of them at every call", async () => {
-  const refuse = () => "-CLUSTERDOWN no majority\r\n";
+  const refuse = (command: string) =>
+    command.startsWith("GET") ? "-CLUSTERDOWN no majority\r\n" : "+OK\r\n";
   const [cutOff, healthy] = [await startNode(refuse), await startNode(echoValue)];
   const client = open([cutOff.address, healthy.address]);
+  await assert.rejects(getText(client, "k", { consistency: "all" }), { code: "NO_QUORUM" });
   await assert.rejects(getText(client, "k"), { code: "NO_QUORUM" });
   assert.equal(await getText(client, "k"), "value of k");
 

@@ -147,7 +147,9 @@ test("a client over a socket keeps its keyspace: one that it has selected, and o
     await selecting.command("SELECT", 2);
     await node.stop();
     const again = await startNode({ dataDir, respPort });
-    assert.equal(await selecting.get("k").finally(() => again.stop()), "new");
+    const value = await selecting.get("k").catch((error: unknown) => error);
+    await again.stop();
+    assert.equal(value, "new");
   } finally {
     await Promise.all([selecting.close(), byName.close()]);
   }
