@@ -63,7 +63,7 @@ export class EventualCoordinator {
   readonly #requests: PeerRequests;
   readonly #retryQueue: RetryQueue;
   readonly #served: ServedRequests;
-  readonly #forwarded = new ForwardedWrites();
+  readonly #forwarded: ForwardedWrites;
   readonly #once = new OnceMemory();
   readonly #windows = new ReadWindows();
   /** Commands not answered yet, those of other nodes included. */
@@ -74,6 +74,7 @@ export class EventualCoordinator {
     this.#cursors = cursors;
     this.#requests = new PeerRequests(host);
     this.#retryQueue = new RetryQueue(host);
+    this.#forwarded = new ForwardedWrites(host);
     this.#served = new ServedRequests(host, this.#requests, (group, spec, args, level, deadlineMs, done) =>
       this.#writeHere(group, spec, args, level, deadlineMs, done),
     );
@@ -103,12 +104,9 @@ export class EventualCoordinator {
     return this.#host.replica(group)?.isComplete === true && !this.#retryQueue.isWaiting(group);
   }
 
-  /** Whether writes are left that were passed on for a partition which has since been split, or got a replica here. */
-  hasWritesLeft(): boolean {
-    const host = this.#host;
-    return this.#forwarded.hasSome(
-      (group) => host.successorsOf(group).length > 0 || host.replica(group)?.isComplete === true,
-    );
+  /** Whether a write to the partition would overtake some that were passed on. */
+  hasWritesLeft(group: GroupId): boolean {
+    return this.#forwarded.hasLeftFor(group);
   }
 
   /** Carries out a command that is not refused. */
@@ -301,8 +299,8 @@ export class EventualCoordinator {
       return;
     }
     this.#open += 1;
-    const [host, retryQueue] = [this.#host, this.#retryQueue];
-    const parts = { host, requests: this.#requests, retryQueue, writes: this.#forwarded };
+    const line = this.#forwarded.lineOf(group, level);
+    const parts = { host: this.#host, requests: this.#requests, retryQueue: this.#retryQueue, line };
     const deadlineMs = this.#deadlineMs();
     const onDone: Done = (reply) => {
       this.#open -= 1;

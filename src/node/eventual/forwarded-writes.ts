@@ -1,9 +1,12 @@
 /**
- * Keeps the writes in order that this node passes on to others' replicas. They follow each other without waiting only to the
- * node that has taken the partition's last one. While there is none, as when a replica moves or is split, those under way
- * come to their end, and the first that is left seeks one, alone: a replica that refuses it might take the next.
+ * Keeps the writes in order that this node passes on to others' replicas: those of one partition and level, so that none waits
+ * for copies that another needs. They follow each other without waiting only to the node that has taken the last one. While
+ * there is none, as when a replica moves or is split, those under way come to their end, and the first that is left seeks
+ * one, alone: a replica that refuses it might take the next.
  */
 import type { GroupId, NodeId } from "../../core/ids.js";
+import type { EventualLevel } from "../protocol/levels.js";
+import type { EventualHost } from "./parts.js";
 
 export interface ForwardedWrite {
   /** False when it cannot go there now. Else `onRefused` or `onEnd` follows, later. */
@@ -12,78 +15,86 @@ export interface ForwardedWrite {
   seek(): void;
 }
 
-interface Line {
+export class WriteLine {
+  /** The node that takes these writes, if one is known to. */
+  taker: NodeId | undefined;
   /** In the order in which they came. */
-  readonly writes: Set<ForwardedWrite>;
-  underWay: number;
-  isGoingOn: boolean;
-}
+  readonly #writes = new Set<ForwardedWrite>();
+  #underWay = 0;
+  #isGoingOn = false;
 
-export class ForwardedWrites {
-  readonly #lines = new Map<GroupId, Line>();
-  readonly #takers = new Map<GroupId, NodeId>();
-
-  /** Whether some wait for such a partition, or are under way to it. */
-  hasSome(isMeant: (group: GroupId) => boolean): boolean {
-    for (const group of this.#lines.keys()) if (isMeant(group)) return true;
-    return false;
+  get isEmpty(): boolean {
+    return this.#writes.size === 0;
   }
 
-  /** The node that takes the partition's writes, if one is known to. */
-  takerOf(group: GroupId): NodeId | undefined {
-    return this.#takers.get(group);
-  }
-
-  add(group: GroupId, write: ForwardedWrite): void {
-    const line = this.#lines.get(group) ?? { writes: new Set(), underWay: 0, isGoingOn: false };
-    this.#lines.set(group, line);
-    const isNext = line.writes.size === line.underWay;
-    line.writes.add(write);
-    if (!isNext || !this.#send(group, line, write)) this.#goOn(group, line);
+  add(write: ForwardedWrite): void {
+    const isNext = this.#writes.size === this.#underWay;
+    this.#writes.add(write);
+    if (!isNext || !this.#send(write)) this.#goOn();
   }
 
   /** One that was sent has not been taken: it waits for its turn again. */
-  onRefused(group: GroupId): void {
-    this.#takers.delete(group);
-    this.#onBack(group);
-  }
-
-  /** The write that was seeking has been taken by that node. */
-  onFound(group: GroupId, node: NodeId): void {
-    this.#takers.set(group, node);
+  onRefused(): void {
+    this.taker = undefined;
+    this.#underWay -= 1;
+    this.#goOn();
   }
 
   /** It is answered, or carried out by other means. */
-  onEnd(group: GroupId, write: ForwardedWrite): void {
-    if (this.#lines.get(group)?.writes.delete(write) === true) this.#onBack(group);
+  onEnd(write: ForwardedWrite): void {
+    if (!this.#writes.delete(write)) return;
+    this.#underWay -= 1;
+    this.#goOn();
   }
 
-  #onBack(group: GroupId): void {
-    const line = this.#lines.get(group);
-    if (line === undefined) return;
-    line.underWay -= 1;
-    this.#goOn(group, line);
-  }
-
-  #send(group: GroupId, line: Line, write: ForwardedWrite): boolean {
-    const taker = this.#takers.get(group);
-    const isSent = taker !== undefined && write.sendTo(taker);
-    if (isSent) line.underWay += 1;
-    else this.#takers.delete(group);
+  #send(write: ForwardedWrite): boolean {
+    const isSent = this.taker !== undefined && write.sendTo(this.taker);
+    if (isSent) this.#underWay += 1;
+    else this.taker = undefined;
     return isSent;
   }
 
-  #goOn(group: GroupId, line: Line): void {
-    if (line.underWay > 0 || line.isGoingOn) return;
-    line.isGoingOn = true;
-    for (const write of line.writes) {
-      if (this.#send(group, line, write)) continue;
-      if (line.underWay > 0) break;
-      line.underWay += 1;
+  #goOn(): void {
+    if (this.#underWay > 0 || this.#isGoingOn) return;
+    this.#isGoingOn = true;
+    for (const write of this.#writes) {
+      if (this.#send(write)) continue;
+      if (this.#underWay > 0) break;
+      this.#underWay += 1;
       write.seek();
-      if (line.underWay > 0) break;
+      if (this.#underWay > 0) break;
     }
-    line.isGoingOn = false;
-    if (line.writes.size === 0) this.#lines.delete(group);
+    this.#isGoingOn = false;
+  }
+}
+
+type Lines = Readonly<Record<EventualLevel, WriteLine>>;
+
+export class ForwardedWrites {
+  readonly #host: Pick<EventualHost, "predecessorsOf" | "replica">;
+  readonly #lines = new Map<GroupId, Lines>();
+
+  constructor(host: Pick<EventualHost, "predecessorsOf" | "replica">) {
+    this.#host = host;
+  }
+
+  lineOf(group: GroupId, level: EventualLevel): WriteLine {
+    let lines = this.#lines.get(group);
+    if (lines === undefined) {
+      lines = { one: new WriteLine(), quorum: new WriteLine(), all: new WriteLine() };
+      this.#lines.set(group, lines);
+    }
+    return lines[level];
+  }
+
+  /** Whether some are left that a new write would overtake: the partition has taken over from theirs, or got a replica here. */
+  hasLeftFor(group: GroupId): boolean {
+    if (this.#has(group) && this.#host.replica(group)?.isComplete === true) return true;
+    return this.#host.predecessorsOf(group).some((before) => this.#has(before));
+  }
+
+  #has(group: GroupId): boolean {
+    const lines = this.#lines.get(group);
+    return lines !== undefined && !(lines.one.isEmpty && lines.quorum.isEmpty && lines.all.isEmpty);
   }
 }

@@ -14,7 +14,7 @@ import { type EventualLevel, tooFewAnswered, tooFewReachable, tooMuchToDo } from
 import { nodeStopping } from "../protocol/refusal.js";
 import type { Done } from "../requests/gather.js";
 
-import type { ForwardedWrite, ForwardedWrites } from "./forwarded-writes.js";
+import type { ForwardedWrite, WriteLine } from "./forwarded-writes.js";
 import { BUSY, DONE, MOVED, numberRun, RAN, readOutcome } from "./frames.js";
 import type { EventualHost } from "./parts.js";
 import type { Asker, PeerRequests, Unanswered } from "./peer-requests.js";
@@ -27,7 +27,8 @@ export interface ForwardingParts {
   readonly host: EventualHost;
   readonly requests: PeerRequests;
   readonly retryQueue: RetryQueue;
-  readonly writes: ForwardedWrites;
+  /** Of the command's partition and level. */
+  readonly line: WriteLine;
 }
 
 export interface Forwarding {
@@ -64,8 +65,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
   }
 
   start(): void {
-    const { group, isWrite } = this.#command;
-    if (isWrite) this.#parts.writes.add(group, this);
+    if (this.#command.isWrite) this.#parts.line.add(this);
     else this.#ask();
   }
 
@@ -97,13 +97,13 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
 
   /** Asks the next replica that can be reached; when there is none, waits for one if that may help. */
   #ask(): void {
-    const { host, retryQueue, writes } = this.#parts;
+    const { host, retryQueue, line } = this.#parts;
     const { group, level, deadlineMs, run } = this.#command;
     const otherMeans = this.#otherMeans();
     if (otherMeans !== undefined) {
       this.#isDone = true;
       otherMeans(run);
-      writes.onEnd(group, this);
+      line.onEnd(this);
       return;
     }
     const replica = host.replica(group);
@@ -111,7 +111,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     if (replica?.isPaused === true && retryQueue.waitForRoom(group, deadlineMs, () => this.#ask())) return;
     const holders = host.holdersOf(group);
     // A read finds there what was written last through this node.
-    const taker = writes.takerOf(group);
+    const { taker } = line;
     if (taker !== undefined && holders.includes(taker) && this.#mayAsk(taker) && this.#askOne(taker)) return;
     for (const node of holders) if (this.#mayAsk(node) && this.#askOne(node)) return;
     // Each is asked once, however long it takes: it may have sent a long answer.
@@ -153,10 +153,9 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     reader.expectEnd();
     this.#open -= 1;
     if (this.#isDone) return;
-    const { writes } = this.#parts;
-    const { group, isWrite } = this.#command;
+    const { line } = this.#parts;
     if (reply !== undefined && !isElsewhere(reply)) {
-      if (isWrite && !this.#hasCompany) writes.onFound(group, from);
+      if (this.#command.isWrite && !this.#hasCompany) line.taker = from;
       this.#finish(reply);
       return;
     }
@@ -164,7 +163,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     if (outcome === MOVED) this.#isBehind = true;
     if (this.#hasCompany) {
       this.#hasCompany = false;
-      writes.onRefused(group);
+      line.onRefused();
     } else {
       this.#ask();
     }
@@ -197,7 +196,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
   #finish(reply: Reply): void {
     this.#isDone = true;
     this.#command.done(reply);
-    this.#parts.writes.onEnd(this.#command.group, this);
+    this.#parts.line.onEnd(this);
   }
 }
 

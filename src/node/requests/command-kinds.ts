@@ -10,8 +10,8 @@ export interface CommandKindsParts {
   readonly eventual: {
     /** Whether the command needs not wait for others of its context on the same partition, nor they for it. */
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
-    /** Whether writes are left that were passed on by a way which new ones do not take. */
-    hasWritesLeft(): boolean;
+    /** Whether a write to the partition would overtake some that were passed on. */
+    hasWritesLeft(group: GroupId): boolean;
   };
 }
 
@@ -25,7 +25,7 @@ export class CommandKinds {
   /** `partition`: that of all its keys, −1 when there are several or none. */
   kindOf(spec: CommandSpec, partition: number, route: Route, order: ContextOrder): CommandKind {
     if (spec.isStaged) return "script";
-    if (route.eventual !== undefined && this.#mayOvertake(order)) return "alone";
+    if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
     const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
     if (spec.routing === "transaction" && partition === -1 && route.eventual === undefined)
       return "slots-write";
@@ -45,8 +45,13 @@ export class CommandKinds {
   }
 
   /** Writes of the context may be among those that are left, and nothing waits for them so far. */
-  #mayOvertake(order: ContextOrder): boolean {
-    return order.hasWideWrites && !order.hasWaiting && this.#parts.eventual.hasWritesLeft();
+  #mayOvertake(partition: number, { keyspace }: Route, order: ContextOrder): boolean {
+    if (!order.hasWideWrites || order.hasWaiting) return false;
+    const [first, last] = partition === -1 ? [0, keyspace.partitions - 1] : [partition, partition];
+    for (let i = first; i <= last; i += 1) {
+      if (this.#parts.eventual.hasWritesLeft(groupIn(keyspace, i))) return true;
+    }
+    return false;
   }
 
   /** Whether the command has its place among those of its context, in each of its partitions, without waiting for them. */

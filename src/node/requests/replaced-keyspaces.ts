@@ -63,7 +63,7 @@ export class ReplacedKeyspaces {
 
   /** The node stops, and its requests are closed next. */
   close(): void {
-    for (const takeover of this.#all().reverse()) takeover.close();
+    for (const takeover of this.#all().toReversed()) takeover.close();
   }
 
   #all(): TakeoverOrder[] {

@@ -10,7 +10,7 @@ import { ask, keysApart, outcomeOf, partitionOfKey, startedCluster, until } from
 const KEYS = keysApart(8, 8);
 /** In one partition of two, and apart in eight. */
 const [LEFT, RIGHT] = KEYS.filter((key) => partitionOfKey(key, 2) === 0);
-const [OTHER] = KEYS.filter((key) => partitionOfKey(key, 2) === 1);
+const OTHER = KEYS.find((key) => partitionOfKey(key, 2) === 1) ?? assert.fail();
 
 /** Two partitions have become eight, while `origin` was cut off. It is 30 ms from the others. */
 async function splitUnheard() {
@@ -30,7 +30,7 @@ async function splitUnheard() {
     first,
     origin,
     replies,
-    send(words: readonly string[], context = newContext()): void {
+    send: (words: readonly string[], context = newContext()): void => {
       const at = replies.push(undefined) - 1;
       open += 1;
       cluster.submissions.submit(origin, words, context, (reply) => {
@@ -38,7 +38,7 @@ async function splitUnheard() {
         open -= 1;
       });
     },
-    async hear(partitions = 8): Promise<void> {
+    hear: async (partitions = 8): Promise<void> => {
       network.healAll();
       for (const { id } of [first, second]) network.setDistance(origin.id, id, 30);
       await until(cluster, "it has heard", () => partitionsAt(origin) === partitions);
