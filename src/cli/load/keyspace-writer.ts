@@ -3,6 +3,7 @@
  * keyspace of its number. One is written to at a time.
  */
 import { MinikeyError } from "../../core/errors.js";
+import { ExitError } from "../failure.js";
 import type { LoadRecord } from "./formats/records.js";
 import { type LoadCounts, Loader, type LoaderOptions } from "./loader.js";
 import { Target, type TargetOptions } from "./target.js";
@@ -47,7 +48,7 @@ export class KeyspaceWriter {
   }
 
   get hasRoom(): boolean {
-    return this.#loader.hasRoom;
+    return this.#loader.hasRoom && !this.#loader.isOutdated;
   }
 
   /** The database that records go to. */
@@ -61,7 +62,19 @@ export class KeyspaceWriter {
   }
 
   async room(): Promise<void> {
-    await this.#loader.room();
+    if (!this.#loader.isOutdated) {
+      await this.#loader.room();
+      return;
+    }
+    await this.idle();
+    if (this.failure !== undefined) return;
+    try {
+      await this.#open(this.#target.keyspace);
+    } catch (error) {
+      if (!(error instanceof MinikeyError || error instanceof ExitError)) throw error;
+      // The nodes that were named may be gone, while others take the records.
+      this.#use(this.#target);
+    }
   }
 
   async idle(): Promise<void> {
@@ -92,7 +105,7 @@ export class KeyspaceWriter {
     await this.idle();
     if (this.failure !== undefined) return true;
     try {
-      await this.#open(database);
+      await this.#open(String(database));
     } catch (error) {
       if (!(error instanceof MinikeyError) || error.retryable) throw error;
       this.#missing.add(database);
@@ -103,25 +116,31 @@ export class KeyspaceWriter {
     if (this.#target.routes.isKnown) return true;
     // The first write makes the keyspace, and only then its partitions are known.
     await this.idle();
-    if (this.failure === undefined) await this.#open(database);
+    if (this.failure === undefined) await this.#open(String(database));
     return true;
   }
 
   /** Nothing is under way. */
-  async #open(database: number): Promise<void> {
-    const target = await Target.open(this.#options, String(database));
+  async #open(keyspace: string | undefined): Promise<void> {
+    const target = await Target.open(this.#options, keyspace);
     await this.close();
+    this.#use(target);
+  }
+
+  #use(target: Target): void {
     this.#before = this.counts;
     this.#target = target;
     this.#loader = this.#loaderTo(target);
   }
 
-  #loaderTo({ routes }: Target): Loader {
+  #loaderTo(target: Target): Loader {
+    const { routes } = target;
     return new Loader({
       bytesMax: BYTES_ON_THEIR_WAY_MAX,
       timeoutMs: this.#options.timeoutMs,
       isEventual: routes.isEventual,
       partitionOfSlot: routes.partitionOfSlot,
+      partitionsNow: () => target.partitionsNow(),
       channels: routes.channels,
       onRefused: this.#options.onRefused,
     });

@@ -2,7 +2,7 @@
  * Writes records to a cluster: the batches of all partitions side by side, within a bound of memory.
  *
  * Every record's fate is counted exactly once. A batch that the cluster refuses for what is in it is sent again
- * record by record, which tells the bad ones from the good.
+ * record by record, which tells the bad ones from the good; or partition by partition, when the keyspace has others by now.
  *
  * In a strong keyspace the way to the node sends a batch again whose answer was lost, and it applies once. In an
  * eventual one no such way can (docs/consistency.md), so the loader does: records are whole values, and storing one
@@ -25,6 +25,8 @@ export interface LoaderOptions {
   /** The records go into an eventual keyspace. */
   readonly isEventual: boolean;
   readonly partitionOfSlot: Uint16Array;
+  /** The same, asked anew; undefined when nobody tells. */
+  readonly partitionsNow: () => Promise<Uint16Array | undefined>;
   /** Partition → the way to the node that is asked to store its records. */
   readonly channels: readonly Channel[];
   /** A record that the cluster refuses for what it is: too large, for instance. */
@@ -43,6 +45,8 @@ const RETRY_AFTER_MS = 100;
 const LINGER_MS = 10;
 
 export class Loader {
+  /** The keyspace has other partitions than it was told: another loader would be faster. */
+  isOutdated = false;
   readonly #options: LoaderOptions;
   readonly #queues: readonly RecordQueue[];
   #bytes = 0;
@@ -151,13 +155,29 @@ export class Loader {
       // The last attempt had no time left for an answer; what the cluster said before is the reason.
       this.#fail(batch, batch.refusal ?? reply);
     } else if (count > 1) {
-      this.#queues[partition].putBack(splitBatch(batch));
+      this.#sendInParts(partition, batch).catch((error: unknown) => {
+        this.#fail(batch, new MinikeyError("INTERNAL", String(error), { cause: error }));
+        this.#release(partition, batch);
+      });
+      return;
     } else {
       this.#refused += 1;
       this.#bytes -= batch.records.length;
       const { bytes, keyStart, keyEnd } = firstRecord(batch);
       this.#options.onRefused(batch.lines[0], reply.message, bytes.subarray(keyStart, keyEnd));
     }
+    this.#release(partition, batch);
+  }
+
+  async #sendInParts(partition: number, batch: Batch): Promise<void> {
+    const table = await this.#options.partitionsNow();
+    const parts = table === undefined ? [] : splitBatch(batch, table);
+    this.isOutdated ||= parts.length > 1;
+    this.#queues[partition].putBack(parts.length > 1 ? parts : splitBatch(batch));
+    this.#release(partition, batch);
+  }
+
+  #release(partition: number, batch: Batch): void {
     this.#queues[partition].release(batch);
     this.#sendNext(partition);
     this.#wake?.();

@@ -6,8 +6,9 @@
  */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { RECORDS_MAX, RecordBatchReader, writeRecordHead } from "../../codec/record-batch.js";
-import type { Bytes, Key } from "../../core/bytes.js";
+import { type Bytes, concatBytes, type Key } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
+import { slotOfBytes } from "../../sharding/slots.js";
 import type { CollectionPlace, LoadRecord } from "./formats/records.js";
 
 /** Records as `KV.LOAD` takes them. */
@@ -135,8 +136,7 @@ export class RecordQueue {
 
   #cut(): void {
     const records = this.#building.bytes.subarray(0, this.#building.length);
-    const fields = { expiresAtMs: 0, collection: undefined, key: "", deadlineMs: 0, refusal: undefined };
-    this.#waiting.push({ records, lines: this.#lines, ...fields });
+    this.#waiting.push(plainBatch(records, this.#lines));
     this.#building = new ByteWriter(BATCH_BYTES_MIN);
     this.#lines = [];
   }
@@ -149,21 +149,28 @@ export function firstRecord({ records }: Batch): RecordBatchReader {
   return reader;
 }
 
-/** A batch for each record. */
-export function splitBatch({ records, lines }: Batch): Batch[] {
+/** A batch for each partition, or without a table for each record. */
+export function splitBatch({ records, lines }: Batch, partitionOfSlot?: Uint16Array): Batch[] {
   const reader = new RecordBatchReader(records, 0, records.length);
-  const singles: Batch[] = [];
-  for (let start = 0; reader.next(); start = reader.valueEnd) {
-    const own = records.subarray(start, reader.valueEnd);
-    singles.push({
-      records: own,
-      lines: [lines[singles.length]],
-      expiresAtMs: 0,
-      collection: undefined,
-      key: "",
-      deadlineMs: 0,
-      refusal: undefined,
-    });
+  const parts = new Map<number, { readonly records: Bytes[]; readonly lines: number[] }>();
+  for (let start = 0, i = 0; reader.next(); start = reader.valueEnd, i += 1) {
+    const place = partitionOfSlot?.[slotOfBytes(records, reader.keyStart, reader.keyEnd)] ?? i;
+    const part = parts.get(place) ?? { records: [], lines: [] };
+    parts.set(place, part);
+    part.records.push(records.subarray(start, reader.valueEnd));
+    part.lines.push(lines[i]);
   }
-  return singles;
+  return [...parts.values()].map((part) => plainBatch(concatBytes(part.records), part.lines));
+}
+
+function plainBatch(records: Bytes, lines: readonly number[]): Batch {
+  return {
+    records,
+    lines,
+    expiresAtMs: 0,
+    collection: undefined,
+    key: "",
+    deadlineMs: 0,
+    refusal: undefined,
+  };
 }

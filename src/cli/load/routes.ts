@@ -1,7 +1,6 @@
 /**
  * Where a key's record goes: its partition, and the node that led it when the load began. Any node takes any key,
- * so an old answer about leaders costs a hop and nothing else. When the keyspace is split meanwhile, batches whose records
- * lie in several partitions are refused, and go in smaller ones.
+ * so an old answer about leaders costs a hop and nothing else.
  */
 import type { FailoverChannel } from "../../client/failover-channel.js";
 import { requestOf } from "../../client/request.js";
@@ -12,6 +11,7 @@ import { partitionId } from "../../core/ids.js";
 import { partitionTable, slotRangeOf } from "../../sharding/partitions.js";
 import type { Endpoints } from "../endpoints.js";
 import { findPartitions } from "../partitions.js";
+import { inSameCluster } from "./same-cluster.js";
 
 export interface RouteOptions {
   readonly keyspace?: string;
@@ -47,7 +47,7 @@ export class Routes {
     const keyspace = await findKeyspace(channel, options.keyspace ?? "default");
     // Nobody tells: a server that is no cluster.
     const partitions = keyspace?.partitions ?? 1;
-    const ranges = await leadersOf(channel);
+    const ranges = await leadersOf(channel, endpoints);
     const leaders = [...new Set(ranges.map(({ leader }) => leader))];
     const targets = leaders.length === 0 ? [undefined] : leaders;
     const open = targets.map((leader) => {
@@ -76,7 +76,7 @@ export class Routes {
 }
 
 /** By its name or number. */
-async function findKeyspace(channel: Channel, keyspace: string): Promise<KeyspaceEntry | undefined> {
+export async function findKeyspace(channel: Channel, keyspace: string): Promise<KeyspaceEntry | undefined> {
   const keyspaces = toKeyspaces(await listed(askKeyspaces(channel)));
   return keyspaces.find(({ id, name }) => name === keyspace || id === Number(keyspace));
 }
@@ -87,9 +87,13 @@ interface SlotRange {
   readonly leader: string;
 }
 
-async function leadersOf(channel: Channel): Promise<SlotRange[]> {
+/** Those that can be reached from here. */
+async function leadersOf(channel: Channel, endpoints: Endpoints): Promise<SlotRange[]> {
   const rows = await listed(findPartitions(channel));
-  return rows.map(({ first, last, holders }) => ({ first, last, leader: holders[0].address }));
+  const ranges = rows.map(({ first, last, holders }) => ({ first, last, leader: holders[0].address }));
+  const addresses = ranges.map(({ leader }) => leader);
+  const same = await inSameCluster(addresses, channel, endpoints);
+  return ranges.filter(({ leader }) => same.has(leader));
 }
 
 async function askKeyspaces(channel: Channel): Promise<readonly WireReply[]> {

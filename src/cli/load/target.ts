@@ -1,7 +1,9 @@
 /** A keyspace that is loaded into, and the ways to its partitions. */
-import type { FailoverChannel } from "../../client/failover-channel.js";
+import type { Channel } from "../../client/wire.js";
+import { MinikeyError } from "../../core/errors.js";
+import { partitionTable } from "../../sharding/partitions.js";
 import type { Endpoints } from "../endpoints.js";
-import { Routes } from "./routes.js";
+import { findKeyspace, Routes } from "./routes.js";
 
 export interface TargetOptions {
   readonly endpoints: Endpoints;
@@ -10,22 +12,41 @@ export interface TargetOptions {
 
 export class Target {
   readonly routes: Routes;
-  /** To the first node that answers. */
-  readonly channel: FailoverChannel;
+  /** Its name or number; undefined for the default. */
+  readonly keyspace: string | undefined;
 
-  private constructor(routes: Routes, channel: FailoverChannel) {
+  private constructor(routes: Routes, keyspace: string | undefined) {
     this.routes = routes;
-    this.channel = channel;
+    this.keyspace = keyspace;
   }
 
-  /** @param keyspace its name or number; undefined for the default */
   static async open({ endpoints, timeoutMs }: TargetOptions, keyspace: string | undefined): Promise<Target> {
     const options = { timeoutMs, ...(keyspace === undefined ? {} : { keyspace }) };
     const channel = await endpoints.openReady(options);
-    return new Target(await Routes.discover(channel, endpoints, options), channel);
+    try {
+      return new Target(await Routes.discover(channel, endpoints, options), keyspace);
+    } finally {
+      await channel.close();
+    }
+  }
+
+  /** To any node that answers, also to those that were not named. */
+  get channel(): Channel {
+    return this.routes.channels[0];
+  }
+
+  /** Slot → partition, as it is now; undefined when the cluster does not tell. */
+  async partitionsNow(): Promise<Uint16Array | undefined> {
+    try {
+      const found = await findKeyspace(this.channel, this.keyspace ?? "default");
+      return found && partitionTable(found.partitions);
+    } catch (error) {
+      if (error instanceof MinikeyError) return undefined;
+      throw error;
+    }
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.routes.close(), this.channel.close()]);
+    await this.routes.close();
   }
 }

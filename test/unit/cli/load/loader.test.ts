@@ -30,6 +30,7 @@ class Cluster {
       timeoutMs,
       isEventual,
       partitionOfSlot: Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => slot % 2),
+      partitionsNow: () => Promise.resolve(undefined),
       channels: [this.#channel(0), this.#channel(1)],
       onRefused: (line, reason) => this.refused.push([line, reason]),
     });
@@ -138,6 +139,7 @@ test("of a batch that is refused for what is in it, only the bad records fail", 
   cluster.add(keys);
   const idle = cluster.loader.idle();
   cluster.sent[0].answer(new MinikeyError("VALUE_TOO_LARGE", "too large"));
+  await waitFor("the first is sent alone", () => cluster.sent.length === 2);
   keys.forEach((key, i) => {
     assert.deepEqual(cluster.sent[i + 1].keys, [key], "one by one, in order");
     cluster.sent[i + 1].answer(i === 2 ? new MinikeyError("VALUE_TOO_LARGE", "this one") : i % 2);
