@@ -5,26 +5,26 @@
  * Commands that there are not here, and those about types that there are not, are counted by name.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConnectOptions } from "../../client/connect.js";
 import type { FailoverChannel } from "../../client/failover-channel.js";
 import { requestOf } from "../../client/request.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { CommandSpec } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { Endpoints } from "../endpoints.js";
 import { ExitError } from "../failure.js";
+import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
+import type { DeferredExpiries } from "./deferred-expiries.js";
 import type { BadLine } from "./formats/records.js";
 import type { TargetOptions } from "./target.js";
 
 const AT_ONCE_MAX = 512;
-const RETRY_AFTER_MS = 100;
 /** They say what belongs together, and where: readers know the database. */
 const MARKS: ReadonlySet<string> = new Set(["MULTI", "EXEC", "SELECT"]);
 
 export interface ReplayOptions extends TargetOptions {
   /** Name or number; undefined for the keyspaces by number. */
   readonly keyspace: string | undefined;
+  readonly expiries: DeferredExpiries;
   readonly onBad: (bad: BadLine) => void;
 }
 
@@ -83,7 +83,8 @@ export class CommandReplay {
       return;
     }
     if (!isAlone) this.#keysUnderWay.add(key);
-    this.#underWay.push(this.#send(channel, words, line));
+    const sent = this.#options.expiries.deferCommand(name, words, database);
+    this.#underWay.push(this.#send(channel, sent, line));
     if (isAlone) await this.idle();
   }
 
@@ -131,18 +132,6 @@ export class CommandReplay {
       }
       await sleep(RETRY_AFTER_MS);
     }
-  }
-}
-
-async function openIfThere(
-  endpoints: Endpoints,
-  options: ConnectOptions,
-): Promise<FailoverChannel | undefined> {
-  try {
-    return await endpoints.openReady(options);
-  } catch (error) {
-    if (error instanceof MinikeyError && !error.retryable) return undefined;
-    throw error;
   }
 }
 

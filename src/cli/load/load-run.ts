@@ -2,7 +2,10 @@
 import { ExitError } from "../failure.js";
 import { BadLines } from "./bad-lines.js";
 import { CommandReplay } from "./command-replay.js";
+import { DeferredExpiries } from "./deferred-expiries.js";
+import { AofReader } from "./formats/aof-reader.js";
 import type { RecordReader } from "./formats/reader.js";
+import type { LoadRecord } from "./formats/records.js";
 import type { Input } from "./input/open-input.js";
 import type { Source } from "./input/source.js";
 import { KeyspaceWriter } from "./keyspace-writer.js";
@@ -30,12 +33,17 @@ export class LoadRun {
   readonly #options: RunOptions;
   readonly #writer: KeyspaceWriter;
   readonly #replay: CommandReplay;
+  readonly #expiries: DeferredExpiries;
   readonly #badLines: BadLines;
   readonly #startMs = performance.now();
   /** The last line that was read and dealt with. */
   #lastLine = 0;
+  /** What was taken last is a part of a snapshot's collection, and more parts may follow on the same line. */
+  #isInCollection = false;
   /** Why the rest of the file could not be read. */
   #readFailure: string | undefined;
+  /** Which expiries are still deferred, and why. */
+  #restoreFailure: string | undefined;
   #isInterrupted = false;
   /** Ends the wait for more lines. */
   #wake: () => void = () => undefined;
@@ -52,7 +60,9 @@ export class LoadRun {
     this.#options = options;
     this.#badLines = badLines;
     this.#writer = writer;
-    this.#replay = new CommandReplay({ ...options, onBad: (bad) => badLines.report(bad) });
+    const expiries = new DeferredExpiries(options);
+    this.#expiries = expiries;
+    this.#replay = new CommandReplay({ ...options, expiries, onBad: (bad) => badLines.report(bad) });
   }
 
   /** Fails when there is no such cluster or keyspace. */
@@ -96,7 +106,8 @@ export class LoadRun {
       ...(format === "aof" || this.#replay.count > 0 ? { commands: this.#replay.count } : {}),
     };
     const result = resultOf(this.#input, counts, performance.now() - this.#startMs);
-    return { result, stopped: this.#stopReason() };
+    const reasons = [this.#stopReason(), this.#restoreFailure].filter((reason) => reason !== undefined);
+    return { result, stopped: reasons.length === 0 ? undefined : reasons.join("; but ") };
   }
 
   async #readAll(): Promise<void> {
@@ -123,9 +134,13 @@ export class LoadRun {
       if (this.#isInterrupted || this.#writer.failure !== undefined) return false;
       if (reader.line >= this.#options.fromLine) {
         const found = reader.read();
+        this.#isInCollection = found === "record" && isPartOfCollection(reader);
         if (found === "bad") this.#badLines.report(reader.bad);
         else if (found === "command") await this.#carryOut(reader);
-        else if (found === "record" && !this.#takeHere(reader)) await this.#takeElsewhere(reader);
+        else if (found === "record") {
+          const record = this.#recordOf(reader);
+          if (!this.#takeHere(record, reader)) await this.#takeElsewhere(record, reader);
+        }
       }
       this.#lastLine = reader.line;
       if (!this.#writer.hasRoom) await this.#writer.room();
@@ -133,14 +148,20 @@ export class LoadRun {
     return !this.#isInterrupted;
   }
 
+  /** Commands may follow the snapshot of an append-only file, and change its expiries. */
+  #recordOf(reader: RecordReader): LoadRecord {
+    const isAofBase = reader instanceof AofReader && reader.hasAofBase;
+    return isAofBase ? this.#expiries.deferRecord(reader.record, reader.database) : reader.record;
+  }
+
   /** False for a record of another database than the last one. */
-  #takeHere({ record, database = this.#writer.database }: RecordReader): boolean {
+  #takeHere(record: LoadRecord, { database = this.#writer.database }: RecordReader): boolean {
     if (database !== this.#writer.database) return false;
     this.#writer.add(record);
     return true;
   }
 
-  async #takeElsewhere({ record, line, database = 0 }: RecordReader): Promise<void> {
+  async #takeElsewhere(record: LoadRecord, { line, database = 0 }: RecordReader): Promise<void> {
     if (this.#options.keyspace === undefined) {
       if (await this.#writer.goTo(database, record)) return;
     } else if (this.#writer.isEmpty) {
@@ -164,6 +185,7 @@ export class LoadRun {
       if (!(error instanceof ExitError)) throw error;
       this.#readFailure ??= error.message;
     }
+    this.#restoreFailure = await this.#expiries.restore();
   }
 
   #stopReason(): string | undefined {
@@ -176,13 +198,17 @@ export class LoadRun {
     }
     if (!this.#isInterrupted) return this.#readFailure;
     const last = this.#lastLine;
-    // Another record may begin on the same line; storing one again changes nothing.
-    if (this.#input.recognition.format === "json") {
+    // Another record, or another part of the collection, may be on the same line; storing one again changes nothing.
+    if (this.#input.recognition.format === "json" || this.#isInCollection) {
       return `interrupted in line ${last}; every record before it is stored; go on with --from-line ${Math.max(1, last)}`;
     }
     return `interrupted after line ${last}, which is stored as are all before it; go on with --from-line ${last + 1}`;
   }
 }
+
+/** Only snapshots of Redis give a collection in parts. */
+const isPartOfCollection = (reader: RecordReader): boolean =>
+  reader instanceof AofReader && reader.record.collection !== undefined;
 
 /** Gives the reader a chunk after the other, and control back for each: go on with its `next` until it is false. */
 export async function* readerByChunk(

@@ -41,6 +41,11 @@ export class AofReader implements RecordReader {
     return this.#selected ?? this.#snapshot.database;
   }
 
+  /** Redis wrote the snapshot for commands to follow it. */
+  get hasAofBase(): boolean {
+    return this.#snapshot.isAofBase;
+  }
+
   push(chunk: Uint8Array): void {
     this.#isInSnapshot ??= chunk[0] === 0x52;
     if (this.#isInSnapshot) this.#snapshot.push(chunk);

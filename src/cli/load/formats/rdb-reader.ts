@@ -9,12 +9,20 @@ import { type BadLine, keyProblem, type LoadRecord, recordOf } from "./records.j
 const isMore = ({ collection }: Extract<RdbEntry, { kind: "value" }>): boolean =>
   collection !== undefined && collection.after > 0;
 
+/** The auxiliary field by which Redis marks the snapshot of an append-only file: `aof-preamble` before release 7. */
+const AOF_MARKS = ["\xfa\x08aof-base\xc0\x01", "\xfa\x0caof-preamble\xc0\x01"];
+/** Auxiliary fields come before the first key, and take about 200 bytes. */
+const HEAD_BYTES = 512;
+
 export class RdbReader implements RecordReader {
   /** Keys, from 1: there are no lines. */
   line = 0;
   record: LoadRecord = recordOf(0, EMPTY_BYTES, RECORD_STRING, EMPTY_BYTES);
   bad: BadLine = { line: 0, column: 0, reason: "" };
   database = 0;
+  /** The snapshot begins an append-only file; known before the first key. */
+  isAofBase = false;
+  #head = "";
   readonly #feed = new ByteFeed();
   readonly #parser = new RdbParser(this.#feed);
   #isAtEnd = false;
@@ -24,7 +32,11 @@ export class RdbReader implements RecordReader {
   #found: RdbEntry | RdbError | undefined;
 
   push(chunk: Uint8Array): void {
-    this.#feed.push(asBytes(chunk));
+    const bytes = asBytes(chunk);
+    this.#feed.push(bytes);
+    if (this.#head.length === HEAD_BYTES) return;
+    this.#head += bytes.latin1Slice(0, Math.min(bytes.length, HEAD_BYTES - this.#head.length));
+    this.isAofBase = AOF_MARKS.some((mark) => this.#head.includes(mark));
   }
 
   finish(): void {

@@ -1,0 +1,147 @@
+/** Loads of files of Redis in which time matters: expiries that are over, and Ctrl-C. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { type TestContext, test } from "node:test";
+import { connect } from "../../../../src/client/connect.js";
+import { startMemoryServer } from "../../../support/memory-server.js";
+import { minikeyPath } from "../../../support/repository.js";
+import { runMinikey } from "../../../support/run-minikey.js";
+import { waitFor } from "../../../support/wait.js";
+
+type Client = ReturnType<typeof connect>;
+
+const PAST = 1_700_000_000_000;
+const SOON = Date.now() + 3_600_000;
+const FAR = 4_102_444_800_000;
+
+async function start(t: TestContext, database = 0): Promise<{ address: string; client: Client }> {
+  const server = await startMemoryServer();
+  const client = connect(`redis://${server.address}/${database}`);
+  t.after(async () => {
+    await client.close();
+    await server.stop();
+  });
+  return { address: server.address, client };
+}
+
+function commands(...lines: string[]): string {
+  const all = lines.map((line) => line.split(" "));
+  return all
+    .map((words) => `*${words.length}\r\n${words.map((w) => `$${w.length}\r\n${w}\r\n`).join("")}`)
+    .join("");
+}
+
+// Snapshots, a character for each byte.
+const text = (short: string): string => String.fromCharCode(short.length) + short;
+const head = (mark: string, value: 0 | 1): string =>
+  `REDIS0010\xfa${text(mark)}\xc0${String.fromCharCode(value)}`;
+const END = `\xff${"\0".repeat(8)}`;
+
+function expiring(key: string, atMs: number): string {
+  const moment = Buffer.alloc(8);
+  moment.writeUIntLE(atMs, 0, 6);
+  return `\xfc${moment.toString("latin1")}\0${text(key)}${text("v")}`;
+}
+
+const load = (address: string, input: string, ...flags: string[]): ReturnType<typeof runMinikey> =>
+  runMinikey(["load", "-", "--connect", address, ...flags], Buffer.from(input, "latin1"));
+
+/** -1 for a key without expiry, -2 for a missing one. */
+async function assertExpiries(client: Client, expected: Record<string, number>): Promise<void> {
+  const found: Record<string, number> = {};
+  for (const key of Object.keys(expected)) found[key] = Number(await client.command("PEXPIRETIME", key));
+  assert.deepEqual(found, expected);
+}
+
+/** Gives a load its input without an end, and presses Ctrl-C once `key` is there. Resolves with standard error. */
+async function interrupt(address: string, client: Client, input: string, key: string): Promise<string> {
+  const child = spawn(process.execPath, [minikeyPath, "load", "-", "--connect", address]);
+  let err = "";
+  child.stderr.on("data", (chunk: Buffer) => (err += chunk.toString()));
+  const ended = new Promise((resolve) => child.once("close", resolve));
+  child.stdin.on("error", () => {});
+  child.stdin.write(Buffer.from(input, "latin1"));
+  try {
+    await waitFor(`${key} is stored`, async () => (await client.command("EXISTS", key)) === 1);
+  } finally {
+    child.kill("SIGINT");
+  }
+  await ended;
+  return err;
+}
+
+test("nothing expires while the commands of an append-only file are carried out", async (t) => {
+  const { address, client } = await start(t);
+  const input = commands(
+    "SELECT 0",
+    ...[`SET session v PXAT ${PAST}`, `PEXPIREAT session ${SOON}`],
+    ...["HSET h a 1", `PEXPIREAT h ${PAST}`, "PERSIST h", "HSET h b 2"],
+    ...[`SET limit 1 PXAT ${PAST}`, "INCR limit"],
+    ...[`SET kept 1 EXAT ${PAST / 1000}`, "SET kept 2 KEEPTTL"],
+    ...[`SET replaced 1 PXAT ${PAST}`, "SET replaced 2"],
+    ...[`SET {a}old v PXAT ${SOON}`, "RENAME {a}old {a}new", "COPY {a}new {a}copy"],
+    ...[`SET longer v PXAT ${PAST}`, `PEXPIREAT longer ${FAR} GT`],
+    ...[`SET shorter v PXAT ${FAR}`, `PEXPIREAT shorter ${SOON} LT`],
+    ...["SET relative v", "EXPIRE relative -5", "PERSIST relative", "SETEX minute 60 v"],
+  );
+  const { status, out } = await load(address, input);
+  assert.match(out, /0 failed.*carried out 23 commands\n$/);
+  assert.equal(status, 0);
+  await assertExpiries(client, { session: SOON, h: -1, limit: -2, kept: -2, replaced: -1, relative: -1 });
+  await assertExpiries(client, { "{a}old": -2, "{a}new": SOON, "{a}copy": SOON, longer: FAR, shorter: SOON });
+  assert.equal(await client.command("HLEN", "h"), 2);
+  const ttl = Number(await client.command("TTL", "minute"));
+  assert.ok(ttl > 0 && ttl <= 60, `${ttl}`);
+});
+
+for (const mark of ["aof-base", "aof-preamble"]) {
+  test(`commands extend the expiries of a snapshot that is marked ${mark}`, async (t) => {
+    const { address, client } = await start(t, 3);
+    const keys = expiring("extended", PAST) + expiring("over", PAST) + expiring("soon", SOON);
+    const rest = commands("SELECT 3", `PEXPIREAT extended ${FAR}`, "SELECT 0", "SET other v");
+    assert.equal((await load(address, `${head(mark, 1)}\xfe\x03${keys}${END}${rest}`)).status, 0);
+    await assertExpiries(client, { extended: FAR, over: -2, soon: SOON });
+  });
+}
+
+test("a plain snapshot's expiries are stored as they are", async (t) => {
+  const { address, client } = await start(t);
+  const child = spawn(process.execPath, [minikeyPath, "load", "-", "--connect", address]);
+  const ended = new Promise((resolve) => child.once("close", resolve));
+  // Enough for the format to be recognized while the input is open.
+  const keys = expiring("soon", SOON) + `\0${text("other")}${text("x".repeat(50))}`.repeat(5_000);
+  child.stdin.write(Buffer.from(head("aof-base", 0) + keys, "latin1"));
+  try {
+    await waitFor("the key is stored", async () => (await client.command("EXISTS", "soon")) === 1);
+    await assertExpiries(client, { soon: SOON });
+  } finally {
+    child.stdin.end(Buffer.from(END, "latin1"));
+    await ended;
+  }
+});
+
+test("a load that stops at FLUSHALL leaves the true expiries", async (t) => {
+  const { address, client } = await start(t);
+  const input = commands("SELECT 0", `SET soon v PXAT ${SOON}`, `SET over v PXAT ${PAST}`, "FLUSHALL");
+  assert.equal((await load(address, input)).status, 1);
+  await assertExpiries(client, { soon: SOON, over: -2 });
+});
+
+test("Ctrl-C after a command leaves the true expiries, and names the next line", async (t) => {
+  const { address, client } = await start(t);
+  const list = `\x01${text("list")}\x01${text("a")}`;
+  const rest = commands(`SET over v PXAT ${PAST}`, `SET soon v PXAT ${SOON}`);
+  const err = await interrupt(address, client, head("aof-base", 1) + list + END + rest, "soon");
+  assert.match(err, /interrupted after line 3, .*--from-line 4\n$/);
+  await assertExpiries(client, { soon: SOON, over: -2 });
+});
+
+test("Ctrl-C inside a collection names its own line, which completes it", async (t) => {
+  const { address, client } = await start(t);
+  // 0x4000 + 10,000 is the length of the list.
+  const input = `${head("aof-base", 0)}\x01${text("list")}\x67\x10${text("x".repeat(50)).repeat(10_000)}${END}`;
+  const err = await interrupt(address, client, input.slice(0, input.length / 2), "list");
+  assert.match(err, /interrupted in line 1; .*--from-line 1\n$/);
+  assert.equal((await load(address, input, "--from-line", "1")).status, 0);
+  assert.equal(await client.command("LLEN", "list"), 10_000);
+});
