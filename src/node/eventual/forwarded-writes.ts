@@ -15,13 +15,28 @@ export interface ForwardedWrite {
   seek(): void;
 }
 
+/** Of a partition, at whichever level. */
+interface LastWrite {
+  takenBy?: NodeId;
+}
+
 export class WriteLine {
+  readonly #last: LastWrite;
   /** The node that takes these writes, if one is known to. */
-  taker: NodeId | undefined;
+  #taker: NodeId | undefined;
   /** In the order in which they came. */
   readonly #writes = new Set<ForwardedWrite>();
   #underWay = 0;
   #isGoingOn = false;
+
+  constructor(last: LastWrite) {
+    this.#last = last;
+  }
+
+  /** Where a read finds what was written last through this node. */
+  get lastTaker(): NodeId | undefined {
+    return this.#last.takenBy;
+  }
 
   get isEmpty(): boolean {
     return this.#writes.size === 0;
@@ -33,9 +48,15 @@ export class WriteLine {
     if (!isNext || !this.#send(write)) this.#goOn();
   }
 
+  /** `hasSought`: it was the one that asked whoever may take it. `onEnd` follows. */
+  onTaken(node: NodeId, hasSought: boolean): void {
+    this.#last.takenBy = node;
+    if (hasSought) this.#taker = node;
+  }
+
   /** One that was sent has not been taken: it waits for its turn again. */
   onRefused(): void {
-    this.taker = undefined;
+    this.#taker = undefined;
     this.#underWay -= 1;
     this.#goOn();
   }
@@ -48,9 +69,9 @@ export class WriteLine {
   }
 
   #send(write: ForwardedWrite): boolean {
-    const isSent = this.taker !== undefined && write.sendTo(this.taker);
+    const isSent = this.#taker !== undefined && write.sendTo(this.#taker);
     if (isSent) this.#underWay += 1;
-    else this.taker = undefined;
+    else this.#taker = undefined;
     return isSent;
   }
 
@@ -81,7 +102,8 @@ export class ForwardedWrites {
   lineOf(group: GroupId, level: EventualLevel): WriteLine {
     let lines = this.#lines.get(group);
     if (lines === undefined) {
-      lines = { one: new WriteLine(), quorum: new WriteLine(), all: new WriteLine() };
+      const last: LastWrite = {};
+      lines = { one: new WriteLine(last), quorum: new WriteLine(last), all: new WriteLine(last) };
       this.#lines.set(group, lines);
     }
     return lines[level];

@@ -110,8 +110,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     // Nobody else has all of it yet. The pause is short; where it is not, others are asked after all.
     if (replica?.isPaused === true && retryQueue.waitForRoom(group, deadlineMs, () => this.#ask())) return;
     const holders = host.holdersOf(group);
-    // A read finds there what was written last through this node.
-    const { taker } = line;
+    const taker = line.lastTaker;
     if (taker !== undefined && holders.includes(taker) && this.#mayAsk(taker) && this.#askOne(taker)) return;
     for (const node of holders) if (this.#mayAsk(node) && this.#askOne(node)) return;
     // Each is asked once, however long it takes: it may have sent a long answer.
@@ -155,7 +154,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     if (this.#isDone) return;
     const { line } = this.#parts;
     if (reply !== undefined && !isElsewhere(reply)) {
-      if (this.#command.isWrite && !this.#hasCompany) line.taker = from;
+      if (this.#command.isWrite) line.onTaken(from, !this.#hasCompany);
       this.#finish(reply);
       return;
     }

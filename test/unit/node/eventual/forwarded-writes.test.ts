@@ -5,12 +5,18 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import { ask, partitionOfKey, pass } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
-test("one that waits for all replicas holds up none that needs one", async () => {
+/** `origin` has no replica of the key `k`. */
+async function withoutReplica() {
   const { cluster, keyspace } = await eventualCluster(3, { nodes: 4 });
   await pass(cluster, 3_000);
   const { placement } = cluster.nodes[0].node?.clusterMap.keyspaces[1] ?? assert.fail();
   const holders = placement[partitionOfKey("k", 3)];
   const origin = cluster.nodes.find(({ id }) => !holders.includes(id)) ?? assert.fail();
+  return { cluster, keyspace, holders, origin };
+}
+
+test("one that waits for all replicas holds up none that needs one", async () => {
+  const { cluster, keyspace, holders, origin } = await withoutReplica();
   for (const holder of holders.slice(0, 2)) cluster.world.network.stall(holders[2], holder);
   let isAnswered = false;
   cluster.submissions.submit(origin, ["SET", "k", "1"], newContext({ keyspace, writeLevel: "all" }), () => {
@@ -18,4 +24,17 @@ test("one that waits for all replicas holds up none that needs one", async () =>
   });
   assert.equal(await ask(cluster, origin, ["SET", "{k}other", "1"], { keyspace, writeLevel: "one" }), "OK");
   assert.equal(isAnswered, false);
+});
+
+test("a read goes to the replica that has taken the last write, at whichever level", async () => {
+  const { cluster, keyspace, holders, origin } = await withoutReplica();
+  const { network } = cluster.world;
+  const [behind, ...others] = holders;
+  for (const other of others) network.cut(behind, other);
+  const heal = network.cut(behind, origin.id);
+  await pass(cluster, 2_000);
+  assert.equal(await ask(cluster, origin, ["SET", "k", "1"], { keyspace, writeLevel: "quorum" }), "OK");
+  heal();
+  await pass(cluster, 2_500);
+  assert.equal(await ask(cluster, origin, ["GET", "k"], { keyspace, readLevel: "one" }), "1");
 });
