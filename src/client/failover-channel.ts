@@ -78,8 +78,6 @@ export class FailoverChannel implements Channel {
   #isRetiring = false;
   /** Through no fault of its node, which is asked again. */
   #isRenewing = false;
-  /** A caller has selected another keyspace on the current connection, which may be an eventual one. */
-  #hasSelected = false;
   /** Commands that are sent again in a moment. */
   #pausing = 0;
   #addressIndex = 0;
@@ -221,17 +219,18 @@ export class FailoverChannel implements Channel {
       const next = this.#queue.peek();
       if (next === undefined || !this.#mayLeave(next, connection)) break;
       this.#queue.shift();
-      if (!next.isAnswered) connection.send(next);
+      if (next.isAnswered) continue;
+      connection.send(next);
+      if (selectedBy(next.request.args) !== undefined) connection.askKind(() => String(this.#keyspace ?? 0));
     }
     connection.flush();
   }
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */
-  #mayLeave(next: Outgoing, { isEventual, inFlightCount }: NodeConnection): boolean {
+  #mayLeave(next: Outgoing, { kind, inFlightCount }: NodeConnection): boolean {
     // What came before a `SELECT` may have to be sent again, to the keyspace of before.
     if (selectedBy(next.request.args) !== undefined) return inFlightCount + this.#pausing === 0;
-    const mayRepeat = this.#options.session && !isEventual && !this.#hasSelected;
-    const isNumbered = mayRepeat && next.request.kind === "write-once";
+    const isNumbered = this.#options.session && kind === "strong" && next.request.kind === "write-once";
     return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
   }
 
@@ -273,7 +272,6 @@ export class FailoverChannel implements Channel {
 
   #onReady(): void {
     this.#isRetiring = false;
-    this.#hasSelected = false;
     for (const waiter of this.#readyWaiters.splice(0)) waiter.resolve();
     this.#scheduleFlush();
   }
@@ -383,15 +381,12 @@ export class FailoverChannel implements Channel {
 
   /** A caller's own `SELECT` holds for later connections. */
   #keepSelection({ args }: WireRequest): void {
-    const selected = selectedBy(args);
-    if (selected === undefined || selected === String(this.#keyspace ?? 0)) return;
-    this.#keyspace = selected;
-    this.#hasSelected = true;
+    this.#keyspace = selectedBy(args) ?? this.#keyspace;
   }
 
   /** At `all`, and in eventual keyspaces, one replica that is away is reason enough for that answer. */
   #onNoMajority({ readLevel, writeLevel }: WireRequest): void {
-    if (readLevel === "all" || writeLevel === "all" || this.#connection?.isEventual === true) return;
+    if (readLevel === "all" || writeLevel === "all" || this.#connection?.kind === "eventual") return;
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
     this.#staysUntilMs = nowMs + this.#options.stallMs;

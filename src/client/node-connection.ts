@@ -72,6 +72,9 @@ const MISSING = {
 
 type InFlight = Outgoing | Control;
 
+/** In an eventual keyspace a node cannot tell a repeat of a write from another write. `hidden`: the user may not know. */
+export type KeyspaceKind = "strong" | "eventual" | "hidden";
+
 export class NodeConnection {
   readonly address: Address;
   readonly #listener: ConnectionListener;
@@ -91,7 +94,9 @@ export class NodeConnection {
   #replyBytes = 0;
   readonly #levels = { read: new Level(), write: new Level() };
   #lastProgressMs: number;
-  #isEventual = false;
+  #kind: KeyspaceKind = "strong";
+  /** It is asked what a caller has selected: nothing is sent until that is known. */
+  #isAskingKind = false;
   #waitsFor: keyof typeof MISSING;
 
   constructor(address: Address, setup: ConnectionSetup, world: ClientWorld, listener: ConnectionListener) {
@@ -125,9 +130,8 @@ export class NodeConnection {
     return this.#state === "ready";
   }
 
-  /** The keyspace is an eventual one: the node cannot tell a repeat of a write from another write. */
-  get isEventual(): boolean {
-    return this.#isEventual;
+  get kind(): KeyspaceKind {
+    return this.#kind;
   }
 
   get inFlightCount(): number {
@@ -137,7 +141,7 @@ export class NodeConnection {
   get hasRoom(): boolean {
     const { length } = this.#inFlight;
     const isLess = length < this.#inFlightMax && length * this.#replyBytes <= EXPECTED_BYTES_MAX;
-    return this.#state === "ready" && this.#isWritable && isLess;
+    return this.#state === "ready" && this.#isWritable && isLess && !this.#isAskingKind;
   }
 
   /** How long the node has owed an answer without sending anything; 0 when it owes none. */
@@ -156,6 +160,17 @@ export class NodeConnection {
       outgoing.sequence === 0 ? [] : ["ONCE", outgoing.sessionId, outgoing.sequence],
     );
     if (this.#writer.lengthBytes >= UNSENT_BYTES_MAX) this.flush();
+  }
+
+  /** Right behind a caller's `SELECT`. `selected` is asked when that is answered. */
+  askKind(selected: () => string): void {
+    this.#isAskingKind = true;
+    this.#control(["KEYSPACE", "LIST"], {
+      onReply: (reply) => {
+        this.#kind = kindIn(reply, selected());
+        this.#isAskingKind = false;
+      },
+    });
   }
 
   flush(): void {
@@ -232,9 +247,7 @@ export class NodeConnection {
       // A server that has numbers only (a plain Redis) refuses this, and has no eventual ones.
       this.#control(["KEYSPACE", "LIST"], {
         onReply: (reply) => {
-          // Who may not know does without sending writes again.
-          const isHidden = reply instanceof MinikeyError && reply.code === "NO_PERMISSION";
-          this.#isEventual = isHidden || findKeyspace(reply, "id", keyspace)?.consistency === "eventual";
+          this.#kind = kindIn(reply, keyspace);
         },
       });
       select(keyspace);
@@ -247,7 +260,7 @@ export class NodeConnection {
           this.#close(new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${keyspace}`), true);
           return;
         }
-        this.#isEventual = found.consistency === "eventual";
+        this.#kind = kindIn(reply, keyspace);
         select(found.id);
         this.flush();
       },
@@ -370,4 +383,11 @@ function needsSelect(keyspace: string | number | undefined): boolean {
 /** In the answer to `KEYSPACE LIST` the keyspace that has this number, or name. */
 function findKeyspace(reply: WireReply, field: "id" | "name", value: string): KeyspaceEntry | undefined {
   return toKeyspaces(reply).find((keyspace) => String(keyspace[field]) === value);
+}
+
+/** `keyspace`: its number or name. `list`: the reply to `KEYSPACE LIST`. */
+function kindIn(list: WireReply, keyspace: string): KeyspaceKind {
+  if (list instanceof MinikeyError && list.code === "NO_PERMISSION") return "hidden";
+  const found = findKeyspace(list, /^\d+$/.test(keyspace) ? "id" : "name", keyspace);
+  return found?.consistency === "eventual" ? "eventual" : "strong";
 }

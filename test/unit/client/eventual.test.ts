@@ -90,3 +90,28 @@ test("keyspaces are made, listed and dropped", async () => {
     "KEYSPACE DROP plain",
   ]);
 });
+
+test("writes behind a caller's SELECT have numbers as the selected keyspace asks for", async () => {
+  const received: string[] = [];
+  const node = await startNode(received, (command) => (command === "SELECT 0" ? "+OK\r\n" : ":1\r\n"));
+  const client = open([node.address], 0);
+  const commands = ["SELECT 3", "INCR eventual", "SELECT 0", "INCR strong"];
+  await Promise.all(commands.map((command) => client.command(...command.split(" "))));
+  assert.match(received.join(), /^INCR eventual,SELECT 0,ONCE \w+ 1 INCR strong$/);
+});
+
+test("a node that misses a replica is not left; one whose keyspaces are hidden from the user is", async () => {
+  const refusal = "-CLUSTERDOWN too few\r\n";
+  const other = await startNode([], () => bulk("v"));
+  const hiding = await ScriptedNode.start((command) => {
+    if (command === "KEYSPACE LIST") return "-NOPERM no\r\n";
+    return command === "SELECT 3" ? "+OK\r\n" : refusal;
+  });
+  cleanups.push(() => hiding.stop());
+  const staying = open([(await startNode([], () => refusal)).address, other.address], 3);
+  const leaving = open([hiding.address, other.address], 3);
+  for (const client of [staying, staying, leaving]) {
+    await assert.rejects(client.command("GET", "k"), { code: "NO_QUORUM" });
+  }
+  assert.equal(await leaving.command("GET", "k"), "v");
+});

@@ -220,7 +220,10 @@ test("a write that is sent again goes to the keyspace that it was meant for, not
   const client = open([first.address, second.address], { session: false });
   await Promise.all([client.put("k", "v"), client.command("SELECT", 1)]);
   await client.put("k", "w");
-  assert.deepEqual([second.received, second.connections], [["SET k v", "SELECT 1", "SET k w"], 1]);
+  assert.deepEqual(
+    [second.received, second.connections],
+    [["SET k v", "SELECT 1", "KEYSPACE LIST", "SET k w"], 1],
+  );
 });
 
 test("a node that reaches no majority is left, but not each of them at every call", async () => {
