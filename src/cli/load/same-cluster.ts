@@ -28,11 +28,11 @@ export async function inSameCluster(
   return same;
 }
 
-/** Undefined when it does not tell: it is away, refuses the question, or is of version 0.1. */
+/** Undefined when it does not tell: it is away, or refuses the question. */
 async function clusterIdAt(channel: Channel): Promise<string | undefined> {
   try {
     await channel.ready();
-    return /^cluster_id:(\w+)/m.exec(expectText(await requestOf(channel, ["CLUSTER", "INFO"])))?.[1];
+    return /^cluster_id:(\w+)/m.exec(expectText(await requestOf(channel, ["INFO", "cluster"])))?.[1];
   } catch (error) {
     if (error instanceof MinikeyError) return undefined;
     throw error;

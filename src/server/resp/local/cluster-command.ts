@@ -170,7 +170,6 @@ const info: LocalHandler = (services, client) => {
     ["cluster_size", masters.length],
     ["cluster_current_epoch", status.epoch],
     ["cluster_my_epoch", status.epoch],
-    ["cluster_id", status.clusterId],
   ];
   return new VerbatimReply(lines.map(([name, value]) => `${name}:${value}\r\n`).join(""));
 };
