@@ -13,6 +13,7 @@ import type { Silences } from "./cluster/cluster-view.js";
 import type { KnownMembers } from "./cluster/known-members.js";
 import type { WeighingRules } from "./cluster/weights.js";
 import type { GroupReplica } from "./replication/group-replica.js";
+import type { HomeRules } from "./replication/homes.js";
 
 export interface NodeOptions extends Silences {
   /** The members before this node has read the map, itself included. */
@@ -30,6 +31,8 @@ export interface NodeOptions extends Silences {
   readonly requestTimeoutMs: number;
   /** A member's replicas are made anew elsewhere when it was not heard for so long; left out: 10 minutes. */
   readonly replaceAfterMs?: number | undefined;
+  /** When leaders come to this node, as its clients ask most; left out: never. */
+  readonly homeRules?: HomeRules | undefined;
   /** When a large partition counts for several; left out: from 64 MiB on, after 5 minutes. */
   readonly weighing?: WeighingRules | undefined;
   /** Bytes of all groups' logs kept in memory for followers that come back soon. */

@@ -59,6 +59,7 @@ import { ConfigurationChanges } from "./replication/configuration-changes.js";
 import { FirstElections } from "./replication/first-elections.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import { Groups } from "./replication/groups.js";
+import { Homes } from "./replication/homes.js";
 import { HAND_OVER_MS, LastHandOver } from "./replication/last-hand-over.js";
 import { trimLogs } from "./replication/log-trimming.js";
 import { LogVersions } from "./replication/log-versions.js";
@@ -267,8 +268,9 @@ export class MinikeyNode implements Database {
       latches,
       notifications: publisher,
     });
+    const homes = new Homes(this.#self, options.homeRules, this.#startedMs);
     this.#dispatch = new CommandDispatch({
-      ...{ ...parts, self: this.#self, versions },
+      ...{ ...parts, self: this.#self, versions, homes },
       rules: admissionRules(options.valueBytesMax, this.nowMs, random),
       keyspaces: this.#keyspaces,
       router: this.#router,
@@ -291,6 +293,7 @@ export class MinikeyNode implements Database {
       ...{ ...parts, self: this.#self, versions, view: this.#view, time: this.#time, groups: this.#groups },
       ...{ reconciler: this.#reconciler, requests: this.#requests, notifications: this.notifications },
       eventual: this.#eventual.replicas,
+      homes,
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.#abandoned = new AbandonedTransactions({

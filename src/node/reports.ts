@@ -16,6 +16,7 @@ import type { NotificationSetting } from "./notifications/notification-setting.j
 import { encodeNoteFrame } from "./protocol/peer-frames.js";
 import { ClusterTime } from "./replication/cluster-time.js";
 import { Groups } from "./replication/groups.js";
+import type { Homes } from "./replication/homes.js";
 import { balanceLeadership, leaveLeadership } from "./replication/leadership.js";
 import type { LogVersions } from "./replication/log-versions.js";
 import { TICK_MS } from "./replication/raft-options.js";
@@ -39,6 +40,7 @@ export interface ReportsParts {
   readonly time: ClusterTime;
   readonly versions: LogVersions;
   readonly groups: Groups;
+  readonly homes: Homes;
   readonly eventual: OwnReplicas;
   readonly diskEngine: Pick<StorageEngine, "sizes">;
   readonly memoryEngine: Pick<StorageEngine, "sizes">;
@@ -77,6 +79,7 @@ export class Reports {
     if (nowMs - this.#reportedMs >= REPORT_MS) this.#report();
     if (nowMs - this.#balancedMs < BALANCE_MS) return;
     this.#balancedMs = nowMs;
+    this.#parts.homes.judge(nowMs);
     this.#balance();
   }
 
@@ -103,6 +106,7 @@ export class Reports {
     this.#upSinceMs.delete(peer);
     this.#parts.view.onLost(peer);
     this.#parts.time.onDown(peer);
+    this.#parts.homes.onDown(peer);
     this.#parts.groups.heartbeats.forget(peer);
   }
 
@@ -123,6 +127,7 @@ export class Reports {
       time.onTold(from, report.wallMs);
       groups.heartbeats.onTold(from, report.sharesHeartbeats === true);
     }
+    this.#parts.homes.onTold(from, report);
     for (const group of view.onReport(from, report)) {
       // A replica here would have heard of it from its group.
       if (groups.serving(group) === undefined) requests.onLeaderFound(group);
@@ -130,7 +135,7 @@ export class Reports {
   }
 
   #report(): void {
-    const { self, clock, view, versions, groups, reconciler, transport } = this.#parts;
+    const { self, clock, view, versions, groups, reconciler, transport, homes } = this.#parts;
     this.#reportedMs = clock.monotonicMs();
     const state = {
       isSlow: this.#watch.isSlow,
@@ -139,7 +144,7 @@ export class Reports {
       mapEpoch: reconciler.map.epoch,
     };
     const filled = fillNews(reconciler.map, self, this.#parts.eventual);
-    const report = { ...view.report(groups, state), ...this.#sizes.news(), ...filled };
+    const report = { ...view.report(groups, state), ...this.#sizes.news(), ...filled, ...homes.news() };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(
@@ -149,7 +154,7 @@ export class Reports {
   }
 
   #balance(): void {
-    const { self, clock, groups, reconciler, leaderOf, view } = this.#parts;
+    const { self, clock, groups, reconciler, leaderOf, view, homes } = this.#parts;
     const nowMs = clock.monotonicMs();
     const settled = [...this.#upSinceMs].filter(([, upMs]) => nowMs - upMs > SETTLED_AFTER_MS);
     const { members, keyspaces } = reconciler.map;
@@ -171,7 +176,8 @@ export class Reports {
         draining.size === 0 ? nodes : nodes.map((each) => each.filter((node) => !draining.has(node)));
       const keyspace = { id, placement };
       const replicaOn = (node: NodeId, group: GroupId) => reconciler.replicaOn(node, group);
-      balanceLeadership({ self, groups, keyspace, leaderOf, available, replicaOn });
+      const home = homes.homeOf(id, available);
+      balanceLeadership({ self, groups, keyspace, leaderOf, available, home, replicaOn });
     }
   }
 }

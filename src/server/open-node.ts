@@ -11,6 +11,7 @@ import type { KnownMembers } from "../node/cluster/known-members.js";
 import { meetCluster } from "../node/cluster/peer-check.js";
 import { MinikeyNode } from "../node/node.js";
 import type { NodeParts } from "../node/node-options.js";
+import { HOME_RULES } from "../node/replication/homes.js";
 import { systemClock } from "../platform/clock.js";
 import { type DirectoryLock, lockDirectory } from "../platform/directory-lock.js";
 import { openDisk } from "../platform/disk.js";
@@ -68,6 +69,7 @@ export interface NodeSettings {
   readonly suspectAfterMs?: number;
   readonly inactiveAfterMs?: number;
   readonly replaceAfterMs?: number;
+  readonly leaders?: "follow" | "even";
   readonly version: string;
   /** Throw away what is here, once the cluster can do without it, and fetch it again from the other replicas. */
   readonly rebuild: boolean;
@@ -216,6 +218,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       suspectAfterMs: settings.suspectAfterMs,
       inactiveAfterMs: settings.inactiveAfterMs,
       replaceAfterMs: settings.replaceAfterMs,
+      homeRules: settings.leaders === "follow" ? HOME_RULES : undefined,
       logBytesKept: LOG_BYTES_KEPT,
       unsavedBytesMax: unsavedBytesMax(),
       version: settings.version,

@@ -92,6 +92,7 @@ export async function startServer(
     suspectAfterMs: 1_000 * config.suspectAfter,
     inactiveAfterMs: 1_000 * config.inactiveAfter,
     replaceAfterMs: 1_000 * config.replaceAfter,
+    leaders: config.leaders,
     version: VERSION,
     rebuild: config.rebuild,
     secrets,

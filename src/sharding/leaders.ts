@@ -23,6 +23,8 @@ export interface LeaderBalance {
   readonly current: readonly (NodeId | undefined)[];
   /** Nodes that can take leadership: alive and caught up. */
   readonly available: ReadonlySet<NodeId>;
+  /** One of these that is to lead all that it may: the others share the rest. */
+  readonly home?: NodeId | undefined;
 }
 
 /**
@@ -30,9 +32,15 @@ export interface LeaderBalance {
  * leads, or an unavailable node, are left to their elections and not counted.
  */
 export function balanceLeaders(balance: LeaderBalance): LeaderTransfer[] {
-  const { placement, current, available } = balance;
-  assert(placement.length === current.length, "a leader for each partition, or none");
-  const leaders = current.map((node) => (node !== undefined && available.has(node) ? node : undefined));
+  const { current, available, home } = balance;
+  assert(balance.placement.length === current.length, "a leader for each partition, or none");
+  const placement = balance.placement.map((nodes) =>
+    home !== undefined && nodes.includes(home) ? [home] : nodes,
+  );
+  const leaders = current.map((node, partition) => {
+    if (node === undefined || !available.has(node)) return undefined;
+    return home !== undefined && placement[partition].includes(home) ? home : node;
+  });
   const graph = new LeaderGraph(placement, leaders, available);
   while (graph.improve());
   const transfers: LeaderTransfer[] = [];

@@ -6,6 +6,7 @@
 import { type GroupId, groupId, type NodeId, type ReplicaId, replicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Groups } from "../replication/groups.js";
+import type { HomeNews } from "../replication/homes.js";
 import { LOG_VERSION } from "../replication/log-versions.js";
 import { FilledReplicas, type FillNews } from "./filled-replicas.js";
 import { ListeningTime } from "./listening-time.js";
@@ -21,7 +22,7 @@ export interface LedGroup {
   readonly voters: readonly ReplicaId[];
 }
 
-export interface Report extends FillNews {
+export interface Report extends FillNews, HomeNews {
   readonly kind: "report";
   /** [group, term, commit, [replica, match, …]] for each group that the sender leads. */
   readonly led: readonly (readonly [number, number, number, readonly number[]])[];
@@ -289,6 +290,8 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     freeBytes = 0,
     incarnation = 0,
     unfilled = [],
+    asked = [],
+    homeOf = [],
   } = note as Partial<Record<keyof Report, unknown>>;
   const areLearners = isListOf(learners, (each) => isListOf(each, isNumber));
   return (
@@ -302,7 +305,9 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isListOf(sizes, isTime) &&
     isTime(freeBytes) &&
     isTime(incarnation) &&
-    isListOf(unfilled, isTime)
+    isListOf(unfilled, isTime) &&
+    isListOf(asked, isTime) &&
+    isListOf(homeOf, isTime)
   );
 }
 

@@ -1,4 +1,4 @@
-/** Moves the leadership of groups: to even out the load, and away from a node that stops. */
+/** Moves the leadership of groups: to even out the load, to where the clients are, and away from a node that stops. */
 
 import {
   type GroupId,
@@ -23,11 +23,16 @@ export interface LeaderBalancing {
     readonly placement: readonly (readonly NodeId[])[];
   };
   readonly available: ReadonlySet<NodeId>;
+  /** As `Homes` has it. */
+  readonly home: NodeId | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
   replicaOn(node: NodeId, group: GroupId): ReplicaId | undefined;
 }
 
-/** Hands over one of this node's groups when it leads more than its share. */
+/** Handed over at once: a group that hands over takes no writes for a moment. */
+const LEAVING_MAX = 4;
+
+/** Hands over a few of this node's groups when it leads more than its share, or what a home is to lead. */
 export function balanceLeadership(balancing: LeaderBalancing): void {
   const { id: keyspaceId, placement } = balancing.keyspace;
   const groupIds = placement.map((_, i) => groupOf(keyspaceId, partitionId(i)));
@@ -35,14 +40,17 @@ export function balanceLeadership(balancing: LeaderBalancing): void {
     placement,
     current: groupIds.map((id) => balancing.leaderOf(id)),
     available: balancing.available,
+    home: balancing.home,
   });
+  let left = 0;
   for (const { partition, from, to } of moves) {
     const group = from === balancing.self ? balancing.groups.get(groupIds[partition]) : undefined;
     const replica = balancing.replicaOn(to, groupIds[partition]);
     if (group === undefined || replica === undefined || !mayTakeOver(group, replica)) continue;
     group.core.transferLeadership(replica);
     balancing.groups.wake(group);
-    return;
+    left += 1;
+    if (left === LEAVING_MAX) return;
   }
 }
 
@@ -51,9 +59,6 @@ function mayTakeOver({ core, isLeader }: GroupReplica, replica: ReplicaId): bool
   if (!isLeader || !core.configuration.voters.includes(replica)) return false;
   return core.matchOf(replica) + CAUGHT_UP_ENTRIES >= core.lastIndex;
 }
-
-/** Handed over at once: a group that hands over takes no writes for a moment. */
-const LEAVING_MAX = 4;
 
 /** For a node that is slow: hands groups to voters that have caught up and can take them, a few at a time. */
 export function leaveLeadership(groups: Groups, canLead: (replica: ReplicaId) => boolean): void {

@@ -20,6 +20,7 @@ import { ContextOrder, NO_SLOTS } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { isStaleLevel } from "../protocol/levels.js";
 import { answer } from "../protocol/pending.js";
+import type { Homes } from "../replication/homes.js";
 import { carriedOutAs, partitionFor } from "./admission.js";
 import { CommandGate, type CommandGateParts } from "./command-gate.js";
 import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
@@ -41,6 +42,7 @@ export interface DispatchParts extends CommandGateParts {
   readonly reconciler: MapReconciler;
   readonly requests: Requests;
   readonly coordinator: Coordinator;
+  readonly homes: Pick<Homes, "count">;
   /** For the commands of eventual keyspaces. */
   readonly eventual: CommandGateParts["eventual"] &
     CommandKindsParts["eventual"] &
@@ -105,6 +107,7 @@ export class CommandDispatch {
       sink.onReply(admitted);
       return;
     }
+    this.#parts.homes.count(route.keyspace.id);
     const spec = carriedOutAs(asked, args, admitted);
     const partition = partitionFor(spec, admitted, route);
     const order = (context.order ??= new ContextOrder());

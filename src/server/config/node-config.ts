@@ -55,6 +55,8 @@ export interface NodeConfig {
   readonly inactiveAfter: number;
   /** Seconds that another node may be away before its replicas are made anew elsewhere. */
   readonly replaceAfter: number;
+  /** Whether leaders come to this node when nearly all commands do. */
+  readonly leaders: "follow" | "even";
   /** Bytes. */
   readonly maxValueSize: number;
   /** Clients at once, on RESP and HTTP together. */
@@ -265,6 +267,12 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     default: 600,
     defaultText: "10m",
     help: "how long a node may be away before its copies are made anew on others, as 90s, 10m, 6h or 7d",
+  },
+  leaders: {
+    kind: { type: "choice", choices: ["follow", "even"] },
+    placeholder: "<where>",
+    default: "follow",
+    help: "follow: this node leads a keyspace when nearly all its commands come here; even: its share only",
   },
   maxValueSize: {
     kind: { type: "size", min: 1024, max: 64 * MIB },

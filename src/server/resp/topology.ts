@@ -2,7 +2,7 @@
  * The cluster as clients of Redis Cluster are to see it: masters with their slots, and their replicas.
  *
  * Any node here takes any command and answers for all keys, so every division of the slots is right. By default every
- * node that is there is the master of the slots that it leads (`leaders`): commands go straight to their leader, and
+ * node that is there is the master of the slots that it leads when leaders are spread (`leaders`): commands go straight to their leader, and
  * clients that turn only to other masters when one is gone find them. Such clients add up `DBSIZE`, `KEYS` and `SCAN`
  * over all masters. For who needs that, the node that is asked calls itself the master of all slots and the others its
  * replicas (`one`). docs/adr/0016-masters-for-cluster-clients.md says why both cannot be had.
@@ -12,7 +12,9 @@ import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import { sha1 } from "../../core/sha1.js";
 import type { ClusterStatus, Database, MemberInfo } from "../../node/protocol/database.js";
+import { balanceLeaders } from "../../sharding/leaders.js";
 import { SLOT_COUNT } from "../../sharding/slots.js";
+import { presentId } from "../public-keyspaces.js";
 import { findSlotHolders } from "./slot-holders.js";
 
 export type SlotRange = readonly [first: number, last: number];
@@ -90,7 +92,10 @@ function shardsByLeader(
   );
   const own = led.get(self.id)!;
   let next = 0;
-  for (const { first, last, nodes } of findSlotHolders(status, keyspace)) {
+  for (const { first, last, nodes } of findSlotHolders(
+    withLeadersSpread(status, keyspace, present),
+    keyspace,
+  )) {
     if (first > next) own.push([next, first - 1]);
     (led.get(nodes[0]) ?? own).push([first, last]);
     next = last + 1;
@@ -100,6 +105,23 @@ function shardsByLeader(
     if (slots.length === 0) slots.push(...takeHalf(mostSlots([...led.values()])));
   }
   return [alone(self, own), ...others.map((member) => alone(member, led.get(member.id) ?? []))];
+}
+
+/**
+ * While one node is a keyspace's home (docs/adr/0036), clients that were sent to its leaders would keep it so. They are
+ * sent where the leaders go when all nodes are asked.
+ */
+function withLeadersSpread(
+  status: ClusterStatus,
+  selected: KeyspaceId,
+  available: ReadonlySet<NodeId>,
+): ClusterStatus {
+  const keyspace = presentId(status, selected);
+  const partitions = status.partitions.filter((partition) => partition.keyspace === keyspace);
+  const placement = partitions.map(({ replicas }) => replicas.map(({ node }) => node));
+  const transfers = balanceLeaders({ placement, current: partitions.map(({ leader }) => leader), available });
+  for (const { partition, to } of transfers) partitions[partition] = { ...partitions[partition], leader: to };
+  return { ...status, partitions };
 }
 
 const countSlots = (ranges: readonly SlotRange[]): number =>
