@@ -36,7 +36,7 @@ const IDLE_SECONDS_MAX = 60;
 
 interface Standing {
   isHome: boolean;
-  /** In a row, that spoke for a change. */
+  /** In a row, that spoke for a change; idle ones between them say nothing. */
   seconds: number;
   idleSeconds: number;
 }
@@ -113,11 +113,16 @@ export class Homes {
 
 /** By a second in which this node was asked `own` commands of `all`. */
 function advance(standing: Standing, own: number, all: number, rules: HomeRules): void {
-  const isIdle = all < rules.askedMin;
+  if (all < rules.askedMin) {
+    standing.idleSeconds += 1;
+    if (standing.idleSeconds < IDLE_SECONDS_MAX) return;
+    standing.isHome = false;
+    standing.seconds = 0;
+    return;
+  }
   const isForChange = standing.isHome ? own < rules.shareToStay * all : own >= rules.shareToBegin * all;
-  standing.seconds = isForChange && !isIdle ? standing.seconds + 1 : 0;
-  standing.idleSeconds = isIdle ? standing.idleSeconds + 1 : 0;
-  if (standing.idleSeconds >= IDLE_SECONDS_MAX) standing.isHome = false;
+  standing.seconds = isForChange ? standing.seconds + 1 : 0;
+  standing.idleSeconds = 0;
   if (standing.seconds < SECONDS_TO_CHANGE) return;
   standing.isHome = !standing.isHome;
   standing.seconds = 0;
