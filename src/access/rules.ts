@@ -160,7 +160,7 @@ function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext
     case "-@all":
       return { ...fields, commands: [] };
   }
-  if (/^[~%]/.test(rule)) return { ...fields, keys: withKeys(fields.keys, rule) };
+  if (/^[~%]/.test(rule)) return { ...fields, keys: withKeys(fields.keys, rule, context) };
   if (rule.startsWith("&")) return { ...fields, channels: withChannel(fields.channels, rule.slice(1)) };
   if (/^db=/i.test(rule)) return { ...fields, databases: databasesOf(rule.slice("db=".length)) };
   if (/^[+-]/.test(rule)) return { ...fields, commands: withCommand(fields.commands, rule, context) };
@@ -170,16 +170,19 @@ function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext
 const HAS_BLANK = /[\s\0]/;
 
 /** `~pattern`, or `%R~pattern`, `%W~pattern`, `%RW~pattern`. */
-function withKeys(keys: SelectorFields["keys"], rule: Key): SelectorFields["keys"] {
-  if (keys === "all") throw new RuleProblem(ALL_KEYS_ALREADY);
+function withKeys(keys: SelectorFields["keys"], rule: Key, context: RuleContext): SelectorFields["keys"] {
+  // Stored rules may have a pattern behind `~*`: it adds nothing.
+  if (keys === "all" && context.isStored !== true) throw new RuleProblem(ALL_KEYS_ALREADY);
   const [, access, pattern] = /^(~|%(?:R|W|RW|WR)~)([^]*)$/i.exec(rule) ?? [];
   if (pattern === undefined || HAS_BLANK.test(pattern)) throw new RuleProblem(SYNTAX);
-  const reads = access === "~" || /r/i.test(access);
-  const writes = access === "~" || /w/i.test(access);
+  if (keys === "all") return keys;
   const known = keys.find((key) => key.pattern === pattern);
-  if (known === undefined) return [...keys, keyPattern(pattern, reads, writes)];
-  const both = keyPattern(pattern, reads || known.reads, writes || known.writes);
-  return keys.map((key) => (key === known ? both : key));
+  const reads = access === "~" || /r/i.test(access) || known?.reads === true;
+  const writes = access === "~" || /w/i.test(access) || known?.writes === true;
+  // It is described as `~*`, which means all keys.
+  if (pattern === "*" && reads && writes) return "all";
+  const added = keyPattern(pattern, reads, writes);
+  return known === undefined ? [...keys, added] : keys.map((key) => (key === known ? added : key));
 }
 
 function withChannel(channels: SelectorFields["channels"], channel: Key): SelectorFields["channels"] {
@@ -194,7 +197,7 @@ const KEYSPACE_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
 function databasesOf(list: string): readonly string[] {
   const databases = list.split(",");
   if (!databases.every((each) => KEYSPACE_NAME.test(each))) throw new RuleProblem(SYNTAX);
-  return [...new Set(databases.map((each) => (isNumber(each) ? `${Number(each)}` : each)))];
+  return [...new Set(databases.map((each) => (isNumber(each) ? `${BigInt(each)}` : each)))];
 }
 
 /** An earlier rule about the same no longer counts, and where nothing is left to add or take away, nothing is noted. */

@@ -7,7 +7,7 @@ import { type Account, Accounts } from "../../access/accounts.js";
 import type { CommandCatalog } from "../../access/command-catalog.js";
 import type { KeyspaceLookup } from "../../access/reached-keyspace.js";
 import { applyRules } from "../../access/rules.js";
-import { newUser } from "../../access/user.js";
+import { newUser, type User } from "../../access/user.js";
 import {
   DEFAULT_USER,
   firstDocument,
@@ -321,10 +321,12 @@ export class ClusterAccess implements AccessControl {
   async #changed(document: UsersDocument, name: string, rules: readonly Key[]): Promise<UsersDocument> {
     const { catalog } = this.#parts;
     const stored = document.users.find((user) => user.name === name);
-    const user = stored === undefined ? newUser(name, catalog) : userOf(stored, catalog);
+    const user = stored === undefined ? newUser(name, catalog) : userToChange(stored, rules, catalog);
     const verifiers = await this.#verifiersFor(rules, user.verifiers);
     const verifiersOf = (rule: Key) => verifiers.get(rule) ?? [];
     const changed = withUser(document, applyRules(user, rules, { catalog, verifiersOf }));
+    // Throws for rules that cannot be read back: stored, they would lock the user out.
+    userOf(expectUser(changed, name), catalog);
     if (stored?.tokens === undefined || !rules.some((rule) => /^reset(?:pass)?$/i.test(rule))) return changed;
     // What was handed out before is not to outlast the password.
     return replaceUser(changed, { ...expectUser(changed, name), tokens: [] });
@@ -349,6 +351,21 @@ export class ClusterAccess implements AccessControl {
       );
     }
     return verifiers;
+  }
+}
+
+/** A leading `reset` needs nothing of what is stored, so it also replaces rules that this version cannot read. */
+function userToChange(stored: StoredUser, rules: readonly Key[], catalog: CommandCatalog): User {
+  try {
+    return userOf(stored, catalog);
+  } catch (error) {
+    if (!(error instanceof MinikeyError)) throw error;
+    if (rules.at(0)?.toLowerCase() === "reset") return newUser(stored.name, catalog);
+    throw new MinikeyError(
+      "BAD_REQUEST",
+      `The rules of user '${stored.name}' cannot be read by this version: begin with 'reset' to replace them`,
+      { cause: error },
+    );
   }
 }
 

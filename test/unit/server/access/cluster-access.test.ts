@@ -249,3 +249,41 @@ describe("users", () => {
     assert.deepEqual(stored.users[2], users[2]);
   });
 });
+
+describe("a user's stored rules", () => {
+  async function setUpStored(rules: readonly string[]) {
+    const parts = await setUpKnown();
+    const users = [{ id: 1, name: "default", rules }];
+    await parts.database.users.update(() => Promise.resolve(JSON.stringify({ nextId: 2, users })));
+    return parts;
+  }
+
+  it("can be read again when the rights to * add up beside another pattern", async () => {
+    const { access } = await setUpKnown();
+    await access.setUser("app", ["on", "nopass", "+@all", "%R~*", "%W~app:*"]);
+    await access.setUser("app", ["%W~*"]);
+    assert.equal(refusalOf(access, "SET other 1", "app"), undefined);
+    await access.setUser("app", ["reset", "(+set %R~* %W~app:* %W~*)"]);
+    assert.equal(refusalOf(access, "SET other 1", "app"), undefined);
+    await assert.rejects(access.setUser("app", ["%RW~*", "~a"]), /Adding a pattern after the \* pattern/);
+  });
+
+  it("have every digit of a keyspace's number", async () => {
+    const { access } = await setUpKnown();
+    await access.setUser("app", ["on", "nopass", "+@all", "~*", "db=00,007,1000000000000000000000"]);
+    assert.ok(access.accountOf("app")?.stored.rules.includes("db=0,7,1000000000000000000000"));
+    assert.equal(refusalOf(access, "GET a", "app"), undefined);
+  });
+
+  it("hold where they have a pattern behind ~*", async () => {
+    const { access } = await setUpStored(["on", "nopass", "~*", "%W~app:*", "+@all"]);
+    assert.equal(refusalOf(access, "GET a"), undefined);
+  });
+
+  it("give way to a leading reset where they cannot be read", async () => {
+    const { access } = await setUpStored(["on", "nopass", "~*", "db=1e+21", "+@all"]);
+    await assert.rejects(access.setUser("default", ["alldbs"]), /cannot be read.*begin with 'reset'/);
+    await access.setUser("default", ["RESET", "on", "nopass", "~*", "+get"]);
+    assert.equal(refusalOf(access, "GET a"), undefined);
+  });
+});
