@@ -21,14 +21,18 @@ const DELAY_MAX_MS = 1_000;
 const FORGET_MS = 60_000;
 const GUESSERS_MAX = 10_000;
 
+/** By password, machine and name. */
+type Comparisons = Map<string, Promise<boolean>>;
+
 export class Passwords {
   readonly #clock: Clock;
   readonly #queue = new FairQueue(COMPUTED_AT_ONCE, WAITING_MAX);
   /** Of this process alone: what is remembered says nothing of a password. */
   readonly #key = randomBytes(32);
   readonly #right = new WeakMap<Account, Set<string>>();
-  /** The same password of the same user, asked for at the same time, is looked at once. */
-  readonly #underWay = new Map<string, Promise<boolean>>();
+  /** The same password, asked for at the same time, is looked at once. By account: an answer holds for no other. */
+  readonly #underWay = new WeakMap<Account, Comparisons>();
+  readonly #underWayForNobody: Comparisons = new Map();
   readonly #wrong = new Map<string, { count: number; lastMs: number }>();
   readonly #nobodys: Recipe = newRecipe();
 
@@ -48,10 +52,11 @@ export class Passwords {
     const trace = createHmac("sha256", this.#key).update(sha256).digest("base64");
     if (account !== undefined && this.#right.get(account)?.has(trace) === true) return true;
     const asked = `${trace} ${from} ${name}`;
-    let answer = this.#underWay.get(asked);
+    const underWay = this.#underWayFor(account);
+    let answer = underWay.get(asked);
     if (answer === undefined) {
-      answer = this.#compare(account, sha256, from).finally(() => this.#underWay.delete(asked));
-      this.#underWay.set(asked, answer);
+      answer = this.#compare(account, sha256, from).finally(() => underWay.delete(asked));
+      underWay.set(asked, answer);
     }
     if (!(await answer)) {
       await this.#delay(from);
@@ -63,6 +68,13 @@ export class Passwords {
       this.#right.set(account, right.add(trace));
     }
     return true;
+  }
+
+  #underWayFor(account: Account | undefined): Comparisons {
+    if (account === undefined) return this.#underWayForNobody;
+    const underWay = this.#underWay.get(account) ?? new Map<string, Promise<boolean>>();
+    this.#underWay.set(account, underWay);
+    return underWay;
   }
 
   async #compare(account: Account | undefined, sha256: string, from: string): Promise<boolean> {

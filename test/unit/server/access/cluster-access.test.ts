@@ -187,6 +187,31 @@ describe("logins", () => {
     }
   });
 
+  it("share no comparison with a login that began before the user changed", async () => {
+    for (const [before, rule, expected] of [
+      ["on", "off", undefined],
+      ["on", "resetpass", undefined],
+      ["off", "on", "app"],
+    ] as const) {
+      const { access, clock } = await setUpKnown();
+      await access.setUser("app", [before, ">secret"]);
+      const earlier = access.authenticate("app", "secret");
+      await access.setUser("app", [rule]);
+      const later = access.authenticate("app", "secret");
+      let answers: readonly unknown[] | undefined;
+      Promise.all([earlier, later])
+        .then(async ([, joined]) => {
+          answers = [joined?.user, (await access.authenticate("app", "secret"))?.user];
+        })
+        .catch(assert.fail);
+      await waitFor("the answers", () => {
+        clock.advance(5_000);
+        return answers !== undefined;
+      });
+      assert.deepEqual(answers, [expected, expected], rule);
+    }
+  });
+
   it("by token end with their time, their user, and a new password", async () => {
     const { access, clock } = await setUpKnown();
     await access.setUser("app", ["on", ">secret"]);
