@@ -45,6 +45,8 @@ export function beginEvaluation(
   const isReadOnly = commandName.endsWith("_RO");
   const name = isSource ? scripts.load(bytesAt(args, 1)) : args.text(1).toLowerCase();
   const { principal, context } = session;
+  // A copy: the commands behind the script may select another keyspace before it runs.
+  const selected = { keyspace: context.keyspace, number: context.number };
   const keyCount = numberArg(args, 2);
   const emptyKeys: number[] = [];
   const given: Bytes[] = [];
@@ -56,7 +58,7 @@ export function beginEvaluation(
     name,
     isReadOnly,
     emptyKeys,
-    refusal: (spec, asked) => access.refusal(principal, spec, asked, context),
+    refusal: (spec, asked) => access.refusal(principal, spec, asked, selected),
   });
   return {
     args: makeArgs(

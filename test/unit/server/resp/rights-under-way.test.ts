@@ -1,0 +1,61 @@
+/** The rights of commands that are carried out later than they are taken: over sockets, with a database in memory. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Args } from "../../../../src/commands/types.js";
+import type { ReplySink, RequestContext } from "../../../../src/node/protocol/database.js";
+import { systemClock } from "../../../../src/platform/clock.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
+import { startMemoryServer } from "../../../support/memory-server.js";
+import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { wordsOf } from "../../../support/words.js";
+
+/** As a node, it carries a script out after the commands that arrived with it were taken. */
+class LateScripts extends MemoryDatabase {
+  override submit(args: Args, context: RequestContext, sink: ReplySink): void {
+    const selected = { ...context };
+    if (args.text(0) === "SCRIPT.RUN") setImmediate(() => super.submit(args, selected, sink));
+    else super.submit(args, context, sink);
+  }
+}
+
+/** Sends the lines in one piece, and resolves with their replies. */
+async function ask(connection: RawConnection, ...lines: string[]): Promise<string[]> {
+  connection.send(Buffer.concat(lines.map((line) => encodeRequest(wordsOf(line)))));
+  const replies: string[] = [];
+  while (replies.length < lines.length) replies.push(String(await connection.reply()).trimEnd());
+  return replies;
+}
+
+/** `app` has logged in as a user with the rules. */
+async function start(t: TestContext, rules: string) {
+  const database = new LateScripts({ clock: systemClock() });
+  const server = await startMemoryServer(0, database);
+  const port = Number(server.address.split(":")[1]);
+  const [admin, app] = [await RawConnection.open(port), await RawConnection.open(port)];
+  t.after(async () => {
+    admin.close();
+    app.close();
+    await server.stop();
+  });
+  assert.deepEqual(await ask(admin, `ACL SETUSER app on nopass ${rules}`), ["+OK"]);
+  assert.deepEqual(await ask(app, "AUTH app any"), ["+OK"]);
+  return { database, admin, app };
+}
+
+const WRITING_SCRIPT = `EVAL "return redis.call('set', KEYS[1], 1)" 1 k`;
+
+test("a script has the rights of the keyspace that it runs in, whatever is selected behind it", async (t) => {
+  const { database, app } = await start(t, "+@all ~* db=0 (+select +eval +get ~* db=1)");
+  await database.scripts.prepare();
+  const [, alone] = await ask(app, "SELECT 1", WRITING_SCRIPT, "SELECT 0");
+  assert.match(alone, /^-.*no permissions/);
+  const inTransaction = await ask(app, "SELECT 1", "MULTI", WRITING_SCRIPT, "EXEC", "SELECT 0");
+  assert.match(inTransaction[3], /no permissions/);
+  assert.deepEqual(await ask(app, "SELECT 1", "GET k"), ["+OK", "$-1"]);
+});
+
+test("a script keeps its rights when RESET follows it", async (t) => {
+  const { database, app } = await start(t, "+@all ~* db=1");
+  await database.scripts.prepare();
+  assert.deepEqual(await ask(app, "SELECT 1", WRITING_SCRIPT, "RESET"), ["+OK", "+OK", "+RESET"]);
+});
