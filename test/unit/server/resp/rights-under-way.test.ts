@@ -7,6 +7,7 @@ import { systemClock } from "../../../../src/platform/clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { waitFor } from "../../../support/wait.js";
 import { wordsOf } from "../../../support/words.js";
 
 /** As a node, it carries a script out after the commands that arrived with it were taken. */
@@ -58,4 +59,47 @@ test("a script keeps its rights when RESET follows it", async (t) => {
   const { database, app } = await start(t, "+@all ~* db=1");
   await database.scripts.prepare();
   assert.deepEqual(await ask(app, "SELECT 1", WRITING_SCRIPT, "RESET"), ["+OK", "+OK", "+RESET"]);
+});
+
+async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
+  client.send(encodeRequest(wordsOf(line)));
+  await waitFor("it waits", async () => (await ask(admin, "INFO clients"))[0].includes("blocked_clients:1"));
+}
+
+for (const [rules, line, change] of [
+  ["+@all ~*", "BLPOP q 0", "-blpop"],
+  ["+@all ~*", "BLPOP q 0", "resetkeys ~other"],
+  ["+@all ~q", "BLPOP q 0", "resetkeys %R~q"],
+  ["+@all ~*", "BLPOP q 0", "db=1"],
+  ["+@all ~q ~to", "BLMOVE q to LEFT LEFT 0", "resetkeys ~q"],
+  ["+@all ~other (+blpop ~q)", "BLPOP q 0", "clearselectors"],
+  ["+blpop|q ~*", "BLPOP q 0", "-blpop +blpop|other"],
+  ["+blpop ~*", "BLPOP q 0", "-blpop +blpop|other"],
+]) {
+  test(`a user with ${rules} who waits in ${line} gets nothing after ${change}`, async (t) => {
+    const { admin, app } = await start(t, rules);
+    await block(admin, app, line);
+    await ask(admin, `ACL SETUSER app ${change}`, "RPUSH q job");
+    assert.deepEqual(await ask(admin, "LLEN q"), [":1"]);
+    await app.closed();
+  });
+}
+
+test("who waits without a login gets nothing once a password is needed", async (t) => {
+  const { admin, app } = await start(t, "");
+  await ask(app, "RESET");
+  await block(admin, app, "BLPOP q 0");
+  await ask(admin, "ACL SETUSER default >secret", "RPUSH q job");
+  assert.deepEqual(await ask(admin, "LLEN q"), [":1"]);
+  await app.closed();
+});
+
+test("a client waits on through changes that leave its command and its keys alone", async (t) => {
+  const { admin, app } = await start(t, "+@all ~q (+get ~other)");
+  await block(admin, app, "BLPOP q 0");
+  for (const change of ["-flushall", ">secret", "off", "~more", "clearselectors", "db=0", "allkeys"]) {
+    assert.deepEqual(await ask(admin, `ACL SETUSER app ${change}`), ["+OK"]);
+  }
+  await ask(admin, "ACL SETUSER another on", "RPUSH q job");
+  assert.equal(String(await app.reply()), "*2\r\n$1\r\nq\r\n$3\r\njob\r\n");
 });
