@@ -9,6 +9,8 @@ const COST_LOG2 = 15;
 /** What a verifier from elsewhere may ask for: 64 MiB and a second. */
 const COST_LOG2_MAX = 16;
 const BLOCK_SIZE = 8;
+/** scrypt takes 128 · r · (N + p + 2) bytes: this is enough for every cost that is accepted. */
+const MEMORY_BYTES_MAX = 256 * BLOCK_SIZE * 2 ** COST_LOG2_MAX;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
@@ -32,7 +34,7 @@ export const sha256Hex = (text: string | Uint8Array): string =>
 /** The verifier of the password whose SHA-256 is given, in hexadecimal digits. Takes some 100 ms of another thread. */
 export function makeVerifier(sha256: string, recipe: Recipe): Promise<string> {
   const [, cost, salt] = recipe.split(":");
-  const options = { N: 2 ** Number(cost), r: BLOCK_SIZE, p: 1, maxmem: 256 * BLOCK_SIZE * 2 ** Number(cost) };
+  const options = { N: 2 ** Number(cost), r: BLOCK_SIZE, p: 1, maxmem: MEMORY_BYTES_MAX };
   return new Promise((resolve, reject) => {
     scrypt(sha256, Buffer.from(salt, "base64url"), HASH_BYTES, options, (error, hash) => {
       if (error === null) resolve(`${recipe}:${hash.toString("base64url")}`);
