@@ -167,7 +167,8 @@ function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext
   throw new RuleProblem(SYNTAX);
 }
 
-const HAS_BLANK = /[\s\0]/;
+/** C's `isspace`, and zero. `\s` would also match the byte 0xA0, which is part of many characters in UTF-8. */
+const HAS_BLANK = /[ \t\n\v\f\r\0]/;
 
 /** `~pattern`, or `%R~pattern`, `%W~pattern`, `%RW~pattern`. */
 function withKeys(keys: SelectorFields["keys"], rule: Key, context: RuleContext): SelectorFields["keys"] {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { COMMANDS } from "../../../src/commands/table.js";
+import { keyFromText } from "../../../src/core/bytes.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import { makeArgs } from "../../../src/node/partition/node-commands.js";
 import { systemClock } from "../../../src/platform/clock.js";
@@ -50,6 +51,24 @@ describe("a user's rights", () => {
       "JSON.MGET a1 b $": false,
       "JSON.SET a1 $ 1": false,
     });
+  });
+
+  it("may name keys and channels with any byte but ASCII's blanks and zero", async () => {
+    // In UTF-8 `à` ends in 0xA0, which Latin-1 has for a space.
+    const city = keyFromText("città");
+    await access.setUser("u", ["reset", "+@all", `~${city}:*`, `&${city}`]);
+    for (const [words, code] of [
+      [["GET", `${city}:1`], undefined],
+      [["PUBLISH", city, "x"], undefined],
+      [["GET", "citta:1"], "NO_PERMISSION"],
+    ] as const) {
+      const [spec, selected] = [COMMANDS.byName(words[0])!, { keyspace: keyspaceId(0) }];
+      assert.equal(access.refusal(access.principalOf("u"), spec, makeArgs(words), selected)?.code, code);
+    }
+    for (const blank of " \t\n\v\f\r\0") {
+      await assert.rejects(access.setUser("u", [`~a${blank}b`]), /Syntax error/);
+      await assert.rejects(access.setUser("u", [`&a${blank}b`]), /Syntax error/);
+    }
   });
 
   it("count for the command inside a ONCE", async () => {
