@@ -79,6 +79,17 @@ describe("a user's rights", () => {
     });
   });
 
+  it("to write are enough for KV.PUT and KV.DELETE, which tell no value", async () => {
+    await expectRights("+@all %W~log:* %R~seen:*", {
+      "KV.PUT log:1 string any 0 0 x": true,
+      "KV.PUT log:1 string match 7 0 x": true,
+      "KV.DELETE log:1 7": true,
+      "KV.GET log:1": false,
+      "KV.PUT seen:1 string any 0 0 x": false,
+      "KV.DELETE seen:1 0": false,
+    });
+  });
+
   it("end at the keyspaces that it may enter", async () => {
     await expectRights("+@all ~* db=1,3", {
       "GET a": false,
