@@ -59,7 +59,7 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     file: "src/server/resp/blocked-command.ts",
     text: "    else if (!waitsOn) this.#finish(reply);",
     replacement:
-      "    else if (!waitsOn) {\n      if (this.#last !== undefined) this.#putBack(reply);\n      this.#finish(reply);\n    }",
+      "    else if (!waitsOn) {\n      if (this.#last !== undefined) this.#putBack(from, reply);\n      this.#finish(reply);\n    }",
     attack: BLOCKED,
   },
   {

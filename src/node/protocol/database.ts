@@ -5,6 +5,7 @@
 import type { Reply } from "../../commands/reply.js";
 import type { Scripts } from "../../commands/script-runner.js";
 import type { Args } from "../../commands/types.js";
+import type { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import type { SampledKey } from "../partition/key-sample.js";
 import type { BackupControl } from "./backup-control.js";
@@ -49,6 +50,12 @@ export interface ReplySink {
   readonly owner?: object;
   /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */
   readonly isAbandoned?: boolean;
+  /**
+   * For a write to one partition whose reply must not be lost. Called at most once, in place of the answer `OUTCOME_UNKNOWN`
+   * when the request's time is over; later commands of the context go on. The reply follows without a deadline: the real one,
+   * a refusal, or `OUTCOME_UNKNOWN` when it cannot be learnt.
+   */
+  readonly onOverdue?: ((error: MinikeyError) => void) | undefined;
   onReply(reply: Reply): void;
 }
 

@@ -13,3 +13,22 @@ export function answer(
   sink.onReply(reply);
   context?.order?.finish(kind);
 }
+
+/** Passes on to `sink`. `release` is called once, when the command is answered or overdue: what waits behind it may go on. */
+export function releasing(sink: ReplySink, release: () => void): ReplySink {
+  const { onOverdue } = sink;
+  let isOverdue = false;
+  return {
+    onReply(reply) {
+      sink.onReply(reply);
+      if (!isOverdue) release();
+    },
+    onOverdue:
+      onOverdue &&
+      ((error) => {
+        isOverdue = true;
+        onOverdue(error);
+        release();
+      }),
+  };
+}

@@ -7,7 +7,6 @@
  */
 
 import type { AdmissionRules } from "../../commands/check.js";
-import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -19,8 +18,8 @@ import type { Router } from "../cluster/router.js";
 import { ContextOrder, NO_SLOTS } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { isStaleLevel } from "../protocol/levels.js";
-import { answer } from "../protocol/pending.js";
 import type { Homes } from "../replication/homes.js";
+import { releasing } from "../protocol/pending.js";
 import { carriedOutAs, partitionFor } from "./admission.js";
 import { CommandGate, type CommandGateParts } from "./command-gate.js";
 import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
@@ -139,15 +138,15 @@ export class CommandDispatch {
     const spec = carriedOutAs(asked, args, admitted);
     const levels = { ...context };
     const kind = kindOf(spec, -1, false);
-    const onReply = (reply: Reply) => answer(sink, context, kind, reply);
+    const inOrder = releasing(sink, () => context.order?.finish(kind));
     const command: CommandWithoutKeyspace = {
       spec,
       args: copyArgs(admitted),
       isStale: spec.access === "read" && isStaleLevel(context.readLevel),
-      answer: onReply,
+      answer: (reply) => inOrder.onReply(reply),
       start: (made) => {
         settle(context, number, made);
-        this.#startIn(made, command, levels, { onReply });
+        this.#startIn(made, command, levels, inOrder);
       },
     };
     const order = (context.order ??= new ContextOrder());

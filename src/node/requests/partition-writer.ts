@@ -7,7 +7,7 @@
  *   leader may have proposed it. So sending again is always safe: the state machine applies a number once.
  * - A batch that no leader can have proposed by its deadline is emptied, answered why, and still sent: its number
  *   is needed. So is one of a group that is known to have no leader, at once. One that may have been proposed is
- *   answered `OUTCOME_UNKNOWN` and sent until its fate is known.
+ *   answered `OUTCOME_UNKNOWN` and sent until its fate is known; a sink may wait for that (overdue-writes.ts).
  * - When a batch is blocked by a transaction's lock, its session is closed for good; what follows goes on, in
  *   order, in a new one. So does what certainly was not applied in a session that the partition has forgotten.
  */
@@ -25,7 +25,8 @@ import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
-import { type Batch, type Command, movedWrites, restOf } from "./write-batch.js";
+import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
+import { type Batch, type Command, movedWrites, NONE_OVERDUE, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 
 /** What a writer needs of its node. */
@@ -68,6 +69,8 @@ const BLOCKED_PAUSE_MS_MAX = 80;
 const NEVER_SENT = -1;
 /** A session not used for so long is not used again, so that the partitions may forget it. */
 const SESSION_IDLE_MS = 60_000;
+/** A closed session is asked for overdue replies for so long: once forgotten, it may refuse the question for ever. */
+const LINGER_MS_MAX = 300_000;
 /** A session goes no further: far below what a batch's header holds. */
 const SEQUENCE_MAX = 2 ** 31;
 
@@ -106,6 +109,8 @@ export class PartitionWriter {
   #isPressed = false;
   /** Other partitions have taken over: nothing new is sent. */
   #isLeaving = false;
+  /** Until then overdue writes keep up the handover, as any write under way may. */
+  #leaveByMs = 0;
   #pending = 0;
 
   /** `places`: for reads that are carried out among these writes, if there are any such. */
@@ -211,7 +216,7 @@ export class PartitionWriter {
       if (isOver || (isLost && batch.uncertain === 0))
         this.#expire(batch, refusalError(this.#refusalOf(batch)));
     }
-    this.#forgetExpired();
+    this.#forgetExpired(nowMs);
     this.#resend();
     this.flush();
   }
@@ -241,7 +246,7 @@ export class PartitionWriter {
     if (result.status === "acknowledged") {
       // So long ago that the replies are forgotten.
       batch.isDone = true;
-      this.#expire(batch, unconfirmed());
+      this.#giveUp(batch, unconfirmed());
       this.#shiftDone();
       return;
     }
@@ -261,23 +266,23 @@ export class PartitionWriter {
     this.#places.onConfirmed(batch.first + result.replies.length - 1);
     for (let i = 0; i < answered; i += 1)
       answer(commands[i].sink, commands[i].context, "write", result.replies[i]);
+    if (batch.overdue.length > 0) answerOverdue(batch, refusalError("locked"), result.replies);
     if (this.#cut.length > 0 || this.#buildingCommands.length > 0) this.#host.wakeWriter(this);
   }
 
   /** Throws `PROTOCOL` for a result that no state machine gives: another node has sent it. */
   #requirePossible(batch: Batch, { status, replies }: Pick<AppliedBatch, "status" | "replies">): void {
-    const { commands } = batch;
-    const isWhole =
-      status === "applied" ? replies.length === commands.length : replies.length <= commands.length;
-    // The commands of one that was answered already are forgotten, the replies to it are not.
-    const isCounted = commands.length === 0 || isWhole;
+    const { commands, count, overdue } = batch;
+    const isWhole = status === "applied" ? replies.length === count : replies.length <= count;
+    // One that was answered already may have been emptied.
+    const isCounted = isWhole || (commands.length === 0 && overdue.length === 0);
     const isLast =
       status !== "blocked" ||
       !this.#inFlight.some((other) => other.isDone && other.sequence > batch.sequence);
     if (isCounted && isLast) return;
     throw new MinikeyError(
       "PROTOCOL",
-      `impossible result of a batch: ${status}, ${replies.length} replies to ${commands.length} commands`,
+      `impossible result of a batch: ${status}, ${replies.length} replies to ${count} commands`,
     );
   }
 
@@ -286,12 +291,16 @@ export class PartitionWriter {
   /** From now on only what was sent is seen to its end. */
   beginHandover(): void {
     this.#isLeaving = true;
+    this.#leaveByMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
     if (this.#buildingCommands.length > 0) this.#cutBatch();
   }
 
   /** Of all that was sent somebody has said what became of it, or nobody waits for that any more. */
   get hasLeft(): boolean {
-    return [...this.#lingering, ...this.#inFlight].every(({ commands }) => commands.length === 0);
+    const isOver = this.#host.monotonicMs() >= this.#leaveByMs;
+    return [...this.#lingering, ...this.#inFlight].every(
+      ({ commands, overdue }) => commands.length === 0 && (isOver || overdue.length === 0),
+    );
   }
 
   /** The first write that was certainly not carried out; those before it may have been. */
@@ -311,7 +320,7 @@ export class PartitionWriter {
   /** Everything unanswered is answered: by `refusal` what was certainly not applied. */
   close(refusal: MinikeyError): void {
     if (this.#buildingCommands.length > 0) this.#cutBatch();
-    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) this.#expire(batch, refusal);
+    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) this.#giveUp(batch, refusal);
     if (this.#session !== 0) this.#host.sessionClosed(this.#session);
     for (const { session } of this.#lingering) this.#host.sessionClosed(session);
     // A flush may be due yet: what was refused must not be sent by it.
@@ -365,6 +374,7 @@ export class PartitionWriter {
       data,
       level,
       commands,
+      overdue: NONE_OVERDUE,
       deadlineMs,
       uncertain: 0,
       refusal: "unreachable",
@@ -445,9 +455,12 @@ export class PartitionWriter {
     return batch === undefined || batch.isDone ? undefined : batch;
   }
 
-  /** Of what was answered for want of time, only what has a number that others wait for is still sent. */
-  #forgetExpired(): void {
-    if (this.#lingering.length > 0) this.#keepLingering((batch) => batch.commands.length > 0);
+  /** Of what was answered for want of time, only that is still sent whose number or reply is waited for. */
+  #forgetExpired(nowMs: number): void {
+    for (const batch of this.#lingering)
+      if (nowMs >= batch.deadlineMs + LINGER_MS_MAX) answerOverdue(batch, unconfirmed());
+    if (this.#lingering.length > 0)
+      this.#keepLingering(({ commands, overdue }) => commands.length + overdue.length > 0);
     const waiting = this.#cut.filter((batch) => batch.commands.length > 0);
     if (waiting.length === this.#cut.length) return;
     this.#cut = waiting;
@@ -495,6 +508,7 @@ export class PartitionWriter {
       : Math.min(BLOCKED_PAUSE_MS * 2 ** (this.#blockedInARow - 1), BLOCKED_PAUSE_MS_MAX);
     this.#notBeforeMs = this.#host.monotonicMs() + pauseMs;
     this.#host.wakeWriterAfter(this, pauseMs);
+    for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError("locked"));
   }
 
   /**
@@ -508,17 +522,19 @@ export class PartitionWriter {
     if (open.length === 0) {
       // Of an earlier session.
       batch.isDone = true;
-      this.#expire(batch, unconfirmed());
+      this.#giveUp(batch, unconfirmed());
       this.#shiftDone();
       return;
     }
-    if (!isNew) for (const each of open) this.#expire(each, unconfirmed());
-    this.#goOnAnew(open.filter((each) => each.commands.length > 0));
+    if (!isNew) for (const each of open) this.#giveUp(each, unconfirmed());
+    this.#goOnAnew(open);
     this.#host.wakeWriter(this);
+    for (const each of open) answerOverdue(each, refusalError("unreachable"));
   }
 
-  /** What was under way is not any more; `batches` go first in a new session. */
-  #goOnAnew(batches: readonly Batch[]): void {
+  /** What was under way is not any more; of `notApplied`, those in time go first in a new session. */
+  #goOnAnew(notApplied: readonly Batch[]): void {
+    const batches = notApplied.filter(({ commands }) => commands.length > 0);
     this.#inFlight = [];
     this.#inFlightBytes = 0;
     this.#openSession();
@@ -553,13 +569,13 @@ export class PartitionWriter {
       tagBatch(batch.data, batch.session, batch.sequence, acked);
     }
     this.#pending -= commands.length;
-    for (const { sink, context } of commands) answer(sink, context, "write", reply);
+    if (batch.uncertain > 0) markOverdue(batch, commands, reply);
+    else for (const { sink, context } of commands) answer(sink, context, "write", reply);
   }
-}
 
-function unconfirmed(): MinikeyError {
-  return new MinikeyError(
-    "OUTCOME_UNKNOWN",
-    "no majority has confirmed the write in time: it may or may not be applied",
-  );
+  /** Nothing more will be learnt of the batch. */
+  #giveUp(batch: Batch, refusal: MinikeyError): void {
+    this.#expire(batch, refusal);
+    answerOverdue(batch, unconfirmed());
+  }
 }

@@ -2,14 +2,13 @@
  * Keyspaces whose partitions have just been replaced by others (takeover-order.ts): what is held back meanwhile, and how what
  * was sent to the old ones, and not carried out there, goes on in the new ones.
  */
-import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { CommandSpec } from "../../commands/types.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import { type Keyspace, numberOf } from "../cluster/cluster-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
-import { answer } from "../protocol/pending.js";
+import { answer, releasing } from "../protocol/pending.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
 import type { Coordinator } from "./coordinator.js";
@@ -136,31 +135,28 @@ export class ReplacedKeyspaces {
   /** A command that was sent to partitions that have been replaced, and that was not carried out there. */
   #goOn(command: MovedCommand, keyspace: Keyspace, onAnswered: () => void): void {
     const { coordinator, requests } = this.#parts;
-    const { args, sink, context, level } = command;
+    const { args, context, level } = command;
     const kind = kindOf(command);
-    const onReply = (reply: Reply) => {
-      sink.onReply(reply);
-      onAnswered();
-    };
+    const sink = releasing(command.sink, onAnswered);
     const place = this.#placeOf(command, keyspace);
     if (place === undefined) {
-      answer({ onReply }, context, kind, MOVED);
+      answer(sink, context, kind, MOVED);
       return;
     }
     const { spec, route, partition } = place;
     try {
       checkKeysInside(spec, args, route.partitionOf);
     } catch (error) {
-      answer({ onReply }, context, kind, asReply(error));
+      answer(sink, context, kind, asReply(error));
       return;
     }
     if (partition === -1) {
-      coordinator.run(spec, args, route, (reply) => answer({ onReply }, context, kind, reply));
+      coordinator.run(spec, args, route, (reply) => answer(sink, context, kind, reply));
       return;
     }
     const group = groupIn(route.keyspace, partition);
-    if (level === undefined) requests.read(group, spec, args, route.guarantee, { onReply }, context);
-    else requests.write(group, spec.opcode, args, level, { onReply }, context);
+    if (level === undefined) requests.read(group, spec, args, route.guarantee, sink, context);
+    else requests.write(group, spec.opcode, args, level, sink, context);
   }
 }
 

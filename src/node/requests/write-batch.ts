@@ -13,6 +13,15 @@ export interface Command {
   readonly context: RequestContext | undefined;
 }
 
+/** A command whose time is over, and whose sink waits for its reply all the same (overdue-writes.ts). */
+export interface OverdueWrite {
+  readonly sink: ReplySink;
+  /** Among the commands of its batch. */
+  readonly index: number;
+}
+
+export const NONE_OVERDUE: readonly OverdueWrite[] = [];
+
 export interface Batch {
   /** Which of the writes to this partition its first command is, and how many it was made with. */
   readonly first: number;
@@ -23,8 +32,9 @@ export interface Batch {
   sequence: number;
   data: Bytes;
   readonly level: BatchLevel;
-  /** Empty when they have been answered already. */
+  /** Empty when they have been answered already, or are overdue. */
   commands: readonly Command[];
+  overdue: readonly OverdueWrite[];
   readonly deadlineMs: number;
   /** Times sent and not refused since: above 0, a leader may have proposed it. */
   uncertain: number;
@@ -50,6 +60,7 @@ export function restOf(batch: Batch, skipped: number): Batch {
     data: makeBatch(batch.level, batch.data, reader.position, batch.data.length),
     level: batch.level,
     commands: batch.commands.slice(skipped),
+    overdue: NONE_OVERDUE,
     deadlineMs: batch.deadlineMs,
     uncertain: 0,
     refusal: batch.refusal,

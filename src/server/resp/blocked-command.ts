@@ -2,8 +2,9 @@
  * A command that waits until it finds something, as `BLPOP` does: asked again whenever its turn has come. The connection takes
  * no other command meanwhile.
  *
- * What is taken for a client that has gone meanwhile is put back. So an element is lost only as in Redis: when the connection
- * breaks while the reply is on its way.
+ * What is taken for a client that has gone meanwhile is put back. An attempt that no majority confirms in time is overdue: the
+ * client waits on for its reply, and if the wait ends first, what it has taken is put back, too. Where an element can still be
+ * lost: docs/redis-compatibility.md, "Waiting for an element".
  */
 import { checkCommand } from "../../commands/check.js";
 import { NO_LIST, ProtocolReply, type Reply } from "../../commands/reply.js";
@@ -74,6 +75,8 @@ export class BlockedCommand {
   #cancelTimeout: CancelTimer | undefined;
   #cancelPause: CancelTimer | undefined;
   #isAsking = false;
+  /** Of the attempt under way, once its time is over. `from`: the context as it was, for the client may select another keyspace. */
+  #overdue: { readonly error: MinikeyError; readonly from: RequestContext } | undefined;
   #misses = 0;
   /** What is answered if nothing is found now. */
   #last: { readonly reply: Reply | undefined } | undefined;
@@ -162,6 +165,7 @@ export class BlockedCommand {
   #end(reply: Reply | undefined, looksAgain = false): void {
     if (this.#state !== "open" || this.#last !== undefined) return;
     this.#last = { reply };
+    if (this.#overdue !== undefined) this.#finishOverdue(this.#overdue.error);
     if (this.#isAsking) return;
     this.#begunMs = this.#host.clock.monotonicMs();
     if (looksAgain) this.#ask(this.#args);
@@ -198,20 +202,35 @@ export class BlockedCommand {
     this.#isAsking = true;
     this.#begunMs = this.#host.clock.monotonicMs();
     const onReply = (reply: Reply) => this.#onReply(reply);
+    const onOverdue = (error: MinikeyError) => this.#onOverdue(error);
     const { context } = this.#client;
     const { readLevel } = context;
     // It is called once for what the leader has, which the replica here may not have yet.
     const isCalled = this.#wait !== undefined && this.#last === undefined;
     if (isCalled && isStaleLevel(readLevel)) context.readLevel = "linearizable";
-    this.#host.database.submit(args, context, { onReply });
+    this.#host.database.submit(args, context, { onReply, onOverdue });
     context.readLevel = readLevel;
   }
 
+  #onOverdue(error: MinikeyError): void {
+    this.#overdue = { error, from: { ...this.#client.context } };
+    const waitsOn = this.#wait !== undefined && this.#last === undefined;
+    if (this.#state === "open" && !waitsOn) this.#finishOverdue(error);
+  }
+
+  /** Not with nil, which says that nothing was taken. */
+  #finishOverdue(error: MinikeyError): void {
+    const isLeaving = this.#last !== undefined && this.#last.reply === undefined;
+    this.#finish(isLeaving ? undefined : error);
+  }
+
   #onReply(reply: Reply): void {
+    const from = this.#overdue?.from ?? this.#client.context;
     this.#isAsking = false;
+    this.#overdue = undefined;
     const isRefused = reply instanceof MinikeyError && reply.retryable && reply.outcome === "not-applied";
     const waitsOn = this.#wait !== undefined && (isRefused || isNothing(reply));
-    if (this.#state === "gone") this.#putBack(reply);
+    if (this.#state !== "open") this.#putBack(from, reply);
     else if (isNothing(reply) && this.#keysLeft.length > 0) this.#askNext();
     else if (!waitsOn) this.#finish(reply);
     else if (this.#last !== undefined) this.#finish(this.#last.reply);
@@ -253,10 +272,10 @@ export class BlockedCommand {
     this.#cancelPause?.();
   }
 
-  #putBack(reply: Reply): void {
-    const { waits, context } = this.#client;
+  #putBack(from: RequestContext, reply: Reply): void {
+    const { waits } = this.#client;
     if (reply instanceof MinikeyError || isNothing(reply) || waits.putBack === undefined) return;
-    this.#host.putBack(context, waits.putBack(this.#args, reply));
+    this.#host.putBack(from, waits.putBack(this.#args, reply));
   }
 
   // --- What others do to it ---

@@ -55,6 +55,7 @@ export class PutBack {
         error: reply.message,
       });
     };
-    database.submit(makeArgs(words), context, { onReply });
+    // Only the real reply says whether to try again.
+    database.submit(makeArgs(words), context, { onReply, onOverdue: () => undefined });
   }
 }

@@ -511,3 +511,90 @@ test("reads wait for a write until it is answered, or applied by a replica that 
     assert.equal(places.enter(host.last.session, host.last.sequence) !== undefined, isOpened);
   }
 });
+
+// --- Sinks that wait for the reply to an overdue write ---
+
+/** Sends one batch: a plain write, and one whose sink waits. Returns what that is told. */
+function sendAwaited(host: ScriptedHost): string[] {
+  const told: string[] = [];
+  host.set(["plain"]);
+  const sink = {
+    onReply: (reply: Reply) => told.push(...codesOf([reply])),
+    onOverdue: () => told.push("overdue"),
+  };
+  const { opcode } = COMMANDS.byName("SET") ?? assert.fail();
+  host.writer.submit(opcode, makeArgs(["SET", "awaited", "v"]), "majority", sink, undefined);
+  host.writer.flush();
+  return told;
+}
+
+const FATES: readonly (readonly [fate: string, befall: (host: ScriptedHost) => void, code: string])[] = [
+  ["is applied", (host) => host.result(host.sent[0]), "done"],
+  ["meets a lock", (host) => host.result(host.sent[0], "blocked", 1), "CONFLICT"],
+  ["has lost its replies", (host) => host.result(host.sent[0], "acknowledged", 0), "OUTCOME_UNKNOWN"],
+  ["is closed", (host) => host.writer.close(new MinikeyError("STOPPING", "stops")), "OUTCOME_UNKNOWN"],
+];
+
+for (const [fate, befall, code] of FATES) {
+  test(`an overdue write that ${fate} is answered once, and not sent again`, () => {
+    const host = new ScriptedHost();
+    const told = sendAwaited(host);
+    host.at(TIMEOUT_MS);
+    assert.deepEqual([told, host.writer.pending], [["overdue"], 0]);
+    befall(host);
+    host.nowMs += 100;
+    host.writer.flush();
+    host.at(10 * TIMEOUT_MS);
+    assert.deepEqual([told, host.sent.length], [["overdue", code], 1]);
+  });
+}
+
+test("an overdue write behind one that meets a lock is refused, and not sent in the next session", () => {
+  const host = new ScriptedHost();
+  host.send("a");
+  const told = sendAwaited(host);
+  host.at(TIMEOUT_MS);
+  host.result(host.sent[0], "blocked", 0);
+  host.nowMs += 100;
+  host.writer.flush();
+  assert.deepEqual([told, host.sent.length], [["overdue", "CONFLICT"], 2]);
+});
+
+test("a closed session is asked for an overdue reply, for five minutes", () => {
+  for (const isAnswered of [true, false]) {
+    const host = new ScriptedHost();
+    const told = sendAwaited(host);
+    host.send("b");
+    host.result(host.sent[1], "blocked", 0);
+    host.at(TIMEOUT_MS);
+    host.at(10 * TIMEOUT_MS);
+    assert.deepEqual(host.last.keys, ["plain", "awaited"]);
+    if (isAnswered) host.result(host.last);
+    host.at(TIMEOUT_MS + 300_000);
+    assert.deepEqual(told, ["overdue", isAnswered ? "done" : "OUTCOME_UNKNOWN"]);
+    assert(!host.openSessions.has(host.sent[0].session));
+  }
+});
+
+test("an overdue write of a forgotten session is refused only if it was sent once", () => {
+  for (const [nowMs, code] of [
+    [TIMEOUT_MS, "NO_QUORUM"],
+    [10 * TIMEOUT_MS, "OUTCOME_UNKNOWN"],
+  ] as const) {
+    const host = new ScriptedHost();
+    const told = sendAwaited(host);
+    host.at(nowMs);
+    host.writer.onResult({ ...host.sent[0], status: "forgotten", replies: [5] });
+    assert.deepEqual(told, ["overdue", code]);
+  }
+});
+
+test("an overdue write keeps up a handover for a request's time at most", () => {
+  const host = new ScriptedHost();
+  sendAwaited(host);
+  host.at(TIMEOUT_MS);
+  host.writer.beginHandover();
+  assert(!host.writer.hasLeft);
+  host.at(2 * TIMEOUT_MS);
+  assert(host.writer.hasLeft);
+});
