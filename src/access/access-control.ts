@@ -31,7 +31,7 @@ export interface AccessControl {
   byCertificate(name: string): Principal | undefined;
   /**
    * Why this may not be done; undefined when it may. Without a principal, what a connection without a login may do counts.
-   * Internal commands are for the caller to refuse.
+   * Internal commands are for the caller to refuse; inside a `ONCE` they are refused here, to everybody.
    */
   refusal(
     principal: Principal | undefined,

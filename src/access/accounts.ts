@@ -10,7 +10,7 @@ import type { Principal, SelectedKeyspace } from "./access-control.js";
 import type { ChannelUse } from "./channel-uses.js";
 import type { CommandCatalog } from "./command-catalog.js";
 import { DeniedError, noAuth } from "./denied.js";
-import { keyUsesOf, unwrapped } from "./key-uses.js";
+import { commandInside, keyUsesOf, unwrapped } from "./key-uses.js";
 import { type KeyspaceLookup, namesOf, reachedKeyspace } from "./reached-keyspace.js";
 import { type Asked, type Denial, RANK, Selector } from "./selector.js";
 import { newUser, type User } from "./user.js";
@@ -154,6 +154,9 @@ export class Accounts {
     args: Args,
     selected: SelectedKeyspace,
   ): MinikeyError | undefined {
+    const inner = commandInside(spec, args);
+    if (inner?.internal === true)
+      return new MinikeyError("UNKNOWN_COMMAND", `unknown command '${inner.name}'`);
     const account = accountOf(principal ?? this.#anonymous);
     if (account?.isUnlimited === true && (account.hasAllChannels || spec.group !== "pubsub"))
       return undefined;

@@ -67,12 +67,17 @@ function pathUses(spec: CommandSpec, args: Args): KeyUse[] {
 /** Where a `ONCE` holds its command: its session and number come first. */
 const ONCE_PREFIX_ARGS = 3;
 
+/** The command that a `ONCE` holds; undefined for any other command, and where it holds none that is known. */
+export function commandInside(spec: CommandSpec, args: Args): CommandSpec | undefined {
+  if (spec.name !== "ONCE" || args.count <= ONCE_PREFIX_ARGS) return undefined;
+  return COMMANDS.lookup(args.bytes, args.start(ONCE_PREFIX_ARGS), args.end(ONCE_PREFIX_ARGS));
+}
+
 /** What is asked for: of a `ONCE`, which only keeps a write from being done twice, the write inside. */
 export function unwrapped(spec: CommandSpec, args: Args): readonly [CommandSpec, Args] {
-  if (spec.name !== "ONCE") return [spec, args];
+  const innerSpec = commandInside(spec, args);
+  if (innerSpec?.access !== "write") return [spec, args];
   const inner = new Args(args.bytes);
   for (let i = ONCE_PREFIX_ARGS; i < args.count; i += 1) inner.push(args.start(i), args.end(i));
-  const innerSpec =
-    inner.count === 0 ? undefined : COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0));
-  return innerSpec?.access === "write" && !innerSpec.internal ? [innerSpec, inner] : [spec, args];
+  return [innerSpec, inner];
 }

@@ -38,6 +38,10 @@ function wordsOf(spec: CommandSpec): string[] {
   return [...names, ...Array.from({ length: Math.max(0, more) }, () => "1")];
 }
 
+function insideOnce({ name, arity }: CommandSpec): CommandSpec {
+  return { ...COMMANDS.byName("ONCE")!, name: `ONCE|s|1|${name}`, arity: 3 + Math.abs(arity) };
+}
+
 describe("every way in", () => {
   const clock = systemClock();
   let database: WatchedDatabase;
@@ -97,12 +101,25 @@ describe("every way in", () => {
     assert.equal(await call("ACL DRYRUN writer ONCE s 1 SET a 1"), "+OK\r\n");
     assert.match(await call("ACL DRYRUN writer ONCE s 1 SET b 1"), /permissions to access the 'b' key/);
     assert.match(await call("ACL DRYRUN writer ONCE s 1 DEL a"), /permissions to run the 'del' command/);
+    assert.match(await call("ACL DRYRUN default ONCE s 1 SPOP.SEED a 1"), /^-ERR Command .* not found/);
   });
 
   it("of RESP is closed to the node's own commands", async () => {
     const own = COMMANDS.specs.filter((spec) => spec.internal);
     for (const [name, reply] of await replies(own, "secret"))
       assert.match(reply, /^-ERR unknown command/, name);
+  });
+
+  it("of RESP is closed to the node's own commands inside a ONCE", async () => {
+    const access = accessTo({ database, clock, logger: silentLogger });
+    await access.setUser("writer", ["on", "nopass", "~*", "+@write", "-spop"]);
+    const wrapped = COMMANDS.specs.filter((spec) => spec.internal).map(insideOnce);
+    for (const login of [["writer", "x"], ["secret"]]) {
+      for (const [name, reply] of await replies(wrapped, ...login)) {
+        assert.match(reply, /^-ERR unknown command/, name);
+      }
+    }
+    assert.deepEqual(database.asked, []);
   });
 
   it("of HTTP needs a login, and the right", async (t) => {
