@@ -11,7 +11,7 @@ import type { ChannelUse } from "./channel-uses.js";
 import type { CommandCatalog } from "./command-catalog.js";
 import { DeniedError, noAuth } from "./denied.js";
 import { commandInside, keyUsesOf, unwrapped } from "./key-uses.js";
-import { type KeyspaceLookup, namesOf, reachedKeyspace } from "./reached-keyspace.js";
+import { type KeyspaceLookup, reachedKeyspace } from "./reached-keyspace.js";
 import { type Asked, type Denial, RANK, Selector } from "./selector.js";
 import { newUser, type User } from "./user.js";
 import { DEFAULT_USER, type StoredUser, type UsersDocument, userOf } from "./users-document.js";
@@ -30,13 +30,10 @@ class Login implements Principal {
   readonly user: string;
   /** Undefined when the user is gone, or nobody may be it without a password any more. */
   account: Account | undefined;
-  /** What `account` was before the latest change of the users. */
-  previous: Account | undefined;
 
   constructor(user: string, account: Account | undefined) {
     this.user = user;
     this.account = account;
-    this.previous = account;
   }
 }
 
@@ -80,7 +77,6 @@ export class Accounts {
   /** Takes over the users. Returns the names of those whose rules this version cannot read: they have no rights here. */
   follow({ users }: UsersDocument, areKnown: boolean): readonly string[] {
     const unreadable: string[] = [];
-    for (const login of [this.#anonymous, ...this.#logins.values()]) login.previous = login.account;
     const gone = new Set(this.#logins.keys());
     for (const stored of users) {
       gone.delete(stored.name);
@@ -172,23 +168,6 @@ export class Accounts {
       if (![root, ...selectors].some((selector) => selector.allowsChannel(topic))) return false;
     }
     return true;
-  }
-
-  /**
-   * Whether a command that was allowed before the latest change of the users is sure to be allowed still, whatever its
-   * arguments. To be asked after every change.
-   */
-  keepsRightTo(principal: Principal | undefined, spec: CommandSpec, selected: SelectedKeyspace): boolean {
-    const login = principal ?? this.#anonymous;
-    if (!(login instanceof Login)) return false;
-    const { account, previous } = login;
-    if (account === undefined || previous === undefined) return false;
-    if (account === previous) return true;
-    const keyspace = namesOf(selected, this.#keyspaces);
-    const selectors = [account.user.root, ...account.user.selectors];
-    return [previous.user.root, ...previous.user.selectors].every((before) =>
-      selectors.some((selector) => selector.covers(before, spec, keyspace)),
-    );
   }
 
   /** Mistakes that need no look at the data come first, as in Redis. */

@@ -41,10 +41,7 @@ export function reachedKeyspace(
   }
   const hasKeys = spec.keys.first !== 0 && spec.keyAccess[0] !== NOT_A_KEY;
   if (spec.routing === "local" && !hasKeys && !OF_SLOTS.has(spec.name)) return "none";
-  return namesOf(selected, keyspaces);
-}
-
-export function namesOf({ keyspace, number }: SelectedKeyspace, keyspaces: KeyspaceLookup): KeyspaceNames {
+  const { keyspace, number } = selected;
   return number === undefined
     ? (keyspaces.keyspaceById(keyspace) ?? { number: keyspace, name: undefined })
     : ofNumber(number, keyspaces);

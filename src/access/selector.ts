@@ -104,27 +104,9 @@ export class Selector {
     return false;
   }
 
-  /**
-   * Whether this is sure to allow every use of a command without channels that `other` allows in the keyspace. Key
-   * patterns are compared as texts: `~a*` does not count as covering `~ab`.
-   */
-  covers(other: Selector, spec: CommandSpec, keyspace: KeyspaceNames): boolean {
-    const isWhole = other.#allowsWhole(spec);
-    const firstArguments = [...(other.#firstArguments.get(spec) ?? [])];
-    if (!other.#allowsKeyspace(keyspace) || (!isWhole && firstArguments.length === 0)) return true;
-    const own = this.#firstArguments.get(spec);
-    const hasCommand =
-      this.#allowsWhole(spec) || (!isWhole && firstArguments.every((first) => own?.has(first) === true));
-    return hasCommand && this.#allowsKeyspace(keyspace) && coversKeys(this.fields.keys, other.fields.keys);
-  }
-
-  /** With any first argument. */
-  #allowsWhole(spec: CommandSpec): boolean {
-    return this.#commands === undefined || this.#commands.has(spec) || spec.flags.includes("no_auth");
-  }
-
   #allowsCommand(spec: CommandSpec, args: Args): boolean {
-    if (this.#allowsWhole(spec)) return true;
+    if (this.#commands === undefined || this.#commands.has(spec) || spec.flags.includes("no_auth"))
+      return true;
     const first = this.#firstArguments.get(spec);
     return first !== undefined && args.count > 1 && first.has(args.text(1).toUpperCase());
   }
@@ -144,13 +126,6 @@ const isAllowed = ({ key, reads, writes }: KeyUse, patterns: readonly KeyPattern
   patterns.some(
     (allowed) => (allowed.reads || !reads) && (allowed.writes || !writes) && allowed.glob.matches(key),
   );
-
-function coversKeys(own: SelectorFields["keys"], others: SelectorFields["keys"]): boolean {
-  if (own === "all" || others === "all") return own === "all";
-  return others.every(({ pattern, reads, writes }) =>
-    own.some((key) => key.pattern === pattern && (key.reads || !reads) && (key.writes || !writes)),
-  );
-}
 
 export const isNumber = (text: string): boolean => /^\d+$/.test(text);
 

@@ -235,10 +235,6 @@ export class ClusterAccess implements AccessControl {
     return this.#accounts.mayListen(...asked);
   }
 
-  keepsRightTo(...asked: Parameters<Accounts["keepsRightTo"]>): boolean {
-    return this.#accounts.keepsRightTo(...asked);
-  }
-
   get catalog(): CommandCatalog {
     return this.#parts.catalog;
   }

@@ -290,6 +290,12 @@ export class BlockedCommand {
     this.#end(undefined);
   }
 
+  /** The users have changed: the wait ends with the refusal, if the command gets one now. */
+  checkAgain(refusalOf: (spec: CommandSpec, args: Args) => MinikeyError | undefined): void {
+    const refusal = refusalOf(this.#client.spec, this.#args);
+    if (refusal !== undefined) this.#end(refusal);
+  }
+
   /** `CLIENT UNBLOCK`. */
   unblock(isError: boolean): void {
     this.#end(isError ? unblocked() : NO_LIST);

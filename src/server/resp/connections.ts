@@ -249,8 +249,8 @@ export class Connections implements ConnectionHost {
   }
 
   /**
-   * Of users who were deleted, or may no longer listen to or wait for what they do, and of nobody on another machine,
-   * once that would be enough. What they were promised an answer to is answered.
+   * Of users who were deleted, or may no longer listen to what they do, and of nobody on another machine, once that would be enough. What they were promised an
+   * answer to is answered. Who waits for what it may no longer take is refused.
    */
   #closeGone(): void {
     for (const connection of this.#connections.values()) {
@@ -259,19 +259,14 @@ export class Connections implements ConnectionHost {
         const refusal = this.#remoteClients?.refusalOf(hostAndPort(remoteAddress)[0], true);
         if (refusal !== undefined) connection.end(refusal);
       }
-      const { subscriptions } = connection.session;
+      const { subscriptions, blocked, context } = connection.session;
       const mayListen =
         subscriptions === undefined || this.access.mayListen(principal, subscriptions.channelUses());
-      if (mayListen && this.#mayWait(connection.session) && !this.access.isGone(principal)) continue;
-      if (connection.pendingCount === 0) connection.close();
+      if (mayListen && !this.access.isGone(principal))
+        blocked?.checkAgain((spec, args) => this.access.refusal(principal, spec, args, context));
+      else if (connection.pendingCount === 0) connection.close();
       else connection.finish();
     }
-  }
-
-  /** A blocked client's last command is the one that it waits with. If it asks again, its keys are checked exactly. */
-  #mayWait({ blocked, lastCommand, principal, context }: Session): boolean {
-    if (blocked === undefined || lastCommand === undefined) return true;
-    return this.access.keepsRightTo(principal, lastCommand, context);
   }
 
   /** Who waits for an answer is not idle, nor who listens to a channel. */

@@ -81,7 +81,7 @@ for (const [rules, line, change] of [
     await block(admin, app, line);
     await ask(admin, `ACL SETUSER app ${change}`, "RPUSH q job");
     assert.deepEqual(await ask(admin, "LLEN q"), [":1"]);
-    await app.closed();
+    assert.match(String(await app.reply()), /^-NOPERM /);
   });
 }
 
@@ -91,13 +91,22 @@ test("who waits without a login gets nothing once a password is needed", async (
   await block(admin, app, "BLPOP q 0");
   await ask(admin, "ACL SETUSER default >secret", "RPUSH q job");
   assert.deepEqual(await ask(admin, "LLEN q"), [":1"]);
-  await app.closed();
+  assert.match(String(await app.reply()), /^-NOAUTH /);
 });
 
 test("a client waits on through changes that leave its command and its keys alone", async (t) => {
   const { admin, app } = await start(t, "+@all ~q (+get ~other)");
   await block(admin, app, "BLPOP q 0");
-  for (const change of ["-flushall", ">secret", "off", "~more", "clearselectors", "db=0", "allkeys"]) {
+  for (const change of [
+    "-flushall",
+    ">secret",
+    "off",
+    "~more",
+    "clearselectors",
+    "db=0",
+    "allkeys",
+    "resetkeys ~q*",
+  ]) {
     assert.deepEqual(await ask(admin, `ACL SETUSER app ${change}`), ["+OK"]);
   }
   await ask(admin, "ACL SETUSER another on", "RPUSH q job");
