@@ -58,6 +58,7 @@ export interface SimClusterOptions {
   readonly replaceAfterMs?: number | undefined;
   readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;
   readonly weighing?: NodeOptions["weighing"];
+  readonly homeRules?: NodeOptions["homeRules"];
   /** What each message takes longer between two nodes, at most; 0 when absent. */
   readonly distanceMs?: number;
   /** Unless given, mostly nothing or little, so that snapshots are sent often. */
@@ -408,6 +409,7 @@ export class SimCluster {
         readMode: this.#options.readMode ?? "quorum",
         requestTimeoutMs: this.requestTimeoutMs,
         replaceAfterMs: this.#options.replaceAfterMs,
+        homeRules: this.#options.homeRules,
         ...this.#options.silences,
         weighing: this.#options.weighing,
         logBytesKept:

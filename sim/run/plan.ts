@@ -56,6 +56,8 @@ export interface Plan {
   readonly partitions: number;
   /** A node that is away for longer has its replicas made anew elsewhere; not in this life when undefined. */
   readonly replaceAfterMs: number | undefined;
+  /** Leaders go to a node that is asked more than others. */
+  readonly hasHomes: boolean;
   readonly storage: StorageKind;
   readonly skewMs: number;
   readonly reads: ReadMode;
@@ -126,6 +128,7 @@ export function planLife(options: SimulationOptions): Plan {
     pauseMs: options.pauseMs ?? PAUSE_MS,
     partitions: options.partitions ?? drawnPartitions,
     replaceAfterMs: nodes > replicas ? moves.pick([undefined, 1_000, 3_000]) : undefined,
+    hasHomes: new SeededRandom(seed ^ 0x40e5).pick([false, false, true]),
     skewMs: options.skewMs ?? drawnSkewMs,
     workloads,
     eventual,
@@ -189,6 +192,7 @@ export function describePlan(plan: Plan): string {
     `${nodes} nodes, ${replicas} replicas, ${partitions} partitions, storage ${storage}, clocks ±${skewMs} ms, ` +
     (joiningMs.length === 0 ? "" : `${joiningMs.length} more join, `) +
     (reads === "lease" ? "reads by lease, " : "") +
+    (plan.hasHomes ? "leaders follow clients, " : "") +
     (replaceAfterMs === undefined ? "" : `nodes replaced after ${replaceAfterMs} ms, `) +
     (distanceMs === 0 ? "" : `up to ${distanceMs} ms apart, requests wait ${requestTimeoutMs} ms, `) +
     (eventual === undefined ? "" : `${describeEventual(eventual)}, `) +

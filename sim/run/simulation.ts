@@ -24,6 +24,9 @@ import { RedisConnections } from "../library/redis-connection.js";
 import type { SimLoad, SimWorkload } from "../workloads/workload.js";
 import { describePlan, type Plan, planLife, type SimulationOptions } from "./plan.js";
 
+/** Clients ask all nodes alike: homes come and go by chance, and two nodes may both say that they are one. */
+const RESTLESS_HOMES = { askedMin: 1, shareToBegin: 0.3, shareToStay: 0.3 };
+
 export interface SimulationReport {
   /** Equal for two runs of a seed: of every event. */
   readonly digest: string;
@@ -96,6 +99,7 @@ class Life {
       requestTimeoutMs,
       distanceMs,
       replaceAfterMs,
+      homeRules: plan.hasHomes ? RESTLESS_HOMES : undefined,
       eventual: plan.eventual,
       isSupervised: true,
       ...(options.trace === undefined ? {} : { trace: options.trace }),

@@ -102,6 +102,10 @@ export class PartitionReader implements BatchPlaces {
     return this.#open + this.#kept.count;
   }
 
+  get mayWait(): boolean {
+    return this.#gathering?.mayWait === true;
+  }
+
   submit(
     spec: CommandSpec,
     args: Args,
@@ -170,7 +174,7 @@ export class PartitionReader implements BatchPlaces {
     if (batch === undefined) return;
     this.#gathering = undefined;
     this.#asked.push(batch);
-    if (batch.isJoined.includes(false)) {
+    if (!batch.goesWithWrites(this.group)) {
       this.#ask(batch);
       return;
     }
@@ -213,7 +217,8 @@ export class PartitionReader implements BatchPlaces {
     for (const batch of [...this.#asked]) {
       for (let i = 0; i < batch.sinks.length; i += 1) {
         const isApplied = this.writes.applied > batch.places[i];
-        if (isApplied && this.#isOvertaken(batch, i)) this.#answer(batch, i, refusalError("unreachable"));
+        if (isApplied && batch.isOvertaken(i, this.group))
+          this.#answer(batch, i, refusalError("unreachable"));
       }
       this.#forgetIfDone(batch);
     }
@@ -223,11 +228,6 @@ export class PartitionReader implements BatchPlaces {
   onReplicaRetired(): void {
     this.writes.onReplicaRetired();
     this.sweep();
-  }
-
-  /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */
-  #isOvertaken(batch: ReadBatch, i: number): boolean {
-    return (batch.contexts[i]?.order?.lastWrite(this.group) ?? 0) > batch.places[i];
   }
 
   /** All reads that came before that write of this node. */
@@ -250,7 +250,7 @@ export class PartitionReader implements BatchPlaces {
   /** Reads put off that would see a later write of their own connection. */
   #readOvertaken(batch: ReadBatch, write: number): void {
     for (const i of [...batch.late]) {
-      if (batch.places[i] < write && this.#isOvertaken(batch, i)) this.#readNow(batch, i);
+      if (batch.places[i] < write && batch.isOvertaken(i, this.group)) this.#readNow(batch, i);
     }
   }
 
@@ -271,7 +271,7 @@ export class PartitionReader implements BatchPlaces {
     const replica = this.#host.applyingReplica(this.group);
     if (batch.sinks[i] === undefined || replica === undefined) return;
     const { replyBudget } = this.#host;
-    if (!replyBudget.mayRead(batch.ownerOf(i)) && !this.#isOvertaken(batch, i)) {
+    if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, this.group)) {
       this.#putOff(batch, i);
       return;
     }
@@ -284,7 +284,7 @@ export class PartitionReader implements BatchPlaces {
     }
     const reply = replica.machine.read(spec, this.#args, 0);
     if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
-    else if (this.#isOvertaken(batch, i)) this.#answer(batch, i, reply, "later");
+    else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
     else this.#putOff(batch, i);
   }
 
@@ -355,7 +355,11 @@ export class PartitionReader implements BatchPlaces {
       else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
       else {
         this.#shownBy.set(owner, request);
-        this.#answer(batch, i, this.#isOvertaken(batch, i) ? refusalError("unreachable") : replies[next]);
+        this.#answer(
+          batch,
+          i,
+          batch.isOvertaken(i, this.group) ? refusalError("unreachable") : replies[next],
+        );
       }
     }
     if (forwarded.isInParts) this.#extendDeadlines(batch);
@@ -393,7 +397,8 @@ export class PartitionReader implements BatchPlaces {
   hasLeft(firstLeft: number): boolean {
     return this.#asked.every((batch) =>
       batch.sinks.every(
-        (sink, i) => sink === undefined || batch.places[i] >= firstLeft - 1 || !this.#isOvertaken(batch, i),
+        (sink, i) =>
+          sink === undefined || batch.places[i] >= firstLeft - 1 || !batch.isOvertaken(i, this.group),
       ),
     );
   }
@@ -482,7 +487,7 @@ export class PartitionReader implements BatchPlaces {
     const open: number[] = [];
     let isHeldBack = false;
     for (let i = 0; i < batch.sinks.length; i += 1) {
-      if (this.#isOvertaken(batch, i)) this.#answer(batch, i, refusalError("unreachable"));
+      if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, refusalError("unreachable"));
       if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
       if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
       else open.push(i);

@@ -3,6 +3,7 @@ import { ByteWriter } from "../../codec/byte-writer.js";
 import { encodeCommand } from "../../commands/encoding.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
+import type { GroupId } from "../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
@@ -34,6 +35,8 @@ export class ReadBatch {
    * before, and the read needs no ReadIndex.
    */
   readonly isJoined: boolean[] = [];
+  /** All are of connections that waited for a write when they came. */
+  mayWait = true;
   /** The first that has not come to its place. */
   next = 0;
   /** Everything that was committed before these reads came is applied here. */
@@ -73,6 +76,7 @@ export class ReadBatch {
   ): void {
     this.places.push(writes.given);
     this.behind.push(behind);
+    if (context?.order?.hasOpenWrites !== true) this.mayWait = false;
     this.isJoined.push(behind > writes.sent);
     for (let i = 0; i < args.count; i += 1) {
       const at = this.bytes.length;
@@ -84,6 +88,16 @@ export class ReadBatch {
     this.sinks.push(sink);
     this.contexts.push(context);
     this.open += 1;
+  }
+
+  /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */
+  isOvertaken(i: number, group: GroupId): boolean {
+    return (this.contexts[i]?.order?.lastWrite(group) ?? 0) > this.places[i];
+  }
+
+  /** Each read has its place beside a write of its connection that has yet to leave, and is carried out there. */
+  goesWithWrites(group: GroupId): boolean {
+    return this.isJoined.every((isJoined, i) => isJoined || this.isOvertaken(i, group));
   }
 
   /** Points `args` at command i. */

@@ -35,6 +35,7 @@ import { PausedWrites } from "./paused-writes.js";
 import { PeerRequestServer, type PeerRequestServerHost } from "./peer-request-server.js";
 import { Proposals, type ProposalsHost } from "./proposals.js";
 import { ReplyBudget } from "./reply-budget.js";
+import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
 
 /** What the requests need of their node. */
@@ -94,10 +95,7 @@ export class Requests implements WriterHost, ReaderHost {
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
   readonly #lost = new LeaderlessGroups();
-  #awakeWriters: PartitionWriter[] = [];
-  /** They go first: what waits for the end of a transaction is not to meet its locks. */
-  #awakeOwnWriters: PartitionWriter[] = [];
-  #awakeReaders: TurnWork[] = [];
+  readonly #rounds: Rounds;
   /** Not from 1 on: an answer to what this node asked before it was restarted may come yet. */
   #nextRequest: number;
   #isClosed = false;
@@ -110,6 +108,7 @@ export class Requests implements WriterHost, ReaderHost {
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
+    this.#rounds = new Rounds(host);
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
       ...{ transport: host.transport, versions: host.versions },
@@ -309,23 +308,12 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   flush(): void {
-    const readers = this.#awakeReaders;
-    this.#awakeReaders = [];
-    for (const reader of readers) {
-      reader.isAwake = false;
-      reader.flush();
-    }
-    const writers = [...this.#awakeOwnWriters, ...this.#awakeWriters];
-    this.#awakeOwnWriters = [];
-    this.#awakeWriters = [];
-    for (const writer of writers) {
-      writer.isAwake = false;
-      writer.flush();
-    }
+    this.#rounds.flush();
   }
 
   sweep(): void {
     this.#noteLost();
+    this.#rounds.flushReaders();
     for (const writer of this.#allWriters()) writer.sweep();
     for (const reader of this.#readers.values()) reader.sweep();
     this.localReads?.sweep();
@@ -365,6 +353,7 @@ export class Requests implements WriterHost, ReaderHost {
 
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void {
     this.#writers.get(group.id)?.onApplied();
+    this.#rounds.onApplied();
     const hasReplies = batch.status === "applied" || batch.status === "blocked";
     if (batch.level === "majority" || !hasReplies) {
       if (group.isLeader || this.#writerOfSession.has(batch.session)) this.#deliver(group.id, batch);
@@ -490,11 +479,7 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   wakeWriter(writer: PartitionWriter): void {
-    if (writer.isAwake) return;
-    writer.isAwake = true;
-    const isOwn = this.#ownWriters.get(writer.group) === writer;
-    (isOwn ? this.#awakeOwnWriters : this.#awakeWriters).push(writer);
-    this.#host.scheduleTurn();
+    this.#rounds.wakeWriter(writer, this.#ownWriters.get(writer.group) === writer);
   }
 
   isHeld(group: GroupId, batch: Bytes): boolean {
@@ -514,14 +499,14 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   wakeReader(reader: TurnWork): void {
-    if (reader.isAwake) return;
-    reader.isAwake = true;
-    this.#awakeReaders.push(reader);
-    this.#host.scheduleTurn();
+    this.#rounds.wakeReader(reader);
   }
 
   wakeWriterAfter(writer: PartitionWriter, delayMs: number): void {
-    this.#host.clock.after(delayMs, () => writer.flush());
+    this.#host.clock.after(delayMs, () => {
+      this.#rounds.flushReaders();
+      writer.flush();
+    });
   }
 
   wakeReaderAfter(reader: PartitionReader, delayMs: number): void {

@@ -1,0 +1,131 @@
+/** Leaders go to the node that is asked nearly everything, and are spread again when it is not. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../sim/cluster/client.js";
+import type { SimCluster, SimClusterOptions, SimNode } from "../../../sim/cluster/cluster.js";
+import { keyspaceId } from "../../../src/core/ids.js";
+import { HOME_RULES } from "../../../src/node/replication/homes.js";
+import { topologyOf } from "../../../src/server/resp/topology.js";
+import { pass, startedCluster, until } from "./scenario.js";
+
+const PARTITIONS = 6;
+
+/** How many partitions each node leads. */
+function leaders(cluster: SimCluster): string {
+  const partitions = cluster.nodes[0].node?.status().partitions ?? [];
+  const led = partitions.filter(({ keyspace }) => keyspace === keyspaceId(0));
+  return cluster.nodes.map(({ id }) => led.filter(({ leader }) => leader === id).length).join(" ");
+}
+
+async function evenCluster(options: Partial<SimClusterOptions> = {}): Promise<SimCluster> {
+  const cluster = await startedCluster({
+    nodes: 3,
+    partitions: PARTITIONS,
+    homeRules: HOME_RULES,
+    ...options,
+  });
+  await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2");
+  return cluster;
+}
+
+/** Counts up with that pause between two commands, until it is stopped; each answer must be the next number. */
+function client(cluster: SimCluster, node: SimNode, pauseMs = 10): { stop(): void } {
+  const context = newContext();
+  const counts = Array.from({ length: 20 }, () => 0);
+  const prefix = `${node.id} ${node.process?.clock.monotonicMs()}`;
+  let isStopped = false;
+  const next = (i: number) => {
+    if (isStopped) return;
+    cluster.submissions.submit(node, ["INCR", `${prefix} ${i}`], context, (answer) => {
+      counts[i] += 1;
+      assert.equal(answer, counts[i]);
+      cluster.world.schedule(pauseMs, () => next((i + 1) % counts.length));
+    });
+  };
+  next(0);
+  return {
+    stop: () => {
+      isStopped = true;
+    },
+  };
+}
+
+async function stays(cluster: SimCluster, expected: string, seconds: number): Promise<void> {
+  for (let i = 0; i < 4 * seconds; i += 1) {
+    await pass(cluster, 250);
+    assert.equal(leaders(cluster), expected);
+  }
+}
+
+test("leaders follow a client from node to node, fail none of its commands, and are spread when all are asked", async () => {
+  const cluster = await evenCluster();
+  const [first, second, third] = cluster.nodes;
+  const onSecond = client(cluster, second);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0", 8_000);
+  await stays(cluster, "0 6 0", 5);
+  onSecond.stop();
+  client(cluster, third);
+  await until(cluster, "the third leads all", () => leaders(cluster) === "0 0 6", 10_000);
+  client(cluster, first);
+  client(cluster, second);
+  await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2", 10_000);
+  await stays(cluster, "2 2 2", 10);
+});
+
+test("a home stays through a pause of its clients, and ends after a minute without any", async () => {
+  const cluster = await evenCluster();
+  const busy = client(cluster, cluster.nodes[1]);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
+  busy.stop();
+  await stays(cluster, "0 6 0", 50);
+  await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2", 20_000);
+});
+
+test("short bursts add up to a home", async () => {
+  const cluster = await evenCluster();
+  for (let i = 0; i < 4; i += 1) {
+    const burst = client(cluster, cluster.nodes[1], 1);
+    await pass(cluster, 900);
+    burst.stop();
+    await pass(cluster, 4_000);
+  }
+  assert.equal(leaders(cluster), "0 6 0");
+});
+
+test("a few commands a second move no leader", async () => {
+  const cluster = await evenCluster();
+  client(cluster, cluster.nodes[1], 100);
+  await stays(cluster, "2 2 2", 10);
+});
+
+test("a node that is told to lead its share only is no home", async () => {
+  const cluster = await evenCluster({ homeRules: undefined });
+  client(cluster, cluster.nodes[1]);
+  await stays(cluster, "2 2 2", 10);
+});
+
+test("a home whose disk is slow leads nothing", async () => {
+  const cluster = await evenCluster({ storage: "model", homeRules: { ...HOME_RULES, askedMin: 1 } });
+  const [, second] = cluster.nodes;
+  client(cluster, second);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
+  second.durable.slowMs = 600;
+  second.durable.slowUntilMs = Number.POSITIVE_INFINITY;
+  await until(cluster, "the others lead all", () => leaders(cluster) === "3 0 3");
+  await stays(cluster, "3 0 3", 10);
+});
+
+test("clients of a Redis cluster are spread over the nodes while one leads all", async () => {
+  const cluster = await evenCluster();
+  const [first, second] = cluster.nodes;
+  client(cluster, second);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
+  assert(first.node !== undefined);
+  const status = first.node.status();
+  const members = status.members.map((member) => ({ ...member, respAddress: `${member.id}:1` }));
+  const database = { status: () => ({ ...status, members }) };
+  const { shards } = topologyOf({ database, clusterMasters: "leaders" }, keyspaceId(0), "a:1");
+  const slots = shards.map((shard) => shard.slots.reduce((sum, [from, to]) => sum + to - from + 1, 0));
+  assert.equal(slots.length, 3);
+  assert(Math.max(...slots) - Math.min(...slots) <= 2, slots.join(" "));
+});
