@@ -102,8 +102,9 @@ export class PartitionReader implements BatchPlaces {
     return this.#open + this.#kept.count;
   }
 
+  /** Not once a write has left since: what gathers is not carried out when that is applied. */
   get mayWait(): boolean {
-    return this.#gathering?.mayWait === true;
+    return this.#gathering?.mayWait === true && this.#gathering.sentBefore === this.writes.sent;
   }
 
   submit(
@@ -139,9 +140,9 @@ export class PartitionReader implements BatchPlaces {
       const deadlineMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
       batch = new ReadBatch(guarantee, deadlineMs);
       this.#gathering = batch;
-      this.#host.wakeReader(this);
     }
     batch.add(spec, args, sink, context, this.writes, behind);
+    if (!this.isAwake || !batch.mayWait) this.#host.wakeReader(this);
   }
 
   /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */
@@ -179,7 +180,7 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     batch.askedMs = this.#host.monotonicMs();
-    batch.isDue = false;
+    batch.isDue = batch.isJoined.includes(false);
   }
 
   // --- Places among the writes of this node ---

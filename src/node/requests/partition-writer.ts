@@ -98,6 +98,8 @@ export class PartitionWriter {
   #opened = 0;
   #lastSequence = 0;
   #acked = 0;
+  /** The last batch of the session whose replies were forgotten: it may have met a lock, and so closed the session. */
+  #doubted: number | undefined;
   #lastUsedMs = 0;
   #notBeforeMs = 0;
   #blockedInARow = 0;
@@ -232,6 +234,14 @@ export class PartitionWriter {
   onResult(result: Pick<AppliedBatch, "session" | "sequence" | "status" | "replies">): void {
     const batch = this.#find(result.session, result.sequence);
     if (batch === undefined) return;
+    if (
+      result.status === "refused" &&
+      batch.session === this.#session &&
+      batch.sequence - 1 === this.#doubted
+    ) {
+      this.#onForgotten(batch, 0);
+      return;
+    }
     if (result.status === "refused") {
       // An earlier number is missing; that one is sent again, and this one after it. Other copies of this one
       // may lie in a log yet: what is uncertain stays so.
@@ -245,6 +255,7 @@ export class PartitionWriter {
     }
     if (result.status === "acknowledged") {
       // So long ago that the replies are forgotten.
+      if (batch.session === this.#session) this.#doubted = Math.max(this.#doubted ?? 0, batch.sequence);
       batch.isDone = true;
       this.#giveUp(batch, unconfirmed());
       this.#shiftDone();
@@ -407,6 +418,7 @@ export class PartitionWriter {
     this.#opened = Math.max(this.#opened, Math.floor(this.#host.wallMs() / 1000));
     this.#lastSequence = 0;
     this.#acked = 0;
+    this.#doubted = undefined;
     this.#host.sessionOpened(this.#session, this);
   }
 

@@ -35,8 +35,10 @@ export class ReadBatch {
    * before, and the read needs no ReadIndex.
    */
   readonly isJoined: boolean[] = [];
-  /** All are of connections that waited for a write when they came. */
-  mayWait = true;
+  /** All are of connections that waited for a write when they came. None is stale: a later one would be answered at once. */
+  mayWait: boolean;
+  /** The writes of this node that had left when the first of these reads came. */
+  sentBefore = 0;
   /** The first that has not come to its place. */
   next = 0;
   /** Everything that was committed before these reads came is applied here. */
@@ -64,6 +66,7 @@ export class ReadBatch {
   constructor(guarantee: ReadGuarantee, deadlineMs: number) {
     this.guarantee = guarantee;
     this.deadlineMs = deadlineMs;
+    this.mayWait = guarantee !== "stale";
   }
 
   add(
@@ -74,6 +77,7 @@ export class ReadBatch {
     writes: WritePlaces,
     behind: number,
   ): void {
+    if (this.places.length === 0) this.sentBefore = writes.sent;
     this.places.push(writes.given);
     this.behind.push(behind);
     if (context?.order?.hasOpenWrites !== true) this.mayWait = false;

@@ -64,9 +64,9 @@ export class Rounds {
   }
 
   #wake<Work extends TurnWork>(work: Work, awake: Work[]): void {
-    if (work.isAwake) return;
+    if (!work.isAwake) awake.push(work);
     work.isAwake = true;
-    awake.push(work);
+    // Also for what is awake: it may be waiting for a round, and have got something that must not.
     this.#host.scheduleTurn();
   }
 
@@ -94,7 +94,6 @@ export class Rounds {
   }
 
   #mustWait(): boolean {
-    const isOpen = ({ replica, index }: Proposed) => replica.isLeader && replica.machine.appliedIndex < index;
     if (this.#ownWriters.length > 0 || !this.#proposed.some(isOpen)) return false;
     let writes = 0;
     for (const { writer } of this.#proposed) if (!writer.isAwake) writes += writer.pending;
@@ -130,6 +129,9 @@ export class Rounds {
     }
   }
 }
+
+const isOpen = ({ replica, index }: Proposed): boolean =>
+  replica.isLeader && replica.machine.appliedIndex < index;
 
 function flush(work: TurnWork): void {
   work.isAwake = false;

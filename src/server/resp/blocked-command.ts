@@ -293,7 +293,9 @@ export class BlockedCommand {
   /** The users have changed: the wait ends with the refusal, if the command gets one now. */
   checkAgain(refusalOf: (spec: CommandSpec, args: Args) => MinikeyError | undefined): void {
     const refusal = refusalOf(this.#client.spec, this.#args);
-    if (refusal !== undefined) this.#end(refusal);
+    if (refusal === undefined) return;
+    this.#keysLeft = [];
+    this.#end(refusal);
   }
 
   /** `CLIENT UNBLOCK`. */

@@ -109,7 +109,7 @@ function shardsByLeader(
 
 /**
  * While one node is a keyspace's home (docs/adr/0036), clients that were sent to its leaders would keep it so. They are
- * sent where the leaders go when all nodes are asked.
+ * spread by the placement alone: by who leads now, a client with one busy slot and its home would chase each other.
  */
 function withLeadersSpread(
   status: ClusterStatus,
@@ -119,8 +119,11 @@ function withLeadersSpread(
   const keyspace = presentId(status, selected);
   const partitions = status.partitions.filter((partition) => partition.keyspace === keyspace);
   const placement = partitions.map(({ replicas }) => replicas.map(({ node }) => node));
-  const transfers = balanceLeaders({ placement, current: partitions.map(({ leader }) => leader), available });
-  for (const { partition, to } of transfers) partitions[partition] = { ...partitions[partition], leader: to };
+  const leaders = partitions.map(({ leader }) => leader);
+  if (balanceLeaders({ placement, current: leaders, available }).length === 0) return status;
+  const current = placement.map((nodes, i) => leaders[i] && nodes.find((node) => available.has(node)));
+  for (const { partition, to } of balanceLeaders({ placement, current, available })) current[partition] = to;
+  for (const [i, leader] of current.entries()) partitions[i] = { ...partitions[i], leader };
   return { ...status, partitions };
 }
 

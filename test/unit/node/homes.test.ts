@@ -5,7 +5,7 @@ import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimClusterOptions, SimNode } from "../../../sim/cluster/cluster.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
-import { topologyOf } from "../../../src/server/resp/topology.js";
+import { type SlotRange, topologyOf } from "../../../src/server/resp/topology.js";
 import { pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 6;
@@ -115,17 +115,26 @@ test("a home whose disk is slow leads nothing", async () => {
   await stays(cluster, "3 0 3", 10);
 });
 
-test("clients of a Redis cluster are spread over the nodes while one leads all", async () => {
-  const cluster = await evenCluster();
-  const [first, second] = cluster.nodes;
-  client(cluster, second);
-  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
-  assert(first.node !== undefined);
-  const status = first.node.status();
+/** The slots of each master, as a client of a Redis cluster is told. */
+function masters(cluster: SimCluster): (readonly SlotRange[])[] {
+  const status = cluster.nodes[0].node?.status();
+  assert(status !== undefined);
   const members = status.members.map((member) => ({ ...member, respAddress: `${member.id}:1` }));
   const database = { status: () => ({ ...status, members }) };
   const { shards } = topologyOf({ database, clusterMasters: "leaders" }, keyspaceId(0), "a:1");
-  const slots = shards.map((shard) => shard.slots.reduce((sum, [from, to]) => sum + to - from + 1, 0));
+  return shards.map(({ slots }) => slots);
+}
+
+test("clients of a Redis cluster are spread over the nodes while one leads all, whichever that is", async () => {
+  const cluster = await evenCluster();
+  const onSecond = client(cluster, cluster.nodes[1]);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
+  const shown = masters(cluster);
+  onSecond.stop();
+  client(cluster, cluster.nodes[2]);
+  await until(cluster, "the third leads all", () => leaders(cluster) === "0 0 6");
+  assert.deepEqual(masters(cluster), shown);
+  const slots = shown.map((ranges) => ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0));
   assert.equal(slots.length, 3);
   assert(Math.max(...slots) - Math.min(...slots) <= 2, slots.join(" "));
 });

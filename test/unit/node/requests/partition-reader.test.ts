@@ -1,7 +1,7 @@
 /** Reads of one partition, with a real replica or another node that answers: who gets which answer, and when. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { PURGE } from "../../../../src/node/partition/node-commands.js";
@@ -389,6 +389,37 @@ test("a read behind a write that has left by then needs a confirmation, whatever
   assert.deepEqual(answers, []);
   await confirmReads(replica, 1);
   assert.deepEqual(answers, ["1"]);
+});
+
+test("a read with a write of its connection behind it asks nobody, and is carried out before that write", async () => {
+  const replica = await followerWith(["SET", "a", "1"]);
+  const host = new ScriptedHost(replica.group);
+  const { reader } = host;
+  const awaitReadable = mock.method(replica.group, "awaitReadable");
+  const context = contextWithOpenWrite(reader);
+  reader.writes.onSent(7, 1, 1, 1);
+  const answers = host.get("a", "linearizable", context);
+  assert(reader.mayWait);
+  reader.writes.given = 2;
+  context.order?.noteWrite(GROUP, 2);
+  reader.writes.onSent(7, 2, 2, 1);
+  assert(!reader.mayWait, "it needs its place now");
+  reader.flush();
+  assert(reader.enter(7, 2));
+  reader.beforeCommand(0);
+  assert.deepEqual([answers, awaitReadable.mock.callCount()], [["1"], 0]);
+});
+
+test("neither a stale read waits for a round, nor one of a connection that waits for no write", async () => {
+  const replica = await followerWith(["SET", "a", "1"]);
+  const host = new ScriptedHost(replica.group);
+  const context = contextWithOpenWrite(host.reader);
+  host.get("a", "stale", context);
+  assert(!host.reader.mayWait);
+  host.get("a", "linearizable", context);
+  assert(host.reader.mayWait);
+  host.get("a");
+  assert(!host.reader.mayWait);
 });
 
 test("another node is not asked for what has to show a write that is still under way", () => {

@@ -1,152 +1,12 @@
 /** The origin's side of writes, against a host that does what each test says: what is sent, and who is told what. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader } from "../../../../src/codec/byte-reader.js";
-import { decodeCommandFrom } from "../../../../src/commands/encoding.js";
 import { OK, type Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
-import { Args } from "../../../../src/commands/types.js";
-import { type Bytes, EMPTY_BYTES } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import type { GroupId } from "../../../../src/core/ids.js";
-import {
-  BATCH_HEADER_BYTES,
-  type BatchHeader,
-  type BatchLevel,
-  readBatchHeader,
-} from "../../../../src/node/partition/batch.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
-import type { AppliedBatch } from "../../../../src/node/partition/partition-machine.js";
-import type { Sending } from "../../../../src/node/protocol/refusal.js";
-import { PartitionWriter, type WriterHost } from "../../../../src/node/requests/partition-writer.js";
 import { WritePlaces } from "../../../../src/node/requests/write-places.js";
-import { GROUP } from "../partition/partition-fixture.js";
-
-const TIMEOUT_MS = 1_000;
-
-interface Sent extends BatchHeader {
-  readonly data: Bytes;
-  /** The keys that its commands set. */
-  readonly keys: readonly string[];
-}
-
-function keysOf(batch: Bytes): string[] {
-  const keys: string[] = [];
-  const args = new Args(EMPTY_BYTES);
-  const reader = new ByteReader(batch, "batch", "INTERNAL", BATCH_HEADER_BYTES);
-  while (reader.remaining > 0) {
-    decodeCommandFrom(reader, args);
-    keys.push(args.key(1));
-  }
-  return keys;
-}
-
-class ScriptedHost implements WriterHost {
-  readonly requestTimeoutMs = TIMEOUT_MS;
-  readonly writer: PartitionWriter;
-  readonly sent: Sent[] = [];
-  readonly openSessions = new Set<number>();
-  nowMs = 0;
-  canSend = true;
-  refusal: "unreachable" | "overloaded" = "unreachable";
-  lost = false;
-  isReplicaHere = false;
-  isLocked = false;
-  #sessions = 0;
-
-  constructor(places?: WritePlaces) {
-    this.writer = new PartitionWriter(GROUP, this, places);
-  }
-
-  isHeld(): boolean {
-    return this.isLocked;
-  }
-
-  monotonicMs(): number {
-    return this.nowMs;
-  }
-
-  wallMs(): number {
-    return this.nowMs;
-  }
-
-  newSession(): number {
-    this.#sessions += 1;
-    return this.#sessions;
-  }
-
-  sendBatch(_group: GroupId, batch: Bytes): Sending {
-    if (!this.canSend) return this.refusal;
-    this.sent.push({ ...readBatchHeader(batch), data: batch, keys: keysOf(batch) });
-    return "sent";
-  }
-
-  wakeWriter(): void {
-    // The tests flush by themselves.
-  }
-
-  wakeWriterAfter(): void {
-    // As above.
-  }
-
-  isLost(): boolean {
-    return this.lost;
-  }
-
-  hasReplica(): boolean {
-    return this.isReplicaHere;
-  }
-
-  sessionOpened(session: number): void {
-    this.openSessions.add(session);
-  }
-
-  sessionClosed(session: number): void {
-    this.openSessions.delete(session);
-  }
-
-  // --- What tests do ---
-
-  /** Sets `keys`, one command each, and returns where their answers will be. */
-  set(keys: readonly string[], level: BatchLevel = "majority"): Reply[] {
-    const answers: Reply[] = [];
-    for (const key of keys) {
-      const spec = COMMANDS.byName("SET");
-      assert(spec !== undefined);
-      const onReply = (reply: Reply) => answers.push(reply);
-      this.writer.submit(spec.opcode, makeArgs(["SET", key, "v"]), level, { onReply }, undefined);
-    }
-    return answers;
-  }
-
-  /** One batch of `keys`, sent. */
-  send(...keys: readonly string[]): Reply[] {
-    const answers = this.set(keys);
-    this.writer.flush();
-    return answers;
-  }
-
-  get last(): Sent {
-    const last = this.sent.at(-1);
-    assert(last !== undefined, "nothing was sent");
-    return last;
-  }
-
-  result(batch: Sent, status: AppliedBatch["status"] = "applied", replies = batch.keys.length): void {
-    const { session, sequence } = batch;
-    const list = Array.from({ length: replies }, () => OK);
-    this.writer.onResult({ session, sequence, status, replies: list });
-  }
-
-  at(nowMs: number): void {
-    this.nowMs = nowMs;
-    this.writer.sweep();
-  }
-}
-
-function codesOf(answers: readonly Reply[]): string[] {
-  return answers.map((answer) => (answer instanceof MinikeyError ? answer.code : "done"));
-}
+import { codesOf, ScriptedHost, type Sent, TIMEOUT_MS } from "./writer-fixture.js";
 
 test("what is submitted in one turn is one batch, and the next turn's is the next number", () => {
   const host = new ScriptedHost();
@@ -337,6 +197,18 @@ test("a repeat whose replies are forgotten ends, and its commands hear that they
   host.result(host.last, "acknowledged", 0);
   assert.deepEqual(codesOf(answers), ["OUTCOME_UNKNOWN"]);
   assert(host.writer.isIdle, "else it is sent for ever");
+});
+
+test("writes go on in a new session when one whose replies are forgotten has closed the old", () => {
+  const host = new ScriptedHost();
+  const answers = [host.send("a"), host.send("b")];
+  const [a, b] = host.sent;
+  host.result(a, "acknowledged", 0);
+  host.result(b, "refused", 0);
+  assert.deepEqual(codesOf(answers.flat()), ["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
+  host.send("c");
+  assert.notEqual(host.last.session, a.session);
+  assert.deepEqual([host.last.sequence, host.last.keys], [1, ["c"]]);
 });
 
 test("behind a lock, what is left goes on in a new session, in order, and what came before is still waited for", () => {

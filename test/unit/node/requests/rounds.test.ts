@@ -46,6 +46,16 @@ test("many writes wait until the round before is applied, with the reads of thei
   assert.deepEqual(turn(), ["read behind a write", "write"]);
 });
 
+test("reads that wait leave when one joins them that must not", () => {
+  const { rounds, work, turn } = afterRound(100);
+  const reads = work("reads", 1, true);
+  rounds.wakeReader(reads);
+  assert.deepEqual(turn(), []);
+  reads.mayWait = false;
+  rounds.wakeReader(reads);
+  assert.deepEqual(turn(), ["reads"]);
+});
+
 test("a round that is never applied keeps others up for 10 ms", () => {
   const { clock, rounds, work, turn } = afterRound(100);
   rounds.wakeWriter(work("write"), false);
