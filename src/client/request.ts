@@ -5,9 +5,11 @@ import { kindOf } from "./command-kinds.js";
 import {
   type Argument,
   type Channel,
+  type CommandKind,
   READ_LEVELS,
   type ReadLevel,
   type WireReply,
+  type WireRequest,
   WRITE_LEVELS,
   type WriteLevel,
 } from "./wire.js";
@@ -33,18 +35,32 @@ export function requestOf(
     if (isSubscribing(args)) throw noMessages(String(args[0]));
     checkLevel(levels.readLevel, READ_LEVELS);
     checkLevel(levels.writeLevel, WRITE_LEVELS);
-    channel.submit({
-      args,
-      kind: kindOf(args),
-      readLevel: levels.readLevel,
-      writeLevel: levels.writeLevel,
-      timeoutMs: levels.timeoutMs,
-      onReply: (reply) => {
-        if (reply instanceof MinikeyError) reject(reply);
-        else resolve(reply);
-      },
-    });
+    const onReply = (reply: WireReply): void =>
+      reply instanceof MinikeyError ? reject(reply) : resolve(reply);
+    channel.submit(new Request(args, levels, onReply));
   });
+}
+
+/**
+ * No object literal: once a program has asked for thousands at a time, V8 would make all further ones among the old objects, where
+ * each keeps its promise and its reply until all of the heap is marked.
+ */
+class Request implements WireRequest {
+  readonly args: readonly Argument[];
+  readonly kind: CommandKind;
+  readonly readLevel: ReadLevel | undefined;
+  readonly writeLevel: WriteLevel | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly onReply: WireRequest["onReply"];
+
+  constructor(args: readonly Argument[], levels: RequestLevels, onReply: WireRequest["onReply"]) {
+    this.args = args;
+    this.kind = kindOf(args);
+    this.readLevel = levels.readLevel;
+    this.writeLevel = levels.writeLevel;
+    this.timeoutMs = levels.timeoutMs;
+    this.onReply = onReply;
+  }
 }
 
 /** They are answered with messages, which are no replies. */

@@ -26,7 +26,7 @@ import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
-import { type Batch, type Command, movedWrites, NONE_OVERDUE, restOf } from "./write-batch.js";
+import { type Batch, Command, movedWrites, NONE_OVERDUE, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 
 /** What a writer needs of its node. */
@@ -164,7 +164,7 @@ export class PartitionWriter {
     this.#places.given += 1;
     context?.order?.noteWrite(this.group, this.#places.given);
     encodeCommand(this.#building, opcode, args);
-    this.#buildingCommands.push({ sink, context });
+    this.#buildingCommands.push(new Command(sink, context));
     if (this.#building.length >= BATCH_BYTES_MAX) this.#cutBatch();
   }
 

@@ -8,9 +8,15 @@ import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { Refusal } from "../protocol/refusal.js";
 import { type MovedCommand, placeOfWrite } from "./moved-commands.js";
 
-export interface Command {
+/** No object literal: after a burst V8 would make all of these among the old objects, where they keep their sinks for long. */
+export class Command {
   readonly sink: ReplySink;
   readonly context: RequestContext | undefined;
+
+  constructor(sink: ReplySink, context: RequestContext | undefined) {
+    this.sink = sink;
+    this.context = context;
+  }
 }
 
 /** A command whose time is over, and whose sink waits for its reply all the same (overdue-writes.ts). */

@@ -351,12 +351,12 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   /** The reply to `answered` is written: those held behind it follow. */
   #releaseBehind(answered: PendingReply, writer: RespWriter): void {
-    let next = answered.next;
+    let next = answered.takeNext();
     const before = this.#pendingCount;
     this.#pendingCount -= 1;
     while (next?.isHeld === true && next.long === undefined) {
       this.#heldBytes -= next.release(writer);
-      next = next.next;
+      next = next.takeNext();
       this.#pendingCount -= 1;
     }
     this.#gathered.add(before - this.#pendingCount);

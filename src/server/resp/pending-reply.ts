@@ -5,7 +5,7 @@
  */
 import { type Reply, Status } from "../../commands/reply.js";
 import { assert } from "../../core/assert.js";
-import { allocUnsafeBytes, type Bytes } from "../../core/bytes.js";
+import { type Bytes, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { ReplySink } from "../../node/protocol/database.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
@@ -59,6 +59,13 @@ export class PendingReply implements ReplySink {
     this.#queue.onReply(this, reply);
   }
 
+  /** For one that is sent. Linked on, one that has become old would keep all later ones from being collected while young. */
+  takeNext(): PendingReply | undefined {
+    const { next } = this;
+    this.next = undefined;
+    return next;
+  }
+
   /** Its turn has come: does what waits for that. False when there is nothing, or it has to wait on. */
   tryBegin(): boolean {
     const { task } = this;
@@ -82,8 +89,7 @@ export class PendingReply implements ReplySink {
     if (this.long !== undefined) return this.long.leftBytes;
     scratch.clear();
     scratch.write(reply, this.protocol);
-    this.#encoded = allocUnsafeBytes(scratch.length);
-    scratch.bytes.copy(this.#encoded, 0, 0, scratch.length);
+    this.#encoded = pooledCopy(scratch.bytes, 0, scratch.length);
     return scratch.length;
   }
 
