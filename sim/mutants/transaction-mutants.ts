@@ -161,7 +161,7 @@ const CONNECTIONS: readonly Mutant[] = [
     name: "query-overtakes-transaction",
     mistake: "A query does not wait for a transaction that was sent before it and writes its key.",
     file: "src/node/protocol/context-order.ts",
-    text: "return this.#wideWrites === 0 && !isIn(this.#writtenSlots, slots);",
+    text: "return this.#wideWrites === 0 && !this.#writtenSlots.hasAny(slots);",
     replacement: "return this.#wideWrites === 0;",
     attack: PIPELINES,
   },

@@ -140,7 +140,7 @@ export class Client {
    * hashes, lists and sets, which have commands of their own: `command("HGETALL", key)`.
    */
   async get(key: KeyInput, options: ReadOptions = {}): Promise<Json> {
-    return (await this.getEntry(key, options))?.value ?? null;
+    return toEntry(await this.#read(["KV.GET", key], options))?.value ?? null;
   }
 
   /** The value with its type, version and expiry; null when there is no such key. */

@@ -1,6 +1,7 @@
 /**
  * A channel inside the process: commands go straight to the node, without a socket or a protocol between.
  */
+
 import { isUint8Array } from "node:util/types";
 import {
   DoubleReply,
@@ -14,11 +15,12 @@ import {
   VerbatimReply,
 } from "../commands/reply.js";
 import { COMMANDS } from "../commands/table.js";
-import { Args, type CommandSpec } from "../commands/types.js";
-import { asBytes, type Bytes, concatBytes, EMPTY_BYTES, utf8ToBytes } from "../core/bytes.js";
+import type { Args, CommandSpec } from "../commands/types.js";
+import { toArgs, type Word } from "../commands/words.js";
+import { type Bytes, copyInto } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { keyspaceId } from "../core/ids.js";
-import type { Database, RequestContext } from "../node/protocol/database.js";
+import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
 import { type Selected, selectNumber } from "../node/protocol/select-number.js";
 import { DirectListening } from "./direct-listening.js";
 import { EarlierRequests } from "./earlier-requests.js";
@@ -41,6 +43,15 @@ export interface LocalAnswers {
 
 /** They leave behind the writes before them, which subscribers then read. */
 const PUBLISHING: ReadonlySet<string> = new Set(["PUBLISH", "SPUBLISH"]);
+
+/** No object literal, as requests are none (request.ts). */
+class Sink implements ReplySink {
+  readonly onReply: ReplySink["onReply"];
+
+  constructor(onReply: ReplySink["onReply"]) {
+    this.onReply = onReply;
+  }
+}
 
 export class DirectChannel implements Channel {
   readonly #database: Database;
@@ -74,12 +85,11 @@ export class DirectChannel implements Channel {
       return;
     }
     this.#open += 1;
-    const args = argsOf(request.args);
+    const args = toArgs(request.args.map(wordOf));
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
-    if (spec !== undefined && PUBLISHING.has(spec.name)) {
-      this.#earlier.whenEnded(() => this.#submitLocal(spec, args, request));
-    } else if (spec?.routing === "local") this.#submitLocal(spec, args, request);
-    else this.#submitToNode(args, request);
+    if (spec?.routing !== "local") this.#submitToNode(args, request);
+    else if (PUBLISHING.has(spec.name)) this.#earlier.whenEnded(() => this.#submitLocal(spec, args, request));
+    else this.#submitLocal(spec, args, request);
   }
 
   #submitToNode(args: Args, request: WireRequest): void {
@@ -88,12 +98,11 @@ export class DirectChannel implements Channel {
     context.readLevel = request.readLevel ?? "default";
     context.writeLevel = request.writeLevel ?? "default";
     const stretch = this.#earlier.begin();
-    this.#database.submit(args, context, {
-      onReply: (reply) => {
-        this.#answer(request, reply);
-        this.#earlier.end(stretch);
-      },
-    });
+    const onReply = (reply: Reply): void => {
+      this.#answer(request, reply);
+      this.#earlier.end(stretch);
+    };
+    this.#database.submit(args, context, new Sink(onReply));
   }
 
   #submitLocal(spec: CommandSpec, args: Args, request: WireRequest): void {
@@ -147,23 +156,18 @@ export class DirectChannel implements Channel {
   }
 }
 
-function argsOf(words: readonly Argument[]): Args {
-  const parts = words.map((word): Bytes => {
-    if (typeof word === "string") return utf8ToBytes(word);
-    return isUint8Array(word) ? asBytes(word) : utf8ToBytes(String(word));
-  });
-  const args = new Args(parts.length === 0 ? EMPTY_BYTES : concatBytes(parts));
-  let at = 0;
-  for (const part of parts) {
-    args.push(at, at + part.length);
-    at += part.length;
-  }
-  return args;
+const wordOf = (word: Argument): Word =>
+  typeof word === "string" || isUint8Array(word) ? word : String(word);
+
+function bufferOf({ bytes, start, end }: Slice): Buffer {
+  const buffer = Buffer.allocUnsafe(end - start);
+  copyInto(buffer as unknown as Bytes, 0, bytes, start, end);
+  return buffer;
 }
 
 /** As RESP would bring it, with memory of its own. */
 function toWire(reply: Reply): WireReply {
-  if (reply instanceof Slice) return Buffer.from(reply.bytes.subarray(reply.start, reply.end));
+  if (reply instanceof Slice) return bufferOf(reply);
   if (typeof reply === "string") return Buffer.from(reply);
   if (reply instanceof MapReply) {
     return new WireMap(reply.entries.map(([key, value]) => [toWire(key), toWire(value)]));

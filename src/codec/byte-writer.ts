@@ -2,14 +2,15 @@
  * A growing buffer to encode into. Integers are little-endian; a varint is LEB128 (7 bits a byte, the lowest
  * first), up to 2^53 − 1.
  */
-import { allocOwnBytes, type Bytes, copyBytes, copyInto, utf8Length } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, copyInto, utf8Length, writeKey } from "../core/bytes.js";
 
 export class ByteWriter {
   #bytes: Bytes;
   #length = 0;
 
-  constructor(initialBytes = 256) {
-    this.#bytes = allocOwnBytes(initialBytes);
+  /** `alloc`: for its first memory. */
+  constructor(initialBytes = 256, alloc = allocOwnBytes) {
+    this.#bytes = alloc(initialBytes);
   }
 
   get length(): number {
@@ -88,7 +89,7 @@ export class ByteWriter {
   latin1(text: string): void {
     this.varint(text.length);
     const at = this.reserve(text.length);
-    this.#bytes.latin1Write(text, at, text.length);
+    writeKey(this.#bytes, at, text);
   }
 
   /** A varint length in bytes, then UTF-8. */

@@ -14,7 +14,7 @@
  */
 
 import { assert } from "../core/assert.js";
-import { allocOwnBytes, type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { ArrivedSum, CHECK_FRAME_BYTES, type Checksum, isCheck, writeCheck } from "./frame-check.js";
 
 export const FRAME_HEADER_BYTES = 4;
@@ -298,7 +298,7 @@ export class FrameReader {
     }
     const slabStart = this.#slabEnd;
     this.#slabEnd += sizeBytes;
-    chunk.copy(this.#slab, slabStart, start, end);
+    copyInto(this.#slab, slabStart, chunk, start, end);
     return this.#slab.subarray(slabStart, this.#slabEnd);
   }
 

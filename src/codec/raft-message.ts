@@ -19,7 +19,7 @@
  *  11 timeout-now          nothing
  */
 import { unreachable } from "../core/assert.js";
-import { type Bytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
 import { logIndex, replicaId, term as termOf } from "../core/ids.js";
 import { ByteReader } from "./byte-reader.js";
 import { ByteWriter } from "./byte-writer.js";
@@ -82,7 +82,7 @@ function pushMessageData(message: Message, parts: Uint8Array[]): void {
  * `headroomBytes` for the caller's own header.
  */
 export function encodeMessage(message: Message, headroomBytes = 0): Bytes[] {
-  const writer = new ByteWriter(headroomBytes + messageHeaderLength(message));
+  const writer = new ByteWriter(headroomBytes + messageHeaderLength(message), allocUnsafeBytes);
   writer.reserve(headroomBytes);
   writeMessageHeader(message, writer);
   const parts: Bytes[] = [writer.bytes];

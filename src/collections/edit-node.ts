@@ -1,5 +1,5 @@
 /** A node that is being written: it grows and shrinks in memory of its own. */
-import { allocUnsafeBytes, type Bytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
 import { Cursor, isLeaf, LEVEL_BYTES, type NodeBytes, type Shape } from "./node.js";
 
 /** Room that is made beyond what is needed, for what comes next. */
@@ -15,7 +15,7 @@ export class EditNode implements NodeBytes {
     this.end = LEVEL_BYTES + end - start;
     this.bytes = allocUnsafeBytes(this.end + SLACK_BYTES);
     this.bytes[0] = level;
-    bytes.copy(this.bytes, LEVEL_BYTES, start, end);
+    copyInto(this.bytes, LEVEL_BYTES, bytes, start, end);
   }
 
   static copyOf({ bytes, start, end }: NodeBytes): EditNode {

@@ -4,7 +4,7 @@
  *
  * A leaf has its items in the order in which they came, until it is split.
  */
-import { allocUnsafeBytes, type Bytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
 import type { EditNode } from "./edit-node.js";
 import { Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span, spanOf } from "./node.js";
 
@@ -38,7 +38,7 @@ function mix(value: number): number {
 export function hashedKey({ bytes, start, end }: Span): Span {
   const key = allocUnsafeBytes(HASH_BYTES + end - start);
   key.writeUIntBE(hashOf(bytes, start, end), 0, HASH_BYTES);
-  bytes.copy(key, HASH_BYTES, start, end);
+  copyInto(key, HASH_BYTES, bytes, start, end);
   return spanOf(key);
 }
 

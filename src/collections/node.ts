@@ -13,7 +13,7 @@
  * The separator of a child is at most its first key, and greater than the last key before it (or what a hashed key is
  * ordered by); that of the first child is never looked at, and lists have none.
  */
-import type { Bytes } from "../core/bytes.js";
+import { type Bytes, copyInto, readU48 } from "../core/bytes.js";
 
 /** What the items of a tree are made of. */
 export interface Shape {
@@ -78,10 +78,10 @@ export class Cursor {
     this.next += 1;
     if (byte < 0x80) return byte;
     let size = byte & 0x7f;
-    for (let shift = 7; byte >= 0x80; shift += 7) {
+    for (let scale = 0x80; byte >= 0x80; scale *= 0x80) {
       byte = bytes[this.next];
       this.next += 1;
-      size += (byte & 0x7f) * 2 ** shift;
+      size += (byte & 0x7f) * scale;
     }
     return size;
   }
@@ -93,7 +93,7 @@ export const isLeaf = ({ bytes, start }: NodeBytes): boolean => bytes[start] ===
 export const isEmpty = ({ start, end }: NodeBytes): boolean => end - start === LEVEL_BYTES;
 
 /** The page of the child at `at`. */
-export const pageAt = (bytes: Bytes, at: number): number => bytes.readUIntLE(at, PAGE_BYTES);
+export const pageAt = (bytes: Bytes, at: number): number => readU48(bytes, at);
 
 export function setPageAt(bytes: Bytes, at: number, page: number): void {
   bytes.writeUIntLE(page, at, PAGE_BYTES);
@@ -184,7 +184,7 @@ function writeSize(bytes: Bytes, at: number, size: number): number {
 
 function writeSpan(bytes: Bytes, at: number, span: Span): number {
   const valueAt = writeSize(bytes, at, span.end - span.start);
-  span.bytes.copy(bytes, valueAt, span.start, span.end);
+  copyInto(bytes, valueAt, span.bytes, span.start, span.end);
   return valueAt + span.end - span.start;
 }
 

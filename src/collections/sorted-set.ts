@@ -4,7 +4,7 @@
  * A tree has the members in order: its keys are a score, so written that it sorts as bytes, and a member. In a small set,
  * which is a leaf, a member is looked for from the start. A larger one has a second tree, from members to scores.
  */
-import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import { compareSpans, isLeaf, type NodeBytes, nextAfter, type Shape, type Span, spanOf } from "./node.js";
 import { type PageReader, Tree } from "./tree.js";
@@ -44,7 +44,7 @@ const NO_MEMBER = spanOf(EMPTY_BYTES);
 export function orderKey(score: number, member: Span = NO_MEMBER): Span {
   const key = allocUnsafeBytes(SCORE_BYTES + member.end - member.start);
   writeScore(key, 0, score);
-  member.bytes.copy(key, SCORE_BYTES, member.start, member.end);
+  copyInto(key, SCORE_BYTES, member.bytes, member.start, member.end);
   return spanOf(key);
 }
 

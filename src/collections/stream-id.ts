@@ -2,9 +2,9 @@
  * The ids of a stream's entries: milliseconds and a sequence number, each an unsigned 64-bit integer. As bytes they are
  * big-endian, and so sort as they do. Source of the text form: Redis 7.2, `t_stream.c` (`streamGenericParseIDOrReply`).
  */
-import { allocBytes, type Bytes } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
-import type { Span } from "./node.js";
+import { compareSpans, type Span } from "./node.js";
 
 /** `ID_BYTES` bytes, which never change. */
 export type StreamId = Bytes;
@@ -56,7 +56,7 @@ function parseUint64(bytes: Bytes, start: number, end: number): Int64 | undefine
 // --- Ids ---
 
 export function makeId(ms: Int64, sequence: Int64): StreamId {
-  const id = allocBytes(ID_BYTES);
+  const id = allocOwnBytes(ID_BYTES);
   writeUint64(id, 0, ms);
   writeUint64(id, HALF_BYTES, sequence);
   return id;
@@ -67,8 +67,8 @@ export const ID_MAX: StreamId = makeId(SEQUENCE_MAX, SEQUENCE_MAX);
 
 /** The id that begins at `at`, in memory of its own. */
 export function readId(bytes: Bytes, at: number): StreamId {
-  const id = allocBytes(ID_BYTES);
-  bytes.copy(id, 0, at, at + ID_BYTES);
+  const id = allocOwnBytes(ID_BYTES);
+  copyInto(id, 0, bytes, at, at + ID_BYTES);
   return id;
 }
 
@@ -79,7 +79,7 @@ export const idText = (bytes: Bytes, at = 0): string =>
   `${readUint64(bytes, at)}-${readUint64(bytes, at + HALF_BYTES)}`;
 
 /** Below 0 when `a` comes before `b`. */
-export const compareIds = (a: StreamId, b: StreamId): number => a.compare(b);
+export const compareIds = (a: StreamId, b: StreamId): number => compareSpans(a, 0, ID_BYTES, b, 0, ID_BYTES);
 
 export const largerId = (a: StreamId, b: StreamId): StreamId => (compareIds(a, b) < 0 ? b : a);
 

@@ -13,7 +13,7 @@
  *
  * `group`, `consumer`: their numbers, u48. Integers are big-endian. Entries come last, since they are added at the end.
  */
-import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
 import { Cursor, itemBytes, type Shape, type Span, spanOf, writeItem } from "./node.js";
 import { ID_BYTES, readId, readUint64, type StreamId, writeUint64 } from "./stream-id.js";
@@ -83,7 +83,7 @@ export function keyOf(
     key.writeUIntBE(number, at, NUMBER_BYTES);
     at += NUMBER_BYTES;
   }
-  bytes.copy(key, at, start, end);
+  copyInto(key, at, bytes, start, end);
   return key;
 }
 

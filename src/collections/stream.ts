@@ -37,6 +37,9 @@ import {
 } from "./stream-layout.js";
 import type { Tree, Walk } from "./tree.js";
 
+const FACTS_KEY = spanOf(keyOf(FACTS, []));
+const BEFORE_ENTRIES = spanOf(keyOf(ENTRY, []));
+
 /** No more than fits. */
 export const plus = (a: Int64, b: Int64): Int64 => addInt64(a, b) ?? INT64_MAX;
 
@@ -56,7 +59,7 @@ export class Stream<T extends Tree = Tree> {
   // --- What it remembers ---
 
   get facts(): StreamFacts {
-    const { value } = this.tree.seek(spanOf(keyOf(FACTS, [])));
+    const { value } = this.tree.seek(FACTS_KEY);
     const facts = readFacts(value.bytes, value.start);
     const top = this.topId;
     return top === undefined ? facts : { ...facts, lastId: largerId(facts.lastId, top) };
@@ -70,7 +73,7 @@ export class Stream<T extends Tree = Tree> {
 
   /** Its position in the tree. */
   get #firstEntry(): number {
-    return this.tree.seek(spanOf(keyOf(ENTRY, []))).position;
+    return this.tree.seek(BEFORE_ENTRIES).position;
   }
 
   /** Of the entry that is last; undefined when there are none. */
@@ -221,7 +224,7 @@ export class EditableStream extends Stream<EditableTree> {
   }
 
   remember(facts: StreamFacts): void {
-    this.tree.put(spanOf(keyOf(FACTS, [])), factsValue(facts));
+    this.tree.put(FACTS_KEY, factsValue(facts));
   }
 
   /** Items from outside, which belong to a stream each by itself (`isStreamItem`). */

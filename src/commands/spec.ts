@@ -4,9 +4,11 @@ import {
   allocOwnBytes,
   type Bytes,
   concatBytes,
+  copyInto,
   type Key,
   latin1ToBytes,
   utf8ToBytes,
+  writeKey,
 } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { type Int64, parseInt64 } from "../core/int64.js";
@@ -42,7 +44,7 @@ export function command(fields: CommandFields): CommandSpec {
     name: fields.name,
     opcode: fields.opcode ?? 0,
     arity: fields.arity,
-    keys: fields.keys ?? NO_KEYS,
+    keys: inOneShape(fields.keys ?? NO_KEYS),
     keyAccess: fields.keyAccess ?? [fields.access === "write" ? "RW access update" : "RO access"],
     keysInside: fields.keysInside,
     routing: fields.routing,
@@ -63,6 +65,14 @@ export function command(fields: CommandFields): CommandSpec {
     waits: fields.waits,
   };
 }
+
+const inOneShape = ({ first, last, step, countAt, behind }: KeyPositions): KeyPositions => ({
+  first,
+  last,
+  step,
+  countAt,
+  behind,
+});
 
 /**
  * A command that chooses at random, and the form in which it is carried out, the same on all replicas: `NAME.SEED`, with
@@ -168,8 +178,8 @@ export function withArgument(args: Args, at: number, text: string): Args {
   for (let i = 0; i < args.count; i += 1) {
     const start = end;
     end += i === at ? text.length : args.lengthBytes(i);
-    if (i === at) latin1ToBytes(text).copy(changed.bytes, start);
-    else args.bytes.copy(changed.bytes, start, args.start(i), args.end(i));
+    if (i === at) writeKey(changed.bytes, start, text);
+    else copyInto(changed.bytes, start, args.bytes, args.start(i), args.end(i));
     changed.push(start, end);
   }
   return changed;

@@ -45,10 +45,10 @@ export class StagedView implements KeyValueView {
   readonly nowMs: number;
   readonly valueBytesMax: number;
   readonly scripts: KeyValueView["scripts"];
-  readonly collections: Collections;
   readonly #base: StagingBase;
+  #collections: Collections | undefined;
   /** By the pages that they are above. */
-  readonly #pages = new Map<Pages, StagedPages>();
+  #pages: Map<Pages, StagedPages> | undefined;
   /** What was done to keys, in its order. */
   readonly #steps: (() => void)[] = [];
   /** Of all keys that were read or written, as they are now; undefined for one that is not there. */
@@ -60,11 +60,6 @@ export class StagedView implements KeyValueView {
     this.scripts = terms.scripts;
     this.valueBytesMax = terms.valueBytesMax;
     this.#base = base;
-    this.collections = {
-      pagesOf: (key) => this.#pagesOf(key),
-      put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
-      rename: (from, to) => this.#rename(from, to),
-    };
   }
 
   /** The reply to `command`, which is carried out here. */
@@ -73,7 +68,7 @@ export class StagedView implements KeyValueView {
       return command(this);
     } catch (error) {
       if (!(error instanceof GivenUp)) throw error;
-      this.#pages.clear();
+      this.#pages = undefined;
       this.#steps.length = 0;
       this.#written.sizeBytes = 0;
       return error.reply;
@@ -88,8 +83,8 @@ export class StagedView implements KeyValueView {
   // --- What came of it ---
 
   /** All that were read or written. */
-  get touchedKeys(): Iterable<Key> {
-    return this.#entries.keys();
+  get touchedKeys(): Key[] {
+    return [...this.#entries.keys()];
   }
 
   /** About what is held back. */
@@ -99,7 +94,7 @@ export class StagedView implements KeyValueView {
 
   /** Makes the writes in what is below, which has not changed meanwhile. */
   apply(): void {
-    for (const pages of this.#pages.values()) pages.apply();
+    this.#pages?.forEach((pages) => pages.apply());
     for (const step of this.#steps) step();
   }
 
@@ -153,6 +148,15 @@ export class StagedView implements KeyValueView {
 
   // --- Collections ---
 
+  get collections(): Collections {
+    this.#collections ??= {
+      pagesOf: (key) => this.#pagesOf(key),
+      put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
+      rename: (from, to) => this.#rename(from, to),
+    };
+    return this.#collections;
+  }
+
   get #baseCollections(): Collections {
     const { collections } = this.#base;
     assert(collections !== undefined, "transactions are refused where there are no collections");
@@ -161,6 +165,7 @@ export class StagedView implements KeyValueView {
 
   #pagesOf(key: Key): StagedPages {
     const below = this.#baseCollections.pagesOf(key);
+    this.#pages ??= new Map();
     let pages = this.#pages.get(below);
     if (pages === undefined) this.#pages.set(below, (pages = new StagedPages(below, this.#written)));
     return pages;

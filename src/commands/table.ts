@@ -44,6 +44,8 @@ export class CommandTable {
   /** Open addressing: an entry is in its hash's bucket or in the next free one. */
   readonly #buckets = Array.from<CommandSpec | undefined>({ length: BUCKET_COUNT });
   readonly #byOpcode: (CommandSpec | undefined)[] = [];
+  /** In upper case, as names mostly are. */
+  readonly #byName = new Map<string, CommandSpec>();
   readonly #nameBytesMax: number;
 
   constructor(specs: readonly CommandSpec[]) {
@@ -65,6 +67,8 @@ export class CommandTable {
   }
 
   byName(name: string): CommandSpec | undefined {
+    const spec = this.#byName.get(name);
+    if (spec !== undefined) return spec;
     const bytes = latin1ToBytes(name);
     return this.lookup(bytes, 0, bytes.length);
   }
@@ -81,6 +85,7 @@ export class CommandTable {
       bucket = (bucket + 1) % BUCKET_COUNT;
     }
     this.#buckets[bucket] = spec;
+    this.#byName.set(spec.name, spec);
     if (spec.opcode === 0) return;
     assert(this.#byOpcode[spec.opcode] === undefined, "two commands have opcode %", spec.opcode);
     this.#byOpcode[spec.opcode] = spec;

@@ -140,8 +140,13 @@ export class Args {
   }
 
   push(start: number, end: number): void {
-    this.offsets[2 * this.count] = start;
-    this.offsets[2 * this.count + 1] = end;
+    const { offsets } = this;
+    const at = 2 * this.count;
+    // Integers, and no store behind the end: V8 would else leave each store of all such lists to its runtime.
+    if (at < offsets.length) {
+      offsets[at] = start | 0;
+      offsets[at + 1] = end | 0;
+    } else offsets.push(start | 0, end | 0);
     this.count += 1;
   }
 
@@ -203,12 +208,12 @@ export interface KeyPositions {
    * The argument that says how many keys there are, which are behind it (`LMPOP 2 a b LEFT`); keys before it count by
    * themselves (`ZUNIONSTORE to 2 a b`). `last` is −1 then, and `step` 1. `COMMAND` reports only the keys before it.
    */
-  readonly countAt?: number;
+  readonly countAt?: number | undefined;
   /**
    * Keys behind a word: the first half of what follows it (`XREAD COUNT 5 STREAMS a b 0 0`). It is searched from argument
    * `first` on; `last` is −1 then, and `step` 1. `COMMAND` reports none of them.
    */
-  readonly behind?: KeyWord;
+  readonly behind?: KeyWord | undefined;
 }
 
 /** Words in upper case. */

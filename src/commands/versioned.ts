@@ -28,9 +28,10 @@ import { TombstoneBudget } from "./tombstone-budget.js";
 import { Args, type CommandSpec, type EventualRule, type KeyValueView, type ValueType } from "./types.js";
 
 function runKvGet(view: KeyValueView, args: Args): Reply {
-  const entry = view.get(args.key(1));
+  const key = args.key(1);
+  const entry = view.get(key);
   if (entry === undefined) return null;
-  const { type, version, expiresAtMs, bytes, start, end } = wholeEntry(view, args.key(1), entry);
+  const { type, version, expiresAtMs, bytes, start, end } = wholeEntry(view, key, entry);
   return [type, version, expiresAtMs, new Slice(bytes, start, end)];
 }
 

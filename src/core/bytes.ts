@@ -75,14 +75,14 @@ export function asBytes(array: Uint8Array): Bytes {
 
 export const concatBytes = (parts: readonly Uint8Array[]): Bytes => Buffer.concat(parts);
 
-/** Below this, a loop is faster than a call into native code. */
-const LOOP_BYTES_MAX = 48;
+/** Below this, a loop is faster than a call into native code, which also makes a view of the source. */
+const LOOP_BYTES_MAX = 112;
 /** V8 copies to and from shared memory byte by byte. `fill` does not: it is faster from here on, six times at 4 KiB. */
 const FILL_BYTES_MIN = 256;
 
 const isShared = ({ buffer }: Uint8Array): boolean => buffer instanceof SharedArrayBuffer;
 
-/** Copies `source[start, end)` to `target` at `at`. Both ranges lie within their bytes. */
+/** Copies `source[start, end)` to `target` at `at`. Both ranges lie within their bytes, and do not overlap. */
 export function copyInto(target: Bytes, at: number, source: Bytes, start: number, end: number): void {
   const sizeBytes = end - start;
   if (sizeBytes <= LOOP_BYTES_MAX) {
@@ -102,6 +102,21 @@ export function writeKey(target: Bytes, start: number, key: Key): void {
     return;
   }
   for (let i = 0; i < key.length; i += 1) target[start + i] = key.charCodeAt(i);
+}
+
+function isAscii(text: string): boolean {
+  for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) > 0x7f) return false;
+  return true;
+}
+
+/** Short texts are mostly ASCII, and then need no call into the runtime. */
+const isShortAscii = (text: string): boolean => text.length <= LOOP_KEY_LENGTH_MAX && isAscii(text);
+
+/** Writes `text` as UTF-8, for which there is room; returns how many bytes that took. */
+export function writeText(target: Bytes, start: number, text: string): number {
+  if (!isShortAscii(text)) return target.utf8Write(text, start);
+  writeKey(target, start, text);
+  return text.length;
 }
 
 /** Whether `bytes`, from `start` on, begin with `key`. */
@@ -131,15 +146,11 @@ export const utf8ToBytes = (text: string): Bytes => Buffer.from(text, "utf8");
 export const latin1ToBytes = (text: string): Bytes => Buffer.from(text, "latin1");
 /** What is no base64 in it is left out. */
 export const base64ToBytes = (text: string): Bytes => Buffer.from(text, "base64");
-export const utf8Length = (text: string): number => Buffer.byteLength(text, "utf8");
+export const utf8Length = (text: string): number =>
+  isShortAscii(text) ? text.length : Buffer.byteLength(text, "utf8");
 
 /** The key that a text names: its UTF-8 bytes, one character each. */
-export function keyFromText(text: string): Key {
-  for (let i = 0; i < text.length; i += 1) {
-    if (text.charCodeAt(i) > 0x7f) return utf8ToBytes(text).latin1Slice();
-  }
-  return text;
-}
+export const keyFromText = (text: string): Key => (isAscii(text) ? text : utf8ToBytes(text).latin1Slice());
 
 /** A key as text for people: its bytes read as UTF-8, with U+FFFD for what is not UTF-8. */
 export function keyToText(key: Key): string {
@@ -151,7 +162,9 @@ export function keyToText(key: Key): string {
  * each object that it is put into, and throws away all code that it has compiled for the old shape.
  */
 export function readU48(bytes: Bytes, at: number): number {
-  const low = bytes.readUInt32LE(at);
-  const high = bytes.readUIntLE(at + 4, 2);
-  return high === 0 ? low : high * 2 ** 32 + low;
+  // Out of range: this throws.
+  if (at < 0 || at + 6 > bytes.length) return bytes.readUIntLE(at, 6);
+  const low = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
+  const high = bytes[at + 3] | (bytes[at + 4] << 8) | (bytes[at + 5] << 16);
+  return high < 0x80 ? low | (high << 24) : high * 2 ** 24 + low;
 }

@@ -384,7 +384,8 @@ export class MinikeyNode implements Database {
     // Whoever started the node is told why that failed.
     await this.#starting?.catch(() => undefined);
     const { clock, logger, transport, log, diskEngine, memoryEngine } = this.#parts;
-    const isIdle = () => this.#requests.isIdle && this.#eventual.commands.pending === 0;
+    const isIdle = () =>
+      this.#requests.isIdle && this.#coordinator.isIdle && this.#eventual.commands.pending === 0;
     logger.info("stopping", await this.#lastHandOver.run(isIdle));
     this.#ticker.stop();
     this.#dispatch.close();

@@ -5,14 +5,15 @@
  * What a command throws goes through the script, whatever that catches, to whoever runs it. The thread that it ran in is
  * then left as it is, and never used again. The same holds for what our own functions throw, which ends the script alone.
  */
+
 import { type Span, spanOf } from "../collections/node.js";
-import { formatDouble } from "../commands/double-text.js";
 import type { Reply } from "../commands/reply.js";
-import { Args } from "../commands/types.js";
-import { allocUnsafeBytes, type Bytes, copyBytes, copyInto, latin1ToBytes } from "../core/bytes.js";
+import type { Args } from "../commands/types.js";
+import { type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { sha1 } from "../core/sha1.js";
 import { BIT } from "./bit.js";
+import { CallArguments } from "./call-arguments.js";
 import { JsonInstances } from "./cjson-instances.js";
 import { pack, unpack, unpackLimit, unpackOne } from "./cmsgpack.js";
 import { formatInteger, parseInteger } from "./format-integer.js";
@@ -90,6 +91,7 @@ export class LuaEngine {
   readonly #stack: LuaStack;
   readonly #main: number;
   readonly #json: JsonInstances;
+  readonly #arguments: CallArguments;
   readonly #random = new Lrand48();
   /** In the registry: the function that errors go through. */
   readonly #handler: number;
@@ -97,6 +99,8 @@ export class LuaEngine {
   readonly #shown: number;
   /** By SHA-1. */
   readonly #scripts = new Map<string, Kept>();
+  /** The one that was put in last. */
+  #newest: Kept | undefined;
   #call: ScriptCall = () => new MinikeyError("INTERNAL", "no script runs");
   #mayCall: RunOptions["mayCall"] = () => false;
   #protocol: Protocol = 2;
@@ -115,6 +119,7 @@ export class LuaEngine {
     this.#stack = stack;
     this.#main = stack.state;
     this.#json = new JsonInstances(stack);
+    this.#arguments = new CallArguments(stack);
     for (const open of [
       lua.luaopen_base,
       lua.luaopen_table,
@@ -147,7 +152,7 @@ export class LuaEngine {
     this.#compile(code, CHUNK);
     const place = this.#stack.lua.luaL_ref(this.#stack.state, REGISTRY);
     const sizeBytes = source.length + SCRIPT_BYTES;
-    this.#scripts.set(name, { place, sizeBytes, mayWrite });
+    this.#noteUse(name, { place, sizeBytes, mayWrite });
     this.#sourceBytes += sizeBytes;
     for (const oldest of this.#scripts.keys()) {
       if (this.#sourceBytes <= SOURCE_BYTES_MAX || oldest === name) break;
@@ -200,9 +205,7 @@ export class LuaEngine {
     const { lua } = stack;
     const script = this.#scripts.get(name);
     if (script === undefined) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
-    // The one that has not been used for longest is forgotten first.
-    this.#scripts.delete(name);
-    this.#scripts.set(name, script);
+    this.#noteUse(name, script);
     this.#call = call;
     this.#mayCall = mayCall;
     this.#protocol = 2;
@@ -232,6 +235,14 @@ export class LuaEngine {
     }
   }
 
+  /** The one that has not been used for longest is forgotten first. */
+  #noteUse(name: string, script: Kept): void {
+    if (script === this.#newest) return;
+    this.#scripts.delete(name);
+    this.#scripts.set(name, script);
+    this.#newest = script;
+  }
+
   /** Whatever the script has told the collector. */
   #collect(): void {
     const { lua } = this.#stack;
@@ -245,10 +256,10 @@ export class LuaEngine {
     const stack = this.#stack;
     stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
     stack.pushTable(items.length);
-    items.forEach((item, i) => {
-      stack.pushBytes(item);
+    for (let i = 0; i < items.length; i += 1) {
+      stack.pushBytes(items[i]);
       stack.setItem(-2, i + 1);
-    });
+    }
     stack.setField(-2, name);
     stack.pop();
   }
@@ -332,7 +343,7 @@ export class LuaEngine {
   #callCommand(isProtected: boolean): number {
     const stack = this.#stack;
     this.#look();
-    const args = this.#argumentsOfCall();
+    const args = this.#arguments.take();
     const reply = typeof args === "string" ? new MinikeyError("BAD_REQUEST", args) : this.#carryOut(args);
     stack.top = 0;
     if (!(reply instanceof MinikeyError)) pushReply(stack, reply, this.#protocol);
@@ -345,7 +356,7 @@ export class LuaEngine {
 
   #checkRights(): number {
     const stack = this.#stack;
-    const args = this.#argumentsOfCall();
+    const args = this.#arguments.take();
     const answer = typeof args === "string" ? args : this.#mayCall(args);
     if (typeof answer === "boolean") stack.pushBoolean(answer);
     else {
@@ -362,35 +373,6 @@ export class LuaEngine {
       // Too deep within the script, and no fault of the command.
       throw error instanceof RangeError ? error : new Thrown(error);
     }
-  }
-
-  /** Or what is wrong with them. */
-  #argumentsOfCall(): Args | string {
-    const stack = this.#stack;
-    const { top } = stack;
-    if (top === 0) return "Please specify at least one argument for this redis lib call";
-    const texts: Span[] = [];
-    let sizeBytes = 0;
-    for (let i = 1; i <= top; i += 1) {
-      const type = stack.typeAt(i);
-      if (type !== TYPES.string && type !== TYPES.number) {
-        return "Lua redis lib command arguments must be strings or integers";
-      }
-      const text =
-        type === TYPES.number ? spanOf(latin1ToBytes(formatDouble(stack.numberAt(i)))) : stack.stringAt(i);
-      texts.push(text);
-      sizeBytes += text.end - text.start;
-    }
-    stack.count(sizeBytes);
-    // What the command writes refers to these bytes.
-    const args = new Args(allocUnsafeBytes(sizeBytes));
-    let at = 0;
-    for (const { bytes, start, end } of texts) {
-      copyInto(args.bytes, at, bytes, start, end);
-      args.push(at, at + end - start);
-      at += end - start;
-    }
-    return args;
   }
 
   #copyAt(i: number): Bytes {

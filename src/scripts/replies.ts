@@ -1,6 +1,6 @@
 /** Replies as Lua's values, and back. Source: Redis 7.2, `script_lua.c`. */
+
 import { isUtf8 } from "node:buffer";
-import { spanOf } from "../collections/node.js";
 import { formatDouble } from "../commands/double-text.js";
 import {
   DoubleReply,
@@ -14,8 +14,9 @@ import {
   Status,
   VerbatimReply,
 } from "../commands/reply.js";
-import { copyBytes, latin1ToBytes, utf8ToBytes } from "../core/bytes.js";
+import { latin1ToBytes, pooledCopy } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import { joined } from "../core/lists.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** What `redis.setresp` chooses: in which form scripts see replies. */
@@ -28,13 +29,13 @@ function pushField(stack: LuaStack, name: string, push: () => void): void {
 }
 
 export function pushError(stack: LuaStack, text: string): void {
-  pushField(stack, "err", () => stack.pushBytes(spanOf(utf8ToBytes(text))));
+  pushField(stack, "err", () => stack.pushText(text));
 }
 
 export function pushReply(stack: LuaStack, reply: Reply, protocol: Protocol): void {
   if (typeof reply === "number") stack.pushNumber(reply);
   else if (reply instanceof Slice) stack.pushBytes(reply);
-  else if (typeof reply === "string") stack.pushBytes(spanOf(utf8ToBytes(reply)));
+  else if (typeof reply === "string") stack.pushText(reply);
   else if (reply === null || reply === NO_LIST) pushNothing(stack, protocol);
   else if (typeof reply === "bigint") stack.pushNumber(Number(reply));
   else if (typeof reply === "boolean") {
@@ -58,7 +59,7 @@ function pushArray(stack: LuaStack, items: readonly Reply[], protocol: Protocol)
 }
 
 function pushOther(stack: LuaStack, reply: Reply, protocol: Protocol): void {
-  if (reply instanceof Status) pushField(stack, "ok", () => stack.pushBytes(spanOf(utf8ToBytes(reply.text))));
+  if (reply instanceof Status) pushField(stack, "ok", () => stack.pushText(reply.text));
   else if (reply instanceof MinikeyError) pushError(stack, reply.toRespText());
   else if (reply instanceof ProtocolReply) {
     pushReply(stack, protocol === 3 ? reply.resp3 : reply.resp2, protocol);
@@ -76,7 +77,7 @@ function pushOther(stack: LuaStack, reply: Reply, protocol: Protocol): void {
   else if (reply instanceof VerbatimReply) {
     pushField(stack, "verbatim_string", () => {
       stack.pushTable(0, 2);
-      stack.pushBytes(spanOf(utf8ToBytes(reply.text)));
+      stack.pushText(reply.text);
       stack.setField(-2, "string");
       stack.pushLatin1("txt");
       stack.setField(-2, "format");
@@ -86,10 +87,15 @@ function pushOther(stack: LuaStack, reply: Reply, protocol: Protocol): void {
 
 /** What RESP2 has no form for. */
 function pushFlat(stack: LuaStack, reply: Reply): void {
-  if (reply instanceof MapReply) pushArray(stack, reply.entries.flat(), 2);
+  if (reply instanceof MapReply)
+    pushArray(
+      stack,
+      joined(reply.entries, (entry) => entry),
+      2,
+    );
   else if (reply instanceof SetReply) pushArray(stack, reply.items, 2);
   else if (reply instanceof DoubleReply) stack.pushLatin1(formatDouble(reply.value));
-  else if (reply instanceof VerbatimReply) stack.pushBytes(spanOf(utf8ToBytes(reply.text)));
+  else if (reply instanceof VerbatimReply) stack.pushText(reply.text);
 }
 
 function pushEntries(stack: LuaStack, entries: readonly (readonly [Reply, Reply])[]): void {
@@ -116,7 +122,7 @@ function replyOnTop(stack: LuaStack, protocol: Protocol, depth: number): Reply {
   stack.count();
   switch (stack.typeAt(-1)) {
     case TYPES.string:
-      return ownSlice(stack);
+      return copiedSlice(stack);
     case TYPES.number:
       return integerOf(stack.numberAt(-1));
     case TYPES.boolean:
@@ -132,10 +138,10 @@ function replyOnTop(stack: LuaStack, protocol: Protocol, depth: number): Reply {
   }
 }
 
-function ownSlice(stack: LuaStack): Slice {
+function copiedSlice(stack: LuaStack): Slice {
   const { bytes, start, end } = stack.stringAt(-1);
   stack.count(end - start);
-  return new Slice(copyBytes(bytes, start, end), 0, end - start);
+  return new Slice(pooledCopy(bytes, start, end), 0, end - start);
 }
 
 /** Cut to a 64-bit integer, as C does it. */
@@ -149,7 +155,7 @@ function integerOf(value: number): Reply {
 /** Puts the field on top when it has that type. */
 function hasField(stack: LuaStack, name: string, type: number): boolean {
   stack.lua.lua_pushvalue(stack.state, -1);
-  stack.pushLatin1(name);
+  stack.pushName(name);
   stack.lua.lua_rawget(stack.state, -2);
   if (stack.typeAt(-1) === type) return true;
   stack.pop(2);
@@ -202,7 +208,7 @@ function takeVerbatim(stack: LuaStack): Reply | undefined {
     stack.pop(2);
     return undefined;
   }
-  const slice = ownSlice(stack);
+  const slice = copiedSlice(stack);
   stack.pop(4);
   return format.startsWith("txt") && isUtf8(slice.bytes) ? new VerbatimReply(slice.bytes.utf8Slice()) : slice;
 }

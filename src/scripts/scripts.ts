@@ -1,6 +1,7 @@
 /** The scripts of a node, and the commands that they ask for. Source: Redis 7.2, `eval.c`, `script.c`. */
+
 import { type Span, spanOf } from "../collections/node.js";
-import { checkCommand, hasArity } from "../commands/check.js";
+import { type AdmissionRules, checkCommand, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import { PONG, type Reply, Slice } from "../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../commands/script-runner.js";
@@ -11,6 +12,7 @@ import { outsideTransactions, runInTransaction } from "../commands/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import { listOf } from "../core/lists.js";
 import { LuaEngine } from "./engine.js";
 import { LuaEnded } from "./wasm.js";
 
@@ -22,6 +24,7 @@ interface Run extends ScriptRun {
   publications: Publication[];
 }
 
+const FIRST_KEY = 3;
 /** The largest seed, and a prime that goes through all of them. */
 const SEEDS = 2 ** 31 - 1;
 const NEXT_SEED = 48_271;
@@ -102,17 +105,17 @@ export class LuaScripts implements Scripts {
     run.publications = [];
     run.drawn = run.seed;
     const keyCount = numberArg(args, 2);
-    const spans: Span[] = [];
-    for (let i = 3; i < args.count; i += 1) spans.push(spanArg(args, i));
-    const keys = withEmptyKeys(spans.slice(0, keyCount), run.emptyKeys);
+    const spans = (first: number, count: number) => listOf(count, (i) => spanArg(args, first + i));
+    const { valueBytesMax, nowMs } = view;
+    const rules: AdmissionRules = { valueBytesMax, nowMs: () => nowMs, seed: () => draw(run) };
     return withoutTraces(run, view, () =>
       this.#use((lua) =>
         lua.run({
           name: run.name,
-          keys,
-          args: spans.slice(keyCount),
+          keys: withEmptyKeys(spans(FIRST_KEY, keyCount), run.emptyKeys),
+          args: spans(FIRST_KEY + keyCount, args.count - FIRST_KEY - keyCount),
           seed: run.seed,
-          call: (asked) => callCommand(run, view, asked),
+          call: (asked) => callCommand(run, view, rules, asked),
           mayCall: (asked) => isWithinRights(run, asked),
         }),
       ),
@@ -152,7 +155,7 @@ function giveUp(view: KeyValueView, error: unknown): never {
 }
 
 /** As a script asks for it. Errors are replies. */
-function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
+function callCommand(run: Run, view: KeyValueView, rules: AdmissionRules, args: Args): Reply {
   try {
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
     if (spec === undefined || spec.internal) {
@@ -166,8 +169,8 @@ function callCommand(run: Run, view: KeyValueView, args: Args): Reply {
     if (run.isReadOnly && spec.access === "write") {
       return new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
     }
-    const { valueBytesMax, nowMs } = view;
-    const admitted = checkCommand(spec, args, { valueBytesMax, nowMs: () => nowMs, seed: () => draw(run) });
+    const admitted = checkCommand(spec, args, rules);
+    if (admitted === args) return runInTransaction(spec, view, args);
     const form = COMMANDS.lookup(admitted.bytes, admitted.start(0), admitted.end(0)) ?? spec;
     return runInTransaction(form, view, admitted);
   } catch (error) {

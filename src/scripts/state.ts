@@ -1,7 +1,7 @@
 /** Lua's stack, with bytes for strings. */
 import type { Span } from "../collections/node.js";
-import { asBytes, type Bytes, copyInto } from "../core/bytes.js";
-import { addFunction, type LuaExports } from "./wasm.js";
+import { asBytes, type Bytes, copyInto, keyFromText, writeKey } from "../core/bytes.js";
+import { addFunction, LuaEnded, type LuaExports } from "./wasm.js";
 
 export const GLOBALS = -10_002;
 export const REGISTRY = -10_000;
@@ -59,6 +59,7 @@ export class LuaStack {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
     const at = this.lua.malloc(text.length + 1);
+    if (at === 0) throw new LuaEnded("Lua has no memory for a name");
     const bytes = new Uint8Array(this.lua.memory.buffer);
     for (let i = 0; i < text.length; i += 1) bytes[at + i] = text.charCodeAt(i);
     bytes[at + text.length] = 0;
@@ -132,7 +133,7 @@ export class LuaStack {
   stringAt(i: number): Span {
     const start = this.lua.lua_tolstring(this.state, i, this.#sizeAt);
     const bytes = this.heap;
-    return { bytes, start, end: start + bytes.readUInt32LE(this.#sizeAt) };
+    return { bytes, start, end: (start + bytes.readUInt32LE(this.#sizeAt)) | 0 };
   }
 
   /** One character a byte. */
@@ -174,8 +175,18 @@ export class LuaStack {
     const isLong = text.length > SCRATCH_BYTES;
     const at = isLong ? this.lua.malloc(text.length) : this.#scratch;
     if (at === 0) this.fail("not enough memory");
-    this.heap.latin1Write(text, at, text.length);
+    writeKey(this.heap, at, text);
     this.#pushFrom(at, text.length);
+  }
+
+  /** As UTF-8. */
+  pushText(text: string): void {
+    this.pushLatin1(keyFromText(text));
+  }
+
+  /** A text of the program's own. */
+  pushName(name: string): void {
+    this.lua.lua_pushlstring(this.state, this.nameOf(name), name.length);
   }
 
   /** What has memory of its own gives that back, also when there is none for the string. */

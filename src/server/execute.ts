@@ -2,6 +2,7 @@
  * One command to a `Database`, as a promise: for callers that are not on a protocol's hot path (HTTP, the
  * embedded client). RESP submits directly and pays no promise per command.
  */
+
 import {
   LongList,
   MapReply,
@@ -11,14 +12,12 @@ import {
   SetReply,
   Slice,
 } from "../commands/reply.js";
-import { Args } from "../commands/types.js";
-import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, utf8Length } from "../core/bytes.js";
+import type { Args } from "../commands/types.js";
+import { toArgs, type Word } from "../commands/words.js";
+import { type Bytes, EMPTY_BYTES, pooledCopy } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Database, RequestContext } from "../node/protocol/database.js";
 import { estimateReplyBytes } from "./resp/reply-size.js";
-
-/** A string stands for its UTF-8 bytes. */
-export type Argument = string | Uint8Array;
 
 /**
  * Carries out one command and resolves with a reply that the caller may keep: `Slice`s are copied before the
@@ -27,7 +26,7 @@ export type Argument = string | Uint8Array;
 export function execute(
   database: Database,
   context: RequestContext,
-  command: readonly Argument[],
+  command: readonly Word[],
 ): Promise<Reply> {
   return executeArgs(database, context, toArgs(command));
 }
@@ -62,26 +61,6 @@ export const replyTooLong = (): MinikeyError =>
     "the reply is too long: ask for less at a time, as with SCAN or GETRANGE",
   );
 
-/** The arguments one after the other in one buffer of their own. */
-export function toArgs(command: readonly Argument[]): Args {
-  let sizeBytes = 0;
-  for (const part of command) sizeBytes += typeof part === "string" ? utf8Length(part) : part.length;
-  const bytes = allocUnsafeBytes(sizeBytes);
-  const args = new Args(bytes);
-  let at = 0;
-  for (const part of command) {
-    const start = at;
-    if (typeof part === "string") {
-      at += bytes.utf8Write(part, at);
-    } else {
-      bytes.set(part, at);
-      at += part.length;
-    }
-    args.push(start, at);
-  }
-  return args;
-}
-
 /** The bytes of a `Slice`, no copy. */
 export const sliceBytes = (slice: Slice): Bytes => slice.bytes.subarray(slice.start, slice.end);
 
@@ -104,7 +83,5 @@ function copyReply(reply: Reply): Reply {
 function copySlice(slice: Slice): Slice {
   const sizeBytes = slice.end - slice.start;
   if (sizeBytes === 0) return new Slice(EMPTY_BYTES, 0, 0);
-  const copy = allocUnsafeBytes(sizeBytes);
-  slice.bytes.copy(copy, 0, slice.start, slice.end);
-  return new Slice(copy, 0, sizeBytes);
+  return new Slice(pooledCopy(slice.bytes, slice.start, slice.end), 0, sizeBytes);
 }

@@ -6,6 +6,7 @@ import { assert } from "../../core/assert.js";
 import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
+import { listOf } from "../../core/lists.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
 import { MapReply, OK, ProtocolReply, type Reply, Slice } from "../reply.js";
@@ -248,9 +249,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     summary: "Get the values of all the given hash fields",
     run: (view, args) => {
       const tree = read(view, args);
-      return Array.from({ length: args.count - 2 }, (_, i) =>
-        valueReply(valueOf(tree, spanArg(args, i + 2))),
-      );
+      return listOf(args.count - 2, (i) => valueReply(valueOf(tree, spanArg(args, i + 2))));
     },
   }),
   hash({

@@ -4,6 +4,7 @@ import { compareSpans, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
 import { isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
@@ -25,7 +26,7 @@ const elementOf = ({ bytes, valueStart, valueEnd }: Walk): Slice => new Slice(by
 /** So many elements from `position` on, forwards or backwards. */
 function elements(list: Tree, position: number, count: number, direction: 1 | -1 = 1): Slice[] {
   const walk = list.walk(position, direction);
-  return Array.from({ length: count }, () => {
+  return listOf(count, () => {
     assert(walk.advance(), "a list has as many elements as it says");
     return elementOf(walk);
   });

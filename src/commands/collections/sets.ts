@@ -5,6 +5,7 @@ import { wholeOfKeys } from "../../collections/record.js";
 import type { Tree } from "../../collections/tree.js";
 import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
@@ -60,7 +61,7 @@ function remove(view: KeyValueView, args: Args): Reply {
 
 function areMembers(view: KeyValueView, args: Args): Reply {
   const set = read(view, args);
-  return Array.from({ length: args.count - 2 }, (_, i) => (hasMember(set, spanArg(args, i + 2)) ? 1 : 0));
+  return listOf(args.count - 2, (i) => (hasMember(set, spanArg(args, i + 2)) ? 1 : 0));
 }
 
 /** `SMOVE source destination member` */
@@ -133,7 +134,7 @@ function combined(
   combine: Combine,
   countMax = Number.POSITIVE_INFINITY,
 ): Span[] {
-  const sets = Array.from({ length: last - first + 1 }, (_, i) => readAt(view, args, first + i));
+  const sets = listOf(last - first + 1, (i) => readAt(view, args, first + i));
   return combine(sets, countMax);
 }
 

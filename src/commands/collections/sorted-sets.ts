@@ -4,6 +4,7 @@ import type { SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError } from "../errors.js";
 import { DoubleReply, NO_LIST, ProtocolReply, type Reply, Slice } from "../reply.js";
@@ -444,7 +445,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     summary: "Get the score associated with the given members in a sorted set",
     run: (view, args) => {
       const set = read(view, args);
-      return Array.from({ length: args.count - 2 }, (_, i) => scoreReply(set?.scoreOf(spanArg(args, i + 2))));
+      return listOf(args.count - 2, (i) => scoreReply(set?.scoreOf(spanArg(args, i + 2))));
     },
   }),
   sortedSet({

@@ -1,4 +1,5 @@
 /** Ids and ranges as commands on streams take them, and entries as they answer them. Source: Redis 7.2, `t_stream.c`. */
+
 import type { Span } from "../../collections/node.js";
 import type { Stream } from "../../collections/stream.js";
 import {
@@ -15,6 +16,7 @@ import {
 import { fieldsIn, idOf } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Int64 } from "../../core/int64.js";
+import { listOf } from "../../core/lists.js";
 import type { Reply } from "../reply.js";
 import { isWord } from "../spec.js";
 import type { Args } from "../types.js";
@@ -33,7 +35,7 @@ export function idArg(args: Args, i: number): StreamId {
 
 /** Arguments from i on as ids. */
 export const idArgs = (args: Args, i: number): StreamId[] =>
-  Array.from({ length: args.count - i }, (_, at) => idArg(args, i + at));
+  listOf(args.count - i, (at) => idArg(args, i + at));
 
 /** What XADD asks for: any id, any in that millisecond, or this one. */
 export type WantedId = "any" | { readonly ms: Int64 } | { readonly id: StreamId };

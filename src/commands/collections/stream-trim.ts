@@ -10,9 +10,9 @@ import { idArg, type WantedId, wantedIdArg } from "./stream-args.js";
 
 export interface TrimOptions {
   /** Keep so many entries at most. */
-  readonly lengthMax?: number;
+  readonly lengthMax?: number | undefined;
   /** Keep those with this id and larger ones. */
-  readonly idMin?: StreamId;
+  readonly idMin?: StreamId | undefined;
   /** Entries go in steps, so that not each XADD has to touch the beginning, too. */
   readonly isRough: boolean;
   /** Remove no more than so many; 0 for no limit. */
@@ -81,7 +81,8 @@ export function parseStreamOptions(args: Args, command: "XADD" | "XTRIM"): Strea
   if (limit !== undefined && !isRough) {
     refuse("syntax error, LIMIT cannot be used without the special ~ option");
   }
-  const trim = bound && { ...bound, isRough, limit: limit ?? (isRough ? LIMIT_DEFAULT : 0) };
+  limit ??= isRough ? LIMIT_DEFAULT : 0;
+  const trim = bound && { lengthMax: bound.lengthMax, idMin: bound.idMin, isRough, limit };
   return { trim, onlyIfThere, id, next: i };
 }
 

@@ -1,4 +1,5 @@
 /** Streams and their entries; groups are in the files beside. Source: Redis 7.2, `t_stream.c`. */
+
 import type { Span } from "../../collections/node.js";
 import { plus } from "../../collections/stream.js";
 import {
@@ -15,6 +16,7 @@ import {
 import { fieldsValue, type StreamFacts } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type Int64, negateInt64 } from "../../core/int64.js";
+import { listOf } from "../../core/lists.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply } from "../reply.js";
 import { integerArg, numberArg } from "../spec.js";
@@ -65,7 +67,7 @@ function newId(wanted: WantedId, lastId: StreamId, nowMs: number): StreamId {
 
 /** Arguments from i on, in turns the names and values of fields. */
 const fieldsArg = (args: Args, i: number): Span =>
-  fieldsValue(Array.from({ length: args.count - i }, (_, at) => spanArg(args, i + at)));
+  fieldsValue(listOf(args.count - i, (at) => spanArg(args, i + at)));
 
 function add(view: KeyValueView, args: Args): Reply {
   const { id: wanted = "any", trim, onlyIfThere, next } = parseAdd(args);

@@ -173,6 +173,6 @@ export function keyspaceInfo(keyspace: Keyspace | undefined): KeyspaceInfo | und
 export function keyspaceInfo(keyspace: Keyspace | undefined): KeyspaceInfo | undefined {
   if (keyspace === undefined) return undefined;
   const { id, name, consistency, storage, replicas, partitions, former = [] } = keyspace;
-  const formerIds = former.length === 0 ? {} : { formerIds: former.map((one) => one.id) };
-  return { id, number: numberOf(keyspace), name, consistency, storage, replicas, partitions, ...formerIds };
+  const info = { id, number: numberOf(keyspace), name, consistency, storage, replicas, partitions };
+  return former.length === 0 ? info : { ...info, formerIds: former.map((one) => one.id) };
 }

@@ -22,7 +22,7 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import { decodeCommandFrom } from "../../commands/encoding.js";
 import type { Args } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, EMPTY_BYTES, readU48 } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, EMPTY_BYTES, readU48 } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 export const BATCH_HEADER_BYTES = 22;
@@ -46,7 +46,7 @@ export function makeBatch(level: BatchLevel, commands: Bytes, start: number, end
   batch[0] = FORMAT;
   batch[1] = level === "all" ? 1 : 0;
   batch.fill(0, 2, BATCH_HEADER_BYTES);
-  commands.copy(batch, BATCH_HEADER_BYTES, start, end);
+  copyInto(batch, BATCH_HEADER_BYTES, commands, start, end);
   return batch;
 }
 

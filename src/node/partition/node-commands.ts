@@ -184,8 +184,8 @@ export function prepareArgs(
   writer.reserve(partAt);
   encodePreparePart(part, writer);
   const args = new Args(writer.bytes);
-  args.bytes.latin1Write(name, 0, name.length);
-  args.bytes.latin1Write(id, idAt, id.length);
+  writeKey(args.bytes, 0, name);
+  writeKey(args.bytes, idAt, id);
   args.push(0, idAt);
   args.push(idAt, partAt);
   args.push(partAt, writer.length);

@@ -155,7 +155,8 @@ export class Transactions {
     const transaction = this.#prepared.get(id);
     if (transaction === undefined) return undefined;
     this.#prepared.delete(id);
-    for (const key of transaction.locked) this.#locks.delete(key);
+    if (this.#prepared.size === 0) this.#locks.clear();
+    else for (const key of transaction.locked) this.#locks.delete(key);
     return transaction;
   }
 

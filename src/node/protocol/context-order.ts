@@ -28,6 +28,7 @@
 
 import type { GroupId } from "../../core/ids.js";
 import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
+import { ANY_SLOT, type Slots, TakenSlots } from "./taken-slots.js";
 import { TransactionPlace } from "./transaction-place.js";
 
 /**
@@ -49,13 +50,6 @@ export type CommandKind =
 /** Commands whose slots are known, and taken while they are under way. */
 export type SlotsKind = "slots-read" | "slots-write" | "query";
 
-/** What a command is about: one slot, which most are, or several. */
-export type Slots = number | ReadonlySet<number>;
-
-/** In the place of a slot: the command may be about any. */
-export const ANY_SLOT = -1;
-export const NO_SLOTS: Slots = new Set<number>();
-
 /** A command that waits for its turn; it counts itself in when it starts. */
 export interface DeferredCommand {
   readonly kind: CommandKind;
@@ -72,6 +66,7 @@ export interface DeferredCommand {
 
 /** Commands that have started are dropped from the list of those that wait by so many at a time. */
 const STARTED_KEPT_MAX = 1024;
+const MANY_READS = 8;
 
 export class ContextOrder {
   #reads = 0;
@@ -81,10 +76,9 @@ export class ContextOrder {
   #wideReads = 0;
   #wideReadsMax = Number.POSITIVE_INFINITY;
   #wideWrites = 0;
-  /** Slots of the slots reads and slots writes under way, and how many of these are about each. */
-  readonly #takenSlots = new Map<number, number>();
-  /** The same of the slots writes alone. */
-  readonly #writtenSlots = new Map<number, number>();
+  /** By the slots reads and slots writes under way, and by the slots writes alone. */
+  readonly #takenSlots = new TakenSlots();
+  readonly #writtenSlots = new TakenSlots();
   #scripts = 0;
   #isAlone = false;
   /** Those before `#head` have started, and nothing is kept of them. */
@@ -149,6 +143,11 @@ export class ContextOrder {
     return this.#head < this.#waiting.length;
   }
 
+  /** It has a write under way, or many reads: one more read is hardly answered later when it waits for company. */
+  get isBusy(): boolean {
+    return this.#writes > 0 || this.#reads >= MANY_READS;
+  }
+
   get hasOpenReads(): boolean {
     return this.#reads > 0;
   }
@@ -197,14 +196,14 @@ export class ContextOrder {
 
   /** A command of such a kind that has started is about these slots. */
   takeSlots(kind: SlotsKind, slots: ReadonlySet<number>): void {
-    count(this.#takenSlots, slots, 1);
-    if (kind === "slots-write") count(this.#writtenSlots, slots, 1);
+    this.#takenSlots.take(slots);
+    if (kind === "slots-write") this.#writtenSlots.take(slots);
   }
 
   /** Nothing need wait for it any more. */
   finishSlots(kind: SlotsKind, slots: ReadonlySet<number>): void {
-    count(this.#takenSlots, slots, -1);
-    if (kind === "slots-write") count(this.#writtenSlots, slots, -1);
+    this.#takenSlots.giveBack(slots);
+    if (kind === "slots-write") this.#writtenSlots.giveBack(slots);
     this.finish(kind);
   }
 
@@ -235,7 +234,7 @@ export class ContextOrder {
       case "slots-read":
         return this.#wideWrites === 0 && !this.#isTaken(slots);
       case "query":
-        return this.#wideWrites === 0 && !isIn(this.#writtenSlots, slots);
+        return this.#wideWrites === 0 && !this.#writtenSlots.hasAny(slots);
       case "wide-write":
         return this.#wideReads === 0 && !this.hasTakenSlots;
       case "wide-read":
@@ -248,7 +247,7 @@ export class ContextOrder {
   }
 
   #isTaken(slots: Slots): boolean {
-    return this.hasTakenSlots && isIn(this.#takenSlots, slots);
+    return this.hasTakenSlots && this.#takenSlots.hasAny(slots);
   }
 
   #count(kind: CommandKind, change: number): void {
@@ -309,19 +308,4 @@ export class ContextOrder {
     this.#waiting = this.#waiting.slice(this.#head);
     this.#head = 0;
   }
-}
-
-function count(counts: Map<number, number>, slots: ReadonlySet<number>, change: number): void {
-  for (const slot of slots) {
-    const now = (counts.get(slot) ?? 0) + change;
-    if (now === 0) counts.delete(slot);
-    else counts.set(slot, now);
-  }
-}
-
-function isIn(counts: ReadonlyMap<number, number>, slots: Slots): boolean {
-  if (slots === ANY_SLOT) return counts.size > 0;
-  if (typeof slots === "number") return counts.has(slots);
-  for (const slot of slots) if (counts.has(slot)) return true;
-  return false;
 }

@@ -2,7 +2,9 @@
  * Which of the commands that wait on a connection are carried out as scripts are, and so together (docs/adr/0032): those that
  * would else wait a round each, for one another.
  */
-import type { DeferredCommand, Slots } from "./context-order.js";
+
+import type { DeferredCommand } from "./context-order.js";
+import { type Slots } from "./taken-slots.js";
 
 /** More commands between two transactions are cheaper by themselves, though the second then waits for them. */
 export const BETWEEN_MAX = 64;

@@ -9,6 +9,8 @@ export type Company = object;
 export class TransactionPlace {
   /** It counts as a script in the order of its connection. */
   readonly isAmongScripts: boolean;
+  /** The same for those of a connection that have followed each other into a company. */
+  sender: object = this;
   #previous: TransactionPlace | undefined;
   #company: Company | undefined;
   #isOver = false;
@@ -45,6 +47,7 @@ export class TransactionPlace {
   /** It is tried in this company; undefined: that try has failed. */
   keepCompany(company: Company | undefined): void {
     this.#company = company;
+    this.sender = this.previous?.sender ?? this;
     this.#tell();
   }
 
@@ -64,6 +67,7 @@ export class TransactionPlace {
 
   #tell(): void {
     const waiting = this.#waiting;
+    if (waiting.length === 0) return;
     this.#waiting = [];
     for (const run of waiting) run();
   }

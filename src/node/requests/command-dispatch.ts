@@ -15,10 +15,11 @@ import type { Keyspace } from "../cluster/cluster-map.js";
 import type { Keyspaces } from "../cluster/keyspaces.js";
 import type { MapReconciler } from "../cluster/map-reconciler.js";
 import type { Router } from "../cluster/router.js";
-import { ContextOrder, NO_SLOTS } from "../protocol/context-order.js";
+import { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { isStaleLevel } from "../protocol/levels.js";
 import { releasing } from "../protocol/pending.js";
+import { NO_SLOTS } from "../protocol/taken-slots.js";
 import type { Homes } from "../replication/homes.js";
 import { carriedOutAs, partitionFor } from "./admission.js";
 import { CommandGate, type CommandGateParts } from "./command-gate.js";
@@ -114,7 +115,12 @@ export class CommandDispatch {
     const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
     const needsSlots = kind === "query" ? order.hasSlotsWrites : order.hasTakenSlots;
     if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);
-    else order.defer(new WaitingCommand(command, this.#starter, this.#company));
+    else this.#defer(command, order);
+  }
+
+  #defer(command: PlacedCommand, order: ContextOrder): void {
+    if (!order.hasWaiting) this.#parts.requests.onDeferred();
+    order.defer(new WaitingCommand(command, this.#starter, this.#company));
   }
 
   /** For a number that no keyspace had when it was selected; otherwise the keyspace is gone. */

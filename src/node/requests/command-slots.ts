@@ -2,11 +2,12 @@
  * Which slots a command is about, for the order of its context: one over several partitions has no place among what is
  * written to them, so what concerns the same slots waits for it (protocol/context-order.ts).
  */
+
 import { keyIndexes, planQuery, slotOfArg } from "../../commands/plan.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { PathList } from "../../document/path-list.js";
 import { GrowingKey } from "../../sharding/slots.js";
-import { ANY_SLOT, type Slots } from "../protocol/context-order.js";
+import { ANY_SLOT, type Slots } from "../protocol/taken-slots.js";
 
 /** What the command may have to wait for. */
 export function slotsOf(spec: CommandSpec, args: Args): Slots {

@@ -1,22 +1,26 @@
-/** Groups of items that have something in common, directly or through others (union-find). */
+/** Transactions that have a key or a connection in common, directly or through others (union-find). */
+import type { Claim, QueuedTransaction } from "./queued-transaction.js";
 
-/** Each group keeps the order of the items, and the groups are in that of their first ones. */
-export function connected<T>(items: readonly T[], linksOf: (item: T) => Iterable<unknown>): T[][] {
-  const parents = items.map((_, i) => i);
+/** Each chain keeps the order of the transactions, and the chains are in that of their first ones. */
+export function connected<T extends QueuedTransaction>(members: readonly T[]): (readonly T[])[] {
+  if (members.length === 1) return [members];
+  const parents = members.map((_, i) => i);
   const rootOf = (i: number): number => {
     let at = i;
     for (; parents[at] !== at; at = parents[at]) parents[at] = parents[parents[at]];
     return at;
   };
-  const firstWith = new Map<unknown, number>();
-  items.forEach((item, i) => {
-    for (const link of linksOf(item)) {
-      const other = firstWith.get(link);
-      if (other === undefined) firstWith.set(link, i);
-      else parents[rootOf(i)] = rootOf(other);
-    }
+  const firstWith = new Map<Claim, number>();
+  const link = (claim: Claim, i: number): void => {
+    const other = firstWith.get(claim);
+    if (other === undefined) firstWith.set(claim, i);
+    else parents[rootOf(i)] = rootOf(other);
+  };
+  members.forEach(({ sender, keys }, i) => {
+    link(sender, i);
+    for (const key of keys) link(key, i);
   });
-  return groupedBy(items, (_, i) => rootOf(i));
+  return groupedBy(members, (_, i) => rootOf(i));
 }
 
 /** Those with the same `by`, in the same orders. */

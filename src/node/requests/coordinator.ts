@@ -106,16 +106,30 @@ export class Coordinator {
     done: Done,
     onCommitted: () => void,
   ): void {
+    const log = this.#notifications.isOn ? this.#notifications.newLog() : undefined;
+    let lastReply: Reply | undefined;
+    const onReply = (reply: Reply): void => {
+      // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
+      if (log !== undefined && reply === lastReply) this.#notifications.publish(route.keyspace.id, log);
+      this.#inSteps -= 1;
+      done(reply);
+    };
     this.#inSteps += 1;
-    this.#transact(spec, args, route, place, onCommitted).then(
-      (reply) => this.#onTransacted(reply, done),
-      (error: unknown) => this.#onTransacted(asReply(error), done),
-    );
-  }
-
-  #onTransacted(reply: Reply, done: Done): void {
-    this.#inSteps -= 1;
-    done(reply);
+    const running = this.transactions.run({
+      keys: keyIndexes(spec, args).map((i) => args.key(i)),
+      run: (view) =>
+        log === undefined
+          ? runCommand(spec, view, args)
+          : (lastReply = log.recordAttempt(view, () => runCommand(spec, view, args))),
+      route,
+      readTogether: (keys) => this.#reads.read(keys, route),
+      place,
+      onCommitted,
+      isPlain: spec.needs === undefined && spec.routing === "transaction",
+      isKnownToAll: spec.needs !== undefined || this.#versions.mayClientsUse(TRANSACTIONS),
+      findsKeys: spec.isStaged,
+    });
+    running.then(onReply, (error: unknown) => onReply(asReply(error)));
   }
 
   #ask(
@@ -214,34 +228,6 @@ export class Coordinator {
     } finally {
       this.#inSteps -= 1;
     }
-  }
-
-  async #transact(
-    spec: CommandSpec,
-    args: Args,
-    route: Route,
-    place: TransactionPlace,
-    onCommitted: () => void,
-  ): Promise<Reply> {
-    const log = this.#notifications.isOn ? this.#notifications.newLog() : undefined;
-    let lastReply: Reply | undefined;
-    const reply = await this.transactions.run({
-      keys: keyIndexes(spec, args).map((i) => args.key(i)),
-      run: (view) =>
-        log === undefined
-          ? runCommand(spec, view, args)
-          : (lastReply = log.recordAttempt(view, () => runCommand(spec, view, args))),
-      route,
-      readTogether: (keys) => this.#reads.read(keys, route),
-      place,
-      onCommitted,
-      isPlain: spec.needs === undefined && spec.routing === "transaction",
-      isKnownToAll: spec.needs !== undefined || this.#versions.mayClientsUse(TRANSACTIONS),
-      findsKeys: spec.isStaged,
-    });
-    // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
-    if (log !== undefined && reply === lastReply) this.#notifications.publish(route.keyspace.id, log);
-    return reply;
   }
 
   #drive(spec: CommandSpec, args: Args, asked: Route, done: Done): void {

@@ -2,37 +2,53 @@
  * Keys of this node's transactions. In `Requests` those that are committed, until their partitions have confirmed it:
  * what this node's replicas show of them may be older than what its clients were told. In `TransactionCommits` all that
  * are under way.
+ *
+ * Often nobody asks for a key while its transaction lasts. So keys are put into the table only when somebody does.
  */
 import type { Key } from "../../core/bytes.js";
 
-/** One transaction; those who wait for it. */
-type Ending = (() => void)[];
+/** One transaction. */
+interface Ending {
+  readonly keys: readonly Key[];
+  readonly waiting: (() => void)[];
+}
 
 export class EndingKeys {
   readonly #byKey = new Map<Key, Ending>();
+  /** Not in the table yet, oldest first. */
+  readonly #unlisted = new Set<Ending>();
 
   get isEmpty(): boolean {
-    return this.#byKey.size === 0;
+    return this.#byKey.size + this.#unlisted.size === 0;
   }
 
   has(key: Key): boolean {
-    return this.#byKey.has(key);
+    return this.#find(key) !== undefined;
   }
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
   begin(keys: readonly Key[]): () => void {
-    const ending: Ending = [];
-    for (const key of keys) this.#byKey.set(key, ending);
+    const ending: Ending = { keys, waiting: [] };
+    this.#unlisted.add(ending);
     return () => {
+      if (this.#unlisted.delete(ending)) return;
       for (const key of keys) if (this.#byKey.get(key) === ending) this.#byKey.delete(key);
-      for (const run of ending.splice(0)) run();
+      for (const run of ending.waiting.splice(0)) run();
     };
   }
 
   /** Calls `run` when nothing is ending that has any of these keys: now, or later. */
   after(keys: readonly Key[], run: () => void): void {
-    const key = keys.find((one) => this.#byKey.has(one));
+    const key = keys.find((one) => this.has(one));
     if (key === undefined) run();
-    else this.#byKey.get(key)?.push(() => this.after(keys, run));
+    else this.#find(key)?.waiting.push(() => this.after(keys, run));
+  }
+
+  #find(key: Key): Ending | undefined {
+    if (this.#unlisted.size > 0) {
+      for (const ending of this.#unlisted) for (const one of ending.keys) this.#byKey.set(one, ending);
+      this.#unlisted.clear();
+    }
+    return this.#byKey.get(key);
   }
 }

@@ -1,9 +1,11 @@
 /** Replies of several partitions, put together into the reply of one command. */
+
 import { malformedAnswer } from "../../commands/errors.js";
 import type { Share } from "../../commands/plan.js";
 import type { Reply } from "../../commands/reply.js";
 import type { CommandSpec } from "../../commands/types.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 
 export type Done = (reply: Reply) => void;
 
@@ -12,7 +14,7 @@ export function gatherAll(
   count: number,
   then: (replies: Reply[]) => void,
 ): (i: number, reply: Reply) => void {
-  const replies: Reply[] = Array.from({ length: count }, () => null);
+  const replies: Reply[] = listOf(count, () => null);
   let open = count;
   if (open === 0) then(replies);
   return (i, reply) => {

@@ -28,7 +28,9 @@ import { ForwardedReads } from "./forwarded-reads.js";
 import { KeptReplies } from "./kept-replies.js";
 import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
+import { ReadFollowers } from "./read-followers.js";
 import type { ReplyBudget } from "./reply-budget.js";
+import type { Awaited } from "./turn-work.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
 
 /** What a reader needs of its node. */
@@ -41,7 +43,8 @@ export interface ReaderHost {
   replica(group: GroupId): GroupReplica | undefined;
   /** That which applies what this node writes to the group. */
   applyingReplica(group: GroupId): GroupReplica | undefined;
-  wakeReader(reader: PartitionReader): void;
+  /** It has gathered one more. */
+  onRead(reader: PartitionReader, context: RequestContext | undefined): void;
   wakeReaderAfter(reader: PartitionReader, delayMs: number): void;
   /** Asks another node to read. */
   sendReads(group: GroupId, request: number, guarantee: ReadGuarantee, commands: Bytes): Sending;
@@ -50,15 +53,6 @@ export interface ReaderHost {
   newRequest(reader: PartitionReader): number;
   /** Has the leader purge a key if its time has come by its clock, then calls `done`. */
   purgeKey(group: GroupId, key: Key, done: (reply: Reply) => void): void;
-}
-
-/** Waits until reads of a context are carried out that came before it. */
-interface Follower {
-  readonly context: RequestContext;
-  /** By batch, how many reads that had when the follower came. */
-  readonly counts: ReadonlyMap<ReadBatch, number>;
-  open: number;
-  readonly run: () => void;
 }
 
 const RETRY_MS = 10;
@@ -87,7 +81,7 @@ export class PartitionReader implements BatchPlaces {
   readonly #kept: KeptReplies;
   /** By owner, the latest request to another node whose answer it was given: that to an earlier one may show less. */
   readonly #shownBy = new WeakMap<object, number>();
-  #followers: Follower[] = [];
+  readonly #followers = new ReadFollowers();
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
 
@@ -103,8 +97,8 @@ export class PartitionReader implements BatchPlaces {
   }
 
   /** Not once a write has left since: what gathers is not carried out when that is applied. */
-  get mayWait(): boolean {
-    return this.#gathering?.mayWait === true && this.#gathering.sentBefore === this.writes.sent;
+  mayWaitFor(awaited: Awaited): boolean {
+    return this.#gathering?.mayWaitFor(awaited, this.writes.sent) === true;
   }
 
   submit(
@@ -142,31 +136,16 @@ export class PartitionReader implements BatchPlaces {
       this.#gathering = batch;
     }
     batch.add(spec, args, sink, context, this.writes, behind);
-    if (!this.isAwake || !batch.mayWait) this.#host.wakeReader(this);
+    this.#host.onRead(this, context);
   }
 
   /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */
   afterReadsOf(context: RequestContext, run: () => void): void {
-    const counts = new Map<ReadBatch, number>();
-    let open = 0;
-    for (const batch of this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering]) {
-      counts.set(batch, batch.sinks.length);
-      for (let i = 0; i < batch.sinks.length; i += 1)
-        if (batch.sinks[i] !== undefined && batch.contexts[i] === context) open += 1;
-    }
-    if (open === 0) run();
-    else this.#followers.push({ context, counts, open, run });
+    this.#followers.add(this.#batches, context, run);
   }
 
-  #tellFollowers(batch: ReadBatch, i: number): void {
-    const context = batch.contexts[i];
-    for (const follower of this.#followers) {
-      if (follower.context === context && i < (follower.counts.get(batch) ?? 0)) follower.open -= 1;
-    }
-    const ready = this.#followers.filter(({ open }) => open === 0);
-    if (ready.length === 0) return;
-    this.#followers = this.#followers.filter(({ open }) => open > 0);
-    for (const { run } of ready) run();
+  get #batches(): readonly ReadBatch[] {
+    return this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering];
   }
 
   /** At the end of a turn. */
@@ -406,9 +385,8 @@ export class PartitionReader implements BatchPlaces {
 
   /** What is not answered: it is this reader's no more. */
   takeRest(): MovedCommand[] {
-    const batches = this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering];
     const rest: MovedCommand[] = [];
-    for (const batch of batches) {
+    for (const batch of this.#batches) {
       for (let i = 0; i < batch.sinks.length; i += 1) {
         const { guarantee } = batch;
         const place = placeOfRead(batch.places[i]);
@@ -427,9 +405,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** All of that is answered: whoever waits for it goes on. */
   end(): void {
-    const followers = this.#followers;
-    this.#followers = [];
-    for (const { run } of followers) run();
+    this.#followers.end();
     this.writes.end();
   }
 
@@ -579,7 +555,7 @@ export class PartitionReader implements BatchPlaces {
     this.#open -= 1;
     if (when === "now") answer(read.sink, read.context, "read", reply);
     else this.#kept.answerLater(read.sink, read.context, reply);
-    if (this.#followers.length > 0) this.#tellFollowers(batch, i);
+    this.#followers.onAnswered(batch, i);
   }
 
   /** Answers whatever waits for more than its turn. */

@@ -44,16 +44,33 @@ export type Claim = Key | Sender;
 export interface QueuedTransaction {
   readonly transaction: Transaction;
   readonly sender: Sender;
-  /** Those that it is known to want. */
-  keys: ReadonlySet<Key>;
+  /** Those that it is known to want, each once. */
+  keys: readonly Key[];
   mode: ReadMode;
   /** Of its last run. */
   reply: Reply;
 }
 
-export const claimsOf = ({ sender, keys }: QueuedTransaction): readonly Claim[] => [sender, ...keys];
+/** Whether one of its claims is among these. */
+export function hasClaimIn(
+  claims: Pick<ReadonlySet<Claim>, "has" | "size">,
+  { sender, keys }: QueuedTransaction,
+): boolean {
+  if (claims.size === 0) return false;
+  for (const key of keys) if (claims.has(key)) return true;
+  return claims.has(sender);
+}
 
-export function keysOfAll(members: readonly QueuedTransaction[]): Key[] {
+export function addClaims(claims: Set<Claim>, { sender, keys }: QueuedTransaction): void {
+  claims.add(sender);
+  for (const key of keys) claims.add(key);
+}
+
+export const distinct = (keys: readonly Key[]): readonly Key[] =>
+  keys.length < 2 ? keys : [...new Set(keys)];
+
+export function keysOfAll(members: readonly QueuedTransaction[]): readonly Key[] {
+  if (members.length === 1) return members[0].keys;
   const all = new Set<Key>();
   for (const { keys } of members) for (const key of keys) all.add(key);
   return [...all];

@@ -2,7 +2,7 @@
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { encodeCommand } from "../../commands/encoding.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
-import type { Bytes, Key } from "../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, type Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
@@ -10,6 +10,7 @@ import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import type { Refusal } from "../protocol/refusal.js";
 import type { ForwardedReads } from "./forwarded-reads.js";
+import type { Awaited } from "./turn-work.js";
 import type { WritePlaces } from "./write-places.js";
 
 /** Whether there is an earlier batch to wait for; if so, it is told. */
@@ -21,7 +22,7 @@ export function awaits(earlier: ReadBatch | undefined): boolean {
 export class ReadBatch {
   readonly guarantee: ReadGuarantee;
   deadlineMs: number;
-  readonly bytes = new ByteWriter(1024);
+  readonly bytes = new ByteWriter(1024, allocUnsafeBytes);
   readonly offsets: number[] = [];
   readonly specs: CommandSpec[] = [];
   /** Where in `offsets` each command's arguments start; one more at the end. */
@@ -35,10 +36,11 @@ export class ReadBatch {
    * before, and the read needs no ReadIndex.
    */
   readonly isJoined: boolean[] = [];
-  /** All are of connections that waited for a write when they came. None is stale: a later one would be answered at once. */
-  mayWait: boolean;
+  /** All are of connections that waited for a write when they came; for a write, or for many reads. */
+  #isBehindWrites = true;
+  #isAmongOthers = true;
   /** The writes of this node that had left when the first of these reads came. */
-  sentBefore = 0;
+  #sentBefore = 0;
   /** The first that has not come to its place. */
   next = 0;
   /** Everything that was committed before these reads came is applied here. */
@@ -66,7 +68,6 @@ export class ReadBatch {
   constructor(guarantee: ReadGuarantee, deadlineMs: number) {
     this.guarantee = guarantee;
     this.deadlineMs = deadlineMs;
-    this.mayWait = guarantee !== "stale";
   }
 
   add(
@@ -77,10 +78,11 @@ export class ReadBatch {
     writes: WritePlaces,
     behind: number,
   ): void {
-    if (this.places.length === 0) this.sentBefore = writes.sent;
+    if (this.places.length === 0) this.#sentBefore = writes.sent;
     this.places.push(writes.given);
     this.behind.push(behind);
-    if (context?.order?.hasOpenWrites !== true) this.mayWait = false;
+    if (context?.order?.hasOpenWrites !== true) this.#isBehindWrites = false;
+    if (context?.order?.isBusy !== true) this.#isAmongOthers = false;
     this.isJoined.push(behind > writes.sent);
     for (let i = 0; i < args.count; i += 1) {
       const at = this.bytes.length;
@@ -92,6 +94,12 @@ export class ReadBatch {
     this.sinks.push(sink);
     this.contexts.push(context);
     this.open += 1;
+  }
+
+  /** `sent`: the writes of this node that have left. Stale reads never wait: a later one would be answered at once. */
+  mayWaitFor(awaited: Awaited, sent: number): boolean {
+    if (this.guarantee === "stale" || sent !== this.#sentBefore) return false;
+    return awaited === "company" ? this.#isAmongOthers : this.#isBehindWrites;
   }
 
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */

@@ -24,6 +24,7 @@ import { answer } from "../protocol/pending.js";
 import { nodeStopping, refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import { AllReplicaAcks } from "./all-replica-acks.js";
+import { AskedRequests } from "./asked-requests.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
 import { LeaderlessGroups } from "./leaderless-groups.js";
@@ -66,8 +67,6 @@ export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost,
 
 type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" }>;
 
-/** Reads passed on that are remembered at most; an answer to an older one is too late. */
-const REQUESTS_MAX = 4096;
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
 
@@ -90,21 +89,19 @@ export class Requests implements WriterHost, ReaderHost {
   readonly #ownWriters = new Map<GroupId, PartitionWriter>();
   readonly #readers = new Map<GroupId, PartitionReader>();
   readonly #writerOfSession = new Map<number, PartitionWriter>();
-  readonly #readerOfRequest = new Map<number, PartitionReader>();
+  readonly #asked: AskedRequests<PartitionReader>;
   readonly #allReplicaAcks: AllReplicaAcks;
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
   readonly #lost = new LeaderlessGroups();
   readonly #rounds: Rounds;
-  /** Not from 1 on: an answer to what this node asked before it was restarted may come yet. */
-  #nextRequest: number;
   #isClosed = false;
 
   constructor(host: RequestsHost) {
     this.#host = host;
     this.replyBudget = new ReplyBudget((run) => host.clock.after(0, run));
     this.requestTimeoutMs = host.requestTimeoutMs;
-    this.#nextRequest = host.random.below(2 ** 47);
+    this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
@@ -138,7 +135,10 @@ export class Requests implements WriterHost, ReaderHost {
   ): void {
     const writer = this.#writers.get(group) ?? this.#newWriter(group);
     if (writer === undefined) answer(sink, context, "write", this.#refusalOf(group));
-    else writer.submit(opcode, args, level, sink, context);
+    else {
+      this.#countInRound("write", context?.order);
+      writer.submit(opcode, args, level, sink, context);
+    }
   }
 
   /** A command of the node itself, which ignores locks. In order with others of its kind, not with `write`. */
@@ -216,6 +216,7 @@ export class Requests implements WriterHost, ReaderHost {
       run(true);
       return;
     }
+    if (order.hasOpenWrites) this.#rounds.hurry();
     let open = 1;
     let cancelTimer: (() => void) | undefined;
     const onSeen = () => {
@@ -255,6 +256,7 @@ export class Requests implements WriterHost, ReaderHost {
       open -= 1;
       if (open === 0) run();
     };
+    if (order.hasOpenReads) this.#rounds.hurry();
     for (const group of order.hasOpenReads ? groups : []) {
       open += 1;
       const reader = this.#readers.get(group);
@@ -300,15 +302,20 @@ export class Requests implements WriterHost, ReaderHost {
 
   /** Commands on partitions not answered yet. */
   get pending(): number {
-    let pending = 0;
-    for (const writer of this.#writers.values()) pending += writer.pending;
+    let pending = this.#pendingOf(true);
     for (const writer of this.#ownWriters.values()) pending += writer.pending;
-    for (const reader of this.#readers.values()) pending += reader.pending;
     return pending + (this.localReads?.pending ?? 0);
   }
 
+  readonly #pendingOf = (withReads: boolean): number => {
+    let pending = 0;
+    for (const writer of this.#writers.values()) pending += writer.pending;
+    if (withReads) for (const reader of this.#readers.values()) pending += reader.pending;
+    return pending;
+  };
+
   flush(): void {
-    this.#rounds.flush();
+    this.#rounds.flush(this.#pendingOf);
   }
 
   sweep(): void {
@@ -381,12 +388,9 @@ export class Requests implements WriterHost, ReaderHost {
       case "read":
         this.#served.onRead(from, frame);
         break;
-      case "read-result": {
-        const reader = this.#readerOfRequest.get(frame.request);
-        this.#readerOfRequest.delete(frame.request);
-        reader?.onRemoteResult(frame.request, frame.replies);
+      case "read-result":
+        this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
         break;
-      }
     }
   }
 
@@ -459,14 +463,7 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   newRequest(reader: PartitionReader): number {
-    const request = this.#nextRequest;
-    this.#nextRequest += 1;
-    this.#readerOfRequest.set(request, reader);
-    if (this.#readerOfRequest.size > REQUESTS_MAX) {
-      const [oldest] = this.#readerOfRequest.keys();
-      this.#readerOfRequest.delete(oldest);
-    }
-    return request;
+    return this.#asked.add(reader);
   }
 
   /** Has a key removed whose time has come; the reply is 1 when it was there. */
@@ -496,6 +493,21 @@ export class Requests implements WriterHost, ReaderHost {
     const transactions = this.#host.replica(group)?.machine.transactions;
     if (transactions === undefined || transactions.isIdle) return false;
     return keys.some(({ key }) => transactions.holderOf(key) !== undefined);
+  }
+
+  /** A command waits for others of its connection. */
+  onDeferred(): void {
+    this.#rounds.hurry();
+  }
+
+  onRead(reader: PartitionReader, context: RequestContext | undefined): void {
+    if (context?.order?.isBusy === true) this.#countInRound("read", context.order);
+    this.#rounds.wakeReader(reader);
+  }
+
+  #countInRound(access: "read" | "write", order: ContextOrder | undefined): void {
+    this.#rounds.count(access);
+    if (order?.hasWaiting === true) this.#rounds.hurry();
   }
 
   wakeReader(reader: TurnWork): void {

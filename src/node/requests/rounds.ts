@@ -9,13 +9,17 @@
  *                  applied       applied
  * ```
  *
- * Few commands wait for nothing, nor do reads of a connection that waits for no write, nor the steps of transactions,
- * which hold keys. Nothing waits longer than `WAIT_MS_MAX`: a partition that does not commit keeps up no other.
+ * Few commands do not wait for it, nor do reads of a connection that waits for no write, nor the steps of transactions,
+ * which hold keys. Nothing waits longer than `WAIT_MS_MAX` for it: a partition that does not commit keeps up no other.
+ *
+ * Among many commands a round also waits for those that are about to come (gathering.ts), wherever it is led. So do the reads
+ * of busy connections; others neither wait nor count.
  */
 import type { GroupId, LogIndex } from "../../core/ids.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import type { TurnWork } from "./turn-work.js";
+import { Gathering } from "./gathering.js";
+import type { Awaited, TurnWork } from "./turn-work.js";
 
 export interface RoundsHost {
   readonly clock: Pick<Clock, "monotonicMs" | "after">;
@@ -39,6 +43,8 @@ interface Proposed {
 /** Writes under way and waiting, from which on they go in rounds (PostgreSQL's `commit_siblings`). */
 const WRITES_MIN = 16;
 const WAIT_MS_MAX = 10;
+/** Commands usually under way, from which on a round waits for those that are about to come. */
+const COMMANDS_MIN = 32;
 
 export class Rounds {
   readonly #host: RoundsHost;
@@ -47,11 +53,35 @@ export class Rounds {
   #ownWriters: Writer[] = [];
   #writers: Writer[] = [];
   #proposed: Proposed[] = [];
+  readonly #gathering: Gathering;
+  /** Commands that have come since the last round. */
+  #gathered = 0;
+  /** Reads are among them, or were among those of the last round. */
+  #hasReads = false;
+  #hadReads = false;
+  #isAwaited = false;
+  /** As counted last, and those that have come since. */
+  #underWayMax = 0;
   #leftMs = 0;
   #cancelTimer: CancelTimer | undefined;
 
   constructor(host: RoundsHost) {
     this.#host = host;
+    this.#gathering = new Gathering(COMMANDS_MIN, host.clock, () => host.scheduleTurn());
+  }
+
+  /** A command has come that can go with the next round. */
+  count(access: "read" | "write"): void {
+    this.#gathered += 1;
+    this.#underWayMax += 1;
+    if (access === "read") this.#hasReads = true;
+    this.#host.scheduleTurn();
+  }
+
+  /** Commands wait for the next round, which would wait for them in vain. */
+  hurry(): void {
+    this.#isAwaited = true;
+    this.#host.scheduleTurn();
   }
 
   wakeReader(reader: TurnWork): void {
@@ -70,20 +100,42 @@ export class Rounds {
     this.#host.scheduleTurn();
   }
 
-  /** At the end of a turn. */
-  flush(): void {
-    const mustWait = this.#mustWait();
-    this.flushReaders(mustWait);
-    if (!mustWait) this.#sendRound();
-    else if (this.#writers.length > 0 || this.#readers.length > 0) this.#endWaitInTime();
+  /** At the end of a turn. `pending` counts the commands that are not answered, which takes a look at each partition. */
+  flush(pending: (withReads: boolean) => number): void {
+    if (this.#underWayMax >= COMMANDS_MIN) this.#underWayMax = pending(this.#hasReads || this.#hadReads);
+    const mayGather = !this.#isAwaited && this.#ownWriters.length === 0;
+    if (mayGather && this.#gathering.mustWait(this.#gathered, this.#underWayMax)) {
+      this.#flushReaders("company");
+    } else if (this.#mustWait()) {
+      this.#flushReaders("round");
+      if (this.#writers.length > 0 || this.#readers.length > 0) this.#endWaitInTime();
+    } else {
+      this.#endGathering();
+      this.flushReaders();
+      this.#sendRound();
+    }
+  }
+
+  #endGathering(): void {
+    this.#isAwaited = false;
+    if (this.#gathered === 0) return;
+    this.#gathering.onLeft(this.#gathered);
+    this.#gathered = 0;
+    this.#hadReads = this.#hasReads;
+    this.#hasReads = false;
   }
 
   /** Also before a writer sends by itself: reads must have their places before a later write leaves. */
-  flushReaders(mayWait = false): void {
+  flushReaders(): void {
+    this.#flushReaders(undefined);
+  }
+
+  #flushReaders(awaited: Awaited | undefined): void {
     const readers = this.#readers;
+    if (readers.length === 0) return;
     this.#readers = [];
     for (const reader of readers) {
-      if (mayWait && reader.mayWait === true) this.#readers.push(reader);
+      if (awaited !== undefined && reader.mayWaitFor?.(awaited) === true) this.#readers.push(reader);
       else flush(reader);
     }
   }

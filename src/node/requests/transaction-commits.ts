@@ -60,8 +60,9 @@ export interface Hold {
 }
 
 /** One try to commit, under its id. */
-interface Attempt extends Commit {
+interface Attempt extends Required<Commit> {
   readonly id: TransactionId;
+  readonly keys: readonly Key[];
   /** Told when its partitions have heard of the end, or never will. */
   readonly onOver: () => void;
 }
@@ -100,9 +101,14 @@ export class TransactionCommits {
     this.#nextId = random.id48();
   }
 
-  /** Until no transaction of this node has any of these keys. */
+  /** Whether no transaction of this node has any of these keys. */
+  areFree(keys: readonly Key[]): boolean {
+    return !keys.some((key) => this.#underWay.has(key));
+  }
+
+  /** Until that is so. */
   async untilFree(keys: readonly Key[], deadlineMs: number): Promise<void> {
-    if (!keys.some((key) => this.#underWay.has(key))) return;
+    if (this.areFree(keys)) return;
     const isFree = new Promise<boolean>((resolve) => {
       this.#underWay.after(keys, () => resolve(true));
     });
@@ -181,11 +187,21 @@ export class TransactionCommits {
   }
 
   /** Rejects when it cannot be known, and with what refused it when trying again would not help. */
-  async commit(one: Commit): Promise<CommitOutcome> {
-    const onOver = this.#underWay.begin(keysOf(one.parts));
+  async commit({ parts, level, deadlineMs, onCommitted, hold }: Commit): Promise<CommitOutcome> {
+    const keys = keysOf(parts);
+    const onOver = this.#underWay.begin(keys);
     let outcome: CommitOutcome | undefined;
     try {
-      outcome = await this.#tryOnce({ ...one, id: this.#newId(), onOver });
+      outcome = await this.#tryOnce({
+        parts,
+        level,
+        deadlineMs,
+        onCommitted,
+        hold,
+        id: this.#newId(),
+        keys,
+        onOver,
+      });
       return outcome;
     } finally {
       if (outcome !== "committed") onOver();
@@ -193,12 +209,14 @@ export class TransactionCommits {
   }
 
   /** As `commit`, of one part: a single entry of that partition's log. All nodes must know version 7 of it. */
-  async commitAtOnce({ parts: [part], level, onCommitted }: Commit): Promise<CommitOutcome> {
-    const keys = keysOf([part]);
+  async commitAtOnce({ parts, level, onCommitted }: Commit): Promise<CommitOutcome> {
+    const [{ group, checks, writes }] = parts;
+    const keys = keysOf(parts);
     const onOver = this.#underWay.begin(keys);
     const onShown = this.#requests.endingKeys.begin(keys);
-    const [answer] = await this.#write(TXN_APPLY, [part.group], level, () =>
-      prepareArgs("", { participants: [], ...part, wantsValues: false }, this.#writer, TXN_APPLY),
+    const part = { participants: [], checks, writes, wantsValues: false, holder: undefined };
+    const [answer] = await this.#write(TXN_APPLY, [group], level, () =>
+      prepareArgs("", part, this.#writer, TXN_APPLY),
     );
     if (typeof answer !== "number") {
       onOver();
@@ -207,7 +225,7 @@ export class TransactionCommits {
       if (!isNo(voteOf(answer))) throw malformedAnswer();
       return "not committed";
     }
-    this.#afterRevision(part.group, answer, onOver, onShown);
+    this.#afterRevision(group, answer, onOver, onShown);
     onCommitted();
     return "committed";
   }
@@ -254,8 +272,9 @@ export class TransactionCommits {
   }
 
   /** All have voted yes: it is committed, whether or not they can be told in time. */
-  async #carryOut({ id, parts, level, deadlineMs, onCommitted, onOver }: Attempt): Promise<CommitOutcome> {
-    const onConfirmed = this.#requests.endingKeys.begin(keysOf(parts));
+  async #carryOut(attempt: Attempt): Promise<CommitOutcome> {
+    const { id, keys, parts, level, deadlineMs, onCommitted, onOver } = attempt;
+    const onConfirmed = this.#requests.endingKeys.begin(keys);
     // Who has this in its log has what was prepared, too: the level asked for is the level of this step.
     const telling = this.#tell(TXN_COMMIT, id, groupsOf(parts), level).then((isTold) => {
       // Those that could not be told find out by asking the others, who must remember until then.
@@ -334,7 +353,8 @@ export class TransactionCommits {
     return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
       const holder =
         hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;
-      return prepareArgs(id, { participants, ...parts[i], wantsValues, holder }, this.#writer);
+      const { checks, writes } = parts[i];
+      return prepareArgs(id, { participants, checks, writes, wantsValues, holder }, this.#writer);
     });
   }
 
@@ -370,13 +390,13 @@ export class TransactionCommits {
   }
 
   /** The replies, in the order of the groups. `argsOf`: of group i; needed only until the next is asked for. */
-  async #write(
+  #write(
     command: NodeCommandSpec,
     groups: readonly GroupId[],
     level: BatchLevel,
     argsOf: (i: number) => Args,
   ): Promise<Reply[]> {
-    return await new Promise((resolve) => {
+    return new Promise((resolve) => {
       const finish = gatherAll(groups.length, resolve);
       groups.forEach((group, i) => {
         const onReply = (reply: Reply) => finish(i, retainReply(reply));

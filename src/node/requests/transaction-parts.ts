@@ -25,28 +25,28 @@ export const lockingParts = (keys: Iterable<Key>, route: Route): Part[] =>
 
 function cutUp(keys: Iterable<Key>, route: Route, add: (key: Key, part: Part) => void): Part[] {
   const parts = new Map<GroupId, Part>();
-  for (const key of keys) {
-    const group = groupOfKey(key, route);
-    let part = parts.get(group);
-    if (part === undefined) parts.set(group, (part = { group, checks: [], writes: [] }));
-    add(key, part);
-  }
+  for (const key of keys) add(key, partIn(parts, groupOfKey(key, route)));
   return [...parts.values()];
+}
+
+function partIn(parts: Map<GroupId, Part>, group: GroupId): Part {
+  let part = parts.get(group);
+  if (part === undefined) parts.set(group, (part = { group, checks: [], writes: [] }));
+  return part;
 }
 
 /** The parts of all these transactions as those of one, their writes one after the other. */
 export function joinParts(transactions: readonly (readonly Part[])[]): readonly Part[] {
   if (transactions.length === 1) return transactions[0];
-  const joined = new Map<GroupId, Part>();
-  for (const { group, checks, writes } of transactions.flat()) {
-    const part = joined.get(group);
-    if (part === undefined) joined.set(group, { group, checks: [...checks], writes: [...writes] });
-    else {
+  const all = new Map<GroupId, Part>();
+  for (const parts of transactions) {
+    for (const { group, checks, writes } of parts) {
+      const part = partIn(all, group);
       for (const check of checks) part.checks.push(check);
       for (const write of writes) part.writes.push(write);
     }
   }
-  return [...joined.values()];
+  return [...all.values()];
 }
 
 export function groupsOf(parts: readonly Part[]): readonly GroupId[] {
@@ -54,7 +54,9 @@ export function groupsOf(parts: readonly Part[]): readonly GroupId[] {
 }
 
 export function keysOf(parts: readonly Part[]): Key[] {
-  return parts.flatMap(({ checks }) => checks.map(({ key }) => key));
+  const keys: Key[] = [];
+  for (const { checks } of parts) for (const { key } of checks) keys.push(key);
+  return keys;
 }
 
 /** About what the parts take in a log. */

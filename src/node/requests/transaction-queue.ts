@@ -5,22 +5,25 @@
  *
  * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
  *   that wait for the same.
- * - Beyond that it waits only for those that wait for it, and for a moment at most: else pipelines over shared keys fall apart into
- *   many small rounds, each behind the other.
+ * - Beyond that it waits for a moment at most. For those that wait for it: else pipelines over shared keys fall apart into many
+ *   small rounds, each behind the other. And once for busy clients that are about to ask again (gathering.ts).
  * - The longer a round takes, the more go into the next one.
  * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
  *   (latches.ts), and at last locks its keys, against those who write without reading.
  */
+
 import type { Reply } from "../../commands/reply.js";
 import { MinikeyError } from "../../core/errors.js";
 import { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latch, Latches } from "../latches/latches.js";
 import { asReply } from "../protocol/refusal.js";
-import type { TransactionPlace } from "../protocol/transaction-place.js";
 import { connected, groupedBy } from "./connected.js";
+import { Gathering } from "./gathering.js";
 import {
+  addClaims,
   type Claim,
-  claimsOf,
+  distinct,
+  hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
   READ_MODES,
@@ -37,6 +40,9 @@ export interface QueueHost extends RoundHost {
 interface Queued extends QueuedTransaction {
   readonly answer: (reply: Reply) => void;
   isRunning: boolean;
+  isAnswered: boolean;
+  /** It has had its wait for clients, or needed none. */
+  wasReady: boolean;
   /** Times that others were faster. */
   conflicts: number;
   /** Of a round with it. Halved when one has failed, perhaps for the sake of somebody else. */
@@ -61,6 +67,8 @@ const STARTED_MAX = 1024;
 const SHORT_CHAIN_MAX = 16;
 /** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
 const GATHERING_MS = 50;
+/** With transactions usually under way, from which on a round waits for those that are about to come. */
+const CONNECTIONS_MIN = 4;
 /** After so many conflicts. The first may have come of a replica that lags. */
 const LATCHED_FROM = 2;
 const LOCKED_FROM = 3;
@@ -75,45 +83,54 @@ export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
   readonly #host: QueueHost;
-  /** In their order; those that run, too. */
-  readonly #queued = new Map<TransactionPlace, Queued>();
+  /** In their order; those that run, too, and until the next turn those that are answered. */
+  #queued: Queued[] = [];
   /** By how many rounds each is had. */
   readonly #busy = new Map<Claim, number>();
   /** Of those that were committed since the last turn. */
   readonly #moved = new Set<Claim>();
+  readonly #clients: Gathering;
 
   constructor(host: QueueHost) {
     this.#host = host;
     this.contended = new ContendedKeys(host.clock);
+    this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
   }
 
   /** The transaction's reply, or why there is none. */
-  async run(transaction: Transaction): Promise<Reply> {
+  run(transaction: Transaction): Promise<Reply> {
     const { place } = transaction;
-    while (!place.mayBeTried(this)) await place.change();
-    const { previous } = place;
-    return await new Promise((answer) => {
-      this.#queued.set(place, {
+    if (!place.mayBeTried(this)) return this.#runInTurn(transaction);
+    place.keepCompany(this);
+    return new Promise((answer) => {
+      this.#queued.push({
         transaction,
-        sender: (previous && this.#queued.get(previous)?.sender) ?? place,
-        keys: new Set(transaction.keys),
+        sender: place.sender,
+        keys: distinct(transaction.keys),
         mode: "local",
         reply: null,
         answer,
         isRunning: false,
+        isAnswered: false,
+        wasReady: false,
         conflicts: 0,
         membersMax: STARTED_MAX,
         sinceMs: this.#host.clock.monotonicMs(),
         gathering: "not begun",
         refusal: undefined,
       });
-      place.keepCompany(this);
       this.#wake();
     });
   }
 
+  async #runInTurn(transaction: Transaction): Promise<Reply> {
+    const { place } = transaction;
+    while (!place.mayBeTried(this)) await place.change();
+    return await this.run(transaction);
+  }
+
   #wake(): void {
-    if (this.#queued.size > 0) this.#host.requests.wakeReader(this);
+    if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
     else this.#moved.clear();
   }
 
@@ -125,9 +142,10 @@ export class TransactionQueue implements TurnWork {
   #beginRounds(grant: Grant | undefined): void {
     const awaited = new Set<Claim>();
     const ready = this.#takeReady(awaited);
+    if (this.#waitsForClients(ready, grant)) return;
     // There is company enough.
     if (ready.length === STARTED_MAX) awaited.clear();
-    const chains = connected(ready, claimsOf).map(alikeAtFirst);
+    const chains = connected(ready).map(alikeAtFirst);
     const latched = grant && chains.find((chain) => chain.includes(grant.to));
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
@@ -147,10 +165,21 @@ export class TransactionQueue implements TurnWork {
     }
   }
 
+  /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
+  #waitsForClients(ready: readonly Queued[], grant: Grant | undefined): boolean {
+    const gathered = sendersOf(ready);
+    const mayWait =
+      grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
+    if (mayWait && this.#clients.mustWait(gathered, sendersOf(this.#queued))) return true;
+    this.#clients.onLeft(gathered);
+    for (const one of ready) one.wasReady = true;
+    return false;
+  }
+
   /** Whether others wait for the chain, and for a round that is under way: when that is over, all go together. */
   #waitsForCompany(chain: readonly Queued[], awaited: ReadonlySet<Claim>): boolean {
     if (awaited.size === 0 || chain.some(({ gathering }) => gathering === "over")) return false;
-    if (!chain.some((one) => claimsOf(one).some((claim) => awaited.has(claim)))) return false;
+    if (!chain.some((one) => hasClaimIn(awaited, one))) return false;
     const begun = chain.filter(({ gathering }) => gathering === "not begun");
     if (begun.length === 0) return true;
     for (const one of begun) one.gathering = "under way";
@@ -165,15 +194,14 @@ export class TransactionQueue implements TurnWork {
   #takeReady(awaited: Set<Claim>): Queued[] {
     const nowMs = this.#host.clock.monotonicMs();
     const ready: Queued[] = [];
-    const isTaken = (claim: Claim) => this.#busy.has(claim) || awaited.has(claim);
-    for (const queued of this.#queued.values()) {
+    this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
+    for (const queued of this.#queued) {
       if (queued.isRunning || !this.#isInTime(queued, nowMs) || awaited.has(queued.sender)) continue;
       if (ready.length === STARTED_MAX) {
         this.#wake();
         continue;
       }
-      const claims = claimsOf(queued);
-      if (claims.some(isTaken)) for (const claim of claims) awaited.add(claim);
+      if (hasClaimIn(this.#busy, queued) || hasClaimIn(awaited, queued)) addClaims(awaited, queued);
       else ready.push(queued);
     }
     this.#moved.clear();
@@ -183,14 +211,15 @@ export class TransactionQueue implements TurnWork {
   #isInTime(queued: Queued, nowMs: number): boolean {
     const moved = this.#moved;
     if (moved.has(queued.sender)) queued.sinceMs = nowMs;
-    else if (moved.size > 0 && claimsOf(queued).some((claim) => moved.has(claim))) {
+    else if (hasClaimIn(moved, queued)) {
       queued.sinceMs = nowMs;
-      for (const claim of claimsOf(queued)) moved.add(claim);
+      addClaims(moved, queued);
     }
     const { isPlain, place } = queued.transaction;
     const timeouts = isPlain && !place.isAmongScripts ? 1 : WAITED_TIMEOUTS;
     if (nowMs - queued.sinceMs <= timeouts * this.#host.requests.requestTimeoutMs) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
+    this.#wake();
     return false;
   }
 
@@ -222,10 +251,7 @@ export class TransactionQueue implements TurnWork {
   /** Nobody else has their claims until the function is called that it returns. */
   #take(members: readonly Queued[]): () => void {
     const claims = new Set<Claim>();
-    for (const { sender, keys } of members) {
-      claims.add(sender);
-      for (const key of keys) claims.add(key);
-    }
+    for (const member of members) addClaims(claims, member);
     const count = (change: 1 | -1): void => {
       for (const member of members) member.isRunning = change === 1;
       for (const claim of claims) {
@@ -262,8 +288,7 @@ export class TransactionQueue implements TurnWork {
     const keys = keysOfAll(done);
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
     this.#host.commits.whenFree(keys, () => {
-      const senders = done.map(({ sender }) => sender);
-      if (end.unknown === undefined) for (const claim of [...keys, ...senders]) this.#moved.add(claim);
+      if (end.unknown === undefined) for (const member of done) addClaims(this.#moved, member);
       release();
     });
   }
@@ -294,15 +319,22 @@ export class TransactionQueue implements TurnWork {
     release();
   }
 
-  #answer({ transaction, answer }: Queued, reply: Reply): void {
-    this.#queued.delete(transaction.place);
-    transaction.place.end();
-    answer(reply);
+  #answer(queued: Queued, reply: Reply): void {
+    queued.isAnswered = true;
+    queued.transaction.place.end();
+    queued.answer(reply);
   }
 }
 
 /** The same for those that can be in one round. */
-const kindOf = ({ transaction: { route } }: Queued): string => `${route.keyspace.id} ${route.level}`;
+const kindOf = ({ transaction: { route } }: Queued): number =>
+  2 * route.keyspace.id + (route.level === "all" ? 1 : 0);
+
+function sendersOf(members: readonly Queued[]): number {
+  const senders = new Set<Claim>();
+  for (const { sender } of members) senders.add(sender);
+  return senders.size;
+}
 
 /** The surest that one of them needs. */
 const modeOf = (chain: readonly Queued[]): ReadMode =>

@@ -4,18 +4,22 @@
  * Those that share a key or a connection are a *chain*: each rests on the ones before it, so a chain is committed whole or not at
  * all. Nothing is answered before the versions of all that its chain has read were compared.
  */
+
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { joined } from "../../core/lists.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
 import { lookAhead } from "./look-ahead.js";
 import {
+  addClaims,
   type Claim,
-  claimsOf,
+  distinct,
+  hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
   type ReadMode,
@@ -94,13 +98,12 @@ export class TransactionRound<T extends QueuedTransaction> {
     const putOff = new Set<Claim>();
     for (const member of this.#members) {
       if (this.#isFull || this.#workMs >= TURN_MS) break;
-      const mayRun = putOff.size === 0 || !claimsOf(member).some((claim) => putOff.has(claim));
-      if (mayRun && this.#tryLocally(member, isBusy)) ran.push(member);
-      else for (const claim of claimsOf(member)) putOff.add(claim);
+      if (!hasClaimIn(putOff, member) && this.#tryLocally(member, isBusy)) ran.push(member);
+      else addClaims(putOff, member);
     }
-    const chains = connected(ran, claimsOf).map((members) => ({ members, parts: this.#partsOf(members) }));
+    const chains = connected(ran).map((members) => ({ members, parts: this.#partsOf(members) }));
     return groupedBy(chains, ({ members, parts }) => this.#companyOf(members, parts)).map((together) => {
-      const members = together.flatMap((chain) => chain.members);
+      const members = joined(together, (chain) => chain.members);
       const parts = joinParts(together.map((chain) => chain.parts));
       return { members, verdict: hasWrites(parts) ? this.#commit(members, parts) : this.#confirm(members) };
     });
@@ -194,7 +197,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   async #fetch(member: T, key: Key, fetches: number, hold: Hold | undefined): Promise<boolean> {
     const { findsKeys, readTogether, run } = member.transaction;
     const lookout = { run, draft: this.#draft, terms: this.#terms, fetches };
-    if (findsKeys) member.keys = new Set([...member.keys, ...lookAhead(lookout, key)]);
+    if (findsKeys) member.keys = distinct([...member.keys, ...lookAhead(lookout, key)]);
     // The first time, those of all the others with them.
     const keys = keysOfAll(this.#hasFetched ? [member] : this.#members).filter(
       (one) => !this.#source.has(one),
@@ -219,11 +222,11 @@ export class TransactionRound<T extends QueuedTransaction> {
     const startMs = clock.monotonicMs();
     try {
       member.reply = view.run(member.transaction.run);
-      member.keys = new Set(view.touchedKeys);
+      member.keys = view.touchedKeys;
       return view;
     } catch (error) {
       if (!(error instanceof NotAtHand)) throw error;
-      member.keys = new Set([...member.keys, ...view.touchedKeys, error.key]);
+      member.keys = distinct([...member.keys, ...view.touchedKeys, error.key]);
       return error;
     } finally {
       this.#workMs += clock.monotonicMs() - startMs;
@@ -258,8 +261,10 @@ export class TransactionRound<T extends QueuedTransaction> {
     const isAtOnce = parts.length === 1 && hold === undefined && members[0].transaction.isKnownToAll;
     const done = members.length;
     try {
-      const committing = isAtOnce ? commits.commitAtOnce(commit) : commits.commit(commit);
-      const outcome = await within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, committing);
+      // A single write ends within a request's time by itself.
+      const outcome = await (isAtOnce
+        ? commits.commitAtOnce(commit)
+        : within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, commits.commit(commit)));
       if (outcome === undefined) return { done, unknown: unknownOutcome() };
       return outcome === "committed" ? { done } : "conflict";
     } catch (error) {

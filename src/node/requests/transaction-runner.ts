@@ -1,6 +1,6 @@
 /**
  * Carries out what has keys in several partitions, and scripts. What reads goes into the queue (transaction-queue.ts). What only
- * writes (`MSET`) rests on nothing, needs no place there, and shares a commit with others of its turn (shared-transactions.ts).
+ * writes (`MSET`) rests on nothing, needs no place there, and shares a commit with others (shared-transactions.ts).
  */
 import { Draft, type DraftSource, NotAtHand } from "../../commands/draft.js";
 import type { Reply } from "../../commands/reply.js";
@@ -62,16 +62,22 @@ export class TransactionRunner {
     this.#clock = clock;
     this.#latches = latches;
     this.#shared = new SharedTransactions({
+      clock,
       wake: (transactions) => requests.wakeReader(transactions),
       commit: async (one) => await commits.commit(one),
     });
   }
 
   /** The command's reply. Rejects with `MinikeyError`, or has one for a reply. */
-  async run(transaction: Transaction): Promise<Reply> {
+  run(transaction: Transaction): Promise<Reply> {
     const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
     const writes = mayBeBlind ? this.#blindWritesOf(transaction) : undefined;
-    if (writes === undefined) return await this.#queueOf(transaction.route).run(transaction);
+    return writes === undefined
+      ? this.#queueOf(transaction.route).run(transaction)
+      : this.#writeInTurn(transaction, writes);
+  }
+
+  async #writeInTurn(transaction: Transaction, writes: BlindWrites): Promise<Reply> {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const limitMs = this.#requests.requestTimeoutMs + STEPS_GRACE_MS;
@@ -85,10 +91,15 @@ export class TransactionRunner {
   }
 
   #queueOf({ keyspace }: Route): TransactionQueue {
+    const known = this.#queues.get(numberOf(keyspace));
+    if (known !== undefined) return known;
     const { commits } = this;
-    const queue =
-      this.#queues.get(numberOf(keyspace)) ??
-      new TransactionQueue({ requests: this.#requests, clock: this.#clock, latches: this.#latches, commits });
+    const queue = new TransactionQueue({
+      requests: this.#requests,
+      clock: this.#clock,
+      latches: this.#latches,
+      commits,
+    });
     this.#queues.set(numberOf(keyspace), queue);
     return queue;
   }
@@ -101,7 +112,7 @@ export class TransactionRunner {
     try {
       const reply = view.run(run);
       view.apply();
-      return { keys: [...view.touchedKeys].filter((key) => draft.isWritten(key)), draft, reply };
+      return { keys: view.touchedKeys.filter((key) => draft.isWritten(key)), draft, reply };
     } catch (error) {
       if (error instanceof NotAtHand) return undefined;
       throw error;
@@ -118,12 +129,13 @@ export class TransactionRunner {
     for (let failures = 0; ; ) {
       const parts = partsOf(keys, draft, this.#requests.currentRoute(route));
       // Commands of this node on the same keys go together once these are free, and do not fight for them.
-      await commits.untilFree(keys, deadlineMs);
+      if (!commits.areFree(keys)) await commits.untilFree(keys, deadlineMs);
       const mayShare = failures < SHARED_TRIES_MAX;
-      const company = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
-      while (!place.mayBeTried(company())) await place.change();
+      const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
+      let company = companyNow();
+      for (; !place.mayBeTried(company); company = companyNow()) await place.change();
       const one = { parts, level: route.level, deadlineMs, onCommitted, place };
-      const isShared = company() !== undefined;
+      const isShared = company !== undefined;
       const outcome = isShared ? await this.#shared.join(one) : await commits.commit(one);
       if (outcome === "committed") return reply;
       if (outcome === "not tried") continue;

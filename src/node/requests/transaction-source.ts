@@ -74,7 +74,7 @@ export class TransactionSource implements DraftSource {
     const isUsable = machine?.transactions.holderOf(key) === undefined && this.#host.isServed(group);
     if (machine === undefined || !isUsable) throw new NotAtHand(key);
     const entry = machine.viewAt(this.nowMs).get(key);
-    const own = entry && { ...entry, ...ownCopy(entry) };
+    const own = entry && ownEntry(entry);
     this.#fetched.set(key, own);
     return own;
   }
@@ -146,3 +146,7 @@ function pagesFrom(page: number, count: number, { record, pages }: Read): number
 
 /** What an engine gives lasts until the turn ends. */
 const ownCopy = ({ bytes, start, end }: NodeBytes): NodeBytes => spanOf(pooledCopy(bytes, start, end));
+
+function ownEntry({ type, bytes, start, end, expiresAtMs, version }: Entry): Entry {
+  return { type, bytes: pooledCopy(bytes, start, end), start: 0, end: end - start, expiresAtMs, version };
+}

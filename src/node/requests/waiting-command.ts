@@ -1,5 +1,7 @@
 /** A client's command that waits for others of its context (protocol/context-order.ts), with arguments of its own. */
-import type { CommandKind, DeferredCommand, Slots } from "../protocol/context-order.js";
+
+import type { CommandKind, DeferredCommand } from "../protocol/context-order.js";
+import { type Slots } from "../protocol/taken-slots.js";
 import { slotsOf } from "./command-slots.js";
 import type { CommandStarter } from "./command-starter.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";

@@ -5,12 +5,12 @@ import type { Clock } from "../../ports/clock.js";
 export const STEPS_GRACE_MS = 300;
 
 /** What `work` gives, or undefined when it takes longer than `limitMs`; it goes on then, and nobody listens. */
-export async function within<T>(
+export function within<T>(
   clock: Pick<Clock, "after">,
   limitMs: number,
   work: Promise<T>,
 ): Promise<T | undefined> {
-  return await new Promise((resolve, reject) => {
+  return new Promise((resolve, reject) => {
     const cancel = clock.after(limitMs, () => resolve(undefined));
     work.then(
       (value) => {

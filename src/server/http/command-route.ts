@@ -2,14 +2,16 @@
  * `POST /command` and `/keyspaces/{name}/command`: any command, or several in their order, as on a connection of their own.
  * For programs that have nothing but HTTP, and for the console of the dashboard.
  */
+
 import type { IncomingMessage } from "node:http";
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
 import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
+import { toArgs } from "../../commands/words.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceInfo } from "../../node/protocol/database.js";
-import { replyTooLong, toArgs } from "../execute.js";
+import { replyTooLong } from "../execute.js";
 import { familyOf } from "../metrics/family.js";
 import { unknownCommand } from "../resp/bad-requests.js";
 import type { Connections } from "../resp/connections.js";

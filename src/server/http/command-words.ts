@@ -1,10 +1,10 @@
 /** Commands as JSON carries them: lists of words. A word is a text, a number, or `{"base64": …}` for other bytes. */
+import { type Word } from "../../commands/words.js";
 import { utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { Argument } from "../execute.js";
 import type { JsonObject } from "./json-body.js";
 
-export type Words = readonly Argument[];
+export type Words = readonly Word[];
 
 /** Commands in one request. */
 const COMMANDS_MAX = 1_000;
@@ -37,7 +37,7 @@ function wordsFrom(value: unknown): Words {
   throw wrong('a command is a list of words, as ["SET", "key", "value"]');
 }
 
-function wordFrom(word: unknown): Argument {
+function wordFrom(word: unknown): Word {
   if (typeof word === "string") {
     if (/\p{Surrogate}/u.test(word)) throw wrong("a word holds half of a surrogate pair, which UTF-8 cannot");
     return utf8ToBytes(word);

@@ -1,4 +1,5 @@
 /** What every route works with. */
+
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
 import type { SelectedKeyspace } from "../../access/access-control.js";
@@ -7,13 +8,14 @@ import { DEFAULT_USER } from "../../access/users-document.js";
 import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
+import { toArgs, type Word } from "../../commands/words.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { keyspaceId } from "../../core/ids.js";
 import type { Database, KeyspaceInfo, RequestContext } from "../../node/protocol/database.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ClusterAccess } from "../access/cluster-access.js";
-import { type Argument, executeArgs, toArgs } from "../execute.js";
+import { executeArgs } from "../execute.js";
 import type { RequestMeter } from "../metrics/request-meter.js";
 import { toStamp } from "../metrics/request-meter.js";
 import type { HeldBytes } from "./body.js";
@@ -55,7 +57,7 @@ export function ask(
   services: HttpServices,
   request: IncomingMessage,
   context: RequestContext,
-  command: readonly Argument[],
+  command: readonly Word[],
 ): Promise<Reply> {
   return askArgs(services, request, context, toArgs(command));
 }
@@ -102,7 +104,7 @@ export function countCommand(
 export function demandRight(
   services: HttpServices,
   request: IncomingMessage,
-  command: readonly Argument[],
+  command: readonly Word[],
 ): void {
   demand(services, request, toArgs(command), { keyspace: keyspaceId(0) });
 }

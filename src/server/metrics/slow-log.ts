@@ -75,8 +75,8 @@ export class SlowLog {
     this.#toSkip = 0;
   }
 
-  add(command: Omit<SlowCommand, "id">): void {
-    this.#commands.push({ ...command, id: this.#nextId });
+  add({ wallMs, tookUs, args, client, clientName }: Omit<SlowCommand, "id">): void {
+    this.#commands.push({ id: this.#nextId, wallMs, tookUs, args, client, clientName });
     this.#nextId += 1;
     this.#trim();
   }
@@ -92,6 +92,7 @@ export class SlowLog {
 
   #trim(): void {
     const tooMany = this.#commands.length - Math.min(this.#lengthMax, LENGTH_LIMIT);
-    if (tooMany > 0) this.#commands.splice(0, tooMany);
+    if (tooMany === 1) this.#commands.shift();
+    else if (tooMany > 0) this.#commands.splice(0, tooMany);
   }
 }

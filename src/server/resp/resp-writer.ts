@@ -17,7 +17,14 @@ import {
   Status,
   VerbatimReply,
 } from "../../commands/reply.js";
-import { allocOwnBytes, type Bytes, EMPTY_BYTES, latin1ToBytes, utf8Length } from "../../core/bytes.js";
+import {
+  allocOwnBytes,
+  type Bytes,
+  copyInto,
+  EMPTY_BYTES,
+  latin1ToBytes,
+  utf8Length,
+} from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 export type Protocol = 2 | 3;
@@ -43,8 +50,6 @@ const NULL_RESP3 = latin1ToBytes("_\r\n");
 const TRUE_RESP3 = latin1ToBytes("#t\r\n");
 const FALSE_RESP3 = latin1ToBytes("#f\r\n");
 
-/** Copying up to here in JavaScript costs less than the call that copies natively. */
-const SHORT_COPY_MAX = 48;
 /** Type, sign, 20 digits, line end. */
 const HEADER_BYTES_MAX = 24;
 
@@ -119,7 +124,7 @@ export class RespWriter {
   raw(source: Bytes, start: number, end: number): void {
     const length = end - start;
     const at = this.#reserve(length);
-    copy(source, start, end, this.#bytes, at);
+    copyInto(this.#bytes, at, source, start, end);
   }
 
   /** `$5\r\nhello\r\n` */
@@ -127,7 +132,7 @@ export class RespWriter {
     const length = end - start;
     this.#makeRoom(length + HEADER_BYTES_MAX + 2);
     this.#header(DOLLAR, length);
-    copy(source, start, end, this.#bytes, this.#length);
+    copyInto(this.#bytes, this.#length, source, start, end);
     this.#length += length;
     this.#lineEnd();
   }
@@ -247,14 +252,6 @@ export class RespWriter {
     this.#bytes = larger;
     this.#written = EMPTY_BYTES;
   }
-}
-
-function copy(source: Bytes, start: number, end: number, target: Bytes, at: number): void {
-  if (end - start > SHORT_COPY_MAX) {
-    source.copy(target, at, start, end);
-    return;
-  }
-  for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
 }
 
 /** As Redis prints doubles (`%.17g`), but with JavaScript's shortest digits that read back alike. */

@@ -1,8 +1,10 @@
 /** `KV.SIZE`, which `MEMORY USAGE` and `OBJECT ENCODING` ask. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { type Word } from "../../../src/commands/words.js";
 import { keyspaceId } from "../../../src/core/ids.js";
-import { type Argument, execute } from "../../../src/server/execute.js";
+import { execute } from "../../../src/server/execute.js";
 import { HandClock } from "../../support/hand-clock.js";
 import { MemoryDatabase } from "../../support/memory-database.js";
 
@@ -45,7 +47,7 @@ test("each value has the encoding that Redis would choose for it", async () => {
 
 test("the size of a large collection is about that of its items", async () => {
   const database = new MemoryDatabase({ clock: new HandClock() });
-  const run = (...command: readonly Argument[]) => execute(database, CONTEXT, command);
+  const run = (...command: readonly Word[]) => execute(database, CONTEXT, command);
   assert.equal(await run("KV.SIZE", "none"), null);
   await run("HSET", "k", ...pairs(words(20_000, 50)));
   const [sizeBytes] = (await run("KV.SIZE", "k")) as [number, string];

@@ -280,7 +280,7 @@ describe("the command table", () => {
       if (routing === "single" && name !== "ONCE") {
         // Behind the word that says which of its commands is meant.
         const at = ["XGROUP", "XINFO"].includes(name) ? 2 : 1;
-        assert.deepEqual(keys, { first: at, last: at, step: 1 }, name);
+        assert.deepEqual(keys, { first: at, last: at, step: 1, countAt: undefined, behind: undefined }, name);
       }
     }
   });

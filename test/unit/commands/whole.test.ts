@@ -4,10 +4,11 @@ import { cutLeaf, itemsOf, sortedLeaf } from "../../../src/collections/items.js"
 import { type Span, spanOf } from "../../../src/collections/node.js";
 import { PART_BYTES_MAX } from "../../../src/commands/collections/whole.js";
 import { type Reply, Slice } from "../../../src/commands/reply.js";
+import { type Word } from "../../../src/commands/words.js";
 import { concatBytes } from "../../../src/core/bytes.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import type { CollectionType } from "../../../src/core/value-types.js";
-import { type Argument, execute } from "../../../src/server/execute.js";
+import { execute } from "../../../src/server/execute.js";
 import { HandClock } from "../../support/hand-clock.js";
 import { MemoryDatabase } from "../../support/memory-database.js";
 
@@ -16,7 +17,7 @@ const CONTEXT = { keyspace: keyspaceId(0), readLevel: "linearizable", writeLevel
 class Client {
   readonly #database = new MemoryDatabase({ clock: new HandClock() });
 
-  run(...command: readonly Argument[]): Promise<Reply> {
+  run(...command: readonly Word[]): Promise<Reply> {
     return execute(this.#database, CONTEXT, command);
   }
 

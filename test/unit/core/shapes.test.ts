@@ -18,12 +18,28 @@ const haveOneShape = runInThisContext("(a, b) => %HaveSameMap(a, b)") as (a: obj
 
 test("six bytes are read exactly, and a small number as a small one", () => {
   const bytes = allocBytes(8);
-  for (const value of [0, 1, 65_537, 2 ** 30 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 7, 2 ** 48 - 1]) {
+  for (const value of [
+    0,
+    1,
+    65_537,
+    2 ** 24,
+    2 ** 30 - 1,
+    2 ** 31 - 1,
+    2 ** 31,
+    2 ** 32 - 1,
+    2 ** 32,
+    2 ** 40 + 7,
+    2 ** 48 - 1,
+  ]) {
     bytes.fill(0xff);
     bytes.writeUIntLE(value, 1, 6);
     assert.equal(readU48(bytes, 1), value);
     if (value < 2 ** 30) assert(isSmall(readU48(bytes, 1)), String(value));
   }
+});
+
+test("six bytes that are not all there are not read", () => {
+  for (const at of [-1, 3]) assert.throws(() => readU48(allocBytes(8), at), RangeError);
 });
 
 test("a message that was decoded has the shape of one that is written out", () => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it, type TestContext } from "node:test";
 import { type Reply, Slice } from "../../../src/commands/reply.js";
+import { type Args } from "../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { LuaEngine, type ScriptCall } from "../../../src/scripts/engine.js";
@@ -36,6 +37,16 @@ describe("Lua", () => {
     assert.ok(reply instanceof MinikeyError);
     return reply.message;
   };
+
+  it("leaves the arguments of a call as they are when later ones are made, short or long", () => {
+    const calls: Args[] = [];
+    const source = "for i = 1, 300 do redis.call('x', string.rep('\\255', i * 37), i / 4, '') end";
+    run(source, (args) => calls.push(args));
+    assert.deepEqual(
+      calls.map((args) => Array.from({ length: args.count }, (_, i) => args.key(i))),
+      Array.from({ length: 300 }, (_, i) => ["x", "\u00ff".repeat((i + 1) * 37), String((i + 1) / 4), ""]),
+    );
+  });
 
   it("lets through what a command throws, whatever the script would catch, and goes on afterwards", () => {
     const missing = new Error("not at hand");

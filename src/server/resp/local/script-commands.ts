@@ -5,7 +5,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { isWord, numberArg } from "../../../commands/spec.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
-import { allocUnsafeBytes, type Bytes, copyBytes } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyBytes, copyInto } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
 import { askThis } from "./ask.js";
@@ -23,6 +23,31 @@ function checkKeyCount(args: Args): void {
     throw new MinikeyError("BAD_REQUEST", "Number of keys can't be greater than number of args");
   }
   if (count < 0) throw new MinikeyError("BAD_REQUEST", "Number of keys can't be negative");
+}
+
+/** Which of the keys have no bytes: the data knows no such keys. */
+function emptyKeysOf(args: Args): number[] {
+  const keyCount = numberArg(args, 2);
+  const places: number[] = [];
+  for (let i = 0; i < keyCount; i += 1) if (args.lengthBytes(FIRST_KEY + i) === 0) places.push(i);
+  return places;
+}
+
+/** `SCRIPT.RUN` with the client's arguments, without the empty keys. */
+function runArgs(run: number, given: Args, emptyKeys: number): Args {
+  const keyCount = numberArg(given, 2);
+  let keptBytes = 0;
+  for (let i = FIRST_KEY; i < given.count; i += 1) keptBytes += given.lengthBytes(i);
+  const words = [SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys)];
+  const args = makeArgs(words, (sizeBytes) => allocUnsafeBytes(sizeBytes + keptBytes));
+  for (let i = FIRST_KEY; i < given.count; i += 1) {
+    const sizeBytes = given.lengthBytes(i);
+    if (sizeBytes === 0 && i < FIRST_KEY + keyCount) continue;
+    const at = args.end(args.count - 1);
+    copyInto(args.bytes, at, given.bytes, given.start(i), given.end(i));
+    args.push(at, at + sizeBytes);
+  }
+  return args;
 }
 
 /** A script that was begun: the data carries it out, and `finish` makes the client's reply of what that answers. */
@@ -43,17 +68,11 @@ export function beginEvaluation(
   checkKeyCount(args);
   const isSource = !commandName.startsWith("EVALSHA");
   const isReadOnly = commandName.endsWith("_RO");
-  const name = isSource ? scripts.load(bytesAt(args, 1)) : args.text(1).toLowerCase();
+  const name = isSource ? scripts.load(bytesAt(args, 1)) : args.key(1).toLowerCase();
   const { principal, context } = session;
   // A copy: the commands behind the script may select another keyspace before it runs.
   const selected = { keyspace: context.keyspace, number: context.number };
-  const keyCount = numberArg(args, 2);
-  const emptyKeys: number[] = [];
-  const given: Bytes[] = [];
-  for (let i = FIRST_KEY; i < args.count; i += 1) {
-    if (i < FIRST_KEY + keyCount && args.lengthBytes(i) === 0) emptyKeys.push(i - FIRST_KEY);
-    else given.push(args.bytes.subarray(args.start(i), args.end(i)));
-  }
+  const emptyKeys = emptyKeysOf(args);
   const run = scripts.begin({
     name,
     isReadOnly,
@@ -61,10 +80,7 @@ export function beginEvaluation(
     refusal: (spec, asked) => access.refusal(principal, spec, asked, selected),
   });
   return {
-    args: makeArgs(
-      [SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys.length), ...given],
-      allocUnsafeBytes,
-    ),
+    args: runArgs(run, args, emptyKeys.length),
     finish(reply) {
       const publications = scripts.end(run);
       // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.

@@ -399,11 +399,11 @@ test("a read with a write of its connection behind it asks nobody, and is carrie
   const context = contextWithOpenWrite(reader);
   reader.writes.onSent(7, 1, 1, 1);
   const answers = host.get("a", "linearizable", context);
-  assert(reader.mayWait);
+  assert(reader.mayWaitFor("round"));
   reader.writes.given = 2;
   context.order?.noteWrite(GROUP, 2);
   reader.writes.onSent(7, 2, 2, 1);
-  assert(!reader.mayWait, "it needs its place now");
+  assert(!reader.mayWaitFor("round"), "it needs its place now");
   reader.flush();
   assert(reader.enter(7, 2));
   reader.beforeCommand(0);
@@ -415,11 +415,27 @@ test("neither a stale read waits for a round, nor one of a connection that waits
   const host = new ScriptedHost(replica.group);
   const context = contextWithOpenWrite(host.reader);
   host.get("a", "stale", context);
-  assert(!host.reader.mayWait);
+  assert(!host.reader.mayWaitFor("round"));
   host.get("a", "linearizable", context);
-  assert(host.reader.mayWait);
+  assert(host.reader.mayWaitFor("round"));
   host.get("a");
-  assert(!host.reader.mayWait);
+  assert(!host.reader.mayWaitFor("round"));
+});
+
+test("reads wait for company only while their connection has many under way, and stale ones never", async () => {
+  const replica = await followerWith(["SET", "a", "1"]);
+  const mayWait = (reads: number, guarantee: "linearizable" | "stale"): boolean => {
+    const host = new ScriptedHost(replica.group);
+    const context = contextWithOpenWrite(host.reader);
+    if (guarantee === "linearizable") context.order?.finish("write");
+    for (let i = 0; i < reads; i += 1) context.order?.tryStart("read");
+    host.get("a", guarantee, context);
+    return host.reader.mayWaitFor("company");
+  };
+  assert.deepEqual(
+    [mayWait(1, "linearizable"), mayWait(20, "linearizable"), mayWait(20, "stale")],
+    [false, true, false],
+  );
 });
 
 test("another node is not asked for what has to show a write that is still under way", () => {

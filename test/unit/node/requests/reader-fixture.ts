@@ -67,7 +67,7 @@ export class ScriptedHost implements ReaderHost {
     return this.lost;
   }
 
-  wakeReader(): void {
+  onRead(): void {
     // The tests flush by themselves.
   }
 

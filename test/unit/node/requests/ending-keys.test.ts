@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EndingKeys } from "../../../../src/node/requests/ending-keys.js";
+
+test("a key is had until its transaction ends, whether or not anybody has asked before", () => {
+  const keys = new EndingKeys();
+  const endAsked = keys.begin(["a", "b"]);
+  assert.equal(keys.has("b"), true);
+  const endUnasked = keys.begin(["c"]);
+  endAsked();
+  assert.equal(keys.isEmpty, false);
+  endUnasked();
+  assert.deepEqual([keys.isEmpty, keys.has("a"), keys.has("c")], [true, false, false]);
+});
+
+test("a key of two transactions is had until the first ends, when the second ends unasked", () => {
+  const keys = new EndingKeys();
+  const endFirst = keys.begin(["a"]);
+  keys.begin(["a"])();
+  assert.equal(keys.has("a"), true);
+  endFirst();
+  assert.equal(keys.has("a"), false);
+});
+
+test("who waits for keys goes on once, when the last of them is free", () => {
+  const keys = new EndingKeys();
+  const ends = [keys.begin(["a"]), keys.begin(["b"])];
+  let runs = 0;
+  keys.after(["a", "b"], () => (runs += 1));
+  ends[0]();
+  assert.equal(runs, 0);
+  ends[1]();
+  ends[1]();
+  assert.equal(runs, 1);
+});
