@@ -24,7 +24,7 @@ const PAUSE_MIN = 32;
 const PAUSE_MAX = 16_384;
 /** After so many waits without a pause the next pause is short again. */
 const WAITS_TO_RECOVER = 128;
-/** After so long without a round, what comes is another load: a pause is over. */
+/** After so long without a round, what comes is another load: nothing is usual, and a pause is over. */
 const IDLE_MS = 1000;
 
 interface Round {
@@ -67,6 +67,7 @@ export class Gathering {
     this.#peak = Math.max(this.#peak, underWay);
     if (this.#usual < this.#usualMin || this.#pauseLeft > 0) return false;
     const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#last.leftMs > IDLE_MS) return false;
     if (underWay - gathered <= (1 - SHARE) * this.#last.size) this.#last.overMs ??= nowMs;
     if (gathered === 0 || gathered >= SHARE * this.#usual) return false;
     this.#wait ??= {
@@ -87,6 +88,7 @@ export class Gathering {
     this.#peak = 0;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#last.leftMs > IDLE_MS) {
+      this.#usual = 0;
       this.#pauseLeft = 0;
       this.#nextPause = PAUSE_MIN;
     }

@@ -171,7 +171,7 @@ export class TransactionQueue implements TurnWork {
     const mayWait =
       grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
     if (mayWait && this.#clients.mustWait(gathered, sendersOf(this.#queued))) return true;
-    this.#clients.onLeft(gathered);
+    if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(gathered);
     for (const one of ready) one.wasReady = true;
     return false;
   }

@@ -98,3 +98,17 @@ test("a round that is never answered keeps the next up for 15 ms", () => {
   gathering.onLeft(2);
   assert.equal(clock.pendingTimers, 0);
 });
+
+test("nobody waits for those who were there a second ago", () => {
+  const clock = new HandClock();
+  const gathering = new Gathering(USUAL_MIN, clock, () => undefined);
+  for (let round = 0; round < 30; round += 1) {
+    gathering.mustWait(100, 100);
+    gathering.onLeft(100);
+  }
+  clock.advance(1001);
+  for (let round = 0; round < 2; round += 1) {
+    assert.equal(gathering.mustWait(1, 1), false);
+    gathering.onLeft(1);
+  }
+});
