@@ -171,7 +171,8 @@ test("a node counts the bytes that it keeps for commands that wait for earlier o
   for (const other of others) cluster.crash(other);
   const context = newContext();
   const value = "v".repeat(100_000);
-  let answers = 0;
+  const kept = () => context.order?.keptBytes ?? 0;
+  const keptAtAnswers: number[] = [];
   // The read over partitions waits for a majority; all writes wait for it.
   for (const words of [
     ["MGET", a, b],
@@ -179,17 +180,18 @@ test("a node counts the bytes that it keeps for commands that wait for earlier o
     ["MSET", a, value, b, value],
     ["MSET", a, "1", b, "1"],
   ]) {
-    cluster.submissions.submit(sim, words, context, () => {
-      answers += 1;
-    });
+    cluster.submissions.submit(sim, words, context, () => void keptAtAnswers.push(kept()));
   }
+  // One that starts at once is counted until it is answered.
+  const alone = newContext();
+  cluster.submissions.submit(sim, ["MSET", a, value, b, value], alone, () => undefined);
   await pass(cluster, 10);
-  const kept = () => context.order?.keptBytes ?? 0;
-  assert(kept() >= 300_000 && kept() < 301_000, `${kept()} bytes`);
-  await until(cluster, "the MSET has started", () => answers === 2);
-  assert(kept() >= 200_000 && kept() < 201_000, `${kept()} bytes`);
+  const values = (sizeBytes = 0) => (1000 * Math.floor(sizeBytes / 1000)) / value.length;
+  assert.deepEqual([values(kept()), values(alone.order?.keptBytes)], [3, 2]);
+  await until(cluster, "the SET is refused", () => keptAtAnswers.length >= 2);
+  assert.equal(values(keptAtAnswers[1]), 2);
   for (const other of others) cluster.startSoon(other);
-  await until(cluster, "all are answered", () => answers === 4);
+  await until(cluster, "all are answered", () => keptAtAnswers.length === 4 && alone.order?.keptBytes === 0);
   assert.equal(kept(), 0);
 });
 
