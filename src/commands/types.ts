@@ -127,11 +127,13 @@ export interface KeyRange {
 export class Args {
   bytes: Bytes;
   /** Start and end of argument i at `2i` and `2i + 1`. */
-  readonly offsets: number[] = [];
+  readonly offsets: number[];
   count = 0;
 
-  constructor(bytes: Bytes) {
+  /** `room`: for the offsets, whatever is in it. */
+  constructor(bytes: Bytes, room: number[] = []) {
     this.bytes = bytes;
+    this.offsets = room;
   }
 
   reset(bytes: Bytes): void {
@@ -191,7 +193,7 @@ export function copyArgs(
     start = Math.min(start, args.start(i));
     end = Math.max(end, args.end(i));
   }
-  const copy = new Args(copyOf(args.bytes, start, end));
+  const copy = new Args(copyOf(args.bytes, start, end), args.offsets.slice(0, 2 * args.count));
   for (let i = 0; i < args.count; i += 1) copy.push(args.start(i) - start, args.end(i) - start);
   return copy;
 }

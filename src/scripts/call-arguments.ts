@@ -1,5 +1,4 @@
 /** The arguments of `redis.call`, taken from Lua's stack. */
-import { type Span } from "../collections/node.js";
 import { formatDouble } from "../commands/double-text.js";
 import { Args } from "../commands/types.js";
 import { allocOwnBytes, type Bytes, copyInto, EMPTY_BYTES, writeKey } from "../core/bytes.js";
@@ -8,11 +7,13 @@ import { type LuaStack, TYPES } from "./state.js";
 /** The arguments of many calls lie in one block, which is never written over: what a command writes refers to them. */
 const BLOCK_BYTES = 16 * 1024;
 
-/** A string where it lies in Lua's memory, or the digits of a number. */
-type Text = Span | string;
-
 export class CallArguments {
   readonly #stack: LuaStack;
+  /** Where the strings lie in Lua's memory. Of a number only the length says anything. */
+  readonly #found = new Args(EMPTY_BYTES);
+  /** By position, the digits of numbers; empty for a string. */
+  readonly #digits: string[] = [];
+  readonly #args = new Args(EMPTY_BYTES);
   #block: Bytes = EMPTY_BYTES;
   #used = 0;
 
@@ -20,48 +21,52 @@ export class CallArguments {
     this.#stack = stack;
   }
 
-  /** All that lies on the stack, or what is wrong with it. */
+  /** All that lies on the stack, or what is wrong with it. The bytes stay; the `Args` last until the next call. */
   take(): Args | string {
     const { top } = this.#stack;
     if (top === 0) return "Please specify at least one argument for this redis lib call";
-    const texts = this.#textsOf(top);
-    if (texts === undefined) return "Lua redis lib command arguments must be strings or integers";
-    let sizeBytes = 0;
-    for (const text of texts) sizeBytes += lengthOf(text);
+    if (!this.#find(top)) return "Lua redis lib command arguments must be strings or integers";
+    const sizeBytes = this.#found.bytesUsed;
     this.#stack.count(sizeBytes);
-    if (sizeBytes > BLOCK_BYTES / 2) return layOut(texts, allocOwnBytes(sizeBytes), 0);
+    if (sizeBytes > BLOCK_BYTES / 2) return this.#layOut(new Args(allocOwnBytes(sizeBytes)), 0);
     if (this.#used + sizeBytes > this.#block.length) {
       this.#block = allocOwnBytes(BLOCK_BYTES);
       this.#used = 0;
     }
     this.#used += sizeBytes;
-    return layOut(texts, this.#block, this.#used - sizeBytes);
+    this.#args.reset(this.#block);
+    return this.#layOut(this.#args, this.#used - sizeBytes);
   }
 
-  /** Undefined when one is neither a string nor a number. */
-  #textsOf(count: number): Text[] | undefined {
+  /** False when one is neither a string nor a number. */
+  #find(count: number): boolean {
     const stack = this.#stack;
-    const texts: Text[] = [];
-    for (let i = 1; i <= count; i += 1) {
-      const type = stack.typeAt(i);
-      if (type === TYPES.string) texts.push(stack.stringAt(i));
-      else if (type === TYPES.number) texts.push(formatDouble(stack.numberAt(i)));
-      else return undefined;
+    const found = this.#found;
+    found.reset(EMPTY_BYTES);
+    for (let i = 0; i < count; i += 1) {
+      const type = stack.typeAt(i + 1);
+      if (type !== TYPES.string && type !== TYPES.number) return false;
+      const digits = type === TYPES.number ? formatDouble(stack.numberAt(i + 1)) : "";
+      this.#digits[i] = digits;
+      if (digits === "") {
+        const { start, end } = stack.stringAt(i + 1);
+        found.push(start, end);
+      } else found.push(0, digits.length);
     }
-    return texts;
+    return true;
   }
-}
 
-const lengthOf = (text: Text): number => (typeof text === "string" ? text.length : text.end - text.start);
-
-function layOut(texts: readonly Text[], target: Bytes, from: number): Args {
-  const args = new Args(target);
-  let at = from;
-  for (const text of texts) {
-    if (typeof text === "string") writeKey(target, at, text);
-    else copyInto(target, at, text.bytes, text.start, text.end);
-    args.push(at, at + lengthOf(text));
-    at += lengthOf(text);
+  #layOut(args: Args, from: number): Args {
+    const { heap } = this.#stack;
+    const found = this.#found;
+    let at = from;
+    for (let i = 0; i < found.count; i += 1) {
+      const digits = this.#digits[i];
+      if (digits === "") copyInto(args.bytes, at, heap, found.start(i), found.end(i));
+      else writeKey(args.bytes, at, digits);
+      args.push(at, at + found.lengthBytes(i));
+      at += found.lengthBytes(i);
+    }
+    return args;
   }
-  return args;
 }

@@ -2,8 +2,8 @@
  * Runs Redis's scripts: Lua 5.1, one script at a time, from its beginning to its end within one turn of the event loop.
  * Source: Redis 7.2, `script.c`, `script_lua.c`, `eval.c`.
  *
- * What a command throws goes through the script, whatever that catches, to whoever runs it. The thread that it ran in is
- * then left as it is, and never used again. The same holds for what our own functions throw, which ends the script alone.
+ * What a command throws goes through the script, whatever that catches, to whoever runs it. The thread that scripts run in is
+ * then left as it is, and another takes its place. The same holds for what our own functions throw, which ends the script alone.
  */
 
 import { type Span, spanOf } from "../collections/node.js";
@@ -32,7 +32,7 @@ export const RUN_MS_MAX = 1_000;
 const INSTRUCTIONS_A_LOOK = 200;
 const MASK_COUNT = 8;
 /** What `lua_gc` is asked for. */
-const GC = { restart: 1, collect: 2, kilobytes: 3 } as const;
+const GC = { collect: 2, kilobytes: 3 } as const;
 /** Lua does not look for memory to free when it has none left: so it never comes near that. */
 const GARBAGE_KILOBYTES_MAX = 32 * 1024;
 /** Of the scripts that are kept: what is compiled takes about ten times as much. */
@@ -54,16 +54,22 @@ const hex = (bytes: Bytes): string =>
  */
 export type ScriptCall = (args: Args) => Reply;
 
-export interface RunOptions {
+/** Whom a script asks. */
+interface Callee {
+  readonly call: ScriptCall;
+  /** Whether the script's user may carry that command out; or why that cannot be asked. */
+  readonly mayCall: (args: Args) => boolean | string;
+}
+
+const NOBODY: Callee = { call: () => new MinikeyError("INTERNAL", "no script runs"), mayCall: () => false };
+
+export interface RunOptions extends Callee {
   /** The script's SHA-1, in hexadecimal. */
   readonly name: string;
   readonly keys: readonly Span[];
   readonly args: readonly Span[];
   /** What the script's random numbers follow from. */
   readonly seed: number;
-  readonly call: ScriptCall;
-  /** Whether the script's user may carry that command out; or why that cannot be asked. */
-  readonly mayCall: (args: Args) => boolean | string;
 }
 
 class ScriptStopped extends Error {}
@@ -90,6 +96,8 @@ class Thrown {
 export class LuaEngine {
   readonly #stack: LuaStack;
   readonly #main: number;
+  /** That scripts run in: it lies on top of the main one's stack. 0 for none. */
+  #thread = 0;
   readonly #json: JsonInstances;
   readonly #arguments: CallArguments;
   readonly #random = new Lrand48();
@@ -101,8 +109,7 @@ export class LuaEngine {
   readonly #scripts = new Map<string, Kept>();
   /** The one that was put in last. */
   #newest: Kept | undefined;
-  #call: ScriptCall = () => new MinikeyError("INTERNAL", "no script runs");
-  #mayCall: RunOptions["mayCall"] = () => false;
+  #running: Callee = NOBODY;
   #protocol: Protocol = 2;
   #untilMs = 0;
   /** When all garbage was collected last. */
@@ -200,39 +207,48 @@ export class LuaEngine {
   // --- Running ---
 
   /** Its errors are replies. Throws `MinikeyError` when it is not known, or was stopped: then it has come to nothing. */
-  run({ name, keys, args, seed, call, mayCall }: RunOptions): Reply {
+  run(options: RunOptions): Reply {
+    const { name, keys, args, seed } = options;
     const stack = this.#stack;
     const { lua } = stack;
     const script = this.#scripts.get(name);
     if (script === undefined) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
     this.#noteUse(name, script);
-    this.#call = call;
-    this.#mayCall = mayCall;
+    this.#running = options;
     this.#protocol = 2;
     this.#random.seed(seed);
     this.#untilMs = performance.now() + RUN_MS_MAX;
     stack.beginCounting();
     const before = lua.stackSave();
-    stack.state = lua.lua_newthread(this.#main);
+    this.#thread ||= lua.lua_newthread(this.#main);
+    stack.state = this.#thread;
     try {
       this.#setList("KEYS", keys);
       this.#setList("ARGV", args);
       lua.lua_rawgeti(stack.state, REGISTRY, this.#handler);
       lua.lua_rawgeti(stack.state, REGISTRY, script.place);
-      return lua.lua_pcall(stack.state, 0, 1, 1) === 0
-        ? popReply(stack, this.#protocol)
-        : this.#failure(name);
+      const isDone = lua.lua_pcall(stack.state, 0, 1, 1) === 0;
+      const reply = isDone ? popReply(stack, this.#protocol) : this.#failure(name);
+      stack.top = 0;
+      return reply;
     } catch (error) {
       lua.stackRestore(before);
+      this.#giveUpThread();
       if (error instanceof Thrown) throw error.cause;
       if (error instanceof LuaEnded) throw error;
       throw error instanceof ScriptStopped ? tooLong() : notCarriedOut(error);
     } finally {
+      this.#running = NOBODY;
       this.#json.reset();
       stack.state = this.#main;
-      stack.pop();
       this.#collect();
     }
+  }
+
+  #giveUpThread(): void {
+    this.#thread = 0;
+    this.#stack.state = this.#main;
+    this.#stack.pop();
   }
 
   /** The one that has not been used for longest is forgotten first. */
@@ -243,10 +259,9 @@ export class LuaEngine {
     this.#newest = script;
   }
 
-  /** Whatever the script has told the collector. */
+  /** Where Lua's own collector, which works step by step, has not kept up. */
   #collect(): void {
     const { lua } = this.#stack;
-    lua.lua_gc(this.#main, GC.restart, 0);
     if (lua.lua_gc(this.#main, GC.kilobytes, 0) < this.#usedKilobytes + GARBAGE_KILOBYTES_MAX) return;
     lua.lua_gc(this.#main, GC.collect, 0);
     this.#usedKilobytes = lua.lua_gc(this.#main, GC.kilobytes, 0);
@@ -357,7 +372,7 @@ export class LuaEngine {
   #checkRights(): number {
     const stack = this.#stack;
     const args = this.#arguments.take();
-    const answer = typeof args === "string" ? args : this.#mayCall(args);
+    const answer = typeof args === "string" ? args : this.#running.mayCall(args);
     if (typeof answer === "boolean") stack.pushBoolean(answer);
     else {
       pushError(stack, `ERR ${answer}`);
@@ -368,7 +383,7 @@ export class LuaEngine {
 
   #carryOut(args: Args): Reply {
     try {
-      return this.#call(args);
+      return this.#running.call(args);
     } catch (error) {
       // Too deep within the script, and no fault of the command.
       throw error instanceof RangeError ? error : new Thrown(error);

@@ -85,8 +85,10 @@ end
 math.randomseed = host.randomseed
 
 -- The collector is not the scripts' to stop.
-local raw_collectgarbage = collectgarbage
+local raw_collectgarbage, match = collectgarbage, string.match
 function collectgarbage(what, ...)
+  -- C reads no further than to a zero.
+  if type(what) == "string" then what = match(what, "^%Z*") end
   if what == "stop" or what == "setpause" or what == "setstepmul" then return 0 end
   return raw_collectgarbage(what, ...)
 end

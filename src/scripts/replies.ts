@@ -170,6 +170,7 @@ function takeText(stack: LuaStack): string {
 }
 
 function tableReply(stack: LuaStack, protocol: Protocol, depth: number): Reply {
+  if (isShortList(stack)) return takeItems(stack, protocol, depth);
   if (hasField(stack, "err", TYPES.string)) return new MinikeyError("SCRIPT_ERROR", oneLine(takeText(stack)));
   if (hasField(stack, "ok", TYPES.string)) return new Status(oneLine(takeText(stack)));
   if (hasField(stack, "double", TYPES.number)) {
@@ -183,6 +184,25 @@ function tableReply(stack: LuaStack, protocol: Protocol, depth: number): Reply {
   if (hasField(stack, "map", TYPES.table)) return new MapReply(takeEntries(stack, protocol, depth));
   if (hasField(stack, "set", TYPES.table))
     return new SetReply(takeEntries(stack, protocol, depth).map(([item]) => item));
+  return takeItems(stack, protocol, depth);
+}
+
+/** To go through so many is quicker than to look for each field that a reply may have. */
+const SHORT_LIST_ITEMS = 8;
+
+function isShortList(stack: LuaStack): boolean {
+  stack.pushNil();
+  for (let count = 0; stack.lua.lua_next(stack.state, -2) !== 0; count += 1) {
+    if (count === SHORT_LIST_ITEMS || stack.typeAt(-2) !== TYPES.number) {
+      stack.pop(2);
+      return false;
+    }
+    stack.pop();
+  }
+  return true;
+}
+
+function takeItems(stack: LuaStack, protocol: Protocol, depth: number): Reply[] {
   const items: Reply[] = [];
   for (let i = 1; ; i += 1) {
     stack.lua.lua_rawgeti(stack.state, -1, i);

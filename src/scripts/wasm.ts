@@ -108,12 +108,15 @@ const NOT_THERE = -52;
 const refuse = (): number => NOT_THERE;
 
 function importsFor(lua: () => LuaExports): WasmImports {
+  /** By their place in the table, which is slow to ask. */
+  const functions = new Map<number, Call>();
   const env: Record<string, (...args: number[]) => number | undefined> = {
     invoke_vii(index, a, b) {
       const { stackSave, stackRestore, setThrew, __indirect_function_table: table } = lua();
       const stack = stackSave();
+      if (!functions.has(index)) functions.set(index, table.get(index) as Call);
       try {
-        (table.get(index) as Call)(a, b);
+        functions.get(index)?.(a, b);
       } catch (error) {
         stackRestore(stack);
         if (error !== LONG_JUMP) throw error;

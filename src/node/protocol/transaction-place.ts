@@ -14,7 +14,7 @@ export class TransactionPlace {
   #previous: TransactionPlace | undefined;
   #company: Company | undefined;
   #isOver = false;
-  #waiting: (() => void)[] = [];
+  #waiting: (() => void)[] | undefined;
 
   /** `previous`: of the transaction that the connection has sent before this one. */
   constructor(previous: TransactionPlace | undefined, isAmongScripts = false) {
@@ -40,7 +40,7 @@ export class TransactionPlace {
   async change(): Promise<void> {
     await new Promise<void>((resolve) => {
       if (this.#previous === undefined) resolve();
-      else this.#previous.#waiting.push(resolve);
+      else (this.#previous.#waiting ??= []).push(resolve);
     });
   }
 
@@ -67,8 +67,8 @@ export class TransactionPlace {
 
   #tell(): void {
     const waiting = this.#waiting;
-    if (waiting.length === 0) return;
-    this.#waiting = [];
+    if (waiting === undefined) return;
+    this.#waiting = undefined;
     for (const run of waiting) run();
   }
 }

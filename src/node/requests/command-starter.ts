@@ -5,6 +5,7 @@
  * Every command comes through `start`. It makes no closure, for which V8 would make room at each call: what needs one has
  * a function of its own.
  */
+
 import type { Reply } from "../../commands/reply.js";
 import { copyArgs } from "../../commands/types.js";
 import { pooledCopy } from "../../core/bytes.js";
@@ -18,6 +19,7 @@ import { checkKeysInside, partitionFor } from "./admission.js";
 import type { CommandKinds } from "./command-kinds.js";
 import { slotsTakenBy } from "./command-slots.js";
 import type { Coordinator } from "./coordinator.js";
+import { OrderedTransaction } from "./ordered-transaction.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import type { Requests } from "./requests.js";
@@ -172,44 +174,19 @@ export class CommandStarter {
     const order = (context.order ??= new ContextOrder());
     const slots = slotsTakenBy(spec, args);
     order.takeSlots("slots-write", slots);
-    const transact = this.#placeTransaction(command, order, () => order.finishSlots("slots-write", slots));
+    const transaction = new OrderedTransaction(command, order, slots);
     this.#takeovers.whenOver(route, () => {
       const { keyspace, partitionOf } = this.#parts.router.current(route);
       const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
-      this.#requests.afterCommands(context, order, groups, transact);
+      this.#requests.afterCommands(context, order, groups, () => this.#coordinator.transact(transaction));
     });
   }
 
   /** All that came before it is answered, but for other scripts. */
   #startScript(command: PlacedCommand): void {
     const order = (command.context.order ??= new ContextOrder());
-    const transact = this.#placeTransaction(command, order, () => order.finish("script"));
-    this.#takeovers.whenOver(command.route, transact);
-  }
-
-  /** Gives it its place among the transactions of its context; returns what begins it. `finish`: nothing need wait any more. */
-  #placeTransaction(
-    { spec, args, route, sink }: PlacedCommand,
-    order: ContextOrder,
-    finish: () => void,
-  ): () => void {
-    const kept = copyArgs(args, pooledCopy);
-    const keptBytes = kept.bytesUsed;
-    order.keep(keptBytes);
-    const place = order.newTransactionPlace();
-    let isOver = false;
-    const goOn = () => {
-      if (isOver) return;
-      isOver = true;
-      place.end();
-      finish();
-    };
-    const onReply = (reply: Reply) => {
-      order.letGo(keptBytes);
-      sink.onReply(reply);
-      goOn();
-    };
-    return () => this.#coordinator.transact(spec, kept, route, place, onReply, goOn);
+    const transaction = new OrderedTransaction(command, order);
+    this.#takeovers.whenOver(command.route, () => this.#coordinator.transact(transaction));
   }
 }
 

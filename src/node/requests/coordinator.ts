@@ -7,10 +7,9 @@
  */
 
 import { type FanOut, type FanOutStep, fanOut } from "../../commands/fan-out.js";
-import { keyIndexes, planQuery, type Share, splitByPartition } from "../../commands/plan.js";
+import { planQuery, type Share, splitByPartition } from "../../commands/plan.js";
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
-import { runCommand } from "../../commands/run.js";
 import { ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, AskedPaths, CommandSpec, QueryPlan, Resolved } from "../../commands/types.js";
@@ -27,7 +26,12 @@ import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
 import { TransactionPlace } from "../protocol/transaction-place.js";
-import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
+import { type LogVersions } from "../replication/log-versions.js";
+import {
+  type AskedTransaction,
+  CommandTransaction,
+  type CommandTransactionHost,
+} from "./command-transaction.js";
 import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
 
 import { MOVED } from "./moved-commands.js";
@@ -45,26 +49,27 @@ export class Coordinator {
   readonly #requests: Requests;
   readonly #random: Random;
   readonly #cursors: ScanCursors;
-  readonly #notifications: EventSink;
-  readonly #versions: CoordinatorParts["versions"];
   readonly #reads: SnapshotReads;
+  readonly #transactionHost: CommandTransactionHost;
   readonly transactions: TransactionRunner;
   /** Commands between two steps of a transaction or of a read under its lock. */
   #inSteps = 0;
 
   constructor(parts: CoordinatorParts) {
-    const { requests, clock } = parts;
+    const { requests, clock, notifications, versions } = parts;
     this.#requests = requests;
     this.#random = parts.random;
     this.#cursors = new ScanCursors();
-    this.#notifications = parts.notifications;
-    this.#versions = parts.versions;
     this.transactions = new TransactionRunner(parts);
     this.#reads = new SnapshotReads({
       requests,
       clock,
       readLocked: async (keys, route) => await this.#readLocked(keys, route),
     });
+    const onOver = () => {
+      this.#inSteps -= 1;
+    };
+    this.#transactionHost = { notifications, versions, reads: this.#reads, onOver };
   }
 
   /** No command waits between two steps. */
@@ -82,7 +87,7 @@ export class Coordinator {
         this.#gather(spec, args, route, done);
         break;
       case "transaction":
-        this.transact(spec, args, route, new TransactionPlace(undefined), done, () => undefined);
+        this.#transactAlone(spec, args, route, done);
         break;
       case "all-sum":
         this.#sumOfAll(spec, args, route, done);
@@ -97,39 +102,15 @@ export class Coordinator {
     }
   }
 
-  /** `onCommitted` is called once whatever starts from then on comes after the transaction. */
-  transact(
-    spec: CommandSpec,
-    args: Args,
-    route: Route,
-    place: TransactionPlace,
-    done: Done,
-    onCommitted: () => void,
-  ): void {
-    const log = this.#notifications.isOn ? this.#notifications.newLog() : undefined;
-    let lastReply: Reply | undefined;
-    const onReply = (reply: Reply): void => {
-      // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
-      if (log !== undefined && reply === lastReply) this.#notifications.publish(route.keyspace.id, log);
-      this.#inSteps -= 1;
-      done(reply);
-    };
+  transact(asked: AskedTransaction): void {
     this.#inSteps += 1;
-    const running = this.transactions.run({
-      keys: keyIndexes(spec, args).map((i) => args.key(i)),
-      run: (view) =>
-        log === undefined
-          ? runCommand(spec, view, args)
-          : (lastReply = log.recordAttempt(view, () => runCommand(spec, view, args))),
-      route,
-      readTogether: (keys) => this.#reads.read(keys, route),
-      place,
-      onCommitted,
-      isPlain: spec.needs === undefined && spec.routing === "transaction",
-      isKnownToAll: spec.needs !== undefined || this.#versions.mayClientsUse(TRANSACTIONS),
-      findsKeys: spec.isStaged,
-    });
-    running.then(onReply, (error: unknown) => onReply(asReply(error)));
+    this.transactions.run(new CommandTransaction(this.#transactionHost, asked));
+  }
+
+  /** Nothing else of its connection is under way. */
+  #transactAlone(spec: CommandSpec, args: Args, route: Route, onReply: Done): void {
+    const place = new TransactionPlace(undefined);
+    this.transact({ spec, args, route, place, onReply, onCommitted: () => undefined });
   }
 
   #ask(

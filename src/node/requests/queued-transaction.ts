@@ -1,13 +1,21 @@
 /** A transaction from when it is asked for until it is answered: what its queue and its rounds know of it. */
+
 import type { Reply } from "../../commands/reply.js";
 import type { KeyValueView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
+import { type ReplySink } from "../protocol/database.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import type { Entries } from "./snapshot-reads.js";
 
-/** What is carried out as one by the node that was asked. */
-export interface Transaction {
+/** Who has asked for a transaction. */
+export interface TransactionSink extends ReplySink {
+  /** All partitions have voted yes: whoever acts from now on, acts after the transaction. */
+  onCommitted(): void;
+}
+
+/** What is carried out as one by the node that was asked. It is told its reply, or why there is none. */
+export interface Transaction extends TransactionSink {
   /** Those that it will be about, as far as that is known. */
   readonly keys: readonly Key[];
   /** It may want others than `keys`, as scripts do. */
@@ -16,12 +24,10 @@ export interface Transaction {
    * Carried out on a view that holds its writes back: again whenever something was not at hand, or has changed since. So it
    * must come to the same end on the same entries. The last time counts.
    */
-  readonly run: (view: KeyValueView) => Reply;
+  run(view: KeyValueView): Reply;
   readonly route: Route;
-  readonly readTogether: (keys: readonly Key[]) => Promise<Entries>;
+  readTogether(keys: readonly Key[]): Promise<Entries>;
   readonly place: TransactionPlace;
-  /** Told when all partitions have voted yes: whoever acts from now on, acts after the transaction. */
-  readonly onCommitted: () => void;
   /** `MSET`, `RENAME` and their kin: it may read nothing, and waits for others no longer than any request. */
   readonly isPlain: boolean;
   /** All nodes know version 7 of the log: its keys may be locked while it runs, and one partition commits it in one step. */

@@ -38,7 +38,6 @@ export interface QueueHost extends RoundHost {
 }
 
 interface Queued extends QueuedTransaction {
-  readonly answer: (reply: Reply) => void;
   isRunning: boolean;
   isAnswered: boolean;
   /** It has had its wait for clients, or needed none. */
@@ -97,36 +96,36 @@ export class TransactionQueue implements TurnWork {
     this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
   }
 
-  /** The transaction's reply, or why there is none. */
-  run(transaction: Transaction): Promise<Reply> {
+  run(transaction: Transaction): void {
     const { place } = transaction;
-    if (!place.mayBeTried(this)) return this.#runInTurn(transaction);
+    if (!place.mayBeTried(this)) {
+      this.#runInTurn(transaction);
+      return;
+    }
     place.keepCompany(this);
-    return new Promise((answer) => {
-      this.#queued.push({
-        transaction,
-        sender: place.sender,
-        keys: distinct(transaction.keys),
-        mode: "local",
-        reply: null,
-        answer,
-        isRunning: false,
-        isAnswered: false,
-        wasReady: false,
-        conflicts: 0,
-        membersMax: STARTED_MAX,
-        sinceMs: this.#host.clock.monotonicMs(),
-        gathering: "not begun",
-        refusal: undefined,
-      });
-      this.#wake();
+    this.#queued.push({
+      transaction,
+      sender: place.sender,
+      keys: distinct(transaction.keys),
+      mode: "local",
+      reply: null,
+      isRunning: false,
+      isAnswered: false,
+      wasReady: false,
+      conflicts: 0,
+      membersMax: STARTED_MAX,
+      sinceMs: this.#host.clock.monotonicMs(),
+      gathering: "not begun",
+      refusal: undefined,
     });
+    this.#wake();
   }
 
-  async #runInTurn(transaction: Transaction): Promise<Reply> {
-    const { place } = transaction;
-    while (!place.mayBeTried(this)) await place.change();
-    return await this.run(transaction);
+  #runInTurn(transaction: Transaction): void {
+    transaction.place.change().then(
+      () => this.run(transaction),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
   }
 
   #wake(): void {
@@ -322,7 +321,7 @@ export class TransactionQueue implements TurnWork {
   #answer(queued: Queued, reply: Reply): void {
     queued.isAnswered = true;
     queued.transaction.place.end();
-    queued.answer(reply);
+    queued.transaction.onReply(reply);
   }
 }
 

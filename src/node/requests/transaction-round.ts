@@ -8,6 +8,7 @@
 import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
+import { type KeyValueView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
@@ -156,7 +157,9 @@ export class TransactionRound<T extends QueuedTransaction> {
         await pause(clock, 0);
         turnEndMs = this.#workMs + TURN_MS;
       }
-      if (!(await this.#tryFetching(member, hold))) return undefined;
+      if (this.#isSplit) return undefined;
+      const missing = this.#try(member);
+      if (missing !== undefined && !(await this.#tryFetching(member, missing, hold))) return undefined;
       ran.push(member);
     }
     return ran;
@@ -171,39 +174,46 @@ export class TransactionRound<T extends QueuedTransaction> {
     return hold === undefined ? await this.#confirm(ran) : await this.#commit(ran, parts, hold);
   }
 
-  /** False when something has changed that was read. */
-  async #tryFetching(member: T, hold: Hold | undefined): Promise<boolean> {
-    const { requests, clock } = this.#host;
+  /** Undefined when it has run; else what it lacks. */
+  #try(member: T): NotAtHand | undefined {
+    const view = this.#stage(member);
+    if (view instanceof NotAtHand) return view;
+    this.#apply(member, view);
+    return undefined;
+  }
+
+  /** After a split the same versions lie in other pages. */
+  get #isSplit(): boolean {
     const { route } = this.#source;
+    return this.#host.requests.currentRoute(route).keyspace.id !== route.keyspace.id;
+  }
+
+  /** False when something has changed that was read. */
+  async #tryFetching(member: T, first: NotAtHand, hold: Hold | undefined): Promise<boolean> {
     let fetches = 0;
-    // After a split the same versions lie in other pages.
-    while (requests.currentRoute(route).keyspace.id === route.keyspace.id) {
-      const view = this.#stage(member);
-      if (!(view instanceof NotAtHand)) {
-        this.#apply(member, view);
-        return true;
-      }
-      const { key, page } = view;
+    for (let missing: NotAtHand | undefined = first; missing !== undefined; missing = this.#try(member)) {
+      const { key, page } = missing;
       const isFetched =
         page === undefined
           ? await this.#fetch(member, key, fetches++, hold)
           : await this.#source.fetchPage(key, page);
-      if (!isFetched || clock.monotonicMs() > this.#deadlineMs) break;
+      if (!isFetched || this.#isSplit || this.#host.clock.monotonicMs() > this.#deadlineMs) return false;
     }
-    return false;
+    return true;
   }
 
   /** `fetches`: those for the same member before this one. */
   async #fetch(member: T, key: Key, fetches: number, hold: Hold | undefined): Promise<boolean> {
-    const { findsKeys, readTogether, run } = member.transaction;
+    const { transaction } = member;
+    const run = (view: KeyValueView) => transaction.run(view);
     const lookout = { run, draft: this.#draft, terms: this.#terms, fetches };
-    if (findsKeys) member.keys = distinct([...member.keys, ...lookAhead(lookout, key)]);
+    if (transaction.findsKeys) member.keys = distinct([...member.keys, ...lookAhead(lookout, key)]);
     // The first time, those of all the others with them.
     const keys = keysOfAll(this.#hasFetched ? [member] : this.#members).filter(
       (one) => !this.#source.has(one),
     );
     this.#hasFetched = true;
-    const reading = readTogether(keys);
+    const reading = transaction.readTogether(keys);
     const entries = await (hold === undefined ? reading : within(this.#host.clock, LOCKED_READ_MS, reading));
     if (entries !== undefined) this.#source.add(keys, entries);
     return entries !== undefined;
@@ -221,7 +231,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const view = new StagedView(this.#terms, this.#draft);
     const startMs = clock.monotonicMs();
     try {
-      member.reply = view.run(member.transaction.run);
+      member.reply = view.run((own) => member.transaction.run(own));
       member.keys = view.touchedKeys;
       return view;
     } catch (error) {

@@ -14,7 +14,7 @@ import { numberOf } from "../cluster/cluster-map.js";
 import type { Route } from "../cluster/router.js";
 import type { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latches } from "../latches/latches.js";
-import { refusalError } from "../protocol/refusal.js";
+import { asReply, refusalError } from "../protocol/refusal.js";
 import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
@@ -68,13 +68,18 @@ export class TransactionRunner {
     });
   }
 
-  /** The command's reply. Rejects with `MinikeyError`, or has one for a reply. */
-  run(transaction: Transaction): Promise<Reply> {
+  run(transaction: Transaction): void {
     const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
     const writes = mayBeBlind ? this.#blindWritesOf(transaction) : undefined;
-    return writes === undefined
-      ? this.#queueOf(transaction.route).run(transaction)
-      : this.#writeInTurn(transaction, writes);
+    if (writes === undefined) this.#queueOf(transaction.route).run(transaction);
+    else this.#runBlind(transaction, writes);
+  }
+
+  #runBlind(transaction: Transaction, writes: BlindWrites): void {
+    this.#writeInTurn(transaction, writes).then(
+      (reply) => transaction.onReply(reply),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
   }
 
   async #writeInTurn(transaction: Transaction, writes: BlindWrites): Promise<Reply> {
@@ -105,12 +110,12 @@ export class TransactionRunner {
   }
 
   /** Undefined when it reads. */
-  #blindWritesOf({ run }: Transaction): BlindWrites | undefined {
+  #blindWritesOf(transaction: Transaction): BlindWrites | undefined {
     const draft = new Draft(NO_SOURCE);
     const { valueBytesMax } = this.#requests;
     const view = new StagedView({ nowMs: this.#requests.nowMs(), valueBytesMax }, draft);
     try {
-      const reply = view.run(run);
+      const reply = view.run((own) => transaction.run(own));
       view.apply();
       return { keys: view.touchedKeys.filter((key) => draft.isWritten(key)), draft, reply };
     } catch (error) {
@@ -119,12 +124,11 @@ export class TransactionRunner {
     }
   }
 
-  async #write(
-    { route, place, onCommitted }: Transaction,
-    { keys, draft, reply }: BlindWrites,
-  ): Promise<Reply> {
+  async #write(transaction: Transaction, { keys, draft, reply }: BlindWrites): Promise<Reply> {
     if (keys.length === 0) return reply;
     const { commits } = this;
+    const { route, place } = transaction;
+    const onCommitted = () => transaction.onCommitted();
     const deadlineMs = this.#clock.monotonicMs() + this.#requests.requestTimeoutMs;
     for (let failures = 0; ; ) {
       const parts = partsOf(keys, draft, this.#requests.currentRoute(route));

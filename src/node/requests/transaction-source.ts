@@ -45,6 +45,8 @@ export class TransactionSource implements DraftSource {
   readonly #host: SourceHost;
   readonly #fetched = new Map<Key, Entry | undefined>();
   readonly #collections = new Map<Key, Read>();
+  /** Found to have a leader. */
+  readonly #served = new Set<GroupId>();
 
   /** `route`: in the keyspace's present partitions. */
   constructor(host: SourceHost, route: Route, nowMs: number) {
@@ -71,12 +73,17 @@ export class TransactionSource implements DraftSource {
     const group = groupOfKey(key, this.route);
     const machine = this.#machineOf(group);
     // Without a leader a read is refused for certain, where a commit would leave the outcome unknown.
-    const isUsable = machine?.transactions.holderOf(key) === undefined && this.#host.isServed(group);
+    const isUsable = machine?.transactions.holderOf(key) === undefined && this.#isServed(group);
     if (machine === undefined || !isUsable) throw new NotAtHand(key);
     const entry = machine.viewAt(this.nowMs).get(key);
     const own = entry && ownEntry(entry);
     this.#fetched.set(key, own);
     return own;
+  }
+
+  #isServed(group: GroupId): boolean {
+    if (!this.#served.has(group) && this.#host.isServed(group)) this.#served.add(group);
+    return this.#served.has(group);
   }
 
   #machineOf(group: GroupId): PartitionMachine | undefined {

@@ -246,8 +246,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     }
     if (reply instanceof Forwarded) {
       const pending = this.#enqueue(measure, keptArgs);
-      const onReply = (answer: Reply) => pending.onReply(reply.finish(answer));
-      this.#host.database.submit(reply.args, this.session.context, { onReply });
+      pending.forwarded = reply;
+      this.#host.database.submit(reply.args, this.session.context, pending);
       return;
     }
     if (reply instanceof Promise) {

@@ -126,7 +126,7 @@ export class LocalCommands {
     const reply = this.run(client, spec, args);
     if (reply instanceof InTurn) return reply.run();
     if (!(reply instanceof Forwarded)) return reply;
-    return askThis(this.#services, client.session.context, reply.args).then(reply.finish);
+    return askThis(this.#services, client.session.context, reply.args).then((answer) => reply.finish(answer));
   }
 
   /** The reply, `MinikeyError`s included. `args` have the command's arity. */

@@ -3,6 +3,7 @@
  * whatever order they come. A reply out of turn is kept as it is, or where it holds bytes, which are valid only
  * during the call, as it will be sent.
  */
+
 import { type Reply, Status } from "../../commands/reply.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, pooledCopy } from "../../core/bytes.js";
@@ -11,6 +12,7 @@ import type { ReplySink } from "../../node/protocol/database.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
 import type { CommandMeasure } from "../metrics/request-meter.js";
 import type { InTurn } from "./in-turn.js";
+import { type Forwarded } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
@@ -34,6 +36,8 @@ export class PendingReply implements ReplySink {
   readonly #queue: ReplyQueue;
   /** What is done when all before it are answered. */
   task: InTurn | undefined = undefined;
+  /** Makes the client's reply of the data's. */
+  forwarded: Forwarded | undefined = undefined;
   #state: "waiting" | "held" | "done" = "waiting";
   #reply: Reply = null;
   #encoded: Bytes | undefined = undefined;
@@ -56,7 +60,7 @@ export class PendingReply implements ReplySink {
   onReply(reply: Reply): void {
     assert(this.#state === "waiting", "a command was answered twice");
     this.#state = "done";
-    this.#queue.onReply(this, reply);
+    this.#queue.onReply(this, this.forwarded === undefined ? reply : this.forwarded.finish(reply));
   }
 
   /** For one that is sent. Linked on, one that has become old would keep all later ones from being collected while young. */

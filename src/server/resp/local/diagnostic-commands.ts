@@ -9,6 +9,7 @@ import { latin1ToBytes } from "../../../core/bytes.js";
 import { Durations } from "../../../core/durations.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { parseInt64 } from "../../../core/int64.js";
+import { wordsOf } from "../../metrics/kept-arguments.js";
 import type { LatencyEvent } from "../../metrics/latency-events.js";
 import { latencyGraph } from "../../metrics/latency-graph.js";
 import type { LocalHandler, LocalServices } from "./services.js";
@@ -31,7 +32,7 @@ const slowCommands: LocalHandler = ({ slowLog }, _client, args) => {
       id,
       Math.floor(wallMs / 1000),
       tookUs,
-      words.map((word) => bytesReply(latin1ToBytes(word))),
+      wordsOf(words).map((word) => bytesReply(latin1ToBytes(word))),
       client,
       clientName,
     ];

@@ -64,17 +64,12 @@ export interface LocalServices {
 export type LocalReply = Reply | undefined | Promise<Reply>;
 
 /** A command of the data that is carried out in place of the local one: later commands of the connection go on. */
-export class Forwarded {
-  readonly args: Args;
+export abstract class Forwarded {
+  abstract readonly args: Args;
   /** Makes the reply of what the data has answered. */
-  readonly finish: (reply: Reply) => Reply;
+  abstract finish(reply: Reply): Reply;
   /** In the place of `finish`, when it is not carried out after all. */
-  readonly abandon: () => void;
-  constructor(args: Args, finish: (reply: Reply) => Reply, abandon: () => void) {
-    this.args = args;
-    this.finish = finish;
-    this.abandon = abandon;
-  }
+  abstract abandon(): void;
 }
 
 /** May throw `MinikeyError`, which is the reply then. Its number of arguments has been checked. */

@@ -7,6 +7,7 @@
  * asked first whether it has been absent all the time: what the client has read of it since WATCH then holds, and in the
  * transaction it must still be absent.
  */
+
 import { checkCommand } from "../../../commands/check.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
@@ -22,7 +23,8 @@ import { selectedNumber } from "../../../node/protocol/select-number.js";
 import { InTurn } from "../in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { beginEvaluation, type Evaluation, isEvaluation, scriptsOf } from "./script-commands.js";
+import { Evaluation } from "./evaluation.js";
+import { isEvaluation, scriptsOf } from "./script-commands.js";
 import { type Client, Forwarded, type LocalHandler, type LocalServices } from "./services.js";
 
 const multi: LocalHandler = (_services, client) => {
@@ -100,9 +102,7 @@ const exec =
       );
     }
     if (commands.every(({ spec }) => spec.routing !== "local" || isEvaluation(spec))) {
-      return bundle.isEmpty
-        ? finish([])
-        : new Forwarded(makeArgs(bundle.words), finish, () => abandon(answers));
+      return bundle.isEmpty ? finish([]) : new ForwardedExec(makeArgs(bundle.words), answers);
     }
     // Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it.
     let reply: Reply = null;
@@ -119,6 +119,26 @@ const exec =
       bundle.isEmpty ? undefined : () => repliesOf(telling, reply),
     );
   };
+
+/** Of commands that are all the data's. */
+class ForwardedExec extends Forwarded {
+  readonly args: Args;
+  readonly #answers: readonly Answer[];
+
+  constructor(args: Args, answers: readonly Answer[]) {
+    super();
+    this.args = args;
+    this.#answers = answers;
+  }
+
+  finish(reply: Reply): Reply {
+    return repliesOf(this.#answers, reply);
+  }
+
+  abandon(): void {
+    abandon(this.#answers);
+  }
+}
 
 /** `reply`: of the data, to the commands that are theirs. */
 function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
@@ -190,7 +210,7 @@ function prepare(
     if (denied !== undefined) return { make: () => deniedSince(denied) };
     if (isEvaluation(spec)) {
       try {
-        const evaluation = beginEvaluation(scriptsOf(services), services, client, queued);
+        const evaluation = new Evaluation(scriptsOf(services), services, client, queued);
         bundle.add(SCRIPT_RUN, evaluation.args);
         count += 1;
         return { at: count - 1, evaluation };

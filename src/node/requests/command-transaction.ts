@@ -1,0 +1,79 @@
+/** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
+import { keyIndexes } from "../../commands/plan.js";
+import type { Reply } from "../../commands/reply.js";
+import { runCommand } from "../../commands/run.js";
+import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
+import type { Route } from "../cluster/router.js";
+import type { EventSink } from "../protocol/event-sink.js";
+import type { TransactionPlace } from "../protocol/transaction-place.js";
+import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
+import type { Transaction, TransactionSink } from "./queued-transaction.js";
+import type { Entries, SnapshotReads } from "./snapshot-reads.js";
+
+export interface CommandTransactionHost {
+  readonly notifications: EventSink;
+  readonly versions: Pick<LogVersions, "mayClientsUse">;
+  readonly reads: Pick<SnapshotReads, "read">;
+  /** A transaction is about to be answered. */
+  onOver(): void;
+}
+
+/** What is asked. `args` stay as they are until it is answered. */
+export interface AskedTransaction extends TransactionSink {
+  readonly spec: CommandSpec;
+  readonly args: Args;
+  readonly route: Route;
+  readonly place: TransactionPlace;
+}
+
+export class CommandTransaction implements Transaction {
+  readonly keys: readonly Key[];
+  readonly findsKeys: boolean;
+  readonly route: Route;
+  readonly place: TransactionPlace;
+  readonly isPlain: boolean;
+  readonly isKnownToAll: boolean;
+  readonly #host: CommandTransactionHost;
+  readonly #asked: AskedTransaction;
+  readonly #log: EventRecorder | undefined;
+  /** That the events in the log come with. */
+  #lastReply: Reply | undefined = undefined;
+
+  constructor(host: CommandTransactionHost, asked: AskedTransaction) {
+    const { spec, args } = asked;
+    this.keys = keyIndexes(spec, args).map((i) => args.key(i));
+    this.findsKeys = spec.isStaged;
+    this.route = asked.route;
+    this.place = asked.place;
+    this.isPlain = spec.needs === undefined && spec.routing === "transaction";
+    this.isKnownToAll = spec.needs !== undefined || host.versions.mayClientsUse(TRANSACTIONS);
+    this.#host = host;
+    this.#asked = asked;
+    this.#log = host.notifications.isOn ? host.notifications.newLog() : undefined;
+  }
+
+  run(view: KeyValueView): Reply {
+    const { spec, args } = this.#asked;
+    if (this.#log === undefined) return runCommand(spec, view, args);
+    this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
+    return this.#lastReply;
+  }
+
+  async readTogether(keys: readonly Key[]): Promise<Entries> {
+    return await this.#host.reads.read(keys, this.route);
+  }
+
+  onCommitted(): void {
+    this.#asked.onCommitted();
+  }
+
+  onReply(reply: Reply): void {
+    // Any other reply says why it was not committed. A script's own error comes with what it wrote before.
+    if (this.#log !== undefined && reply === this.#lastReply) {
+      this.#host.notifications.publish(this.route.keyspace.id, this.#log);
+    }
+    this.#host.onOver();
+    this.#asked.onReply(reply);
+  }
+}

@@ -1,0 +1,144 @@
+/** One try of a script on a view, and the commands that it asks for. Source: Redis 7.2, `script.c`. */
+
+import { type Span, spanOf } from "../collections/node.js";
+import { type AdmissionRules, checkCommand, hasArity } from "../commands/check.js";
+import { spanArg } from "../commands/collections/open.js";
+import { PONG, type Reply, Slice } from "../commands/reply.js";
+import type { Publication, ScriptRun } from "../commands/script-runner.js";
+import { numberArg } from "../commands/spec.js";
+import { COMMANDS } from "../commands/table.js";
+import { outsideTransactions, runInTransaction } from "../commands/transact.js";
+import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
+import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
+import { MinikeyError } from "../core/errors.js";
+import { listOf } from "../core/lists.js";
+import type { RunOptions } from "./engine.js";
+
+/** A script from when it is begun until it is answered. */
+export interface Run {
+  readonly asked: ScriptRun;
+  readonly isReadOnly: boolean;
+  /** The same each time that it is carried out. */
+  readonly seed: number;
+  /** Of its last try. */
+  publications: Publication[] | undefined;
+}
+
+const FIRST_KEY = 3;
+/** The largest seed, and a prime that goes through all of them. */
+export const SEEDS = 2 ** 31 - 1;
+/** A factor that does, and not that of the scripts' seeds: a script does not draw what the next one will. */
+const NEXT_DRAW = 16_807;
+
+const PUBLISHING: ReadonlyMap<string, Publication["kind"]> = new Map([
+  ["PUBLISH", "channel"],
+  ["SPUBLISH", "shard"],
+]);
+
+export class ScriptTry implements RunOptions {
+  readonly name: string;
+  readonly keys: readonly Span[];
+  readonly args: readonly Span[];
+  readonly seed: number;
+  readonly #run: Run;
+  readonly #view: KeyValueView;
+  readonly #rules: AdmissionRules;
+
+  /** `args`: of `SCRIPT.RUN`. */
+  constructor(run: Run, view: KeyValueView, args: Args) {
+    const keyCount = numberArg(args, 2);
+    this.name = run.asked.name;
+    this.keys = withEmptyKeys(spansOf(args, FIRST_KEY, FIRST_KEY + keyCount), run.asked.emptyKeys);
+    this.args = spansOf(args, FIRST_KEY + keyCount, args.count);
+    this.seed = run.seed;
+    this.#run = run;
+    this.#view = view;
+    this.#rules = rulesOf(view, run.seed);
+  }
+
+  /** Errors are replies. */
+  call(args: Args): Reply {
+    try {
+      return this.#carryOut(args);
+    } catch (error) {
+      if (!(error instanceof MinikeyError)) throw error;
+      return error.code === "WRONG_ARITY" ? wrongArity() : error;
+    }
+  }
+
+  mayCall(args: Args): boolean | string {
+    const spec = specOf(args);
+    if (spec === undefined || spec.internal) return "Invalid command passed to redis.acl_check_cmd()";
+    if (!hasArity(spec, args.count)) return "Wrong number of args for redis.acl_check_cmd()";
+    return this.#run.asked.refusal(spec, args) === undefined;
+  }
+
+  #carryOut(args: Args): Reply {
+    const spec = specOf(args);
+    if (spec === undefined || spec.internal) {
+      return new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
+    }
+    if (!hasArity(spec, args.count)) return wrongArity();
+    const denied = this.#run.asked.refusal(spec, args);
+    if (denied !== undefined) return denied;
+    if (spec.routing === "local") return this.#answerLocally(spec, args);
+    if (!FOR_SCRIPTS.has(spec)) return notAllowed();
+    if (this.#run.isReadOnly && spec.access === "write") {
+      return new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
+    }
+    const admitted = checkCommand(spec, args, this.#rules);
+    return runInTransaction(admitted === args ? spec : (specOf(admitted) ?? spec), this.#view, admitted);
+  }
+
+  #answerLocally({ name, check }: CommandSpec, args: Args): Reply {
+    const kind = PUBLISHING.get(name);
+    if (kind !== undefined) {
+      check?.(args);
+      (this.#run.publications ??= []).push({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
+      // Who will get it is known when it is sent.
+      return 0;
+    }
+    const { nowMs } = this.#view;
+    if (name === "TIME") return [String(Math.floor(nowMs / 1000)), String(Math.floor(nowMs % 1000) * 1000)];
+    if (name === "PING") return args.count === 1 ? PONG : sliceOf(args, 1);
+    if (name === "ECHO") return sliceOf(args, 1);
+    return notAllowed();
+  }
+}
+
+/** The same time and the same seeds in each try. */
+function rulesOf({ valueBytesMax, nowMs }: KeyValueView, seed: number): AdmissionRules {
+  let drawn = seed;
+  return { valueBytesMax, nowMs: () => nowMs, seed: () => (drawn = (drawn * NEXT_DRAW) % SEEDS) };
+}
+
+const FOR_SCRIPTS: ReadonlySet<CommandSpec> = new Set(
+  COMMANDS.specs.filter(
+    (spec) => !spec.flags.includes("noscript") && outsideTransactions(spec) === undefined,
+  ),
+);
+
+const specOf = (args: Args): CommandSpec | undefined =>
+  COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+
+const spansOf = (args: Args, from: number, to: number): Span[] =>
+  listOf(to - from, (i) => spanArg(args, from + i));
+
+function withEmptyKeys(keys: readonly Span[], places: readonly number[]): readonly Span[] {
+  if (places.length === 0) return keys;
+  let [taken, empty] = [0, 0];
+  return Array.from({ length: keys.length + places.length }, (_, place) => {
+    if (places[empty] !== place) return keys[taken++];
+    empty += 1;
+    return spanOf(EMPTY_BYTES);
+  });
+}
+
+const wrongArity = (): MinikeyError =>
+  new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");
+
+const notAllowed = (): MinikeyError =>
+  new MinikeyError("BAD_REQUEST", "This Redis command is not allowed from script");
+
+const copyOf = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
+const sliceOf = (args: Args, i: number): Slice => new Slice(args.bytes, args.start(i), args.end(i));

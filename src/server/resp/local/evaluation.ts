@@ -1,0 +1,106 @@
+/** One `EVAL`, or one of its kin, from when it is read until it is answered. Source: Redis 7.2, `eval.c`. */
+import type { Reply } from "../../../commands/reply.js";
+import type { ScriptRun, Scripts } from "../../../commands/script-runner.js";
+import { SCRIPT_RUN } from "../../../commands/scripting.js";
+import { numberArg } from "../../../commands/spec.js";
+import { Args, type CommandSpec } from "../../../commands/types.js";
+import { allocUnsafeBytes, copyBytes, copyInto, writeKey } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
+import { type Client, Forwarded, type LocalServices } from "./services.js";
+
+const FIRST_KEY = 3;
+const NO_PLACES: readonly number[] = [];
+
+type Refusal = Parameters<LocalServices["access"]["refusal"]>;
+
+/** The data carries `args` out, and `finish` makes the client's reply of what that answers. */
+export class Evaluation extends Forwarded implements ScriptRun {
+  readonly name: string;
+  readonly isReadOnly: boolean;
+  readonly emptyKeys: readonly number[];
+  readonly args: Args;
+  readonly #scripts: Scripts;
+  readonly #services: LocalServices;
+  readonly #principal: Refusal[0];
+  /** A copy: the commands behind the script may select another keyspace before it runs. */
+  readonly #selected: Refusal[3];
+  readonly #run: number;
+
+  /** `scripts` are ready. Throws `MinikeyError` for what is no script, or none that is known. */
+  constructor(
+    scripts: Scripts,
+    services: LocalServices,
+    { session: { principal, context } }: Client,
+    { spec, args }: { readonly spec: CommandSpec; readonly args: Args },
+  ) {
+    super();
+    const keyCount = keyCountOf(args);
+    this.name = spec.name.startsWith("EVALSHA")
+      ? args.key(1).toLowerCase()
+      : scripts.load(copyBytes(args.bytes, args.start(1), args.end(1)));
+    this.isReadOnly = spec.name.endsWith("_RO");
+    this.emptyKeys = emptyKeysOf(args, keyCount);
+    this.#scripts = scripts;
+    this.#services = services;
+    this.#principal = principal;
+    this.#selected = { keyspace: context.keyspace, number: context.number };
+    this.#run = scripts.begin(this);
+    this.args = runArgs(this.#run, args, keyCount, this.emptyKeys.length);
+  }
+
+  refusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
+    return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
+  }
+
+  finish(reply: Reply): Reply {
+    const publications = this.#scripts.end(this.#run);
+    // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
+    if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR") return reply;
+    for (const { kind, channel, message } of publications) {
+      const published = { bytes: message, start: 0, end: message.length };
+      this.#services.database.pubsub.publish({ kind, channel: channel.latin1Slice(), ...published });
+    }
+    return reply;
+  }
+
+  abandon(): void {
+    this.#scripts.end(this.#run);
+  }
+}
+
+function keyCountOf(args: Args): number {
+  const count = numberArg(args, 2);
+  if (count > args.count - FIRST_KEY) {
+    throw new MinikeyError("BAD_REQUEST", "Number of keys can't be greater than number of args");
+  }
+  if (count < 0) throw new MinikeyError("BAD_REQUEST", "Number of keys can't be negative");
+  return count;
+}
+
+/** Which of the keys have no bytes: the data knows no such keys. */
+function emptyKeysOf(args: Args, keyCount: number): readonly number[] {
+  const places: number[] = [];
+  for (let i = 0; i < keyCount; i += 1) if (args.lengthBytes(FIRST_KEY + i) === 0) places.push(i);
+  return places.length === 0 ? NO_PLACES : places;
+}
+
+/** `SCRIPT.RUN` with the client's arguments, without the empty keys. They are copied in one piece, with what lies between. */
+function runArgs(run: number, given: Args, keyCount: number, emptyKeys: number): Args {
+  const words = [SCRIPT_RUN.name, String(run), String(keyCount - emptyKeys)];
+  const from = given.count > FIRST_KEY ? given.start(FIRST_KEY) : 0;
+  const to = given.count > FIRST_KEY ? given.end(given.count - 1) : 0;
+  const sizeBytes = words[0].length + words[1].length + words[2].length + to - from;
+  const args = new Args(allocUnsafeBytes(sizeBytes), given.offsets.slice(0, 2 * given.count));
+  let at = 0;
+  for (const word of words) {
+    writeKey(args.bytes, at, word);
+    args.push(at, at + word.length);
+    at += word.length;
+  }
+  copyInto(args.bytes, at, given.bytes, from, to);
+  for (let i = FIRST_KEY; i < given.count; i += 1) {
+    const isEmptyKey = i < FIRST_KEY + keyCount && given.lengthBytes(i) === 0;
+    if (!isEmptyKey) args.push(at + given.start(i) - from, at + given.end(i) - from);
+  }
+  return args;
+}
