@@ -13,7 +13,6 @@ export class CallArguments {
   readonly #found = new Args(EMPTY_BYTES);
   /** By position, the digits of numbers; empty for a string. */
   readonly #digits: string[] = [];
-  readonly #args = new Args(EMPTY_BYTES);
   #block: Bytes = EMPTY_BYTES;
   #used = 0;
 
@@ -21,21 +20,20 @@ export class CallArguments {
     this.#stack = stack;
   }
 
-  /** All that lies on the stack, or what is wrong with it. The bytes stay; the `Args` last until the next call. */
+  /** All that lies on the stack, or what is wrong with it. */
   take(): Args | string {
     const { top } = this.#stack;
     if (top === 0) return "Please specify at least one argument for this redis lib call";
     if (!this.#find(top)) return "Lua redis lib command arguments must be strings or integers";
     const sizeBytes = this.#found.bytesUsed;
     this.#stack.count(sizeBytes);
-    if (sizeBytes > BLOCK_BYTES / 2) return this.#layOut(new Args(allocOwnBytes(sizeBytes)), 0);
+    if (sizeBytes > BLOCK_BYTES / 2) return this.#layOut(allocOwnBytes(sizeBytes), 0);
     if (this.#used + sizeBytes > this.#block.length) {
       this.#block = allocOwnBytes(BLOCK_BYTES);
       this.#used = 0;
     }
     this.#used += sizeBytes;
-    this.#args.reset(this.#block);
-    return this.#layOut(this.#args, this.#used - sizeBytes);
+    return this.#layOut(this.#block, this.#used - sizeBytes);
   }
 
   /** False when one is neither a string nor a number. */
@@ -56,14 +54,15 @@ export class CallArguments {
     return true;
   }
 
-  #layOut(args: Args, from: number): Args {
+  #layOut(target: Bytes, from: number): Args {
     const { heap } = this.#stack;
     const found = this.#found;
+    const args = new Args(target, found.offsets.slice(0, 2 * found.count));
     let at = from;
     for (let i = 0; i < found.count; i += 1) {
       const digits = this.#digits[i];
-      if (digits === "") copyInto(args.bytes, at, heap, found.start(i), found.end(i));
-      else writeKey(args.bytes, at, digits);
+      if (digits === "") copyInto(target, at, heap, found.start(i), found.end(i));
+      else writeKey(target, at, digits);
       args.push(at, at + found.lengthBytes(i));
       at += found.lengthBytes(i);
     }
