@@ -156,6 +156,13 @@ test("a bundle that holds the whole package, against its advice, fails when the 
   );
 });
 
+test("the scripts for CommonJS are strict, as the modules are that they are made of", () => {
+  for (const name of ["index.cjs", "program.cjs"]) {
+    const text = readFileSync(join(packageRoot, "dist/bundle", name), "utf8");
+    assert.throws(() => vm.compileFunction(`${text}\nwith ({});`), /Strict mode/, name);
+  }
+});
+
 test("modules that are loaded again share a database as docs/library.md says", (t) => {
   const directory = makeProject(t);
   const docs = readFileSync(join(packageRoot, "docs/library.md"), "utf8");

@@ -47,7 +47,8 @@ const SCRIPT = {
   outExtension: { ".js": ".cjs" },
   format: "cjs",
   define: { "import.meta.url": "importMetaUrl" },
-  banner: { js: 'const importMetaUrl = require("node:url").pathToFileURL(__filename).href;' },
+  // The directive counts only before all else.
+  banner: { js: '"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href;' },
 };
 const SINGLE_FILES = [
   {

@@ -157,6 +157,14 @@ describe("Lua", () => {
     );
   });
 
+  it("goes on collecting garbage, however a script spells its wish to stop that", (t) => {
+    stopClock(t);
+    const littering = "for i = 1, 2000 do local t = string.rep(i .. 'x', 50000) end return 'well'";
+    for (const wish of ["'stop'", "'stop\\0'", "'setpause\\0more', 1e6"]) {
+      assert.equal(run(`collectgarbage(${wish}) ${littering}`), "well", wish);
+    }
+  });
+
   it("ends a script, and nothing else, by what Lua's functions cannot do", () => {
     assert.throws(() => run("return string.find(('a'):rep(200000), ('a?'):rep(20000))"), {
       code: "SCRIPT_ERROR",
