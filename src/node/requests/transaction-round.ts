@@ -155,6 +155,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       if (this.#isFull || clock.monotonicMs() > endMs) break;
       if (this.#workMs >= turnEndMs) {
         await pause(clock, 0);
+        this.#source.noteWait();
         turnEndMs = this.#workMs + TURN_MS;
       }
       if (this.#isSplit) return undefined;
@@ -197,6 +198,7 @@ export class TransactionRound<T extends QueuedTransaction> {
         page === undefined
           ? await this.#fetch(member, key, fetches++, hold)
           : await this.#source.fetchPage(key, page);
+      this.#source.noteWait();
       if (!isFetched || this.#isSplit || this.#host.clock.monotonicMs() > this.#deadlineMs) return false;
     }
     return true;

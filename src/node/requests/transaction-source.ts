@@ -45,7 +45,7 @@ export class TransactionSource implements DraftSource {
   readonly #host: SourceHost;
   readonly #fetched = new Map<Key, Entry | undefined>();
   readonly #collections = new Map<Key, Read>();
-  /** Found to have a leader. */
+  /** Found to have a leader since anything was last waited for. */
   readonly #served = new Set<GroupId>();
 
   /** `route`: in the keyspace's present partitions. */
@@ -58,6 +58,11 @@ export class TransactionSource implements DraftSource {
   /** What was fetched for these keys. */
   add(keys: Iterable<Key>, entries: Entries): void {
     for (const key of keys) this.#fetched.set(key, entries.get(key));
+  }
+
+  /** Something was waited for: a partition may have lost its leader meanwhile. */
+  noteWait(): void {
+    this.#served.clear();
   }
 
   /** Whether the key was read already: it stays as it was then. */

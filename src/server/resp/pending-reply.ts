@@ -59,8 +59,11 @@ export class PendingReply implements ReplySink {
 
   onReply(reply: Reply): void {
     assert(this.#state === "waiting", "a command was answered twice");
+    // While it still waits: what stands behind a script must not overtake what that publishes.
+    const finished = this.forwarded === undefined ? reply : this.forwarded.finish(reply);
+    this.forwarded = undefined;
     this.#state = "done";
-    this.#queue.onReply(this, this.forwarded === undefined ? reply : this.forwarded.finish(reply));
+    this.#queue.onReply(this, finished);
   }
 
   /** For one that is sent. Linked on, one that has become old would keep all later ones from being collected while young. */
