@@ -48,6 +48,17 @@ describe("Lua", () => {
     );
   });
 
+  it("takes a table for what its fields say, however many items it has beside them", () => {
+    for (const count of [0, 1, 8, 9, 100]) {
+      const list = `local t = {} for i = 1, ${count} do t[i] = i end`;
+      assert.deepEqual(
+        run(`${list} return t`),
+        Array.from({ length: count }, (_, i) => i + 1),
+      );
+      assert.equal(errorOf(`${list} t.err = 'ERR no list' return t`), "ERR no list");
+    }
+  });
+
   it("lets through what a command throws, whatever the script would catch, and goes on afterwards", () => {
     const missing = new Error("not at hand");
     const call = () => {

@@ -10,7 +10,9 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { Bundle } from "../../../../src/commands/transact.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { Requests } from "../../../../src/node/requests/requests.js";
 import { TransactionRound } from "../../../../src/node/requests/transaction-round.js";
+import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 3;
@@ -131,6 +133,22 @@ test("nor when more are ready than one round takes", async (t) => {
   assert.deepEqual((await askAll(cluster, cluster.nodes[0], many)).at(-1), [1_101, 1_100]);
 });
 
+test("clients that ask again upon their answers share a round, though one is quicker than the others", async (t) => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, distanceMs: 2 });
+  const rounds = t.mock.method(TransactionRound.prototype, "runAtOnce").mock;
+  const [CLIENTS, TIMES, SLOWER_MS] = [8, 100, 12];
+  const contexts = Array.from({ length: CLIENTS }, newContext);
+  let answered = 0;
+  const next = (i: number, left: number): void =>
+    cluster.submissions.submit(cluster.nodes[0], multi(["INCR", A], ["INCR", B]), contexts[i], () => {
+      answered += 1;
+      if (left > 1) cluster.world.schedule(i === 0 ? 0 : SLOWER_MS, () => next(i, left - 1));
+    });
+  for (let i = 0; i < CLIENTS; i += 1) next(i, TIMES);
+  await until(cluster, "all are answered", () => answered === CLIENTS * TIMES);
+  assert.ok(rounds.callCount() >= TIMES && rounds.callCount() < 1.3 * TIMES, `${rounds.callCount()} rounds`);
+});
+
 test("a node without a replica changes a large collection by a few pages, and reads all of it in a few steps", async () => {
   const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS, distanceMs: 10 });
   const sim = cluster.nodes.find((node) => replicaOf(node, A) === undefined)!;
@@ -184,6 +202,26 @@ test("a long pipeline of scripts on a node without a replica fetches its keys to
     await outcomeOf(cluster, "all are answered", Promise.all(replies)),
     replies.map(() => 1),
   );
+});
+
+test("a script that has waited for a key reads no further in a replica that has lost its leader meanwhile", async (t) => {
+  await loadLua();
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS });
+  const sim = cluster.nodes.find((node) => replicaOf(node, A) !== undefined)!;
+  // Each names the next, so that none is known beforehand: far, near, far, near.
+  const keys = [C, A, `{${C}}later`, `{${A}}later`];
+  for (const [i, key] of keys.entries()) await ask(cluster, sim, ["SET", key, keys[i + 1] ?? "end"]);
+  const fetches = t.mock.method(TransactionSource.prototype, "add").mock;
+  const fetched = () => fetches.calls.flatMap(({ arguments: [some] }) => Array.from(some));
+  t.mock.method(Requests.prototype, "isServed", () => !fetched().includes(keys[2]));
+  const script = `local key = '${C}' for i = 1, 4 do key = redis.call('GET', key or 'none') end return key`;
+  const reply = await outcomeOf(
+    cluster,
+    "it is answered",
+    connectTo(cluster, sim).send(["EVAL", script, "0"], 60_000),
+  );
+  assert.equal(String(reply), "end");
+  assert.ok(fetched().includes(keys[3]));
 });
 
 test("a script that is not committed publishes nothing", async (t) => {

@@ -49,6 +49,14 @@ describe("the log of slow commands", () => {
     assert.equal(await call("SLOWLOG LEN"), ":0\r\n");
   });
 
+  it("cuts a command with many long arguments as Redis does", async (t) => {
+    const { call, take } = await start(t);
+    await take(10, `DEL ${`${"k".repeat(1000)} `.repeat(39)}last`);
+    const words = (await call("SLOWLOG GET")).split("\r\n").filter((line) => !/^[*$:]/.test(line));
+    const cut = Array.from({ length: 30 }, () => `${"k".repeat(128)}... (872 more bytes)`);
+    assert.deepEqual(words.slice(0, 32), ["DEL", ...cut, "... (10 more arguments)"]);
+  });
+
   it("times an answer that others waited for by itself", async (t) => {
     const { call, clock, waiting } = await start(t);
     const replies = [call("GET first"), call("GET second")];
