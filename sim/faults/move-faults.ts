@@ -79,16 +79,23 @@ export const MOVE_FAULTS: readonly Fault[] = [DRAIN, DRAIN_BY_TURNS, LEAVE];
 
 /** Has some node write it into the map; asks again and again, until the opposite is asked for. */
 export function setDraining(cluster: SimCluster, id: NodeId, isDraining: boolean): void {
-  const { draining } = cluster.departures;
+  const { departures } = cluster;
+  const { draining } = departures;
   const others = [...draining].filter(([other, isOther]) => isOther && other !== id);
   // Those that are left have room for all replicas.
   if (isDraining && others.length >= cluster.spares) return;
   draining.set(id, isDraining);
+  const change = (map: ClusterMap): ClusterMap => {
+    const changed = withDraining(map, id, isDraining);
+    const staying = changed.members.filter((member) => member.isDraining !== true).length;
+    if (isDraining) departures.stayingMin = Math.min(departures.stayingMin, staying);
+    return changed;
+  };
   const ask = () => {
     if (draining.get(id) !== isDraining) return;
     const [asked] = cluster.world.random.shuffled(cluster.nodes.filter(({ node }) => node !== undefined));
     asked?.process?.deliver(() => {
-      asked.node?.changeMap((map) => withDraining(map, id, isDraining)).catch(() => undefined);
+      asked.node?.changeMap(change).catch(() => undefined);
     });
     // Also once the map says so: what was asked for before may be carried out late.
     cluster.world.schedule(ASK_AGAIN_MS, ask);

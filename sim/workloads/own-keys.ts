@@ -88,13 +88,17 @@ export class OwnKeys {
   #possibleAt(key: string, at: number): ReadonlySet<Value> {
     const values = new Set<Value>();
     let isCertain = false;
+    let isBehindWrite = false;
     for (let i = at - 1; i >= 0; i -= 1) {
       const { words, writes, answer, isRefused: isLeftOut } = this.#sent[i];
       const value = writes.get(key);
       if (value === undefined || isLeftOut) continue;
-      // A transaction that nobody knows the end of may still come to one.
-      if (!isCertain || (answer === undefined && words[0] === "MSET")) values.add(value);
-      if (answer !== undefined) isCertain = true;
+      // What nobody knows the end of may still come to one: a transaction at any time, another write until one that is no
+      // transaction has followed it (docs/consistency.md, "The order of a connection").
+      const isTransaction = words[0] === "MSET";
+      if (!isCertain || (answer === undefined && (isTransaction || !isBehindWrite))) values.add(value);
+      isCertain ||= answer !== undefined;
+      isBehindWrite ||= answer !== undefined && !isTransaction;
     }
     if (!isCertain) values.add(null);
     return values;
