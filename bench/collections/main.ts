@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- collections`: hashes, lists, sets, sorted sets, streams and a script beside redis-server, one system
- * running at a time. Prints a table in Markdown for each part. The parts `sizes` and `memory` need Linux.
+ * under load at a time. Prints a table in Markdown for each part. The parts `sizes` and `memory` need Linux.
  */
 import { parseArgs } from "node:util";
 import { versionOf } from "../compare/command.js";

@@ -1,6 +1,7 @@
 /**
- * Requests a second by redis-benchmark, with 50 connections to one node. A short run warms each command up and tells
- * how many requests take a second, so the whole takes the same time however fast a system is.
+ * Requests a second by redis-benchmark, with 50 connections to one node. Each command is run on the three systems in turns,
+ * as a machine's speed drifts: first to warm them up, then for a median. Each run tells how many requests the next needs to
+ * take a second, so the whole takes the same time however fast a system is.
  *
  * A write is judged by its share of redis-server with `appendfsync always`, and a read by its share of redis-server's
  * defaults. The target is the share that SET or GET reaches in the same run.
@@ -16,7 +17,10 @@ const PIPELINES = [16, 1];
 /** Each `__rand_int__` is a number below this: so many collections, with up to so many elements each. */
 const RANGE = 1000;
 const RANDOM = "__rand_int__";
-const WARM_UP_ROUNDS = 10;
+/** Of each connection, in the first run. */
+const FIRST_PIPELINES = 10;
+const WARM_UP_RUNS = 3;
+const MEASURED_RUNS = 3;
 const FILL_PIPELINE = 20;
 const RUN_SECONDS = 1;
 const SCRIPT_TIMES_REDIS = 0.3;
@@ -74,55 +78,83 @@ function fillForReads(client: RespClient): Promise<void> {
   );
 }
 
-async function measureServer(name: string, port: number, scale: number): Promise<Rates> {
-  console.error(`rates: ${name}`);
-  const client = await connectTo(port);
-  const rates: Rates = new Map();
-  try {
-    await fillForReads(client);
-    const sha = (await client.call("SCRIPT", "LOAD", RATE_LIMITER)) as string;
-    // SET and GET set the targets, so they must not be measured on cold nodes: their second figures count.
-    for (const load of [...LOADS.slice(0, 2), ...LOADS]) {
-      const words = load.line.split(" ").map((word) => (word === SHA ? sha : word));
-      for (const pipeline of PIPELINES) {
-        const round = CONNECTIONS * pipeline;
-        const run = async (rounds: number): Promise<number> => {
-          const requests = round * Math.ceil(rounds);
-          await load.prepare?.(client, requests);
-          const flags = ["-c", CONNECTIONS, "-P", pipeline, "-n", requests, "-r", RANGE].map(String);
-          const { rps } = await runBenchmark(port, [...flags, ...words]);
-          // It counts whole milliseconds, and a tiny run may take none.
-          return Number.isFinite(rps) ? rps : 1000 * requests;
-        };
-        const rate = await run(((await run(WARM_UP_ROUNDS * scale)) * RUN_SECONDS * scale) / round);
-        rates.set(`${nameOf(load)} ${pipeline}`, rate);
-        console.error(`  ${nameOf(load)}, pipeline ${pipeline}: ${whole.format(rate)}/s`);
-      }
-    }
-  } finally {
-    client.close();
-  }
-  return rates;
+interface Server {
+  readonly port: number;
+  readonly client: RespClient;
+  readonly sha: string;
+  readonly rates: Rates;
 }
 
-async function measureRedis(flags: readonly string[], scale: number): Promise<Rates> {
-  const redis = await RedisServer.start(flags);
-  const name = ["redis-server", ...flags].join(" ");
-  try {
-    return await measureServer(name, redis.port, scale);
-  } finally {
-    await redis.stop("SIGKILL");
+async function prepareServer(port: number): Promise<Server> {
+  const client = await connectTo(port);
+  await fillForReads(client);
+  const sha = (await client.call("SCRIPT", "LOAD", RATE_LIMITER)) as string;
+  return { port, client, sha, rates: new Map() };
+}
+
+/** The rate of about so many requests. */
+async function measureOnce(
+  { port, client, sha }: Server,
+  load: Load,
+  pipeline: number,
+  about: number,
+): Promise<number> {
+  const round = CONNECTIONS * pipeline;
+  const requests = round * Math.ceil(about / round);
+  await load.prepare?.(client, requests);
+  const flags = ["-c", CONNECTIONS, "-P", pipeline, "-n", requests, "-r", RANGE].map(String);
+  const words = load.line.split(" ").map((word) => (word === SHA ? sha : word));
+  const { rps } = await runBenchmark(port, [...flags, ...words]);
+  // It counts whole milliseconds, and a tiny run may take none.
+  return Number.isFinite(rps) ? rps : 1000 * requests;
+}
+
+async function measureInTurns(
+  servers: readonly Server[],
+  load: Load,
+  pipeline: number,
+  scale: number,
+): Promise<void> {
+  const runs = servers.map((): number[] => []);
+  for (let run = 0; run < WARM_UP_RUNS + MEASURED_RUNS; run += 1) {
+    for (const [i, server] of servers.entries()) {
+      const last = runs[i].at(-1);
+      const requests = last === undefined ? FIRST_PIPELINES * CONNECTIONS * pipeline : last * RUN_SECONDS;
+      runs[i].push(await measureOnce(server, load, pipeline, requests * scale));
+    }
   }
+  const medians = runs.map((rates) => rates.slice(WARM_UP_RUNS).sort((a, b) => a - b)[MEASURED_RUNS >> 1]);
+  for (const [i, { rates }] of servers.entries()) rates.set(`${nameOf(load)} ${pipeline}`, medians[i]);
+  const figures = medians.map((rate) => whole.format(rate));
+  console.error(`rates: ${nameOf(load)}, pipeline ${pipeline}: ${figures.join(" | ")}`);
+}
+
+/** Of redis-server with its defaults, of a durable one, and ours. */
+async function measureAll(scale: number): Promise<Rates[]> {
+  const redises: RedisServer[] = [];
+  const servers: Server[] = [];
+  try {
+    for (const flags of [[], DURABLE]) redises.push(await RedisServer.start(flags));
+    await withCluster({}, async (cluster) => {
+      const ports = [...redises.map(({ port }) => port), cluster.node("n1").respPort];
+      for (const port of ports) servers.push(await prepareServer(port));
+      // SET and GET set the targets, so they must not be measured on cold nodes: their second figures count.
+      for (const load of [...LOADS.slice(0, 2), ...LOADS]) {
+        for (const pipeline of PIPELINES) await measureInTurns(servers, load, pipeline, scale);
+        // A system that still saves what one command has written would take the processors from the others.
+        for (const { client } of servers) await client.call("FLUSHALL");
+        for (const { client } of servers) await fillForReads(client);
+      }
+    });
+  } finally {
+    for (const { client } of servers) client.close();
+    for (const redis of redises) await redis.stop("SIGKILL");
+  }
+  return servers.map(({ rates }) => rates);
 }
 
 export async function compareRates(scale: number): Promise<{ table: string; isKept: boolean }> {
-  const defaults = await measureRedis([], scale);
-  const durable = await measureRedis(DURABLE, scale);
-  let ours: Rates = new Map();
-  await withCluster({}, async (cluster) => {
-    ours = await measureServer("MinikeyDB", cluster.node("n1").respPort, scale);
-  });
-
+  const [defaults, durable, ours] = await measureAll(scale);
   let isKept = true;
   const lineOf = (load: Load, pipeline: number): string[] => {
     const { target } = load;
