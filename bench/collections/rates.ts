@@ -87,9 +87,14 @@ interface Server {
 
 async function prepareServer(port: number): Promise<Server> {
   const client = await connectTo(port);
-  await fillForReads(client);
-  const sha = (await client.call("SCRIPT", "LOAD", RATE_LIMITER)) as string;
-  return { port, client, sha, rates: new Map() };
+  try {
+    await fillForReads(client);
+    const sha = (await client.call("SCRIPT", "LOAD", RATE_LIMITER)) as string;
+    return { port, client, sha, rates: new Map() };
+  } catch (error) {
+    client.close();
+    throw error;
+  }
 }
 
 /** The rate of about so many requests. */

@@ -11,11 +11,6 @@ interface Removal {
 export class Departures {
   /** Who is to be emptied, and who was. */
   readonly draining = new Map<NodeId, boolean>();
-  /**
-   * The fewest members that a drain may have left. Wishes are carried out in any order, so that for a moment these may be
-   * fewer than the replicas: partitions then do with as many.
-   */
-  stayingMin = Number.POSITIVE_INFINITY;
   /** Whose removal was asked for, and may be carried out late. */
   readonly #leaving = new Set<NodeId>();
   readonly #unanswered = new Set<Removal>();

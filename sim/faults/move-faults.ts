@@ -79,17 +79,16 @@ export const MOVE_FAULTS: readonly Fault[] = [DRAIN, DRAIN_BY_TURNS, LEAVE];
 
 /** Has some node write it into the map; asks again and again, until the opposite is asked for. */
 export function setDraining(cluster: SimCluster, id: NodeId, isDraining: boolean): void {
-  const { departures } = cluster;
-  const { draining } = departures;
+  const { draining } = cluster.departures;
   const others = [...draining].filter(([other, isOther]) => isOther && other !== id);
   // Those that are left have room for all replicas.
   if (isDraining && others.length >= cluster.spares) return;
   draining.set(id, isDraining);
+  // Wishes are carried out in any order, so the map itself must have that room, too.
   const change = (map: ClusterMap): ClusterMap => {
-    const changed = withDraining(map, id, isDraining);
-    const staying = changed.members.filter((member) => member.isDraining !== true).length;
-    if (isDraining) departures.stayingMin = Math.min(departures.stayingMin, staying);
-    return changed;
+    const staying = map.members.filter((member) => member.id !== id && member.isDraining !== true);
+    const hasRoom = staying.length >= cluster.nodes.length - cluster.spares;
+    return isDraining && !hasRoom ? map : withDraining(map, id, isDraining);
   };
   const ask = () => {
     if (draining.get(id) !== isDraining) return;

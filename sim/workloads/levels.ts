@@ -34,11 +34,11 @@ export class Levels implements SimWorkload {
   }
 
   start(load: SimLoad): void {
-    this.#run(load, "all", (replicas) => replicas);
-    this.#run(load, "quorum", (replicas) => Math.floor(replicas / 2) + 1);
+    this.#run(load, "all", this.#replicas);
+    this.#run(load, "quorum", Math.floor(this.#replicas / 2) + 1);
   }
 
-  #run(load: SimLoad, level: WriteLevel, disksOf: (replicas: number) => number): void {
+  #run(load: SimLoad, level: WriteLevel, disks: number): void {
     const client = new SimClient(load.cluster, { writeLevel: level });
     const { random } = load.cluster.world;
     repeat(load, (next) => {
@@ -51,7 +51,6 @@ export class Levels implements SimWorkload {
       client.send(words, (answer) => {
         // What a disk held that was lost meanwhile cannot be told.
         if (isKnown(answer) && load.cluster.wipedMs < invokedMs) {
-          const disks = disksOf(Math.min(this.#replicas, load.cluster.departures.stayingMin));
           const holders = load.cluster.nodes.filter((sim) => isOnDisk(sim, value));
           const where = `${words.join(" ")} was answered when ${holders.length} disks of ${disks} had it`;
           load.expect(holders.length >= disks, where);

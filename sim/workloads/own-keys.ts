@@ -4,6 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { MinikeyError } from "../../src/core/errors.js";
+import { partitionOfSlot } from "../../src/sharding/partitions.js";
+import { slotOfKey } from "../../src/sharding/slots.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import type { World } from "../world/world.js";
 
@@ -20,6 +22,9 @@ interface Sent {
   answer: unknown;
   isRefused: boolean;
 }
+
+/** These show nothing older than one before them. */
+const isGet = ({ words: [name] }: Sent): boolean => name === "GET" || name === "MGET";
 
 export class OwnKeys {
   readonly #keys: readonly string[];
@@ -56,11 +61,12 @@ export class OwnKeys {
     return { words, onAnswer };
   }
 
-  check(): void {
+  check(partitions: number): void {
+    const isSpread = new Set(this.#keys.map((key) => partitionOfSlot(slotOfKey(key), partitions))).size > 1;
     this.#sent.forEach(({ words, writes, answer }, at) => {
       if (writes.size > 0 || answer === undefined) return;
       const [name, ...keys] = words;
-      const possible = keys.map((key) => this.#possibleAt(key, at));
+      const possible = keys.map((key) => this.#possibleAt(key, at, isSpread));
       if (name === "EXISTS") this.#checkCount(at, possible, Number(answer));
       else {
         const values = (name === "MGET" ? answer : [answer]) as readonly Value[];
@@ -84,24 +90,44 @@ export class OwnKeys {
     );
   }
 
-  /** What the key may be for the command at that place: what was written last, or something uncertain since. */
-  #possibleAt(key: string, at: number): ReadonlySet<Value> {
+  /**
+   * What the key may be for the command at that place: what was written last, or something uncertain since. What nobody knows
+   * the end of may still come to one, once: an `MSET` at any time, another write until one has followed it that is no `MSET` over
+   * partitions (docs/consistency.md, "The order of a connection").
+   */
+  #possibleAt(key: string, at: number, isSpread: boolean): ReadonlySet<Value> {
     const values = new Set<Value>();
+    const replaced = new Set<Value>();
     let isCertain = false;
     let isBehindWrite = false;
     for (let i = at - 1; i >= 0; i -= 1) {
+      const shown = this.#uncertainShownAt(key, i);
+      if (shown !== undefined && isCertain) replaced.add(shown);
+      else if (shown !== undefined && isGet(this.#sent[at])) {
+        values.add(shown);
+        isCertain = true;
+      }
       const { words, writes, answer, isRefused: isLeftOut } = this.#sent[i];
       const value = writes.get(key);
       if (value === undefined || isLeftOut) continue;
-      // What nobody knows the end of may still come to one: a transaction at any time, another write until one that is no
-      // transaction has followed it (docs/consistency.md, "The order of a connection").
-      const isTransaction = words[0] === "MSET";
-      if (!isCertain || (answer === undefined && (isTransaction || !isBehindWrite))) values.add(value);
+      const isMset = words[0] === "MSET";
+      const mayBeLate = answer === undefined && (isMset || !isBehindWrite) && !replaced.has(value);
+      if (!isCertain || mayBeLate) values.add(value);
       isCertain ||= answer !== undefined;
-      isBehindWrite ||= answer !== undefined && !isTransaction;
+      isBehindWrite ||= answer !== undefined && !(isMset && isSpread);
     }
     if (!isCertain) values.add(null);
     return values;
+  }
+
+  /** What a `GET` or `MGET` at that place shows of the key, if it is of a write that nobody knows the end of. */
+  #uncertainShownAt(key: string, at: number): string | undefined {
+    const read = this.#sent[at];
+    if (!isGet(read) || read.answer === undefined) return undefined;
+    const [name, ...keys] = read.words;
+    const value = ((name === "MGET" ? read.answer : [read.answer]) as readonly Value[])[keys.indexOf(key)];
+    // A value is the place of its write.
+    return typeof value === "string" && this.#sent[Number(value)]?.answer === undefined ? value : undefined;
   }
 
   #before(at: number): string {

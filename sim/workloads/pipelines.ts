@@ -171,7 +171,7 @@ export class Pipelines implements SimWorkload {
   async check(load: SimLoad): Promise<void> {
     const { world } = load.cluster;
     const client = new SimClient(load.cluster);
-    for (const own of this.#ownKeys) own.check();
+    for (const own of this.#ownKeys) own.check(load.cluster.partitionsNow);
     for (const list of this.#lists) {
       for (const key of [list.key, `c${list.key}`]) {
         const text = await finalValue(load, client, key);
