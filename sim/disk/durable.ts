@@ -374,6 +374,11 @@ export class SimStore implements GroupStore {
     return { bytes, start: 0, end: sizeBytes };
   }
 
+  reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue {
+    assert(!this.has(table, key), "a brief key is new");
+    return this.reserve(table, key, sizeBytes);
+  }
+
   delete(table: TableName, key: Key): void {
     this.#onChange();
     if (this.#tables[table].delete(key)) this.#sorted.delete(table);

@@ -32,6 +32,8 @@ import { type PageReader, type Spot, Tree } from "./tree.js";
 export interface Pages extends PageReader {
   /** The number of a new page: never used again. */
   newPage(): number;
+  /** As `read`, to be used before anything is written. */
+  peek(page: number): NodeBytes;
   write(page: number, node: NodeBytes): void;
   drop(page: number): void;
   /** The page, and all below it: they may go one by one, later. */
@@ -47,6 +49,9 @@ const SMALL_BYTES = 256;
 const JOINED_BYTES_MAX = 768;
 /** Of a page that is made of many items at once: what comes between them later finds some room. */
 const APPENDED_BYTES_MAX = 896;
+
+/** For a position in a leaf: its end, which is found without counting. */
+const BEHIND_ALL = -1;
 
 const NO_SPAN: Span = spanOf(EMPTY_BYTES);
 /** What a collection without items has for a root. */
@@ -68,6 +73,10 @@ export class EditableTree extends Tree {
   /** To be let go of when these are written: alone, or with all below them. */
   readonly #dropped: number[] = [];
   readonly #droppedTrees: number[] = [];
+  /** By level, the copy of the page that was read last: what is sought is mostly changed next. */
+  readonly #copies: { readonly page: number; readonly node: EditNode }[] = [];
+  /** So is the key that was sought last put next. */
+  #sought: { readonly key: Span; readonly spot: Spot } | undefined;
 
   constructor(shape: Shape, root: NodeBytes, pages: Pages) {
     super(shape, root, pages);
@@ -83,21 +92,40 @@ export class EditableTree extends Tree {
   }
 
   protected override nodeOf(page: number): NodeBytes {
-    return this.#changed.get(page) ?? super.nodeOf(page);
+    return this.#changed.get(page) ?? this.#copyOf(page);
+  }
+
+  #copyOf(page: number): EditNode {
+    for (const copy of this.#copies) if (copy?.page === page) return copy.node;
+    const node = EditNode.copyOf(this.#pages.peek(page));
+    this.#copies[node.level] = { page, node };
+    return node;
   }
 
   /** Writes the new pages. The root belongs to the caller; the tree must not be used any more. */
   finish(): NodeBytes {
-    for (const [page, node] of this.#changed) this.#pages.write(page, node);
+    // First what goes: it leaves its room to what comes.
     for (const page of this.#dropped) this.#pages.drop(page);
+    for (const [page, node] of this.#changed) this.#pages.write(page, node);
     for (const page of this.#droppedTrees) this.#pages.dropTree(page);
     return this.#top;
   }
 
+  protected override onChange(): void {
+    super.onChange();
+    this.#sought = undefined;
+  }
+
   // --- By key ---
 
-  /** Returns whether the key is new. `spot`: as `seek` gave it, with no change since. */
-  put(key: Span, value: Span, spot: Spot = this.seek(key)): boolean {
+  override seek(key: Span): Spot {
+    if (this.#sought?.key !== key) this.#sought = { key, spot: super.seek(key) };
+    return this.#sought.spot;
+  }
+
+  /** Returns whether the key is new. */
+  put(key: Span, value: Span): boolean {
+    const spot = this.seek(key);
     if (spot.isFound) this.replaceAt(spot.position, { key, value });
     else this.insertAt(spot.position, { key, value }, spot.isAtLeafStart);
     return !spot.isFound;
@@ -117,6 +145,7 @@ export class EditableTree extends Tree {
     const edge = this.#edgeAt(position);
     this.#put(this.#top, position, { key, value }, false, isAtLeafStart, edge);
     this.#fitTop(edge);
+    this.onChange();
   }
 
   #edgeAt(position: number): Edge {
@@ -127,6 +156,7 @@ export class EditableTree extends Tree {
   replaceAt(position: number, { key = NO_SPAN, value = NO_SPAN }: Partial<Item>): void {
     this.#put(this.#top, position, { key, value }, true, true, "within");
     this.#fitTop("within");
+    this.onChange();
   }
 
   /** Removes the items from `from` to before `to`. What lies between goes page by page, unread. */
@@ -134,6 +164,7 @@ export class EditableTree extends Tree {
     if (from >= to) return;
     this.#removeBelow(this.#top, from, to);
     this.#lowerTop();
+    this.onChange();
   }
 
   /** Adds items as they lie in leaves, behind all others in the order of the tree. */
@@ -155,6 +186,7 @@ export class EditableTree extends Tree {
       last = item;
     }
     if (leaf.end > LEVEL_BYTES) this.#appendLeaf(leaf, separator);
+    this.onChange();
   }
 
   // --- Below ---
@@ -164,7 +196,7 @@ export class EditableTree extends Tree {
     const page = pageAt(parent.bytes, at);
     const changed = this.#changed.get(page);
     if (changed !== undefined) return changed;
-    const copy = EditNode.copyOf(super.nodeOf(page));
+    const copy = this.#copyOf(page);
     this.#dropped.push(page);
     setPageAt(parent.bytes, at, this.#add(copy));
     return copy;
@@ -187,7 +219,7 @@ export class EditableTree extends Tree {
     const { shape } = this;
     const cursor = new Cursor();
     if (isLeaf(node)) {
-      const at = node.offsetOf(position, shape);
+      const at = position === BEHIND_ALL ? node.end : node.offsetOf(position, shape);
       cursor.next = at;
       if (replaces) cursor.readItem(node.bytes, at, shape);
       node.splice(at, cursor.next, itemBytes(shape, item.key, item.value));
@@ -205,7 +237,8 @@ export class EditableTree extends Tree {
       at = cursor.next;
     }
     const child = this.#own(node, at);
-    this.#put(child, rest, item, replaces, isAtLeafStart, edge);
+    const isBehindAll = isLeaf(child) && rest === countAt(node.bytes, at);
+    this.#put(child, isBehindAll ? BEHIND_ALL : rest, item, replaces, isAtLeafStart, edge);
     if (!replaces) setCountAt(node.bytes, at, countAt(node.bytes, at) + 1);
     this.#split(node, at, child, edge);
   }
@@ -360,13 +393,12 @@ export class EditableTree extends Tree {
   }
 
   #join(node: EditNode, leftAt: number, rightAt: number): boolean {
-    const right = this.nodeOf(pageAt(node.bytes, rightAt));
-    const left = this.nodeOf(pageAt(node.bytes, leftAt));
-    const leftBytes = left.end - left.start;
-    const rightBytes = right.end - right.start;
+    const leftBytes = this.#sizeOf(pageAt(node.bytes, leftAt));
+    const rightBytes = this.#sizeOf(pageAt(node.bytes, rightAt));
     if (Math.min(leftBytes, rightBytes) > SMALL_BYTES || leftBytes + rightBytes > JOINED_BYTES_MAX) {
       return false;
     }
+    const right = this.nodeOf(pageAt(node.bytes, rightAt));
     const joined = this.#own(node, leftAt);
     const cursor = new Cursor();
     cursor.readChild(node.bytes, rightAt);
@@ -376,6 +408,11 @@ export class EditableTree extends Tree {
     setCountAt(node.bytes, leftAt, count);
     node.splice(rightAt, cursor.next, 0);
     return true;
+  }
+
+  #sizeOf(page: number): number {
+    const { start, end } = this.#changed.get(page) ?? this.#pages.peek(page);
+    return end - start;
   }
 
   /** Adds all of `from`, whose keys begin at `separator`, to the end of `node`. */

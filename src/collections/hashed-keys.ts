@@ -55,7 +55,7 @@ export function sortLeaf(leaf: EditNode, shape: Shape): void {
   const sorted = allocUnsafeBytes(end);
   let at = LEVEL_BYTES;
   for (const item of sortedItems({ bytes, start: LEVEL_BYTES, end }, shape)) {
-    bytes.copy(sorted, at, item.start, item.end);
+    copyInto(sorted, at, bytes, item.start, item.end);
     at += item.end - item.start;
   }
   sorted.copy(bytes, LEVEL_BYTES, LEVEL_BYTES, end);
@@ -63,13 +63,14 @@ export function sortLeaf(leaf: EditNode, shape: Shape): void {
 
 /** Where the items lie that are in a row, in the order of the tree. */
 export function sortedItems({ bytes, start, end }: Span, shape: Shape): readonly Span[] {
-  const items: { readonly span: Span; readonly key: Span }[] = [];
+  const items: (Span & { readonly hash: number; readonly keyStart: number; readonly keyEnd: number })[] = [];
   const cursor = new Cursor();
   for (let at = start; at < end; at = cursor.next) {
     cursor.readItem(bytes, at, shape);
-    const key = hashedKey({ bytes, start: cursor.keyStart, end: cursor.keyEnd });
-    items.push({ span: { bytes, start: at, end: cursor.next }, key });
+    const { keyStart, keyEnd, next } = cursor;
+    items.push({ bytes, start: at, end: next, hash: hashOf(bytes, keyStart, keyEnd), keyStart, keyEnd });
   }
-  items.sort(({ key: a }, { key: b }) => compareSpans(a.bytes, a.start, a.end, b.bytes, b.start, b.end));
-  return items.map(({ span }) => span);
+  return items.sort(
+    (a, b) => a.hash - b.hash || compareSpans(bytes, a.keyStart, a.keyEnd, bytes, b.keyStart, b.keyEnd),
+  );
 }

@@ -154,6 +154,15 @@ export function compareSpans(
   return aEnd - aStart - (bEnd - bStart);
 }
 
+/** Whether `bytes[start, end)` is as `other`. From the end, where the names in a collection mostly differ. */
+export function isSameSpan(bytes: Bytes, start: number, end: number, other: Span): boolean {
+  if (end - start !== other.end - other.start) return false;
+  for (let i = end - start - 1; i >= 0; i -= 1) {
+    if (bytes[start + i] !== other.bytes[other.start + i]) return false;
+  }
+  return true;
+}
+
 /** The smallest key behind all those that begin with `prefix`, whose bytes are not all 0xff. Changes `prefix` into it. */
 export function nextAfter(prefix: Bytes): Bytes {
   const next = prefix;

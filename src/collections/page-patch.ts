@@ -48,6 +48,10 @@ export class DraftPages implements Pages {
     return node;
   }
 
+  peek(page: number): NodeBytes {
+    return this.read(page);
+  }
+
   write(page: number, node: NodeBytes): void {
     this.#pages.set(page, node);
   }

@@ -6,7 +6,7 @@
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
-import { compareSpans, isLeaf, type NodeBytes, nextAfter, type Shape, type Span, spanOf } from "./node.js";
+import { isLeaf, isSameSpan, type NodeBytes, nextAfter, type Shape, type Span, spanOf } from "./node.js";
 import { type PageReader, Tree } from "./tree.js";
 
 export const ORDER_SHAPE: Shape = { hasKeys: true, hasValues: false, isHashed: false };
@@ -78,10 +78,8 @@ export class SortedSet<T extends Tree = Tree> {
       return isFound ? readScore(value.bytes, value.start) : undefined;
     }
     const walk = this.order.walk(0);
-    const { bytes, start, end } = member;
     while (walk.advance()) {
-      const memberStart = walk.keyStart + SCORE_BYTES;
-      if (compareSpans(walk.bytes, memberStart, walk.keyEnd, bytes, start, end) === 0) {
+      if (isSameSpan(walk.bytes, walk.keyStart + SCORE_BYTES, walk.keyEnd, member)) {
         return readScore(walk.bytes, walk.keyStart);
       }
     }

@@ -16,6 +16,7 @@ import {
   countAt,
   countOf,
   isLeaf,
+  isSameSpan,
   LEVEL_BYTES,
   type NodeBytes,
   pageAt,
@@ -47,6 +48,7 @@ export class Tree {
   readonly shape: Shape;
   readonly #root: NodeBytes;
   readonly #pages: PageReader;
+  #size: number | undefined;
 
   constructor(shape: Shape, root: NodeBytes, pages: PageReader) {
     this.shape = shape;
@@ -60,7 +62,13 @@ export class Tree {
 
   /** How many items there are. */
   get size(): number {
-    return countOf(this.root, this.shape);
+    this.#size ??= countOf(this.root, this.shape);
+    return this.#size;
+  }
+
+  /** What was found out about the items holds no longer. */
+  protected onChange(): void {
+    this.#size = undefined;
   }
 
   protected nodeOf(page: number): NodeBytes {
@@ -69,9 +77,11 @@ export class Tree {
 
   /** For trees with keys. */
   seek(key: Span): Spot {
-    if (isLeaf(this.root)) return this.#seekInLeaf(this.root, key, 0);
-    const { leaf, before } = this.#leafOf(this.shape.isHashed ? hashedKey(key) : key);
-    return this.#seekInLeaf(leaf, key, before);
+    const { root, shape } = this;
+    const seekIn = shape.isHashed ? seekAmong : seekInOrder;
+    if (isLeaf(root)) return seekIn(root, shape, key, 0);
+    const { leaf, before } = this.#leafOf(shape.isHashed ? hashedKey(key) : key);
+    return seekIn(leaf, shape, key, before);
   }
 
   /** Where a key belongs, or what a hashed one is ordered by. */
@@ -99,25 +109,6 @@ export class Tree {
       node = this.nodeOf(pageAt(bytes, chosen));
     }
     return { leaf: node, before, next };
-  }
-
-  #seekInLeaf({ bytes, start, end }: NodeBytes, key: Span, before: number): Spot {
-    const cursor = new Cursor();
-    const first = start + LEVEL_BYTES;
-    let position = before;
-    for (let at = first; at < end; at = cursor.next) {
-      cursor.readItem(bytes, at, this.shape);
-      const order = compareSpans(bytes, cursor.keyStart, cursor.keyEnd, key.bytes, key.start, key.end);
-      if (order === 0) {
-        const value = { bytes, start: cursor.valueStart, end: cursor.valueEnd };
-        return { isFound: true, position, isAtLeafStart: false, value };
-      }
-      if (order > 0 && !this.shape.isHashed) {
-        return { isFound: false, position, isAtLeafStart: at === first, value: NO_SPAN };
-      }
-      position += 1;
-    }
-    return { isFound: false, position, isAtLeafStart: false, value: NO_SPAN };
   }
 
   /**
@@ -184,6 +175,46 @@ export class Tree {
   }
 }
 
+const foundAt = (position: number, bytes: Bytes, { valueStart, valueEnd }: Cursor): Spot => ({
+  isFound: true,
+  position,
+  isAtLeafStart: false,
+  value: { bytes, start: valueStart, end: valueEnd },
+});
+
+const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
+  isFound: false,
+  position,
+  isAtLeafStart,
+  value: NO_SPAN,
+});
+
+/** In a leaf whose items are in the order of their keys. `before`: how many come before it. */
+function seekInOrder({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
+  const item = new Cursor();
+  let position = before;
+  for (let at = start + LEVEL_BYTES; at < end; at = item.next) {
+    item.readItem(bytes, at, shape);
+    const order = compareSpans(bytes, item.keyStart, item.keyEnd, key.bytes, key.start, key.end);
+    if (order === 0) return foundAt(position, bytes, item);
+    if (order > 0) return missingAt(position, position === before);
+    position += 1;
+  }
+  return missingAt(position, false);
+}
+
+/** In a leaf whose items are in no order. A new one belongs behind them. */
+function seekAmong({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
+  const item = new Cursor();
+  let position = before;
+  for (let at = start + LEVEL_BYTES; at < end; at = item.next) {
+    item.readItem(bytes, at, shape);
+    if (isSameSpan(bytes, item.keyStart, item.keyEnd, key)) return foundAt(position, bytes, item);
+    position += 1;
+  }
+  return missingAt(position, false);
+}
+
 /** The items of a tree, one after another. */
 export class Walk extends Cursor {
   /** Holds the key and the value of the current item. */
@@ -192,9 +223,9 @@ export class Walk extends Cursor {
   readonly #size: number;
   readonly #direction: 1 | -1;
   #position: number;
-  /** Where the items of the leaf begin, and how many come before it. */
-  #starts: number[] = [];
-  #before = 0;
+  #leafEnd = 0;
+  /** Backwards: where the items of the leaf begin that are still to come. */
+  readonly #starts: number[] = [];
 
   constructor(tree: Tree, position: number, direction: 1 | -1) {
     super();
@@ -214,20 +245,27 @@ export class Walk extends Cursor {
     const position = this.#position + this.#direction;
     if (position < 0 || position >= this.#size) return false;
     this.#position = position;
-    const isInLeaf = position >= this.#before && position < this.#before + this.#starts.length;
-    if (!isInLeaf) this.#enterLeaf(position);
-    this.readItem(this.bytes, this.#starts[position - this.#before], this.#tree.shape);
+    const at = this.#nextInLeaf() ?? this.#enterLeaf(position);
+    this.readItem(this.bytes, at, this.#tree.shape);
     return true;
   }
 
-  #enterLeaf(position: number): void {
+  #nextInLeaf(): number | undefined {
+    if (this.#direction === -1) return this.#starts.pop();
+    return this.next < this.#leafEnd ? this.next : undefined;
+  }
+
+  /** Returns where the item at `position` begins. */
+  #enterLeaf(position: number): number {
     const { leaf, before } = this.#tree.leafAt(position);
     this.bytes = leaf.bytes;
-    this.#before = before;
-    this.#starts = [];
-    for (let at = leaf.start + LEVEL_BYTES; at < leaf.end; at = this.next) {
-      this.#starts.push(at);
+    this.#leafEnd = leaf.end;
+    let at = leaf.start + LEVEL_BYTES;
+    for (let passed = before; passed < position; passed += 1) {
+      if (this.#direction === -1) this.#starts.push(at);
       this.readItem(leaf.bytes, at, this.#tree.shape);
+      at = this.next;
     }
+    return at;
   }
 }

@@ -33,6 +33,7 @@ class EmptyView implements KeyValueView {
   readonly collections: Collections = {
     pagesOf: () => ({
       read: refuseToWrite,
+      peek: refuseToWrite,
       newPage: refuseToWrite,
       write: refuseToWrite,
       drop: refuseToWrite,

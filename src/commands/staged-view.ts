@@ -236,6 +236,10 @@ class StagedPages implements Pages {
     return this.#written.get(page) ?? this.#below.read(page);
   }
 
+  peek(page: number): NodeBytes {
+    return this.#written.get(page) ?? this.#below.peek(page);
+  }
+
   write(page: number, { bytes, start, end }: NodeBytes): void {
     this.#total.sizeBytes += end - start;
     this.#written.set(page, { bytes, start, end });

@@ -88,7 +88,8 @@ export function copyInto(target: Bytes, at: number, source: Bytes, start: number
   if (sizeBytes <= LOOP_BYTES_MAX) {
     for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
   } else if (sizeBytes >= FILL_BYTES_MIN && isShared(source) !== isShared(target)) {
-    target.fill(source.subarray(start, end), at, at + sizeBytes);
+    // Of a pattern that is too long it takes the beginning.
+    target.fill(start === 0 ? source : source.subarray(start, end), at, at + sizeBytes);
   } else source.copy(target, at, start, end);
 }
 

@@ -100,6 +100,8 @@ export interface GroupStore {
    * of it, before anything else is asked of the engine.
    */
   reserve(table: TableName, key: Key, sizeBytes: number): StoredValue;
+  /** As `reserve`, of a key that the table does not have, and that is likely to be deleted soon: that may cost less. */
+  reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue;
   /** Returns nothing: deleting a missing key is allowed. */
   delete(table: TableName, key: Key): void;
   /** Removes everything in a table. */

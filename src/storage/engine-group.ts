@@ -21,6 +21,7 @@ export interface EngineTable {
   has(key: Key): boolean;
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void;
   reserve(key: Key, sizeBytes: number): StoredValue;
+  reserveBrief(key: Key, sizeBytes: number): StoredValue;
   delete(key: Key): void;
   clear(): void;
   count(): number;
@@ -86,6 +87,11 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
   reserve(table: TableName, key: Key, sizeBytes: number): StoredValue {
     assert(!this.#closed, "no write to a closed group");
     return this.tables[tableNumber(table)].reserve(key, sizeBytes);
+  }
+
+  reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue {
+    assert(!this.#closed, "no write to a closed group");
+    return this.tables[tableNumber(table)].reserveBrief(key, sizeBytes);
   }
 
   delete(table: TableName, key: Key): void {

@@ -1,8 +1,14 @@
 /** What is read by key, while it lies in an overlay, in what a checkpoint saved, in the read cache or in the tree. */
+
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import * as fc from "fast-check";
+import { runCommand } from "../../src/commands/run.js";
+import { COMMANDS } from "../../src/commands/table.js";
 import { groupId } from "../../src/core/ids.js";
+import { makeArgs } from "../../src/node/partition/node-commands.js";
+import { StorePages } from "../../src/node/partition/store-pages.js";
+import { StoreView } from "../../src/node/partition/store-view.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
@@ -123,5 +129,34 @@ describe("storage engine on LMDB: reads", () => {
     snapshot.release();
     assert.equal(valueText(store.get("data", "a")), "installed");
     assert.equal(store.get("data", "b"), undefined);
+  });
+});
+
+describe("a queue of many pages on LMDB", () => {
+  it("takes no more memory however often it is written, asks for a checkpoint in time, and gives all back", async (t) => {
+    const engine = await openEngine(t);
+    const view = new StoreView(await openGroup(engine, 1), 1024);
+    const run = (...words: string[]) => runCommand(COMMANDS.byName(words[0])!, view, makeArgs(words));
+    for (let i = 0; i < 100; i += 1) run("LPUSH", "queue", "e".repeat(64));
+    await engine.checkpoint();
+    for (let i = 0; i < 10_000; i += 1) {
+      assert.equal(run("LPUSH", "queue", "e".repeat(64)), 101);
+      run("RPOP", "queue");
+      view.pages.sweep(10);
+    }
+    assert.ok(engine.unsavedBytes() < 100_000, `${engine.unsavedBytes()} bytes`);
+    assert.ok(engine.uncheckpointedBytes() > 1_000_000, `${engine.uncheckpointedBytes()} bytes`);
+    await engine.checkpoint();
+    assert.deepEqual([engine.unsavedBytes(), engine.uncheckpointedBytes()], [0, 0]);
+  });
+
+  it("counts the memory of pages that have all gone again, until a checkpoint frees it", async (t) => {
+    const engine = await openEngine(t);
+    const pages = new StorePages(await openGroup(engine, 1));
+    for (let i = 0; i < 1_000; i += 1) pages.write(pages.newPage(), storedValue("p".repeat(1_000)));
+    for (let page = 1; page <= 1_000; page += 1) pages.drop(page);
+    assert.ok(engine.unsavedBytes() > 1_000_000);
+    await engine.checkpoint();
+    assert.equal(engine.unsavedBytes(), 0);
   });
 });

@@ -21,6 +21,7 @@ import {
 import {
   appliedState,
   contentOf,
+  layOut,
   ModelGroup,
   modelContent,
   spansOf,
@@ -30,7 +31,7 @@ import {
 } from "../support/engine-model.js";
 
 type Call =
-  | { do: "put"; group: number; table: TableName; key: Key; value: string }
+  | { do: "put"; group: number; table: TableName; key: Key; value: string; isBrief?: boolean }
   | { do: "delete"; group: number; table: TableName; key: Key }
   | { do: "prefetch"; group: number; table: TableName; keys: Key[] }
   | { do: "read"; group: number; table: TableName; key: Key }
@@ -70,7 +71,16 @@ const ranges = fc.record(
 );
 
 const calls: fc.Arbitrary<Call> = fc.oneof(
-  { weight: 30, arbitrary: fc.record({ do: fc.constant("put"), ...inTable, key: keys, value: values }) },
+  {
+    weight: 30,
+    arbitrary: fc.record({
+      do: fc.constant("put"),
+      ...inTable,
+      key: keys,
+      value: values,
+      isBrief: fc.boolean(),
+    }),
+  },
   { weight: 10, arbitrary: fc.record({ do: fc.constantFrom("delete", "read"), ...inTable, key: keys }) },
   {
     weight: 4,
@@ -194,7 +204,9 @@ class Subject {
     const store = this.#stores[call.group];
     const { entries } = this.#models[call.group].tables[call.table];
     if (call.do === "put") {
-      store.put(call.table, call.key, storedValue(call.value));
+      const value = storedValue(call.value);
+      if (call.isBrief !== true || entries.has(call.key)) store.put(call.table, call.key, value);
+      else layOut(store.reserveBrief(call.table, call.key, value.end - value.start), value);
       entries.set(call.key, call.value);
     } else if (call.do === "delete") {
       store.delete(call.table, call.key);

@@ -1,14 +1,17 @@
 /** Pages of collections in a map, which notices a page that is dropped twice, or read after it was dropped. */
 import assert from "node:assert/strict";
 import type { Pages } from "../../src/collections/editable-tree.js";
-import { Cursor, isLeaf, LEVEL_BYTES, type NodeBytes, pageAt } from "../../src/collections/node.js";
-import { copyBytes } from "../../src/core/bytes.js";
+import { Cursor, isLeaf, LEVEL_BYTES, type NodeBytes, pageAt, spanOf } from "../../src/collections/node.js";
+import { type Bytes, copyBytes } from "../../src/core/bytes.js";
 
 export class MemoryPages implements Pages {
   /** For those who still read an earlier root. */
   keepsDropped = false;
   readonly #pages = new Map<number, NodeBytes>();
+  /** How often a page was asked for. */
+  reads = 0;
   #made = 0;
+  readonly #lent: Bytes[] = [];
 
   newPage(): number {
     this.#made += 1;
@@ -16,17 +19,32 @@ export class MemoryPages implements Pages {
   }
 
   write(page: number, { bytes, start, end }: NodeBytes): void {
+    this.#onChange();
     assert.ok(!this.#pages.has(page), `page ${page} is written twice`);
     this.#pages.set(page, { bytes: copyBytes(bytes, start, end), start: 0, end: end - start });
   }
 
   read(page: number): NodeBytes {
+    this.reads += 1;
     const node = this.#pages.get(page);
     assert.ok(node !== undefined, `page ${page} is not there`);
     return node;
   }
 
+  /** What it lends is overwritten by the next change, so that whoever keeps it is found out. */
+  peek(page: number): NodeBytes {
+    const { bytes } = this.read(page);
+    const lent = copyBytes(bytes);
+    this.#lent.push(lent);
+    return spanOf(lent);
+  }
+
+  #onChange(): void {
+    for (const bytes of this.#lent.splice(0)) bytes.fill(0xff);
+  }
+
   drop(page: number): void {
+    this.#onChange();
     if (this.keepsDropped) return;
     assert.ok(this.#pages.delete(page), `page ${page} is dropped, but not there`);
   }

@@ -60,9 +60,8 @@ function setPairs(view: KeyValueView, args: Args): number {
 function setIfAbsent(view: KeyValueView, args: Args): Reply {
   const edit = new TreeEdit(view, args.key(1), "hash");
   const field = spanArg(args, 2);
-  const spot = edit.tree.seek(field);
-  if (spot.isFound) return 0;
-  edit.tree.put(field, spanArg(args, 3), spot);
+  if (edit.tree.seek(field).isFound) return 0;
+  edit.tree.put(field, spanArg(args, 3));
   edit.save();
   return 1;
 }
@@ -81,7 +80,7 @@ function changeValue(view: KeyValueView, args: Args, change: (old: Span | undefi
   const field = spanArg(args, 2);
   const spot = edit.tree.seek(field);
   const value = spanOf(latin1ToBytes(change(spot.isFound ? spot.value : undefined)));
-  edit.tree.put(field, value, spot);
+  edit.tree.put(field, value);
   edit.save();
   return value;
 }

@@ -42,9 +42,8 @@ function add(view: KeyValueView, args: Args): Reply {
   let added = 0;
   for (let i = 2; i < args.count; i += 1) {
     const member = spanArg(args, i);
-    const spot = edit.tree.seek(member);
-    if (spot.isFound) continue;
-    edit.tree.put(member, NO_VALUE, spot);
+    if (edit.tree.seek(member).isFound) continue;
+    edit.tree.put(member, NO_VALUE);
     added += 1;
   }
   if (added > 0) edit.save();

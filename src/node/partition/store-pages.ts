@@ -54,23 +54,30 @@ export class StorePages implements Pages {
   }
 
   read(page: number): NodeBytes {
-    const node = this.find(page);
+    return this.#found(page, this.find(page));
+  }
+
+  peek(page: number): NodeBytes {
+    return this.#found(page, this.#store.peek("meta", keyOf(PAGE, page)));
+  }
+
+  #found(page: number, node: NodeBytes | undefined): NodeBytes {
     assert(node !== undefined, "group %: page % is missing", this.#store.group, page);
     return node;
   }
 
   /** Undefined when it is gone: for readers of a collection as it was. */
   find(page: number): NodeBytes | undefined {
-    return this.#store.get("meta", PAGE + nameOf(page));
+    return this.#store.get("meta", keyOf(PAGE, page));
   }
 
   write(page: number, { bytes, start, end }: NodeBytes): void {
-    const room = this.#store.reserve("meta", PAGE + nameOf(page), end - start);
+    const room = this.#store.reserveBrief("meta", keyOf(PAGE, page), end - start);
     copyInto(room.bytes, room.start, bytes, start, end);
   }
 
   drop(page: number): void {
-    if (this.#readers === 0) this.#store.delete("meta", PAGE + nameOf(page));
+    if (this.#readers === 0) this.#store.delete("meta", keyOf(PAGE, page));
     else this.#mark(DROPPED, page);
   }
 
@@ -79,7 +86,7 @@ export class StorePages implements Pages {
   }
 
   #mark(kind: string, page: number): void {
-    const mark = kind + nameOf(page);
+    const mark = keyOf(kind, page);
     this.#store.put("meta", mark, NO_VALUE);
     if (this.#marks.push(mark) > MARKS_MAX) this.#forgetMarks();
   }
@@ -136,9 +143,10 @@ export class StorePages implements Pages {
 }
 
 /** So that pages made one after another lie beside each other. */
-function nameOf(page: number): Key {
+function keyOf(kind: string, page: number): Key {
   const high = Math.floor(page / 2 ** 24);
   return String.fromCharCode(
+    kind.charCodeAt(0),
     high >>> 16,
     (high >>> 8) & 0xff,
     high & 0xff,

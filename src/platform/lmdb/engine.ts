@@ -57,6 +57,8 @@ import { Writer, writerThreadFile } from "./writer.js";
 const PAGES_A_TRANSACTION = 4096;
 /** Keys of dead trees deleted in one transaction. */
 const GARBAGE_KEYS_A_TRANSACTION = 4096;
+/** Brief keys that are gone need no saving, but a start after a crash writes them again: so much of them counts. */
+const REUSED_PART = 1 / 8;
 
 export interface LmdbEngineOptions {
   /** Directory of the environment; made when missing. */
@@ -175,15 +177,16 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   uncheckpointedBytes(): number {
     let sizeBytes = 0;
     for (const { tables } of this.#stores.values()) {
-      for (const table of tables) sizeBytes += table.activeBytes;
+      for (const table of tables)
+        sizeBytes += table.activeBytes + Math.floor(table.reusedBytes * REUSED_PART);
     }
     return sizeBytes;
   }
 
   unsavedBytes(): number {
-    let sizeBytes = this.uncheckpointedBytes();
+    let sizeBytes = 0;
     for (const { tables } of this.#stores.values()) {
-      for (const { frozen } of tables) sizeBytes += frozen?.sizeBytes ?? 0;
+      for (const { activeBytes, frozen } of tables) sizeBytes += activeBytes + (frozen?.sizeBytes ?? 0);
     }
     return sizeBytes;
   }

@@ -101,6 +101,11 @@ export class LmdbTable {
     return this.#active.isEmpty ? 0 : this.#active.sizeBytes;
   }
 
+  /** What brief keys would have added to that. */
+  get reusedBytes(): number {
+    return this.#active.reusedBytes;
+  }
+
   /** Changes with every write; ranges check it. */
   get writes(): number {
     return this.#writes;
@@ -147,12 +152,19 @@ export class LmdbTable {
   }
 
   reserve(key: Key, sizeBytes: number): StoredValue {
+    return this.#replace(key, sizeBytes) ?? this.#active.add(key, sizeBytes, this.#knownBelow(key));
+  }
+
+  reserveBrief(key: Key, sizeBytes: number): StoredValue {
+    return this.#replace(key, sizeBytes) ?? this.#active.addBrief(key, sizeBytes);
+  }
+
+  /** Begins a write; undefined when the key has yet to be added to the active overlay. */
+  #replace(key: Key, sizeBytes: number): StoredValue | undefined {
+    assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
     this.#writes += 1;
     if (this.#floor !== "" && key < this.#floor) this.#floor = key;
-    const room = this.#active.replace(key, sizeBytes);
-    if (room !== undefined) return room;
-    assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
-    return this.#active.add(key, sizeBytes, this.#knownBelow(key));
+    return this.#active.replace(key, sizeBytes);
   }
 
   delete(key: Key): void {

@@ -71,6 +71,11 @@ export class MemoryTable implements EngineTable {
     return this.trie.reserve(key, sizeBytes);
   }
 
+  /** A trie uses what is deleted again anyway. */
+  reserveBrief(key: Key, sizeBytes: number): StoredValue {
+    return this.reserve(key, sizeBytes);
+  }
+
   delete(key: Key): void {
     this.#writes += 1;
     this.#memory.writtenBytes += key.length;

@@ -13,6 +13,9 @@
  * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
  * until the overlay is dropped, and is read where it lies.
  *
+ * A brief key, which nothing below has, leaves no tombstone, and its record to the next one. A collection's pages are
+ * such: each write to it replaces some by new ones.
+ *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
  * notes whether the levels below have it, when the writer happens to know; the others are asked about once,
  * when somebody counts.
@@ -28,7 +31,16 @@ import type { StoredValue } from "../../ports/storage-engine.js";
 import type { BlockPool } from "./block-pool.js";
 import type { KeyHash } from "./key-hash.js";
 import { PrefetchedKeys } from "./prefetched-keys.js";
-import { AGAIN, DELETED, OUTDATED, type RecordBlock, Records, RecordWalk } from "./records.js";
+import {
+  AGAIN,
+  BRIEF,
+  briefRecordBytes,
+  DELETED,
+  OUTDATED,
+  type RecordBlock,
+  Records,
+  RecordWalk,
+} from "./records.js";
 import { SortedKeys, type SortedKeysCursor } from "./sorted-keys.js";
 import type { ValueCopies } from "./value-copies.js";
 
@@ -41,8 +53,8 @@ export const BELOW_PRESENT = 1;
 export const BELOW_UNKNOWN = 2;
 export type Below = typeof BELOW_ABSENT | typeof BELOW_PRESENT | typeof BELOW_UNKNOWN;
 
-/** Records with room for so much are written in place. */
-const IN_PLACE_BYTES_MAX = 1024;
+/** Records with room for so much are written in place: a collection's page fits, and its root. */
+const IN_PLACE_BYTES_MAX = 1152;
 /** A value that outgrew its room gets so much more, as it may go on growing. */
 const GROWTH = 1.25;
 const FIRST_PLACES = 16;
@@ -99,7 +111,7 @@ export class Overlay {
   }
 
   get isEmpty(): boolean {
-    return this.#size === 0 && !this.#cleared;
+    return this.#records.sizeBytes === 0 && !this.#cleared;
   }
 
   /** Some key's newest value is no tombstone. */
@@ -115,6 +127,11 @@ export class Overlay {
   /** Memory taken. */
   get sizeBytes(): number {
     return this.#records.sizeBytes + this.#places.byteLength;
+  }
+
+  /** Of brief keys that came and went, and take no memory. */
+  get reusedBytes(): number {
+    return this.#records.reusedBytes;
   }
 
   /** The newest value, `TOMBSTONE`, or undefined when the levels below decide (none when `cleared`). */
@@ -163,14 +180,26 @@ export class Overlay {
     const isSmall = sizeBytes * GROWTH <= IN_PLACE_BYTES_MAX;
     const newest = records.add(key, isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes, AGAIN);
     records.setFlags(position, flags | OUTDATED);
-    this.#move(this.#hash.of(key), position, newest);
+    this.#places[2 * this.#placeOf(this.#hash.of(key), position) + 1] = newest + 1;
     return records.reserve(newest, sizeBytes);
   }
 
   /** Room for the value of a key that is not in the overlay yet. */
   add(key: Key, sizeBytes: number, below: Below): StoredValue {
     this.#live += 1;
-    return this.#records.reserve(this.#add(key, sizeBytes, 0, below), sizeBytes);
+    const position = this.#records.add(key, sizeBytes, 0);
+    this.#enter(key, position, below);
+    return this.#records.reserve(position, sizeBytes);
+  }
+
+  /** As `add`, of a key that the levels below do not have, and that is likely to go soon. */
+  addBrief(key: Key, sizeBytes: number): StoredValue {
+    // A large value is read where it lies, so its place is never another's.
+    if (briefRecordBytes(key, sizeBytes) > IN_PLACE_BYTES_MAX) return this.add(key, sizeBytes, BELOW_ABSENT);
+    this.#live += 1;
+    const position = this.#records.addBrief(key, sizeBytes);
+    this.#enter(key, position, BELOW_ABSENT);
+    return this.#records.reserve(position, sizeBytes);
   }
 
   /** Deletes a key that is in the overlay already; returns false, and does nothing, when it is not. */
@@ -179,24 +208,30 @@ export class Overlay {
     if (position < 0) return false;
     const flags = this.#records.flags(position);
     if ((flags & DELETED) === 0) this.#live -= 1;
-    this.#records.setFlags(position, flags | DELETED);
+    if ((flags & BRIEF) !== 0 && position >= this.#sortedEnd) this.#forget(key, position);
+    else this.#records.setFlags(position, flags | DELETED);
     return true;
   }
 
   /** Deletes a key that is not in the overlay yet. */
   addTombstone(key: Key, below: Below): void {
-    this.#add(key, 0, DELETED, below);
+    this.#enter(key, this.#records.add(key, 0, DELETED), below);
   }
 
-  #add(key: Key, sizeBytes: number, flags: number, below: Below): number {
+  #enter(key: Key, position: number, below: Below): void {
     if (this.#size >= USED_PART_MAX * (this.#mask + 1)) this.#grow();
-    const position = this.#records.add(key, sizeBytes, flags);
     this.#occupy(this.#hash.of(key), position);
     this.#size += 1;
     this.#keyLengthMax = Math.max(this.#keyLengthMax, key.length);
     if (below === BELOW_PRESENT && !this.#cleared) this.#below += 1;
     if (below === BELOW_UNKNOWN && !this.#cleared) this.#inDoubt.push(position);
-    return position;
+  }
+
+  /** As if the key had never been written. */
+  #forget(key: Key, position: number): void {
+    this.#vacate(this.#placeOf(this.#hash.of(key), position));
+    this.#records.free(position, key);
+    this.#size -= 1;
   }
 
   /** Hides everything below and forgets what was written. */
@@ -262,12 +297,25 @@ export class Overlay {
     places[2 * place + 1] = position + 1;
   }
 
-  /** The place that led to one record leads to another. */
-  #move(hash: number, from: number, to: number): void {
-    const places = this.#places;
+  /** The place that leads to a record. */
+  #placeOf(hash: number, position: number): number {
     let place = hash & this.#mask;
-    while (places[2 * place + 1] !== from + 1) place = (place + 1) & this.#mask;
-    places[2 * place + 1] = to + 1;
+    while (this.#places[2 * place + 1] !== position + 1) place = (place + 1) & this.#mask;
+    return place;
+  }
+
+  /** Frees a place. What a search would reach only over it moves up. */
+  #vacate(place: number): void {
+    const places = this.#places;
+    const mask = this.#mask;
+    let free = place;
+    for (let next = (free + 1) & mask; places[2 * next + 1] !== 0; next = (next + 1) & mask) {
+      if (((next - places[2 * next]) & mask) < ((next - free) & mask)) continue;
+      places[2 * free] = places[2 * next];
+      places[2 * free + 1] = places[2 * next + 1];
+      free = next;
+    }
+    places[2 * free + 1] = 0;
   }
 
   #grow(): void {
@@ -285,6 +333,7 @@ export class Overlay {
     const keys: Key[] = [];
     while (walk.next()) if ((walk.flags & AGAIN) === 0) keys.push(walk.key);
     this.#sortedEnd = walk.end;
+    this.#records.forgetFree();
     this.#sorted.add(keys);
   }
 

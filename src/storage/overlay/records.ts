@@ -26,10 +26,12 @@ import type { BlockPool } from "./block-pool.js";
 
 /** Deletes the key. */
 export const DELETED = 1;
-/** A newer record of the key follows. */
+/** It does not count: a newer record of the key follows, or the record is free. */
 export const OUTDATED = 2;
 /** The key has an older record. */
 export const AGAIN = 4;
+/** Nothing below has the key, which will soon go: then the record is free for another such. */
+export const BRIEF = 8;
 
 const HEADER_BYTES = 12;
 const FLAGS_SHIFT = 16;
@@ -40,6 +42,13 @@ const FIRST_BLOCK_BYTES = 4 * 1024;
 const BLOCK_BYTES_MAX = 256 * 1024;
 /** 16 GiB. */
 const BLOCKS_MAX = 1 << 16;
+
+/** Brief records take a multiple of this, so that one fits many values. */
+const BRIEF_STEP_BYTES = 128;
+
+/** What a brief record takes. */
+export const briefRecordBytes = (key: Key, sizeBytes: number): number =>
+  Math.ceil((HEADER_BYTES + key.length + sizeBytes) / BRIEF_STEP_BYTES) * BRIEF_STEP_BYTES;
 
 /** A block, filled up to `length`. */
 export interface RecordBlock {
@@ -54,8 +63,12 @@ export class Records {
   #words: Int32Array[] = [];
   #lengths: number[] = [];
   #nextBlockBytes = FIRST_BLOCK_BYTES;
+  /** Positions of free records, by their size in steps. */
+  #free: (number[] | undefined)[] = [];
   /** Memory taken. */
   sizeBytes = 0;
+  /** What would have been taken besides, had no record been used again. */
+  reusedBytes = 0;
 
   constructor(pool: BlockPool) {
     this.#pool = pool;
@@ -64,16 +77,46 @@ export class Records {
   /** Appends a record with room for a value of `room` bytes, none yet; returns its position. */
   add(key: Key, room: number, flags: number): number {
     const sizeBytes = (HEADER_BYTES + key.length + room + 7) & ~7;
+    return this.#begin(this.#append(sizeBytes), sizeBytes, key, flags);
+  }
+
+  /** As `add`, of a `BRIEF` record: in the place of a free one, if there is one of its size. */
+  addBrief(key: Key, room: number): number {
+    const sizeBytes = briefRecordBytes(key, room);
+    const free = this.#free[sizeBytes / BRIEF_STEP_BYTES]?.pop();
+    if (free !== undefined) this.reusedBytes += sizeBytes;
+    return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
+  }
+
+  /** A brief record of that key is not needed any more: walks take it for no key's first, and for no key's newest. */
+  free(position: number, key: Key): void {
+    this.setFlags(position, OUTDATED | AGAIN);
+    const steps = (HEADER_BYTES + key.length + this.room(position)) / BRIEF_STEP_BYTES;
+    this.#free[steps] ??= [];
+    this.#free[steps].push(position);
+  }
+
+  /** Those that are free stay unused: all that is added from now on lies behind what is there. */
+  forgetFree(): void {
+    this.#free = [];
+  }
+
+  #append(sizeBytes: number): number {
     const block = this.#blockFor(sizeBytes);
     const start = this.#lengths[block];
     this.#lengths[block] = start + sizeBytes;
+    return (block << OFFSET_BITS) | (start >>> 3);
+  }
+
+  #begin(position: number, sizeBytes: number, key: Key, flags: number): number {
+    const block = position >>> OFFSET_BITS;
     const words = this.#words[block];
-    const word = start >>> 2;
+    const word = (position & OFFSET_MASK) << 1;
     words[word] = key.length | (flags << FLAGS_SHIFT);
     words[word + 1] = sizeBytes - HEADER_BYTES - key.length;
     words[word + 2] = 0;
-    writeKey(this.#bytes[block], start + HEADER_BYTES, key);
-    return (block << OFFSET_BITS) | (start >>> 3);
+    writeKey(this.#bytes[block], (word << 2) + HEADER_BYTES, key);
+    return position;
   }
 
   flags(position: number): number {
@@ -145,7 +188,9 @@ export class Records {
     this.#words = [];
     this.#lengths = [];
     this.#nextBlockBytes = FIRST_BLOCK_BYTES;
+    this.#free = [];
     this.sizeBytes = 0;
+    this.reusedBytes = 0;
   }
 
   #blockFor(sizeBytes: number): number {

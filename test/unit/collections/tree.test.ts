@@ -178,6 +178,40 @@ test("a scan finds what is there all along, whatever changes between its steps",
   assert.equal([...found].filter((key) => key.startsWith("stays")).length, 3000);
 });
 
+test("a key that is sought and then put reads each page on its way once", () => {
+  const kept = new Kept(HASHED);
+  kept.change((tree) => {
+    for (let i = 0; i < 5_000; i += 1) tree.put(span(`key ${i}`), span("v".repeat(20)));
+  });
+  const { reads } = kept.pages;
+  kept.change((tree) => {
+    const key = span("new");
+    assert.equal(tree.seek(key).isFound, false);
+    tree.put(key, span("1"));
+  });
+  assert.deepEqual([kept.root.bytes[kept.root.start], kept.pages.reads - reads], [2, 2]);
+  kept.check();
+});
+
+test("the same key, and the size, are found anew after each kind of change", () => {
+  new Kept(ORDERED).change((tree) => {
+    const key = span("key");
+    const now = () => {
+      const { isFound, value } = tree.seek(key);
+      return [tree.size, isFound && value.bytes.latin1Slice(value.start, value.end)];
+    };
+    assert.deepEqual(now(), [0, false]);
+    tree.put(key, span("1"));
+    assert.deepEqual(now(), [1, "1"]);
+    tree.put(key, span("longer"));
+    assert.deepEqual(now(), [1, "longer"]);
+    tree.remove(key);
+    assert.deepEqual(now(), [0, false]);
+    tree.append(span("\x03key\x012"));
+    assert.deepEqual(now(), [1, "2"]);
+  });
+});
+
 test("a change that is given up leaves nothing", () => {
   const kept = new Kept(HASHED);
   kept.change((tree) => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
+import { SeededRandom } from "../../../../sim/world/random.js";
 import { type Key, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { BlockPool } from "../../../../src/storage/overlay/block-pool.js";
@@ -33,7 +34,7 @@ const calls = fc.oneof(
       do: fc.constantFrom("put", "delete"),
       key: keys,
       tells: fc.boolean(),
-      sizeBytes: fc.constantFrom(0, 1, 8, 20, 1000, 1025, 5000, 300_000),
+      sizeBytes: fc.constantFrom(0, 1, 8, 20, 1000, 1160, 5000, 300_000),
     }),
   },
   { weight: 3, arbitrary: fc.record({ do: fc.constant("read"), from: keys, exclusive: fc.boolean() }) },
@@ -162,7 +163,7 @@ describe("overlay", () => {
     assert.deepEqual(asked, ["in doubt"]);
   });
 
-  for (const sizeBytes of [0, 10, 1000, 1024, 1025, 100_000]) {
+  for (const sizeBytes of [0, 10, 1000, 1152, 1160, 100_000]) {
     it(`leaves a value of ${sizeBytes} bytes that was read alone while its key is written`, () => {
       const overlay = newOverlay();
       const before = "b".repeat(sizeBytes);
@@ -219,4 +220,60 @@ describe("overlay", () => {
     assert.deepEqual(readKeys(overlay, "", false), keysInOrder);
     assert.deepEqual([...savedBy(overlay).keys()].sort(), keysInOrder);
   });
+});
+
+describe("brief keys of an overlay", () => {
+  const putBrief = (overlay: Overlay, key: Key, text: string): void =>
+    layOut(overlay.replace(key, text.length) ?? overlay.addBrief(key, text.length), storedValue(text));
+
+  it("are found, counted, listed and saved as others are, whichever have come and gone", () => {
+    for (let seed = 1; seed <= 40; seed += 1) {
+      const random = new SeededRandom(seed);
+      const pick = (count: number): number => Math.floor(random.unit() * count);
+      const overlay = newOverlay();
+      const live = new Map<Key, string>();
+      const names = Array.from({ length: 5 * seed }, (_, i) => `${i}`.padEnd(1 + (i % 9), "k"));
+      for (let step = 0; step < 3_000; step += 1) {
+        const key = names[pick(names.length)];
+        if (pick(2) === 0) {
+          overlay.bury(key);
+          live.delete(key);
+        } else {
+          const text = `${step}`.padEnd([5, 100, 130, 1024, 2_000][pick(5)], "·");
+          (live.has(key) || pick(50) === 0 ? put : putBrief)(overlay, key, text);
+          live.set(key, text);
+        }
+        if (pick(50) === 0) prefetch(overlay, names.slice(0, 64));
+        if (pick(500) > 0) continue;
+        const listed = readKeys(overlay, "", false);
+        assert.deepEqual(listed, [...savedBy(overlay).keys()].sort());
+        for (const name of names) assert.equal(valueText(overlay.get(name)) ?? "", live.get(name) ?? "");
+      }
+      assert.equal(overlay.count(0, new Set()), live.size);
+      assert.deepEqual(new Map([...savedBy(overlay)].filter(([, text]) => text !== undefined)), live);
+    }
+  });
+
+  it("leave nothing to save, and their memory to the next", () => {
+    const overlay = newOverlay();
+    putBrief(overlay, "page 0", "p".repeat(1024));
+    const { sizeBytes } = overlay;
+    for (let i = 1; i <= 10_000; i += 1) {
+      overlay.bury(`page ${i - 1}`);
+      putBrief(overlay, `page ${i}`, "p".repeat(1024));
+    }
+    assert.deepEqual([overlay.sizeBytes, overlay.size], [sizeBytes, 1]);
+    assert.deepEqual([...savedBy(overlay).keys()], ["page 10000"]);
+  });
+
+  for (const sizeBytes of [10, 1024, 1137, 1138, 1160, 100_000]) {
+    it(`leave a value of ${sizeBytes} bytes that was read alone when the next key comes`, () => {
+      const overlay = newOverlay();
+      putBrief(overlay, "one", "1".repeat(sizeBytes));
+      const read = overlay.get("one");
+      overlay.bury("one");
+      putBrief(overlay, "two", "2".repeat(sizeBytes));
+      assert.equal(valueText(read), "1".repeat(sizeBytes));
+    });
+  }
 });
