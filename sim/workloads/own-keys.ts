@@ -23,7 +23,7 @@ interface Sent {
   isRefused: boolean;
 }
 
-/** These show nothing older than one before them. */
+/** A `GET` or `MGET` never shows an older value than one that was sent before it. */
 const isGet = ({ words: [name] }: Sent): boolean => name === "GET" || name === "MGET";
 
 export class OwnKeys {
@@ -91,9 +91,9 @@ export class OwnKeys {
   }
 
   /**
-   * What the key may be for the command at that place: what was written last, or something uncertain since. What nobody knows
-   * the end of may still come to one, once: an `MSET` at any time, another write until one has followed it that is no `MSET` over
-   * partitions (docs/consistency.md, "The order of a connection").
+   * What the key may be for the command at that place: what was written last, or a write of unknown outcome since. Such a write
+   * may also take effect late, once. An `MSET` may at any time; another may until a later write is answered that is no `MSET`
+   * over partitions (docs/consistency.md, "The order of a connection").
    */
   #possibleAt(key: string, at: number, isSpread: boolean): ReadonlySet<Value> {
     const values = new Set<Value>();

@@ -75,7 +75,7 @@ export class EditableTree extends Tree {
   readonly #droppedTrees: number[] = [];
   /** By level, the copy of the page that was read last: what is sought is mostly changed next. */
   readonly #copies: { readonly page: number; readonly node: EditNode }[] = [];
-  /** So is the key that was sought last put next. */
+  /** The latest `seek`: a `put` of its key mostly follows. */
   #sought: { readonly key: Span; readonly spot: Spot } | undefined;
 
   constructor(shape: Shape, root: NodeBytes, pages: Pages) {
@@ -92,19 +92,26 @@ export class EditableTree extends Tree {
   }
 
   protected override nodeOf(page: number): NodeBytes {
-    return this.#changed.get(page) ?? this.#copyOf(page);
+    return this.#changed.get(page) ?? this.#copyAtHand(page) ?? this.#read(page);
   }
 
-  #copyOf(page: number): EditNode {
+  #copyAtHand(page: number): EditNode | undefined {
     for (const copy of this.#copies) if (copy?.page === page) return copy.node;
-    const node = EditNode.copyOf(this.#pages.peek(page));
+    return undefined;
+  }
+
+  #read(page: number): NodeBytes {
+    const stored = this.#pages.peek(page);
+    // A single item may have megabytes: it is copied only to be changed.
+    if (stored.end - stored.start > PAGE_BYTES_MAX) return super.nodeOf(page);
+    const node = EditNode.copyOf(stored);
     this.#copies[node.level] = { page, node };
     return node;
   }
 
   /** Writes the new pages. The root belongs to the caller; the tree must not be used any more. */
   finish(): NodeBytes {
-    // First what goes: it leaves its room to what comes.
+    // Drops come first, so that the new pages can take their memory.
     for (const page of this.#dropped) this.#pages.drop(page);
     for (const [page, node] of this.#changed) this.#pages.write(page, node);
     for (const page of this.#droppedTrees) this.#pages.dropTree(page);
@@ -118,6 +125,7 @@ export class EditableTree extends Tree {
 
   // --- By key ---
 
+  /** The key's bytes must stay as they are. The value that is found lasts until the tree is changed. */
   override seek(key: Span): Spot {
     if (this.#sought?.key !== key) this.#sought = { key, spot: super.seek(key) };
     return this.#sought.spot;
@@ -196,7 +204,7 @@ export class EditableTree extends Tree {
     const page = pageAt(parent.bytes, at);
     const changed = this.#changed.get(page);
     if (changed !== undefined) return changed;
-    const copy = this.#copyOf(page);
+    const copy = this.#copyAtHand(page) ?? EditNode.copyOf(this.#pages.peek(page));
     this.#dropped.push(page);
     setPageAt(parent.bytes, at, this.#add(copy));
     return copy;

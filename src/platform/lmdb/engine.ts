@@ -57,7 +57,7 @@ import { Writer, writerThreadFile } from "./writer.js";
 const PAGES_A_TRANSACTION = 4096;
 /** Keys of dead trees deleted in one transaction. */
 const GARBAGE_KEYS_A_TRANSACTION = 4096;
-/** Brief keys that are gone need no saving, but a start after a crash writes them again: so much of them counts. */
+/** This part of brief keys that are gone counts towards a checkpoint: a start after a crash writes them again. */
 const REUSED_PART = 1 / 8;
 
 export interface LmdbEngineOptions {

@@ -13,8 +13,8 @@
  * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
  * until the overlay is dropped, and is read where it lies.
  *
- * A brief key, which nothing below has, leaves no tombstone, and its record to the next one. A collection's pages are
- * such: each write to it replaces some by new ones.
+ * A brief key is one that nothing below has and that will soon go, like a collection's page. When it is deleted it needs no
+ * tombstone, and its record is used again: if that is small, and no range has listed the key.
  *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
  * notes whether the levels below have it, when the writer happens to know; the others are asked about once,
@@ -53,7 +53,7 @@ export const BELOW_PRESENT = 1;
 export const BELOW_UNKNOWN = 2;
 export type Below = typeof BELOW_ABSENT | typeof BELOW_PRESENT | typeof BELOW_UNKNOWN;
 
-/** Records with room for so much are written in place: a collection's page fits, and its root. */
+/** Records with room for so much are written in place: a collection's page fits. */
 const IN_PLACE_BYTES_MAX = 1152;
 /** A value that outgrew its room gets so much more, as it may go on growing. */
 const GROWTH = 1.25;
@@ -208,6 +208,7 @@ export class Overlay {
     if (position < 0) return false;
     const flags = this.#records.flags(position);
     if ((flags & DELETED) === 0) this.#live -= 1;
+    // A key that `#sorted` lists must keep its record.
     if ((flags & BRIEF) !== 0 && position >= this.#sortedEnd) this.#forget(key, position);
     else this.#records.setFlags(position, flags | DELETED);
     return true;
@@ -304,7 +305,7 @@ export class Overlay {
     return place;
   }
 
-  /** Frees a place. What a search would reach only over it moves up. */
+  /** Frees a place, and shifts later entries back into it, so that no search ends early (backward-shift deletion). */
   #vacate(place: number): void {
     const places = this.#places;
     const mask = this.#mask;

@@ -88,7 +88,7 @@ export class Records {
     return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
   }
 
-  /** A brief record of that key is not needed any more: walks take it for no key's first, and for no key's newest. */
+  /** Frees the brief record of that key. Its flags make every walk skip it. */
   free(position: number, key: Key): void {
     this.setFlags(position, OUTDATED | AGAIN);
     const steps = (HEADER_BYTES + key.length + this.room(position)) / BRIEF_STEP_BYTES;
@@ -212,7 +212,7 @@ export class Records {
 
 const NOT_ENTERED = new Int32Array(0);
 
-/** Goes through records, in the order in which they were added or to any position. */
+/** Goes through records, in the order in which they lie, or to any position. */
 export class RecordWalk {
   readonly #blocks: readonly RecordBlock[];
   /** By block, once it is entered: its memory as 32-bit words and as bytes. */

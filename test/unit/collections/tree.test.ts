@@ -193,6 +193,15 @@ test("a key that is sought and then put reads each page on its way once", () => 
   kept.check();
 });
 
+test("a large item that is only looked at during a change is not copied", () => {
+  const kept = new Kept(ORDERED);
+  kept.change((tree) => {
+    for (const key of ["a", "b"]) tree.put(span(key), span("v".repeat(100_000)));
+  });
+  const stored = kept.tree.seek(span("b")).value;
+  assert.ok(kept.change((tree) => tree.seek(span("b")).value.bytes === stored.bytes));
+});
+
 test("the same key, and the size, are found anew after each kind of change", () => {
   new Kept(ORDERED).change((tree) => {
     const key = span("key");

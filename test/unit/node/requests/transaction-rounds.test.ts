@@ -241,3 +241,28 @@ test("a script that is not committed publishes nothing", async (t) => {
   assert.equal(await run(`{${A}}other`), 0);
   assert.equal(publish.mock.callCount(), 1);
 });
+
+test("a round that has let others have a turn reads no further in a replica that has lost its leader meanwhile", async (t) => {
+  await loadLua();
+  const cluster = await startedCluster({ nodes: 3, replicas: 1, partitions: PARTITIONS });
+  const sim = cluster.nodes.find((node) => replicaOf(node, A) !== undefined)!;
+  const later = `{${A}}later`;
+  await ask(cluster, sim, ["SET", C, A]);
+  const fetches = t.mock.method(TransactionSource.prototype, "add").mock;
+  const reads = t.mock.method(TransactionSource.prototype, "entry").mock;
+  // Reading `A` takes longer than a turn may, and then the leader is gone.
+  const hasRead = () => reads.calls.some(({ arguments: [key] }) => key === A);
+  const { clock } = sim.process!;
+  const nowMs = clock.monotonicMs.bind(clock);
+  t.mock.method(clock, "monotonicMs", () => nowMs() + (hasRead() ? 15 : 0));
+  t.mock.method(Requests.prototype, "isServed", () => !hasRead());
+  const connection = connectTo(cluster, sim);
+  const scripts = [
+    `return redis.call('INCR', redis.call('GET', '${C}'))`,
+    `return redis.call('INCR', '${later}')`,
+  ];
+  const replies = Promise.all(scripts.map((script) => connection.send(["EVAL", script, "0"], 60_000)));
+  assert.deepEqual(await outcomeOf(cluster, "both are answered", replies), [1, 1]);
+  const fetched = fetches.calls.flatMap(({ arguments: [some] }) => Array.from(some));
+  assert.deepEqual([fetched.includes(A), fetched.includes(later)], [false, true]);
+});
