@@ -10,12 +10,14 @@
  * `page`: u48, big-endian. The numbers of pages are the same on all replicas; when a dropped one goes is each replica's
  * own affair.
  */
+
 import type { Pages } from "../../collections/editable-tree.js";
 import type { NodeBytes } from "../../collections/node.js";
 import { childPages } from "../../collections/record.js";
 import { assert } from "../../core/assert.js";
 import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
+import { InnerPages } from "./inner-pages.js";
 
 const PAGE = "p";
 const DROPPED = "x";
@@ -29,6 +31,7 @@ export class StorePages implements Pages {
   /** Pages made so far: the latest one's number. A part of the replicated state. */
   made = 0;
   readonly #store: GroupStore;
+  readonly #inner = new InnerPages();
   #readers = 0;
   /**
    * Marks that are still to be removed. The store keeps the places of what was removed for a while, and would go through them
@@ -45,6 +48,7 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
+    this.#inner.clear();
     this.#forgetMarks();
   }
 
@@ -54,7 +58,11 @@ export class StorePages implements Pages {
   }
 
   read(page: number): NodeBytes {
-    return this.#found(page, this.find(page));
+    const copy = this.#inner.get(page);
+    if (copy !== undefined) return copy;
+    const node = this.#found(page, this.find(page));
+    this.#inner.noteRead(page, node);
+    return node;
   }
 
   peek(page: number): NodeBytes {
@@ -77,6 +85,7 @@ export class StorePages implements Pages {
   }
 
   drop(page: number): void {
+    this.#inner.forget(page);
     if (this.#readers === 0) this.#store.delete("meta", keyOf(PAGE, page));
     else this.#mark(DROPPED, page);
   }
@@ -138,6 +147,7 @@ export class StorePages implements Pages {
   /** All collections are gone. */
   clear(): void {
     if (this.made > 0) this.#store.clear("meta");
+    this.#inner.clear();
     this.#forgetMarks();
   }
 }

@@ -1,0 +1,55 @@
+/** Inner pages that are read often are read from copies. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { StorePages } from "../../../../src/node/partition/store-pages.js";
+import { storedValue, valueText } from "../../../support/engine-model.js";
+import { newStore } from "./partition-fixture.js";
+
+const [LEAF, INNER] = ["\x00items", "\x01children"];
+
+async function newPages(t: TestContext) {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  const gets = t.mock.method(store, "get").mock;
+  const add = (text: string): number => {
+    pages.write(pages.newPage(), storedValue(text));
+    return pages.made;
+  };
+  /** How often five reads ask the store. */
+  const asksFor = (page: number, text: string): number => {
+    gets.resetCalls();
+    for (let i = 0; i < 5; i += 1) assert.equal(valueText(pages.read(page)), text);
+    return gets.callCount();
+  };
+  return { store, pages, add, asksFor };
+}
+
+test("an inner page is read from the store twice, a leaf and a large page each time", async (t) => {
+  const { add, asksFor } = await newPages(t);
+  const texts = [INNER, LEAF, INNER.padEnd(2_000)];
+  assert.deepEqual(
+    texts.map((text) => asksFor(add(text), text)),
+    [2, 5, 5],
+  );
+});
+
+test("no copy outlives the state that its number belongs to", async (t) => {
+  const { store, pages, add, asksFor } = await newPages(t);
+  asksFor(add(INNER), INNER);
+  store.clear("meta");
+  pages.resumeAt(0);
+  assert.equal(asksFor(add(`${INNER} of another state`), `${INNER} of another state`), 2);
+});
+
+test("there are 2,048 copies at most, and pages that are dropped do not count", async (t) => {
+  const { pages, add, asksFor } = await newPages(t);
+  const first = add(INNER);
+  asksFor(first, INNER);
+  for (let i = 0; i < 3_000; i += 1) {
+    asksFor(add(INNER), INNER);
+    pages.drop(pages.made);
+  }
+  assert.equal(asksFor(first, INNER), 0);
+  for (let i = 0; i < 2_048; i += 1) asksFor(add(INNER), INNER);
+  assert.equal(asksFor(first, INNER), 2);
+});
