@@ -102,7 +102,7 @@ export class EditableTree extends Tree {
 
   #read(page: number): NodeBytes {
     const stored = this.#pages.peek(page);
-    // A single item may have megabytes: it is copied only to be changed.
+    // A single item may have megabytes: it gets a copy of its own here only to be changed.
     if (stored.end - stored.start > PAGE_BYTES_MAX) return super.nodeOf(page);
     const node = EditNode.copyOf(stored);
     this.#copies[node.level] = { page, node };

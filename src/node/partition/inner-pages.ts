@@ -8,7 +8,7 @@ import { PAGE_BYTES_MAX } from "../../collections/editable-tree.js";
 import { isLeaf, type NodeBytes, spanOf } from "../../collections/node.js";
 import { copyBytes } from "../../core/bytes.js";
 
-/** About 2 MiB: enough for a sorted set of a million short members. Beyond that it begins anew. */
+/** Some 3 MiB in all: enough for a sorted set of a million short members. When there are more, all are forgotten. */
 const PAGES_MAX = 2_048;
 
 export class InnerPages {

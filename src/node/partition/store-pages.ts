@@ -10,7 +10,6 @@
  * `page`: u48, big-endian. The numbers of pages are the same on all replicas; when a dropped one goes is each replica's
  * own affair.
  */
-
 import type { Pages } from "../../collections/editable-tree.js";
 import type { NodeBytes } from "../../collections/node.js";
 import { childPages } from "../../collections/record.js";
@@ -139,6 +138,7 @@ export class StorePages implements Pages {
     const key = PAGE + mark.slice(1);
     const node = mark.startsWith(DROPPED_TREE) ? this.#store.get("meta", key) : undefined;
     const below = node === undefined ? [] : childPages(node);
+    this.#inner.forget(pageOf(mark));
     this.#store.delete("meta", key);
     this.#store.delete("meta", mark);
     for (const page of below) this.#mark(DROPPED_TREE, page);
@@ -164,4 +164,10 @@ function keyOf(kind: string, page: number): Key {
     (page >>> 8) & 0xff,
     page & 0xff,
   );
+}
+
+function pageOf(key: Key): number {
+  let page = 0;
+  for (let i = 1; i < key.length; i += 1) page = page * 256 + key.charCodeAt(i);
+  return page;
 }

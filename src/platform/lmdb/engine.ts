@@ -57,7 +57,7 @@ import { Writer, writerThreadFile } from "./writer.js";
 const PAGES_A_TRANSACTION = 4096;
 /** Keys of dead trees deleted in one transaction. */
 const GARBAGE_KEYS_A_TRANSACTION = 4096;
-/** This part of brief keys that are gone counts towards a checkpoint: a start after a crash writes them again. */
+/** The fraction of reused bytes that counts towards a checkpoint: a start after a crash has to write them again. */
 const REUSED_PART = 1 / 8;
 
 export interface LmdbEngineOptions {

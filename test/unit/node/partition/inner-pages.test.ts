@@ -53,3 +53,26 @@ test("there are 2,048 copies at most, and pages that are dropped do not count", 
   for (let i = 0; i < 2_048; i += 1) asksFor(add(INNER), INNER);
   assert.equal(asksFor(first, INNER), 2);
 });
+
+test("a copy stays as it is when the engine uses its memory again", async (t) => {
+  const { store, pages, add } = await newPages(t);
+  const page = add(INNER);
+  const lent = storedValue(INNER);
+  t.mock.method(store, "get", () => lent);
+  for (let i = 0; i < 2; i += 1) pages.read(page);
+  lent.bytes.fill(0xff);
+  assert.equal(valueText(pages.read(page)), INNER);
+});
+
+test("the copies of a collection go when it is swept away, or all are", async (t) => {
+  const { pages, add, asksFor } = await newPages(t);
+  const childless = "\x01";
+  pages.resumeAt(2 ** 40);
+  const [swept, cleared] = [add(childless), add(childless)];
+  for (const page of [swept, cleared]) asksFor(page, childless);
+  pages.dropTree(swept);
+  pages.sweep(10);
+  assert.throws(() => pages.read(swept), /is missing/);
+  pages.clear();
+  assert.throws(() => pages.read(cleared), /is missing/);
+});
