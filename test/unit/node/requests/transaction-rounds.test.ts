@@ -263,6 +263,6 @@ test("a round that has let others have a turn reads no further in a replica that
   ];
   const replies = Promise.all(scripts.map((script) => connection.send(["EVAL", script, "0"], 60_000)));
   assert.deepEqual(await outcomeOf(cluster, "both are answered", replies), [1, 1]);
-  const fetched = fetches.calls.flatMap(({ arguments: [some] }) => Array.from(some));
-  assert.deepEqual([fetched.includes(A), fetched.includes(later)], [false, true]);
+  const fetched = new Set(fetches.calls.flatMap(({ arguments: [some] }) => Array.from(some)));
+  assert.deepEqual([fetched.has(A), fetched.has(later)], [false, true]);
 });
