@@ -123,6 +123,14 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     attack: LISTS,
   },
   {
+    name: "held-pages-not-read",
+    mistake: "A change looks for a page in the store alone, though the command before has held it back.",
+    file: "src/node/partition/store-pages.ts",
+    text: "this.fresh.get(page) ?? this.#found(",
+    replacement: "this.#found(",
+    attack: LISTS,
+  },
+  {
     name: "sweep-forgets-children",
     mistake: "The sweep deletes a dropped page without marking those below it.",
     file: "src/node/partition/store-pages.ts",

@@ -16,6 +16,7 @@ import {
   isLeaf,
   itemBytes,
   LEVEL_BYTES,
+  levelOf,
   type NodeBytes,
   pageAt,
   type Shape,
@@ -65,6 +66,13 @@ interface Item {
   readonly value: Span;
 }
 
+interface PageAtHand {
+  readonly page: number;
+  /** Where it is kept. */
+  readonly stored: NodeBytes;
+  copy: EditNode | undefined;
+}
+
 export class EditableTree extends Tree {
   readonly #pages: Pages;
   #top: EditNode;
@@ -73,8 +81,8 @@ export class EditableTree extends Tree {
   /** To be let go of when these are written: alone, or with all below them. */
   readonly #dropped: number[] = [];
   readonly #droppedTrees: number[] = [];
-  /** By level, the copy of the page that was read last: what is sought is mostly changed next. */
-  readonly #copies: { readonly page: number; readonly node: EditNode }[] = [];
+  /** By level, the page that was read last: what is sought is mostly changed next. */
+  readonly #atHand: PageAtHand[] = [];
   /** The latest `seek`: a `put` of its key mostly follows. */
   #sought: { readonly key: Span; readonly spot: Spot } | undefined;
 
@@ -92,21 +100,29 @@ export class EditableTree extends Tree {
   }
 
   protected override nodeOf(page: number): NodeBytes {
-    return this.#changed.get(page) ?? this.#copyAtHand(page) ?? this.#read(page);
+    return this.#changed.get(page) ?? this.#fetch(page).stored;
   }
 
-  #copyAtHand(page: number): EditNode | undefined {
-    for (const copy of this.#copies) if (copy?.page === page) return copy.node;
-    return undefined;
-  }
-
-  #read(page: number): NodeBytes {
-    const stored = this.#pages.peek(page);
+  /** Not where it is kept: that memory may be another page's after `finish`. */
+  protected override leafOf(page: number): NodeBytes {
+    const changed = this.#changed.get(page);
+    if (changed !== undefined) return changed;
+    const { start, end } = this.#fetch(page).stored;
     // A single item may have megabytes: it gets a copy of its own here only to be changed.
-    if (stored.end - stored.start > PAGE_BYTES_MAX) return super.nodeOf(page);
-    const node = EditNode.copyOf(stored);
-    this.#copies[node.level] = { page, node };
-    return node;
+    return end - start > PAGE_BYTES_MAX ? super.leafOf(page) : this.#copyOf(page);
+  }
+
+  #fetch(page: number): PageAtHand {
+    for (const known of this.#atHand) if (known?.page === page) return known;
+    const fetched = { page, stored: this.#pages.peek(page), copy: undefined };
+    this.#atHand[levelOf(fetched.stored)] = fetched;
+    return fetched;
+  }
+
+  #copyOf(page: number): EditNode {
+    const fetched = this.#fetch(page);
+    fetched.copy ??= EditNode.copyOf(fetched.stored);
+    return fetched.copy;
   }
 
   /** Writes the new pages. The root belongs to the caller; the tree must not be used any more. */
@@ -125,7 +141,7 @@ export class EditableTree extends Tree {
 
   // --- By key ---
 
-  /** The key's bytes must stay as they are. The value that is found lasts until the tree is changed. */
+  /** The key's bytes must stay as they are. The value that is found lasts until the tree is changed, or any page is written. */
   override seek(key: Span): Spot {
     if (this.#sought?.key !== key) this.#sought = { key, spot: super.seek(key) };
     return this.#sought.spot;
@@ -204,7 +220,7 @@ export class EditableTree extends Tree {
     const page = pageAt(parent.bytes, at);
     const changed = this.#changed.get(page);
     if (changed !== undefined) return changed;
-    const copy = this.#copyAtHand(page) ?? EditNode.copyOf(this.#pages.peek(page));
+    const copy = this.#copyOf(page);
     this.#dropped.push(page);
     setPageAt(parent.bytes, at, this.#add(copy));
     return copy;
@@ -370,7 +386,7 @@ export class EditableTree extends Tree {
     }
     const cursor = new Cursor();
     let before = 0;
-    let partly = 0;
+    let small = 0;
     for (let at = LEVEL_BYTES; at < node.end && before < to; ) {
       cursor.readChild(node.bytes, at);
       const count = countAt(node.bytes, at);
@@ -383,16 +399,17 @@ export class EditableTree extends Tree {
         continue;
       }
       if (first < last) {
-        this.#removeBelow(this.#own(node, at), first, last);
+        const child = this.#own(node, at);
+        this.#removeBelow(child, first, last);
         setCountAt(node.bytes, at, count - (last - first));
-        partly = at;
+        if (child.end <= SMALL_BYTES) small = at;
       }
       at = cursor.next;
     }
-    if (partly > 0) this.#joinSmall(node, partly);
+    if (small > 0) this.#joinSmall(node, small);
   }
 
-  /** Joins the child at `at` with the one before or behind it, when it is small. */
+  /** Joins the child at `at` with the one before or behind it, where there is room. */
   #joinSmall(node: EditNode, at: number): void {
     const starts = node.starts(this.shape);
     const i = starts.indexOf(at);
@@ -403,9 +420,7 @@ export class EditableTree extends Tree {
   #join(node: EditNode, leftAt: number, rightAt: number): boolean {
     const leftBytes = this.#sizeOf(pageAt(node.bytes, leftAt));
     const rightBytes = this.#sizeOf(pageAt(node.bytes, rightAt));
-    if (Math.min(leftBytes, rightBytes) > SMALL_BYTES || leftBytes + rightBytes > JOINED_BYTES_MAX) {
-      return false;
-    }
+    if (leftBytes + rightBytes > JOINED_BYTES_MAX) return false;
     const right = this.nodeOf(pageAt(node.bytes, rightAt));
     const joined = this.#own(node, leftAt);
     const cursor = new Cursor();
@@ -419,7 +434,7 @@ export class EditableTree extends Tree {
   }
 
   #sizeOf(page: number): number {
-    const { start, end } = this.#changed.get(page) ?? this.#pages.peek(page);
+    const { start, end } = this.nodeOf(page);
     return end - start;
   }
 

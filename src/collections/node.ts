@@ -87,7 +87,10 @@ export class Cursor {
   }
 }
 
-export const isLeaf = ({ bytes, start }: NodeBytes): boolean => bytes[start] === 0;
+/** How many levels are below it. */
+export const levelOf = ({ bytes, start }: NodeBytes): number => bytes[start];
+
+export const isLeaf = (node: NodeBytes): boolean => levelOf(node) === 0;
 
 /** No items at all: only a root can be so. */
 export const isEmpty = ({ start, end }: NodeBytes): boolean => end - start === LEVEL_BYTES;

@@ -113,8 +113,11 @@ export function factsValue({ lastId, deletedId, gone, numbers }: StreamFacts): S
   return spanOf(value);
 }
 
+/** Of the facts at `at`. */
+export const readLastId = (bytes: Bytes, at: number): StreamId => readId(bytes, at);
+
 export const readFacts = (bytes: Bytes, at: number): StreamFacts => ({
-  lastId: readId(bytes, at),
+  lastId: readLastId(bytes, at),
   deletedId: readId(bytes, at + ID_BYTES),
   gone: readUint64(bytes, at + 2 * ID_BYTES),
   numbers: bytes.readUIntBE(at + 2 * ID_BYTES + UINT64_BYTES, NUMBER_BYTES),

@@ -32,6 +32,7 @@ import {
   readConsumer,
   readFacts,
   readGroup,
+  readLastId,
   readPending,
   type StreamFacts,
 } from "./stream-layout.js";
@@ -60,9 +61,15 @@ export class Stream<T extends Tree = Tree> {
 
   get facts(): StreamFacts {
     const { value } = this.tree.seek(FACTS_KEY);
-    const facts = readFacts(value.bytes, value.start);
+    return { ...readFacts(value.bytes, value.start), lastId: this.lastId };
+  }
+
+  /** That of the facts is not written anew for each entry. */
+  get lastId(): StreamId {
+    const { value } = this.tree.seek(FACTS_KEY);
+    const remembered = readLastId(value.bytes, value.start);
     const top = this.topId;
-    return top === undefined ? facts : { ...facts, lastId: largerId(facts.lastId, top) };
+    return top === undefined ? remembered : largerId(remembered, top);
   }
 
   // --- Entries ---

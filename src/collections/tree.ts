@@ -9,6 +9,7 @@
  * read, shows the collection as it was, as long as its pages are kept.
  */
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
+import { childFor, separatorBehind } from "./children.js";
 import { HASH_BYTES, HASHES, hashedKey, hashFrom, hashOf } from "./hashed-keys.js";
 import {
   Cursor,
@@ -18,6 +19,7 @@ import {
   isLeaf,
   isSameSpan,
   LEVEL_BYTES,
+  levelOf,
   type NodeBytes,
   pageAt,
   type Shape,
@@ -71,7 +73,13 @@ export class Tree {
     this.#size = undefined;
   }
 
+  /** A page that is searched. */
   protected nodeOf(page: number): NodeBytes {
+    return this.#pages.read(page);
+  }
+
+  /** A leaf whose items are handed out. */
+  protected leafOf(page: number): NodeBytes {
     return this.#pages.read(page);
   }
 
@@ -80,33 +88,20 @@ export class Tree {
     const { root, shape } = this;
     const seekIn = shape.isHashed ? seekAmong : seekInOrder;
     if (isLeaf(root)) return seekIn(root, shape, key, 0);
-    const { leaf, before } = this.#leafOf(shape.isHashed ? hashedKey(key) : key);
+    const { leaf, before } = this.#leafFor(shape.isHashed ? hashedKey(key) : key);
     return seekIn(leaf, shape, key, before);
   }
 
   /** Where a key belongs, or what a hashed one is ordered by. */
-  #leafOf(key: Span): { leaf: NodeBytes; before: number; next: Span | undefined } {
-    const cursor = new Cursor();
+  #leafFor(key: Span): { leaf: NodeBytes; before: number; next: Span | undefined } {
     let node = this.root;
     let before = 0;
     let next: Span | undefined;
     while (!isLeaf(node)) {
-      const { bytes, end } = node;
-      let chosen = node.start + LEVEL_BYTES;
-      cursor.readChild(bytes, chosen);
-      let behind = countAt(bytes, chosen);
-      for (let at = cursor.next; at < end; at = cursor.next) {
-        cursor.readChild(bytes, at);
-        const { keyStart, keyEnd } = cursor;
-        if (compareSpans(bytes, keyStart, keyEnd, key.bytes, key.start, key.end) > 0) {
-          next = { bytes, start: keyStart, end: keyEnd };
-          break;
-        }
-        before += behind;
-        behind = countAt(bytes, at);
-        chosen = at;
-      }
-      node = this.nodeOf(pageAt(bytes, chosen));
+      const child = childFor(node, key);
+      before += child.before;
+      next = separatorBehind(node, child.at) ?? next;
+      node = this.nodeOf(pageAt(node.bytes, child.at));
     }
     return { leaf: node, before, next };
   }
@@ -122,7 +117,7 @@ export class Tree {
     start.writeUIntBE(from, 0, HASH_BYTES);
     let count = 0;
     for (let next: Span | undefined = spanOf(start); next !== undefined; ) {
-      const found = this.#leafOf(next);
+      const found = this.#leafFor(next);
       const { bytes, end } = found.leaf;
       for (let at = found.leaf.start + LEVEL_BYTES; at < end; at = item.next) {
         item.readItem(bytes, at, this.shape);
@@ -153,7 +148,8 @@ export class Tree {
         cursor.readChild(bytes, at);
         at = cursor.next;
       }
-      node = this.nodeOf(pageAt(bytes, at));
+      const page = pageAt(bytes, at);
+      node = levelOf(node) === 1 ? this.leafOf(page) : this.nodeOf(page);
     }
     return { leaf: node, before };
   }

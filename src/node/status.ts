@@ -143,7 +143,8 @@ export function* sampleStored(
     const store = storeOf(source, group);
     if (store === undefined || store.count("data") === 0) continue;
     // Eventual keyspaces have no collections, and records of their own.
-    const measure = source.groups.get(group) === undefined ? undefined : measureIn(store);
+    const pages = source.groups.get(group)?.machine.view.pages;
+    const measure = pages && measureIn(pages);
     yield { keys: sampleKeys(store, random, measure), total: (store.count("data") * partitions) / steps };
   }
 }

@@ -43,7 +43,7 @@ export interface StorageEngine {
    * Rejects when the disk fails: the process must then stop.
    */
   checkpoint(): Promise<void>;
-  /** Bytes written to groups since the last checkpoint began, for deciding on the next. Brief keys may count less. */
+  /** Bytes written to groups since the last checkpoint began, for deciding on the next. What is replaced may count once. */
   uncheckpointedBytes(): number;
   /** Memory that holds writes until they are on disk; 0 for an engine that holds all its data in memory. */
   unsavedBytes(): number;

@@ -133,7 +133,7 @@ describe("storage engine on LMDB: reads", () => {
 });
 
 describe("a queue of many pages on LMDB", () => {
-  it("takes no more memory however often it is written, asks for a checkpoint in time, and gives all back", async (t) => {
+  it("takes no more memory however often it is written, and gives all back", async (t) => {
     const engine = await openEngine(t);
     const view = new StoreView(await openGroup(engine, 1), 1024);
     const run = (...words: string[]) => runCommand(COMMANDS.byName(words[0])!, view, makeArgs(words));
@@ -145,7 +145,6 @@ describe("a queue of many pages on LMDB", () => {
       view.pages.sweep(10);
     }
     assert.ok(engine.unsavedBytes() < 100_000, `${engine.unsavedBytes()} bytes`);
-    assert.ok(engine.uncheckpointedBytes() > 1_000_000, `${engine.uncheckpointedBytes()} bytes`);
     await engine.checkpoint();
     assert.deepEqual([engine.unsavedBytes(), engine.uncheckpointedBytes()], [0, 0]);
   });

@@ -74,7 +74,7 @@ function add(view: KeyValueView, args: Args): Reply {
   const edit = new StreamEdit(view, args.key(1));
   const { stream } = edit;
   if (onlyIfThere && edit.before === undefined) return null;
-  const id = newId(wanted, stream.facts.lastId, view.nowMs);
+  const id = newId(wanted, stream.lastId, view.nowMs);
   stream.add(id, fieldsArg(args, next + 1));
   const trimmed = trim === undefined ? 0 : trimStream(stream, trim);
   edit.save();

@@ -21,6 +21,7 @@ import type { RaftOptions, RestoredState } from "../../raft/types.js";
 import { overlappingPartitions } from "../../sharding/partitions.js";
 import type { RecoveredGroup } from "../../storage/log/types.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
+import { InnerPageRoom } from "../partition/inner-pages.js";
 import { configurationOf, type OpcodeLookup, PartitionMachine } from "../partition/partition-machine.js";
 import { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
@@ -88,6 +89,7 @@ export class GroupManager {
   readonly #eventual: EventualGroups;
   /** What the log held at start, but for what has been deleted since. */
   readonly #recovered: Map<GroupId, RecoveredGroup>;
+  readonly #pageRoom = new InnerPageRoom();
   #work: Promise<void> = Promise.resolve();
 
   constructor(options: GroupManagerOptions, groups: Groups, eventual: EventualGroups) {
@@ -238,7 +240,14 @@ export class GroupManager {
     const founding = founders.includes(self) ? { ...NOBODY, voters: [...founders] } : NOBODY;
     const restored = restore(store, this.#takeRecovered(id), founding);
     const { configuration } = restored.snapshot;
-    const machine = new PartitionMachine(store, configuration, valueBytesMax, lookup, sources);
+    const machine = new PartitionMachine(
+      store,
+      configuration,
+      valueBytesMax,
+      lookup,
+      sources,
+      this.#pageRoom,
+    );
     const core = new Raft({ ...raft, id: self }, restored);
     const group = new GroupReplica(id, core, machine, store, this.#groups);
     store.onCheckpoint(() => group.capture());

@@ -14,6 +14,7 @@ import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { readConfiguration, writeConfiguration } from "../../codec/raft-entry.js";
 import type { Configuration, Entry } from "../../codec/raft-types.js";
+import { isSameSpan } from "../../collections/node.js";
 import { decodeCommandFrom, findFirstArguments } from "../../commands/encoding.js";
 import { keyArguments } from "../../commands/key-positions.js";
 import { OK, type Reply } from "../../commands/reply.js";
@@ -26,6 +27,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import { BATCH_HEADER_BYTES, type BatchLevel, readBatchHeader, timeCorrectionIn } from "./batch.js";
+import type { InnerPageRoom } from "./inner-pages.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { retainReply } from "./retain-reply.js";
 import { type OriginSession, Sessions } from "./sessions.js";
@@ -114,11 +116,12 @@ export class PartitionMachine {
     valueBytesMax: number,
     lookup: OpcodeLookup,
     sources: readonly number[] = [],
+    pageRoom?: InnerPageRoom,
   ) {
     this.#store = store;
     this.#lookup = lookup;
     this.#configuration = configuration;
-    this.view = new StoreView(store, valueBytesMax);
+    this.view = new StoreView(store, valueBytesMax, pageRoom);
     this.split = new Split(this.view, this.transactions, sources);
     if (store.restored !== undefined) this.restore(store.restored);
   }
@@ -134,6 +137,11 @@ export class PartitionMachine {
   /** The time of the latest batch, in milliseconds since 1970. */
   get timeMs(): number {
     return this.#timeMs;
+  }
+
+  /** Of values and pages, by this process: a measure of what applying the log has cost. */
+  get writtenBytes(): number {
+    return this.view.writtenBytes + this.view.pages.writtenBytes;
   }
 
   raiseTime(timeMs: number): void {
@@ -196,6 +204,7 @@ export class PartitionMachine {
     const { pages } = this.view;
     const madeBefore = pages.made;
     const complete = this.#runCommands(entry, replies, entered);
+    pages.fresh.release();
     entered?.leave(replies.length, complete);
     pages.sweep(Math.min(SWEPT_PAGES_MAX, SWEPT_PAGES + 2 * Math.max(0, pages.made - madeBefore)));
     session.replies.set(sequence, replies);
@@ -295,6 +304,7 @@ export class PartitionMachine {
     const writtenBefore = this.view.writtenBytes;
     let replyBytes = 0;
     const spans = this.#spans;
+    const { fresh } = this.view.pages;
     const count = findFirstArguments(commandsOf(entry.data), spans);
     for (let i = 0; i < count; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) {
@@ -311,7 +321,10 @@ export class PartitionMachine {
       const isFull =
         replyBytes > BATCH_REPLY_BYTES_MAX ||
         this.view.writtenBytes - writtenBefore > BATCH_WRITTEN_BYTES_MAX;
+      const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
+      if (isFollowed) fresh.hold();
       const reply = isFull && isClients(spec) ? tooMuchAtOnce() : this.#run(spec, args);
+      if (!isFollowed) fresh.release();
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
     }
@@ -342,6 +355,14 @@ export class PartitionMachine {
 
 const commandsOf = (batch: Bytes): ByteReader =>
   new ByteReader(batch, "batch", "DATA_CORRUPT", BATCH_HEADER_BYTES);
+
+/** `spans`: of the commands' first arguments, which are their keys as a rule. */
+const hasKeyOfNext = (bytes: Bytes, spans: readonly number[], i: number): boolean =>
+  isSameSpan(bytes, spans[2 * i], spans[2 * i + 1], {
+    bytes,
+    start: spans[2 * i + 2],
+    end: spans[2 * i + 3],
+  });
 
 /** True for what a client asked for; a node's own steps must be taken. */
 function isClients(spec: CommandSpec | NodeCommandSpec): boolean {

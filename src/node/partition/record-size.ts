@@ -2,15 +2,13 @@
 import { isLeaf, spanOf } from "../../collections/node.js";
 import { rootsOf } from "../../collections/record.js";
 import { estimateBytes } from "../../collections/size.js";
+import type { PageReader } from "../../collections/tree.js";
 import { copyBytes } from "../../core/bytes.js";
 import { isCollection } from "../../core/value-types.js";
-import type { GroupStore } from "../../ports/storage-engine.js";
 import type { Measure } from "./key-sample.js";
 import { readRecord } from "./record.js";
-import { StorePages } from "./store-pages.js";
 
-export function measureIn(store: GroupStore): Measure {
-  const pages = new StorePages(store);
+export function measureIn(pages: PageReader): Measure {
   return (stored) => {
     const recordBytes = stored.end - stored.start;
     const entry = readRecord(stored);

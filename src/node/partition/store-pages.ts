@@ -16,7 +16,8 @@ import { childPages } from "../../collections/record.js";
 import { assert } from "../../core/assert.js";
 import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
-import { InnerPages } from "./inner-pages.js";
+import { FreshPages } from "./fresh-pages.js";
+import { InnerPageRoom, InnerPages } from "./inner-pages.js";
 
 const PAGE = "p";
 const DROPPED = "x";
@@ -29,8 +30,12 @@ const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 export class StorePages implements Pages {
   /** Pages made so far: the latest one's number. A part of the replicated state. */
   made = 0;
+  /** Of all pages that this process has made. */
+  writtenBytes = 0;
+  /** While it holds pages back, the store lacks them. */
+  readonly fresh = new FreshPages((page, node) => this.#put(page, node));
   readonly #store: GroupStore;
-  readonly #inner = new InnerPages();
+  readonly #inner: InnerPages;
   #readers = 0;
   /**
    * Marks that are still to be removed. The store keeps the places of what was removed for a while, and would go through them
@@ -40,8 +45,9 @@ export class StorePages implements Pages {
   /** The store may have others behind this key; undefined when it has none. */
   #unlistedAfter: Key | undefined = BEFORE_MARKS;
 
-  constructor(store: GroupStore) {
+  constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
+    this.#inner = new InnerPages(room);
   }
 
   /** Goes on from a state in which so many had been made. */
@@ -57,7 +63,7 @@ export class StorePages implements Pages {
   }
 
   read(page: number): NodeBytes {
-    const copy = this.#inner.get(page);
+    const copy = this.fresh.get(page) ?? this.#inner.get(page);
     if (copy !== undefined) return copy;
     const node = this.#found(page, this.find(page));
     this.#inner.noteRead(page, node);
@@ -65,7 +71,7 @@ export class StorePages implements Pages {
   }
 
   peek(page: number): NodeBytes {
-    return this.#found(page, this.#store.peek("meta", keyOf(PAGE, page)));
+    return this.fresh.get(page) ?? this.#found(page, this.#store.peek("meta", keyOf(PAGE, page)));
   }
 
   #found(page: number, node: NodeBytes | undefined): NodeBytes {
@@ -75,15 +81,22 @@ export class StorePages implements Pages {
 
   /** Undefined when it is gone: for readers of a collection as it was. */
   find(page: number): NodeBytes | undefined {
-    return this.#store.get("meta", keyOf(PAGE, page));
+    return this.fresh.get(page) ?? this.#store.get("meta", keyOf(PAGE, page));
   }
 
-  write(page: number, { bytes, start, end }: NodeBytes): void {
+  /** The node's bytes must stay as they are until the batch ends. */
+  write(page: number, node: NodeBytes): void {
+    this.writtenBytes += node.end - node.start;
+    this.fresh.add(page, node);
+  }
+
+  #put(page: number, { bytes, start, end }: NodeBytes): void {
     const room = this.#store.reserveBrief("meta", keyOf(PAGE, page), end - start);
     copyInto(room.bytes, room.start, bytes, start, end);
   }
 
   drop(page: number): void {
+    if (this.#readers === 0 && this.fresh.remove(page)) return;
     this.#inner.forget(page);
     if (this.#readers === 0) this.#store.delete("meta", keyOf(PAGE, page));
     else this.#mark(DROPPED, page);
@@ -147,6 +160,7 @@ export class StorePages implements Pages {
   /** All collections are gone. */
   clear(): void {
     if (this.made > 0) this.#store.clear("meta");
+    this.fresh.clear();
     this.#inner.clear();
     this.#forgetMarks();
   }

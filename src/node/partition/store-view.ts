@@ -17,6 +17,7 @@ import { type CollectionType, isCollection, type ValueType } from "../../core/va
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import { dueKeys, expiryKey } from "./expiry-table.js";
+import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
 
@@ -68,10 +69,10 @@ export class StoreView implements KeyValueView {
   /** The largest of these. */
   #deletedLast = 0;
 
-  constructor(store: GroupStore, valueBytesMax: number) {
+  constructor(store: GroupStore, valueBytesMax: number, pageRoom?: InnerPageRoom) {
     this.#store = store;
     this.valueBytesMax = valueBytesMax;
-    this.pages = new StorePages(store);
+    this.pages = new StorePages(store, pageRoom);
     this.collections = {
       pagesOf: () => this.pages,
       put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),

@@ -10,10 +10,13 @@
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { StorageEngine } from "../../ports/storage-engine.js";
+import type { GroupReplica } from "./group-replica.js";
 import type { Groups } from "./groups.js";
 
 /** Checkpoint when so much would have to be read or written again after a crash. */
 const UNCHECKPOINTED_BYTES_MAX = 32 * 1024 * 1024;
+/** Also what was replaced since: a short command may write kilobytes of a collection, each time in the same memory. */
+const WRITTEN_BYTES_MAX = 256 * 1024 * 1024;
 const LOG_BYTES_MAX = 192 * 1024 * 1024;
 /** … and when nothing else asks for one. */
 const CHECKPOINT_PERIOD_MS = 60_000;
@@ -47,6 +50,8 @@ export class Checkpoints {
   #lastMs: number;
   /** The log's size after the last checkpoint: what that could not shorten asks for no other. */
   #logBytesLeft = 0;
+  /** What each had written when the last checkpoint began. */
+  readonly #writtenBefore = new WeakMap<GroupReplica, number>();
   #lag: StorageLag = "none";
   #running: Promise<void> | undefined;
 
@@ -71,8 +76,16 @@ export class Checkpoints {
     const isOld = clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS;
     // Entries that change nothing make the log longer, too.
     const isLogLong = groups.log.sizeBytes() > this.#logBytesLeft + LOG_BYTES_MAX;
-    const isMuch = dirtyBytes > UNCHECKPOINTED_BYTES_MAX || this.#lag !== "none";
-    if (isMuch || isLogLong || (isOld && dirtyBytes > 0)) this.now().catch(onFailure);
+    const isMuch = dirtyBytes > UNCHECKPOINTED_BYTES_MAX || this.#writtenBytes() > WRITTEN_BYTES_MAX;
+    if (isMuch || isLogLong || this.#lag !== "none" || (isOld && dirtyBytes > 0)) this.now().catch(onFailure);
+  }
+
+  #writtenBytes(): number {
+    let sizeBytes = 0;
+    for (const group of this.#parts.groups.all()) {
+      sizeBytes += group.machine.writtenBytes - (this.#writtenBefore.get(group) ?? 0);
+    }
+    return sizeBytes;
   }
 
   /** Resolves when everything applied so far is durable in the engines. */
@@ -88,6 +101,7 @@ export class Checkpoints {
     const { diskEngine, memoryEngine, groups, eventual, clock, onFailure, onCheckpoint } = this.#parts;
     this.#lastMs = clock.monotonicMs();
     const beganMs = this.#lastMs;
+    for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {
       await Promise.all([diskEngine.checkpoint(), memoryEngine.checkpoint()]);
       for (const group of groups.all()) group.onCheckpointed();

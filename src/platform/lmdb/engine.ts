@@ -57,8 +57,6 @@ import { Writer, writerThreadFile } from "./writer.js";
 const PAGES_A_TRANSACTION = 4096;
 /** Keys of dead trees deleted in one transaction. */
 const GARBAGE_KEYS_A_TRANSACTION = 4096;
-/** The fraction of reused bytes that counts towards a checkpoint: a start after a crash has to write them again. */
-const REUSED_PART = 1 / 8;
 
 export interface LmdbEngineOptions {
   /** Directory of the environment; made when missing. */
@@ -177,8 +175,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   uncheckpointedBytes(): number {
     let sizeBytes = 0;
     for (const { tables } of this.#stores.values()) {
-      for (const table of tables)
-        sizeBytes += table.activeBytes + Math.floor(table.reusedBytes * REUSED_PART);
+      for (const table of tables) sizeBytes += table.activeBytes;
     }
     return sizeBytes;
   }

@@ -101,11 +101,6 @@ export class LmdbTable {
     return this.#active.isEmpty ? 0 : this.#active.sizeBytes;
   }
 
-  /** What brief keys would have added to that. */
-  get reusedBytes(): number {
-    return this.#active.reusedBytes;
-  }
-
   /** Changes with every write; ranges check it. */
   get writes(): number {
     return this.#writes;

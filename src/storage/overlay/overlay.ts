@@ -129,11 +129,6 @@ export class Overlay {
     return this.#records.sizeBytes + this.#places.byteLength;
   }
 
-  /** Of brief keys that came and went, and take no memory. */
-  get reusedBytes(): number {
-    return this.#records.reusedBytes;
-  }
-
   /** The newest value, `TOMBSTONE`, or undefined when the levels below decide (none when `cleared`). */
   get(key: Key): StoredValue | undefined {
     const position = this.#find(key);

@@ -67,8 +67,6 @@ export class Records {
   #free: (number[] | undefined)[] = [];
   /** Memory taken. */
   sizeBytes = 0;
-  /** What would have been taken besides, had no record been used again. */
-  reusedBytes = 0;
 
   constructor(pool: BlockPool) {
     this.#pool = pool;
@@ -84,7 +82,6 @@ export class Records {
   addBrief(key: Key, room: number): number {
     const sizeBytes = briefRecordBytes(key, room);
     const free = this.#free[sizeBytes / BRIEF_STEP_BYTES]?.pop();
-    if (free !== undefined) this.reusedBytes += sizeBytes;
     return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
   }
 
@@ -190,7 +187,6 @@ export class Records {
     this.#nextBlockBytes = FIRST_BLOCK_BYTES;
     this.#free = [];
     this.sizeBytes = 0;
-    this.reusedBytes = 0;
   }
 
   #blockFor(sizeBytes: number): number {

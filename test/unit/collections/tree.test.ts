@@ -199,7 +199,35 @@ test("a large item that is only looked at during a change is not copied", () => 
     for (const key of ["a", "b"]) tree.put(span(key), span("v".repeat(100_000)));
   });
   const stored = kept.tree.seek(span("b")).value;
-  assert.ok(kept.change((tree) => tree.seek(span("b")).value.bytes === stored.bytes));
+  assert.ok(kept.change((tree) => tree.leafAt(1).leaf.bytes === stored.bytes));
+});
+
+test("what a walk has found during a change stays when the pages are written", () => {
+  const kept = new Kept(LIST);
+  kept.change((tree) => {
+    for (let i = 0; i < 1_000; i += 1) tree.insertAt(i, { value: span(`item ${i}`) });
+  });
+  const { bytes, valueStart, valueEnd } = kept.change((tree) => {
+    const walk = tree.walk(0);
+    walk.advance();
+    tree.insertAt(1_000, { value: span("last") });
+    return walk;
+  });
+  assert.equal(bytes.latin1Slice(valueStart, valueEnd), "item 0");
+});
+
+test("a page that has become small joins its neighbour; until then none is read", () => {
+  const kept = new Kept(LIST);
+  kept.change((tree) => {
+    for (let i = 0; i < 100; i += 1) tree.insertAt(i, { value: span("v".repeat(99)) });
+  });
+  const { reads } = kept.pages;
+  kept.change((tree) => tree.removeRange(50, 51));
+  assert.equal(kept.pages.reads - reads, 1);
+  // Ten items a page: of the first two pages two each are left.
+  for (const from of [0, 2]) kept.change((tree) => tree.removeRange(from, from + 8));
+  assert.equal(kept.pages.numbers().length, 9);
+  kept.check();
 });
 
 test("the same key, and the size, are found anew after each kind of change", () => {

@@ -24,3 +24,10 @@ test("what is no double is refused, and so is what would become another one", ()
   const others = { "0x10": 16, "-0x1p-3": -0.125, "+5.": 5, ".5e1": 5, "0e999": 0, "+INFINITY": Infinity };
   for (const [text, value] of Object.entries(others)) assert.equal(parse(text), value, text);
 });
+
+test("digits alone are rounded once, however many they are", () => {
+  for (const text of ["007", "999999999999999", "9007199254740993", "12345678901234567890"]) {
+    assert.equal(parse(text), Number(text), text);
+  }
+  for (const text of ["1/", "1:"]) assert.equal(parse(text), undefined, text);
+});

@@ -1,15 +1,16 @@
 /** Inner pages that are read often are read from copies. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { InnerPageRoom } from "../../../../src/node/partition/inner-pages.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { storedValue, valueText } from "../../../support/engine-model.js";
 import { newStore } from "./partition-fixture.js";
 
 const [LEAF, INNER] = ["\x00items", "\x01children"];
 
-async function newPages(t: TestContext) {
+async function newPages(t: TestContext, room?: InnerPageRoom) {
   const store = await newStore();
-  const pages = new StorePages(store);
+  const pages = new StorePages(store, room);
   const gets = t.mock.method(store, "get").mock;
   const add = (text: string): number => {
     pages.write(pages.newPage(), storedValue(text));
@@ -41,16 +42,20 @@ test("no copy outlives the state that its number belongs to", async (t) => {
   assert.equal(asksFor(add(`${INNER} of another state`), `${INNER} of another state`), 2);
 });
 
-test("there are 2,048 copies at most, and pages that are dropped do not count", async (t) => {
-  const { pages, add, asksFor } = await newPages(t);
+test("partitions have 8,192 copies together at most, and pages that are dropped do not count", async (t) => {
+  const room = new InnerPageRoom();
+  const { pages, add, asksFor } = await newPages(t, room);
+  const other = await newPages(t, room);
   const first = add(INNER);
   asksFor(first, INNER);
-  for (let i = 0; i < 3_000; i += 1) {
+  for (let i = 0; i < 9_000; i += 1) {
     asksFor(add(INNER), INNER);
     pages.drop(pages.made);
   }
   assert.equal(asksFor(first, INNER), 0);
-  for (let i = 0; i < 2_048; i += 1) asksFor(add(INNER), INNER);
+  for (let i = 1; i < 8_192; i += 1) other.pages.read(other.add(INNER));
+  assert.equal(asksFor(first, INNER), 0);
+  other.pages.read(other.add(INNER));
   assert.equal(asksFor(first, INNER), 2);
 });
 

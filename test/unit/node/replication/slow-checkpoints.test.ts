@@ -165,3 +165,20 @@ test("a replica that takes no more is not sent all that it lacks again and again
   await until(cluster, "it is brought up to date", () => unsavedWrites(second) === 0);
   assert.equal(await ask(cluster, second, ["GET", key]), value);
 });
+
+test("short commands that write much in the same memory bring a checkpoint: a restart has to repeat them", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, replicas: 1, partitions: 1 });
+  const [sim] = cluster.nodes;
+  assert(sim.diskEngine !== undefined);
+  t.mock.method(sim.diskEngine, "uncheckpointedBytes", () => 0);
+  const checkpoints = t.mock.method(sim.diskEngine, "checkpoint").mock;
+  const counts: number[] = [];
+  for (const mebibytes of [250, 10, 10]) {
+    for (let i = 0; i < mebibytes; i += 1) {
+      assert.equal(await ask(cluster, sim, ["SETRANGE", "key", `${2 ** 20 - 1}`, "x"]), 2 ** 20);
+    }
+    await pass(cluster, 1_000);
+    counts.push(checkpoints.callCount());
+  }
+  assert.deepEqual(counts, [0, 1, 1]);
+});

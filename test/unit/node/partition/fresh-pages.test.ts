@@ -1,0 +1,110 @@
+/** Commands on one collection that follow each other in a batch store only the pages that are left in the end. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Reply, Slice } from "../../../../src/commands/reply.js";
+import type { BatchPlaces } from "../../../../src/node/partition/partition-machine.js";
+import { StorePages } from "../../../../src/node/partition/store-pages.js";
+import { storedValue, valueText } from "../../../support/engine-model.js";
+import {
+  apply,
+  batchOf,
+  commandEntry,
+  encodePreparePart,
+  GROUP,
+  machineOn,
+  newStore,
+  readOf,
+  type Words,
+} from "./partition-fixture.js";
+
+const element = (i: number): string => `element ${i}`.padEnd(64, ".");
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i));
+const plain = (reply: Reply): unknown => (reply instanceof Slice ? valueText(reply) : reply);
+
+/** With a list of 2,000 elements, three levels high. */
+async function newPartition() {
+  const store = await newStore();
+  const machine = machineOn(store);
+  const write = (...commands: readonly Words[]) =>
+    apply(machine, { session: machine.appliedIndex + 1, sequence: 1, commands });
+  const stored = () =>
+    (["data", "meta"] as const).map((table) =>
+      Array.from(store.range(table), ([key, value]) => [key, valueText(value)]),
+    );
+  write(["RPUSH", "queue", ...times(2_000, element)]);
+  return { store, machine, write, stored };
+}
+
+const QUEUEING = times(
+  200,
+  (i): Words => (i % 2 === 0 ? ["LPUSH", "queue", element(-i)] : ["RPOP", "queue"]),
+);
+
+test("200 commands on a queue store few pages, and all that they write counts towards a checkpoint", async (t) => {
+  const { store, machine, write } = await newPartition();
+  const stores = t.mock.method(store, "reserveBrief").mock;
+  const { writtenBytes } = machine;
+  write(...QUEUEING);
+  assert.ok(stores.callCount() < 20, `${stores.callCount()} pages`);
+  assert.ok(machine.writtenBytes - writtenBytes > 200 * 500, `${machine.writtenBytes - writtenBytes} bytes`);
+});
+
+test("replies and stored bytes are those of the same commands one by one, also while a backup reads", async () => {
+  const commands = [
+    ...QUEUEING,
+    ...times(400, (i) => ["ZADD", "board", `${(i * 37) % 101}`, element(i % 300)]),
+    ...times(50, () => ["ZPOPMIN", "board"]),
+    ["LPUSH", "queue", "last"],
+    ["LTRIM", "queue", "0", "500"],
+    ["RPUSH", "queue", "gone"],
+    ["DEL", "queue"],
+    ["LPUSH", "queue", ...times(100, element)],
+  ];
+  for (const isRead of [false, true]) {
+    const [together, apart] = [await newPartition(), await newPartition()];
+    if (isRead) for (const { machine } of [together, apart]) machine.view.pages.keep();
+    const replies = commands.map((words) => apart.write(words).replies[0]);
+    assert.deepEqual(together.write(...commands).replies, replies);
+    for (const { machine } of [together, apart]) machine.view.pages.sweep(10_000);
+    assert.deepEqual(together.stored(), apart.stored());
+  }
+});
+
+test("a read between two of them sees the pages that are held back, and keeps what it saw", async () => {
+  const { machine } = await newPartition();
+  const { spec, args } = readOf("LINDEX", "queue", "0");
+  const seen: Reply[] = [];
+  const places: BatchPlaces = {
+    enter: () => true,
+    beforeCommand: () => void seen.push(machine.read(spec, args, 0)),
+    leave: () => undefined,
+  };
+  const commands = times(40, (i) => ["LPUSH", "queue", element(-1 - i)]);
+  machine.apply(commandEntry(2, batchOf({ session: 2, sequence: 1, commands })), places);
+  assert.deepEqual(
+    seen.map(plain),
+    times(40, (i) => element(0 - i)),
+  );
+});
+
+test("a batch that meets a lock among them leaves none held back", async () => {
+  const [blocked, expected] = [await newPartition(), await newPartition()];
+  const checks = [{ key: "held", version: -1 }];
+  const lock = encodePreparePart({ participants: [GROUP], checks, writes: [], wantsValues: false });
+  blocked.write(["TXN.PREPARE", "t", lock]);
+  assert.equal(blocked.write(["LPUSH", "queue", "new"], ["RPOPLPUSH", "queue", "held"]).status, "blocked");
+  expected.write(["LPUSH", "queue", "new"]);
+  assert.deepEqual(blocked.stored(), expected.stored());
+});
+
+test("a page that is held back is found by readers of an earlier root, and goes with all others", async () => {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  pages.fresh.hold();
+  pages.write(pages.newPage(), storedValue("page"));
+  assert.equal(valueText(pages.find(pages.made)), "page");
+  pages.clear();
+  pages.fresh.release();
+  assert.equal(store.count("meta"), 0);
+});
