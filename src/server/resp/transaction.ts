@@ -9,6 +9,7 @@ import { type KeyVersion, outsideTransactions } from "../../commands/transact.js
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import type { KeyspaceId } from "../../core/ids.js";
 import { isEvaluation } from "./local/script-commands.js";
 import { unsupported } from "./local/unsupported.js";
 
@@ -23,6 +24,8 @@ export interface Transaction {
   readonly watched: ReadonlyMap<Key, KeyVersion>;
   /** Selected when the keys were watched. */
   readonly watchedNumber: number;
+  /** The keyspaces that had the number then: versions mean nothing in another. */
+  readonly watchedIn: ReadonlySet<KeyspaceId>;
 }
 
 /** All are carried out in one turn of the event loop. */
@@ -62,6 +65,7 @@ export class ClientTransaction {
   #isSpoilt = false;
   #watched = new Map<Key, KeyVersion>();
   #watchedNumber = 0;
+  #watchedIn = new Set<KeyspaceId>();
 
   get isOpen(): boolean {
     return this.#commands !== undefined;
@@ -126,10 +130,14 @@ export class ClientTransaction {
     const commands = this.#commands;
     if (commands === undefined) throw new MinikeyError("BAD_REQUEST", "EXEC without MULTI");
     const isSpoilt = this.#isSpoilt;
-    const watched = this.#watched;
+    const watching = {
+      watched: this.#watched,
+      watchedNumber: this.#watchedNumber,
+      watchedIn: this.#watchedIn,
+    };
     this.reset();
     if (isSpoilt) throw aborted(" previous errors.");
-    return { commands, watched, watchedNumber: this.#watchedNumber };
+    return { commands, ...watching };
   }
 
   discard(): void {
@@ -155,14 +163,16 @@ export class ClientTransaction {
     }
   }
 
-  /** A key that is watched already stays as it was then. */
-  watch(key: Key, version: KeyVersion, number: number): void {
+  /** A key that is watched already stays as it was then. `keyspace`: undefined while the number has none. */
+  watch(key: Key, version: KeyVersion, number: number, keyspace: KeyspaceId | undefined): void {
     this.#watchedNumber = number;
+    if (keyspace !== undefined) this.#watchedIn.add(keyspace);
     if (!this.#watched.has(key)) this.#watched.set(key, version);
   }
 
   unwatch(): void {
     this.#watched = new Map();
+    this.#watchedIn = new Set();
   }
 }
 

@@ -50,7 +50,8 @@ const watch: LocalHandler = (services, client, args) => {
   const number = selectedNumber(services.database, context);
   transaction.checkWatch(keys, number);
   return versionsOf(services, context, keys).then((versions) => {
-    for (const [i, key] of keys.entries()) transaction.watch(key, versions[i], number);
+    const keyspace = context.unusedNumber === undefined ? context.keyspace : undefined;
+    for (const [i, key] of keys.entries()) transaction.watch(key, versions[i], number, keyspace);
     return OK;
   });
 };
@@ -89,9 +90,10 @@ const exec =
   (runLocal: RunLocal): LocalHandler =>
   (services, client) => {
     const { transaction, context } = client.session;
-    const { watched, watchedNumber, commands } = transaction.end();
+    const { watched, watchedNumber, watchedIn, commands } = transaction.end();
     if (watched.size > 0 && watchedNumber !== selectedNumber(services.database, context))
       throw ofOneKeyspace();
+    for (const id of watchedIn) if (services.database.keyspaceById(id) === undefined) return NO_LIST;
     const { bundle, answers } = prepare(services, client, { watched, commands }, runLocal);
     const finish = (reply: Reply): Reply => repliesOf(answers, reply);
     const carryOut = () => (bundle.isEmpty ? [] : ask(services, context, ...bundle.words));
