@@ -2,8 +2,10 @@
  * Changes to a tree. They are gathered in copies of the pages that they touch; `finish` writes these, as new pages, and
  * gives the root for the key's record. Until then nothing has changed, and a change that is given up leaves nothing.
  *
- * Pages are about `PAGE_BYTES_MAX` at most, unless a single item is larger; a page that has become small joins the next
- * one. Where items are added at an end again and again, the pages behind that stay full.
+ * Pages are about `PAGE_BYTES_MAX` at most, unless a single item is larger; a page that has become small joins a
+ * neighbour. Where items are added at an end again and again, the pages behind that stay full.
+ *
+ * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
  */
 import { EMPTY_BYTES } from "../core/bytes.js";
 import { EditNode } from "./edit-node.js";
@@ -35,6 +37,7 @@ export interface Pages extends PageReader {
   newPage(): number;
   /** As `read`, to be used before anything is written. */
   peek(page: number): NodeBytes;
+  /** The node's bytes stay as they are: they may be kept, and handed to readers. */
   write(page: number, node: NodeBytes): void;
   drop(page: number): void;
   /** The page, and all below it: they may go one by one, later. */
@@ -386,7 +389,7 @@ export class EditableTree extends Tree {
     }
     const cursor = new Cursor();
     let before = 0;
-    let small = 0;
+    let joinable = 0;
     for (let at = LEVEL_BYTES; at < node.end && before < to; ) {
       cursor.readChild(node.bytes, at);
       const count = countAt(node.bytes, at);
@@ -402,14 +405,14 @@ export class EditableTree extends Tree {
         const child = this.#own(node, at);
         this.#removeBelow(child, first, last);
         setCountAt(node.bytes, at, count - (last - first));
-        if (child.end <= SMALL_BYTES) small = at;
+        joinable = child.end <= JOINED_BYTES_MAX ? at : 0;
       }
       at = cursor.next;
     }
-    if (small > 0) this.#joinSmall(node, small);
+    if (joinable > 0) this.#joinSmall(node, joinable);
   }
 
-  /** Joins the child at `at` with the one before or behind it, where there is room. */
+  /** Joins the child at `at` with the one before or behind it, when either is small. */
   #joinSmall(node: EditNode, at: number): void {
     const starts = node.starts(this.shape);
     const i = starts.indexOf(at);
@@ -420,7 +423,9 @@ export class EditableTree extends Tree {
   #join(node: EditNode, leftAt: number, rightAt: number): boolean {
     const leftBytes = this.#sizeOf(pageAt(node.bytes, leftAt));
     const rightBytes = this.#sizeOf(pageAt(node.bytes, rightAt));
-    if (leftBytes + rightBytes > JOINED_BYTES_MAX) return false;
+    if (Math.min(leftBytes, rightBytes) > SMALL_BYTES || leftBytes + rightBytes > JOINED_BYTES_MAX) {
+      return false;
+    }
     const right = this.nodeOf(pageAt(node.bytes, rightAt));
     const joined = this.#own(node, leftAt);
     const cursor = new Cursor();

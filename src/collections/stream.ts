@@ -61,13 +61,17 @@ export class Stream<T extends Tree = Tree> {
 
   get facts(): StreamFacts {
     const { value } = this.tree.seek(FACTS_KEY);
-    return { ...readFacts(value.bytes, value.start), lastId: this.lastId };
+    const facts = readFacts(value.bytes, value.start);
+    return { ...facts, lastId: this.#lastIdBy(facts.lastId) };
   }
 
-  /** That of the facts is not written anew for each entry. */
   get lastId(): StreamId {
     const { value } = this.tree.seek(FACTS_KEY);
-    const remembered = readLastId(value.bytes, value.start);
+    return this.#lastIdBy(readLastId(value.bytes, value.start));
+  }
+
+  /** The facts are not written anew for each entry. */
+  #lastIdBy(remembered: StreamId): StreamId {
     const top = this.topId;
     return top === undefined ? remembered : largerId(remembered, top);
   }
@@ -222,6 +226,7 @@ export class Stream<T extends Tree = Tree> {
   }
 }
 
+/** Fields and names that it finds are gone when it is saved: replies take them from the stream as it was. */
 export class EditableStream extends Stream<EditableTree> {
   /** An empty tree becomes a stream without entries. */
   constructor(tree: EditableTree) {

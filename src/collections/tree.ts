@@ -73,12 +73,12 @@ export class Tree {
     this.#size = undefined;
   }
 
-  /** A page that is searched. */
+  /** A page that is searched. What `seek` and `scan` find lasts as long as it does. */
   protected nodeOf(page: number): NodeBytes {
     return this.#pages.read(page);
   }
 
-  /** A leaf whose items are handed out. */
+  /** A leaf that is walked over: it lasts until the turn ends, or it is changed. */
   protected leafOf(page: number): NodeBytes {
     return this.#pages.read(page);
   }

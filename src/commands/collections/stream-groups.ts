@@ -56,7 +56,7 @@ function parseGroupOptions(args: Args, word: "CREATE" | "SETID"): GroupOptions {
 
 /** Argument 4: `$` is the last id that the stream has given. */
 function startArg(args: Args, stream: Stream, parse: (args: Args, i: number) => StreamId): StreamId {
-  return isWord(args, 4, "$") ? stream.facts.lastId : parse(args, 4);
+  return isWord(args, 4, "$") ? stream.lastId : parse(args, 4);
 }
 
 function createGroup(view: KeyValueView, args: Args): Reply {

@@ -93,7 +93,7 @@ const streamsReply = (found: readonly StreamEntries[]): Reply =>
 
 /** Argument i: entries behind this id are asked for. */
 function afterArg(args: Args, i: number, stream: Stream | undefined): StreamId {
-  if (isWord(args, i, "$")) return stream?.facts.lastId ?? ID_MIN;
+  if (isWord(args, i, "$")) return stream?.lastId ?? ID_MIN;
   if (!isWord(args, i, ">")) return idArg(args, i);
   throw new MinikeyError(
     "SYNTAX",

@@ -139,7 +139,7 @@ export class PartitionMachine {
     return this.#timeMs;
   }
 
-  /** Of values and pages, by this process: a measure of what applying the log has cost. */
+  /** Of values and pages, by this process, some of them twice: a measure of what applying the log has cost. */
   get writtenBytes(): number {
     return this.view.writtenBytes + this.view.pages.writtenBytes;
   }

@@ -84,7 +84,6 @@ export class StorePages implements Pages {
     return this.fresh.get(page) ?? this.#store.get("meta", keyOf(PAGE, page));
   }
 
-  /** The node's bytes must stay as they are until the batch ends. */
   write(page: number, node: NodeBytes): void {
     this.writtenBytes += node.end - node.start;
     this.fresh.add(page, node);
@@ -155,6 +154,11 @@ export class StorePages implements Pages {
     this.#store.delete("meta", key);
     this.#store.delete("meta", mark);
     for (const page of below) this.#mark(DROPPED_TREE, page);
+  }
+
+  /** The replica is gone, and other partitions can have the room of its copies. */
+  close(): void {
+    this.#inner.clear();
   }
 
   /** All collections are gone. */

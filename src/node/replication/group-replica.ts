@@ -311,6 +311,7 @@ export class GroupReplica {
     this.#isClosed = true;
     this.failReads();
     this.#sender.close();
+    this.machine.view.pages.close();
     await this.#receiver.close();
     await this.store.close();
   }

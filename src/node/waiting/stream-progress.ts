@@ -16,5 +16,5 @@ export function streamProgress(view: StoreView, key: Key): string {
   if (entry?.type !== "stream") return entry?.type ?? "";
   const stream = new Stream(itemTree("stream", entry, view.pages));
   const groups = Array.from(stream.groups(), ({ value }) => `${value.number}:${idText(value.lastId)}`);
-  return [idText(stream.facts.lastId), stream.length, ...groups].join(" ");
+  return [idText(stream.lastId), stream.length, ...groups].join(" ");
 }

@@ -193,13 +193,15 @@ test("a key that is sought and then put reads each page on its way once", () => 
   kept.check();
 });
 
-test("a large item that is only looked at during a change is not copied", () => {
+test("a large item that is only looked at during a change is not copied", (t) => {
   const kept = new Kept(ORDERED);
   kept.change((tree) => {
     for (const key of ["a", "b"]) tree.put(span(key), span("v".repeat(100_000)));
   });
   const stored = kept.tree.seek(span("b")).value;
   assert.ok(kept.change((tree) => tree.leafAt(1).leaf.bytes === stored.bytes));
+  t.mock.method(kept.pages, "peek", (page: number) => kept.pages.read(page));
+  assert.ok(kept.change((tree) => tree.seek(span("b")).value.bytes === stored.bytes));
 });
 
 test("what a walk has found during a change stays when the pages are written", () => {
@@ -216,7 +218,7 @@ test("what a walk has found during a change stays when the pages are written", (
   assert.equal(bytes.latin1Slice(valueStart, valueEnd), "item 0");
 });
 
-test("a page that has become small joins its neighbour; until then none is read", () => {
+test("a page that has become small joins its neighbour; one that is too full for that reads none", () => {
   const kept = new Kept(LIST);
   kept.change((tree) => {
     for (let i = 0; i < 100; i += 1) tree.insertAt(i, { value: span("v".repeat(99)) });

@@ -42,7 +42,7 @@ test("no copy outlives the state that its number belongs to", async (t) => {
   assert.equal(asksFor(add(`${INNER} of another state`), `${INNER} of another state`), 2);
 });
 
-test("partitions have 8,192 copies together at most, and pages that are dropped do not count", async (t) => {
+test("partitions have 8,192 copies together at most, not counting pages and partitions that are gone", async (t) => {
   const room = new InnerPageRoom();
   const { pages, add, asksFor } = await newPages(t, room);
   const other = await newPages(t, room);
@@ -52,7 +52,9 @@ test("partitions have 8,192 copies together at most, and pages that are dropped 
     asksFor(add(INNER), INNER);
     pages.drop(pages.made);
   }
-  assert.equal(asksFor(first, INNER), 0);
+  const closed = await newPages(t, room);
+  closed.pages.read(closed.add(INNER));
+  closed.pages.close();
   for (let i = 1; i < 8_192; i += 1) other.pages.read(other.add(INNER));
   assert.equal(asksFor(first, INNER), 0);
   other.pages.read(other.add(INNER));
