@@ -8,6 +8,7 @@
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { FIRST_RELEASE, skipWithoutRelease } from "../../test/support/release.js";
 import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
@@ -17,15 +18,15 @@ import { measureMset } from "./mset.js";
 import { planOf } from "./plan.js";
 import { measurePrefix } from "./prefix.js";
 import { measureProgram } from "./program.js";
+import { measureBesideRelease } from "./release.js";
 import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
-import { measureWriteCost } from "./write-cost.js";
 
 const PARTS = [
   "etcd",
   "redis",
   "program",
-  "cost",
+  "release",
   "mset",
   "megabytes",
   "eventual",
@@ -98,7 +99,9 @@ async function main(): Promise<void> {
   const plan = planOf(options.scale);
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
-  if (options.only.includes("cost")) rows.push(...(await measureWriteCost(options)));
+  const noRelease = skipWithoutRelease(FIRST_RELEASE);
+  if (wants("release", noRelease === false, `${noRelease}`))
+    rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));

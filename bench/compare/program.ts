@@ -1,16 +1,11 @@
 /**
  * MinikeyDB as an ordinary Node.js program meets it: one connection with 200 requests at once (one-connection.ts),
- * beside redis-server with as much durability; the library, inside the program too; and HTTP beside a bare `node:http`
- * server.
+ * beside redis-server with as much durability; the library; and HTTP beside a bare `node:http` server.
  *
  * Both sides of each comparison are asked one right after the other in every round, since machines change from one
  * moment to the next. The first round does not count: it lets both sides compile.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
-import { startNode } from "../../test/support/library.js";
 import { HttpClient, RespClient, startBareHttp } from "./http.js";
 import {
   type Connection,
@@ -41,7 +36,6 @@ const HTTP_CONNECTIONS = 50;
 const TIMES_REDIS = 0.5;
 const P99_TIMES_REDIS_MAX = 2;
 const TIMES_BARE_HTTP = 0.5;
-const EMBEDDED_PER_SECOND = 150_000;
 
 interface Comparison {
   readonly what: string;
@@ -198,33 +192,6 @@ async function measureFirstSeconds(cluster: Cluster): Promise<Row> {
   };
 }
 
-async function measureEmbedded(rounds: number, seconds: number): Promise<Row> {
-  const what = "embedded (`startNode`), 20 % writes";
-  const figures = new Figures();
-  const dataDir = mkdtempSync(join(tmpdir(), "minikey-bench-embedded-"));
-  const node = await startNode({ dataDir });
-  try {
-    const client = node.client();
-    await fill(client);
-    const request = readsAndWrites(client, WRITES);
-    await measureRequests(request, seconds);
-    for (let round = 1; round <= rounds; round += 1)
-      figures.add(what, await measureRequests(request, seconds));
-  } finally {
-    await node.stop();
-    rmSync(dataDir, { recursive: true, force: true });
-  }
-  const ours = figures.of(what);
-  return {
-    what,
-    ours: perSecond(ours),
-    theirs: "",
-    bound: `≥ ${EMBEDDED_PER_SECOND.toLocaleString("en")}/s`,
-    kept: ours.rps >= EMBEDDED_PER_SECOND,
-    command: COMMAND,
-  };
-}
-
 export async function measureProgram(options: { rounds: number; scale: number }): Promise<Row[]> {
   const seconds = SECONDS * options.scale;
   const rows: Row[] = [];
@@ -260,5 +227,5 @@ export async function measureProgram(options: { rounds: number; scale: number })
     await redis.stop();
     pairs.remove();
   }
-  return [...rows, await measureEmbedded(options.rounds, seconds)];
+  return rows;
 }

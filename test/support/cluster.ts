@@ -417,13 +417,13 @@ export function clusterOfFile(
 }
 
 /** Runs a test on a cluster of its own; prints the nodes' logs when it fails; leaves nothing behind. */
-export async function withCluster(
+export async function withCluster<Result>(
   options: ClusterOptions,
-  run: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
+  run: (cluster: Cluster) => Promise<Result>,
+): Promise<Result> {
   const cluster = await Cluster.start(options);
   try {
-    await run(cluster);
+    return await run(cluster);
   } catch (error) {
     cluster.printLogs();
     throw error;
