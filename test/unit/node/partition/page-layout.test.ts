@@ -40,5 +40,8 @@ test("pages are split, joined and numbered as they always were", async () => {
     for (const [key, { bytes, start, end }] of store.range(table))
       digest.update(key).update(bytes.subarray(start, end));
   }
-  assert.deepEqual([machine.view.pages.made, digest.digest("hex").slice(0, 16)], [64_907, "40d507a1d04fc19b"]);
+  assert.deepEqual(
+    [machine.view.pages.made, digest.digest("hex").slice(0, 16)],
+    [64_907, "40d507a1d04fc19b"],
+  );
 });
