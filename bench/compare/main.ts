@@ -66,10 +66,13 @@ function readOptions(): Options | undefined {
     },
   });
   if (values.help === true) return undefined;
+  const only = values.only?.split(",") ?? PARTS;
+  const unknown = only.find((name) => !PARTS.includes(name));
+  if (unknown !== undefined) throw new Error(`--only takes ${PARTS.join(", ")}, not ${unknown}`);
   return {
     etcd: values.etcd ?? "etcd",
     cities: values.cities ?? process.env["MINIKEYDB_BENCH_CITIES"],
-    only: values.only?.split(",") ?? PARTS,
+    only,
     rounds: Number(values.rounds ?? 3),
     scale: Number(values.scale ?? 1),
     out: values.out,
@@ -99,7 +102,7 @@ async function main(): Promise<void> {
   const plan = planOf(options.scale);
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
-  const noRelease = skipWithoutRelease(FIRST_RELEASE);
+  const noRelease = options.only.includes("release") && skipWithoutRelease(FIRST_RELEASE);
   if (wants("release", noRelease === false, `${noRelease}`))
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));

@@ -1,10 +1,11 @@
 /**
- * What has no other system to be compared with, in turns with version 0.1.0 (docs/adr/0038): what a replicated `SET` costs three
+ * In turns with version 0.1.0 (docs/adr/0038): what a replicated `SET` costs three
  * nodes in processor time while 256 clients write through one, and the requests that a node inside the program answers.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { EmbeddedNode } from "../../src/client/index.js";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { startNode } from "../../test/support/library.js";
 import { buildRelease, FIRST_RELEASE, type Release } from "../../test/support/release.js";
@@ -80,11 +81,10 @@ async function compareEmbedded(
   { rounds, scale }: Options,
   directory: string,
 ): Promise<Row> {
-  const nodes = [
-    await startNode({ dataDir: join(directory, "present") }),
-    await library.startNode({ dataDir: join(directory, "released") }),
-  ];
+  const nodes: EmbeddedNode[] = [];
   try {
+    nodes.push(await startNode({ dataDir: join(directory, "present") }));
+    nodes.push(await library.startNode({ dataDir: join(directory, "released") }));
     const clients = nodes.map((node) => node.client());
     for (const client of clients) await fill(client);
     const { ours, theirs, ratio } = await inTurns(clients, rounds, async (client) => {

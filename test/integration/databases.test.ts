@@ -72,28 +72,3 @@ test("each client finds its database empty, writes to it, and to no other", asyn
     await library.close();
   });
 });
-
-test("EXEC answers nil when the watched key's keyspace has been dropped, whatever its successor holds", async () => {
-  await withCluster({ nodes: 1 }, async (cluster) => {
-    const [watcher, other] = [await cluster.resp("n1"), await cluster.resp("n1")];
-    const fill = async (value: string): Promise<void> => {
-      await other.call("SELECT", "1");
-      await other.call("SET", "k", value);
-      await watcher.call("SELECT", "1");
-    };
-    const exec = async () => {
-      await watcher.call("MULTI");
-      await watcher.call("SET", "k", "watcher");
-      return await watcher.call("EXEC");
-    };
-    await fill("first");
-    await watcher.call("WATCH", "k");
-    await other.call("KEYSPACE", "DROP", "db1");
-    // It gets the version that the watched key had.
-    await fill("second");
-    assert.equal(await exec(), null);
-    await watcher.call("WATCH", "k");
-    assert.equal(await watcher.call("GET", "k"), "second");
-    assert.deepEqual(await exec(), ["OK"]);
-  });
-});

@@ -1,5 +1,5 @@
 /** `SELECT`: which keyspace the commands of a context are for, by its number. */
-import { keyspaceId } from "../../core/ids.js";
+import { type KeyspaceId, keyspaceId } from "../../core/ids.js";
 import type { Database, RequestContext } from "./database.js";
 
 /** As many databases as Redis has: each can be selected, whether a keyspace has its number or not. */
@@ -30,4 +30,12 @@ export function selectedNumber(
   { keyspace, number }: Selected,
 ): number {
   return number ?? database.keyspaceById(keyspace)?.number ?? keyspace;
+}
+
+/** The id as it is now, or was when the keyspace was dropped: a split or a restore gives it another. Undefined for an unused number. */
+export function selectedKeyspace(
+  database: Pick<Database, "keyspaceById">,
+  { keyspace, unusedNumber }: Selected,
+): KeyspaceId | undefined {
+  return unusedNumber === undefined ? (database.keyspaceById(keyspace)?.id ?? keyspace) : undefined;
 }

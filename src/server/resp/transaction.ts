@@ -24,7 +24,7 @@ export interface Transaction {
   readonly watched: ReadonlyMap<Key, KeyVersion>;
   /** Selected when the keys were watched. */
   readonly watchedNumber: number;
-  /** The keyspaces that had the number then: versions mean nothing in another. */
+  /** Where they may have been read: versions mean nothing in a keyspace that has come in the place of one of these. */
   readonly watchedIn: ReadonlySet<KeyspaceId>;
 }
 
@@ -163,11 +163,15 @@ export class ClientTransaction {
     }
   }
 
-  /** A key that is watched already stays as it was then. `keyspace`: undefined while the number has none. */
-  watch(key: Key, version: KeyVersion, number: number, keyspace: KeyspaceId | undefined): void {
+  /** A key that is watched already stays as it was then. */
+  watch(key: Key, version: KeyVersion, number: number): void {
     this.#watchedNumber = number;
-    if (keyspace !== undefined) this.#watchedIn.add(keyspace);
     if (!this.#watched.has(key)) this.#watched.set(key, version);
+  }
+
+  /** The watched keys, if any, may have been read in that keyspace. */
+  noteKeyspace(keyspace: KeyspaceId | undefined): void {
+    if (keyspace !== undefined && this.#watched.size > 0) this.#watchedIn.add(keyspace);
   }
 
   unwatch(): void {

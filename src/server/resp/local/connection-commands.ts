@@ -8,7 +8,7 @@ import { hostAndPort } from "../../../core/address.js";
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { parseInt64 } from "../../../core/int64.js";
-import { selectNumber } from "../../../node/protocol/select-number.js";
+import { selectedKeyspace, selectNumber } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
 import { isInSubscribedMode } from "../subscribed-mode.js";
 import { describeClient } from "./client-list.js";
@@ -152,7 +152,10 @@ const select: LocalHandler = (services, client, args) => {
       `value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`,
     );
   }
-  if (selectNumber(services.database, client.session.context, number)) return OK;
+  const { context, transaction } = client.session;
+  // A number may have got its keyspace since WATCH.
+  transaction.noteKeyspace(selectedKeyspace(services.database, context));
+  if (selectNumber(services.database, context, number)) return OK;
   throw new MinikeyError("KEYSPACE_NOT_FOUND", "DB index is out of range");
 };
 

@@ -19,7 +19,7 @@ import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
-import { selectedNumber } from "../../../node/protocol/select-number.js";
+import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import { InTurn } from "../in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
@@ -48,10 +48,11 @@ const watch: LocalHandler = (services, client, args) => {
   const { transaction, context } = client.session;
   const keys = Array.from({ length: args.count - 1 }, (_, i) => args.key(i + 1));
   const number = selectedNumber(services.database, context);
+  const keyspace = selectedKeyspace(services.database, context);
   transaction.checkWatch(keys, number);
   return versionsOf(services, context, keys).then((versions) => {
-    const keyspace = context.unusedNumber === undefined ? context.keyspace : undefined;
-    for (const [i, key] of keys.entries()) transaction.watch(key, versions[i], number, keyspace);
+    for (const [i, key] of keys.entries()) transaction.watch(key, versions[i], number);
+    transaction.noteKeyspace(keyspace ?? selectedKeyspace(services.database, context));
     return OK;
   });
 };
@@ -93,7 +94,7 @@ const exec =
     const { watched, watchedNumber, watchedIn, commands } = transaction.end();
     if (watched.size > 0 && watchedNumber !== selectedNumber(services.database, context))
       throw ofOneKeyspace();
-    for (const id of watchedIn) if (services.database.keyspaceById(id) === undefined) return NO_LIST;
+    for (const id of watchedIn) if (services.database.keyspaceById(id)?.id !== id) return NO_LIST;
     const { bundle, answers } = prepare(services, client, { watched, commands }, runLocal);
     const finish = (reply: Reply): Reply => repliesOf(answers, reply);
     const carryOut = () => (bundle.isEmpty ? [] : ask(services, context, ...bundle.words));
