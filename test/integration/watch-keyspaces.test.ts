@@ -41,7 +41,7 @@ test("EXEC answers nil when another keyspace has come in the place of the watche
       const minikey = (...args: readonly string[]): void => {
         const host = `127.0.0.1:${cluster.node("n1").respPort}`;
         const { status, stderr } = spawnSync(process.execPath, [minikeyPath, ...args, "--connect", host]);
-        assert.equal(status, 0, `${stderr}`);
+        assert.equal(status, 0, stderr.toString());
       };
       await say(other, "SELECT 3", "SET k saved");
       minikey("backup", file, "--keyspace", "db3");
