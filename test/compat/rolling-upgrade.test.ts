@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { Client } from "../../src/client/index.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
@@ -214,7 +215,11 @@ test("a cluster of the first release is upgraded node by node, in use: nothing i
     await checkReplicas(cluster);
     // What has waited works by itself.
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "chosen", "NUMBER", "1"), "OK");
-    for (const key of KEYS) assert.equal(await ask(cluster, "n1", 0, "SET", key, "x", "PX", "100"), "OK");
-    await waitFor("the keys expire", async () => (await ask(cluster, "n1", 0, "EXISTS", ...KEYS)) === 0);
+    // Set anew each time: a key that comes before its partition's time is set back is due an hour later.
+    await waitFor("the keys expire", async () => {
+      for (const key of KEYS) assert.equal(await ask(cluster, "n1", 0, "SET", key, "x", "PX", "100"), "OK");
+      await sleep(200);
+      return (await ask(cluster, "n1", 0, "EXISTS", ...KEYS)) === 0;
+    });
   });
 });
