@@ -1,17 +1,17 @@
 /** Doubles as Redis reads and writes them. Source: Redis 7.2, `object.c` (`getDoubleFromObject`), `util.c` (`d2string`). */
 import type { Bytes } from "../core/bytes.js";
+import { parseInt64 } from "../core/int64.js";
 import { parseLongDouble } from "./long-double.js";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 const HAS_DIGIT = /^[^eE]*[1-9]/;
-const ZERO = 0x30;
-const EXACT_DIGITS_MAX = 15;
 
 /** Undefined for what is no number, and for what is too large or too small for one. */
 export function parseDouble(bytes: Bytes, start: number, end: number): number | undefined {
-  const whole = parseDigits(bytes, start, end);
-  if (whole !== undefined) return whole;
+  // Most scores are counts or times.
+  const whole = parseInt64(bytes, start, end);
+  if (whole !== undefined) return Number(whole);
   const text = bytes.latin1Slice(start, end);
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === "-" ? -Infinity : Infinity;
@@ -19,18 +19,6 @@ export function parseDouble(bytes: Bytes, start: number, end: number): number | 
   const value = Number(text);
   const isLost = !Number.isFinite(value) || (value === 0 && HAS_DIGIT.test(text));
   return isLost ? undefined : value;
-}
-
-/** Most scores are counts or times: digits alone, and few enough to be exact. */
-function parseDigits(bytes: Bytes, start: number, end: number): number | undefined {
-  if (start === end || end - start > EXACT_DIGITS_MAX) return undefined;
-  let value = 0;
-  for (let i = start; i < end; i += 1) {
-    const digit = bytes[i] - ZERO;
-    if (digit < 0 || digit > 9) return undefined;
-    value = value * 10 + digit;
-  }
-  return value;
 }
 
 function parseHexadecimal(bytes: Bytes, start: number, end: number): number | undefined {

@@ -56,19 +56,9 @@ interface AddOptions {
   readonly first: number;
 }
 
-/** Digits and signs come before all letters. */
-const LETTER_A = 0x41;
 const ADD_WORDS = ["NX", "XX", "GT", "LT", "CH", "INCR"] as const;
 
-const NO_OPTIONS: AddOptions = {
-  ...{ onlyNew: false, onlyOld: false, onlyGreater: false, onlyLess: false, countsChanges: false },
-  increments: false,
-  first: 2,
-};
-const INCREMENT: AddOptions = { ...NO_OPTIONS, increments: true };
-
 export function parseAddOptions(args: Args): AddOptions {
-  if (args.count === 4 && args.lengthBytes(2) > 0 && args.bytes[args.start(2)] < LETTER_A) return NO_OPTIONS;
   const given = new Set<(typeof ADD_WORDS)[number]>();
   let first = 2;
   for (; first < args.count; first += 1) {
@@ -108,6 +98,12 @@ function scoreArg(args: Args, i: number): number {
 function checkAdd(args: Args): void {
   for (let i = parseAddOptions(args).first; i < args.count; i += 2) scoreArg(args, i);
 }
+
+const INCREMENT: AddOptions = {
+  ...{ onlyNew: false, onlyOld: false, onlyGreater: false, onlyLess: false, countsChanges: false },
+  increments: true,
+  first: 2,
+};
 
 function add(view: KeyValueView, args: Args, options: AddOptions): Reply {
   const { onlyNew, onlyOld, onlyGreater, onlyLess, countsChanges, increments, first } = options;
