@@ -15,6 +15,7 @@ const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../../..");
 const MESSAGE_CHARACTERS_MAX = 160;
 /** Of the column: as wide as the longest promise. */
 const PROPERTY_CHARACTERS = 41;
+const NAME_CHARACTERS = 1 + Math.max(...MUTANTS.map(({ name }) => name.length));
 
 const HELP = `npm run mutants -- [options]
 
@@ -78,7 +79,10 @@ async function hunt(
 ): Promise<Outcome> {
   const startMs = performance.now();
   const { name, attack, mistake } = mutant;
-  const told = (isCaught: boolean, text: string): Outcome => ({ isCaught, row: `${name.padEnd(34)}${text}` });
+  const told = (isCaught: boolean, text: string): Outcome => ({
+    isCaught,
+    row: `${name.padEnd(NAME_CHARACTERS)}${text}`,
+  });
   try {
     workshop.make(mutant);
     await workshop.compile();
@@ -122,7 +126,7 @@ async function run(asked: Asked): Promise<number> {
     const workshops = mutants.slice(0, jobs).map(() => new Workshop(product));
     opened.push(...workshops);
     say(
-      `${"mutant".padEnd(34)}${"caught by".padEnd(PROPERTY_CHARACTERS)}${"at".padEnd(11)}${"after".padStart(6)}  what was seen`,
+      `${"mutant".padEnd(NAME_CHARACTERS)}${"caught by".padEnd(PROPERTY_CHARACTERS)}${"at".padEnd(11)}${"after".padStart(6)}  what was seen`,
     );
     const waiting = [...mutants];
     const outcomes: Outcome[] = [];
@@ -145,7 +149,7 @@ async function run(asked: Asked): Promise<number> {
 function list(mutants: readonly Mutant[]): void {
   for (const { name, file, mistake, attack } of mutants) {
     say(
-      `${name.padEnd(34)}${file}, scenario ${attack.scenario}, up to ${attack.seedsMax} seeds\n    ${mistake}`,
+      `${name.padEnd(NAME_CHARACTERS)}${file}, scenario ${attack.scenario}, up to ${attack.seedsMax} seeds\n    ${mistake}`,
     );
   }
 }

@@ -127,7 +127,7 @@ const EXPIRY: readonly Mutant[] = [
     file: "src/node/partition/partition-machine.ts",
     text: "for (const key of due.slice(0, CORRECTION_PURGES_MAX)) this.view.purge(key);",
     replacement: "if (due.length > CORRECTION_PURGES_MAX) return;",
-    attack: { scenario: "clocks-ahead", seedsMax: 400 },
+    attack: { scenario: "clocks-ahead", options: { workloads: ["fleeting"] }, seedsMax: 100 },
   },
   {
     name: "expiry-left-behind",
@@ -228,7 +228,7 @@ const PLACES: readonly Mutant[] = [
     replacement: `    this.#releaseReads();
     this.#host.onInstalled(this);
 `,
-    attack: { ...PIPELINES, seedsMax: 400 },
+    attack: { scenario: "catching-up", seedsMax: 200 },
   },
   {
     name: "repeat-sees-the-future",

@@ -67,7 +67,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       faults: ["clocks-ahead", "crash", "stop"],
       skewMs: 100,
       durationMs: 16_000,
-      workloads: ["expiring", "registers"],
+      workloads: ["expiring", "registers", "fleeting"],
+    },
+  },
+  "catching-up": {
+    about: "nodes that hear nothing for a while, and catch up while their clients go on without waiting",
+    options: {
+      nodes: 3,
+      replicas: 3,
+      partitions: 2,
+      durationMs: 6_000,
+      faults: ["one-way", "delay", "slow-disk"],
+      workloads: ["pipelines", "registers"],
     },
   },
   moves: {

@@ -14,6 +14,7 @@ import { EventualHomes } from "./eventual-homes.js";
 import { EventualRaces } from "./eventual-races.js";
 import { EventualWrites } from "./eventual-writes.js";
 import { Expiring } from "./expiring.js";
+import { Fleeting } from "./fleeting.js";
 import { Formulas } from "./formulas.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Levels } from "./levels.js";
@@ -74,6 +75,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "scans", make: () => new Scans() },
   { name: "library", make: () => new LibraryMethods() },
   { name: "documents", make: () => new Documents() },
+  { name: "fleeting", isSpecial: true, make: () => new Fleeting() },
   { name: "bundles", isSpecial: true, make: () => new Bundles() },
   { name: "splits", isSpecial: true, make: () => new Splits("strong") },
   { name: "backups", isSpecial: true, make: () => new Backups() },

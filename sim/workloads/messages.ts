@@ -1,6 +1,7 @@
 /**
  * Messages: clients on all nodes publish numbers and listen. Whatever happens, a listener hears the numbers of one publisher in their
  * order and none twice. Once the cluster is whole, each node counts all listeners, and all of them hear everything.
+ * Those of a node that dies then are counted no more.
  */
 import assert from "node:assert/strict";
 import { latin1ToBytes } from "../../src/core/bytes.js";
@@ -18,6 +19,7 @@ const LONG_BYTES = 1_500_000;
 /** From when the cluster is whole until every node knows all listeners. */
 const KNOWN_LIMIT_MS = 5_000;
 const HEARD_LIMIT_MS = 2_000;
+const READY_LIMIT_MS = 20_000;
 
 /** A client that listens; it goes with the process that it is connected to. */
 class Listener implements Subscriber {
@@ -125,6 +127,18 @@ export class Messages implements SimWorkload {
   }
 
   async check(load: SimLoad): Promise<void> {
+    const { cluster } = load;
+    await this.#checkListeners(load);
+    const leaving = this.#listeners.find(({ process }) => process.isAlive)?.sim;
+    if (leaving === undefined) return;
+    cluster.crash(leaving);
+    await this.#checkListeners(load);
+    cluster.startSoon(leaving);
+    assert(await cluster.world.run(READY_LIMIT_MS, () => cluster.isReady), `${leaving.id} did not come back`);
+  }
+
+  /** Each node that runs counts those who listen, and no others; they hear all. */
+  async #checkListeners(load: SimLoad): Promise<void> {
     const { nodes, world } = load.cluster;
     const alive = this.#listeners.filter(({ process }) => process.isAlive);
     const counts = (): number[] =>

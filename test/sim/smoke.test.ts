@@ -59,6 +59,13 @@ test("what nodes have begun before all of them die is finished over bad lines, t
   assert.equal(again.digest, report.digest, `${replay} runs another way the second time`);
 });
 
+for (const name of ["catching-up", "clocks-ahead", "messages"]) {
+  test(`a life of the scenario ${name} keeps its promises`, async () => {
+    const options: SimulationOptions = { ...SCENARIOS[name].options, seed: 2 };
+    assertKept(await simulate(options), replayCommand(options));
+  });
+}
+
 /** Of all lives together, about half of what they had when this was written. */
 const FLOORS = { reads: 12_000, writes: 18_000, terms: 150, told: 120, events: 700_000 } as const;
 const FAULTS_FLOOR = 120;
