@@ -22,6 +22,8 @@ export interface Size {
 /** Each write of unknown outcome may double the search, and states are large. */
 const UNKNOWN_MAX = 4;
 const SCRIPT_COMMANDS_MAX = 4;
+const BURST_SHARE = 0.1;
+const BURST_COMMANDS = 3;
 /** These read, whatever the type. */
 const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
 
@@ -52,14 +54,18 @@ export class KeyPair {
     return this.#unknown >= UNKNOWN_MAX;
   }
 
-  /** Sends one command. */
+  /** Sends one command, or at times a few on one key at once: in one batch, each works on pages that are not stored yet. */
   act(client: LoadClient, next: () => void): void {
-    const call = this.#choose(this.#size.wholeShare);
-    const invokedMs = this.#load.world.nowMs;
-    client.send(this.#padded(call), (reply) => {
-      this.#record(call, this.#understand(call, reply), invokedMs, READS.test(call[0]));
-      next();
-    });
+    const { random, nowMs } = this.#load.world;
+    const keys = this.#drawKeys();
+    let open = random.chance(BURST_SHARE) ? BURST_COMMANDS : 1;
+    for (const call of Array.from({ length: open }, () => this.#choose(this.#size.wholeShare, keys))) {
+      client.send(this.#padded(call), (reply) => {
+        this.#record(call, this.#understand(call, reply), nowMs, READS.test(call[0]));
+        open -= 1;
+        if (open === 0) next();
+      });
+    }
   }
 
   /** Sends several as one script. More of them are about whole keys: what follows these works on pages that are not stored yet. */
@@ -90,10 +96,13 @@ export class KeyPair {
     return call.map((word) => (word.startsWith("#") ? this.#padding + word : word));
   }
 
-  #choose(wholeShare: number): Call {
+  #drawKeys(): readonly string[] {
+    return this.#load.world.random.chance(0.5) ? this.#keys : this.#keys.toReversed();
+  }
+
+  #choose(wholeShare: number, [key, other] = this.#drawKeys()): Call {
     const { random } = this.#load.world;
     const { items: size } = this.#size;
-    const [key, other] = random.chance(0.5) ? this.#keys : this.#keys.toReversed();
     const name = () => `#${random.below(2 * size)}`;
     const choice: Choice = { random, key, other, size, name, fresh: () => (this.#fresh += 1) };
     if (this.#low.delete(key)) return this.#rules.add(choice, size);
