@@ -93,6 +93,12 @@ export class Stream<T extends Tree = Tree> {
     return last.advance() && last.bytes[last.keyStart] === ENTRY ? idOf(last) : undefined;
   }
 
+  /** What the fields of that entry take; 0 when there are none. */
+  get topEntryBytes(): number {
+    const last = this.tree.walk(this.tree.size - 1, -1);
+    return last.advance() && last.bytes[last.keyStart] === ENTRY ? last.valueEnd - last.valueStart : 0;
+  }
+
   get firstId(): StreamId | undefined {
     const first = this.tree.walk(this.#firstEntry);
     return first.advance() ? idOf(first) : undefined;

@@ -187,7 +187,8 @@ function describeAll(infos: unknown): Map<string, unknown> {
     const [name, arity, flags, first, last, step, categories, tips, keys, subcommands] = info;
     all.set(name as string, {
       arity,
-      flags: sorted(flags),
+      // Scripts may call commands that block since 7.2.
+      flags: sorted(flags).filter((flag) => flag !== "noscript" || !sorted(flags).includes("blocking")),
       keys: [first, last, step, withoutNotes(keys)],
       categories: sorted(categories),
       // Which nodes to ask: here any.

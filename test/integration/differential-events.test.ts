@@ -26,7 +26,10 @@ const SEED = testSeed();
 const COMMAND_COUNT = Number(process.env["DIFFERENTIAL_COMMANDS"] ?? 300);
 
 const wordsOf = (line: string): Words => line.trim().split(" ");
-const inScript = (words: Words): Words[] => [["EVAL", "return redis.pcall(unpack(ARGV))", "0", ...words]];
+/** Scripts may call these since Redis 7.2. */
+const WAITING = /^(?:b[lr]pop|blmove|brpoplpush|bzpopm(?:in|ax))$/i;
+const inScript = (words: Words): Words[] =>
+  WAITING.test(String(words[0])) ? [words] : [["EVAL", "return redis.pcall(unpack(ARGV))", "0", ...words]];
 const inTransaction = (words: Words): Words[] => [["MULTI"], words, ["EXEC"]];
 
 /** Every write command of Redis that is here, with and without an effect. `@` begins each key. */

@@ -115,6 +115,25 @@ describe("scripts", () => {
     }
   });
 
+  it("call commands that block, which do not wait there, as in Redis 7.2", async (t) => {
+    const client = new Redis(server.port, "127.0.0.1");
+    t.after(() => client.disconnect());
+    const call = (line: string) => client.eval("return redis.call(unpack(ARGV))", 0, ...line.split(" "));
+    const taken = new Map<string, unknown>([
+      ["BLPOP jobs 0", ["jobs", "a"]],
+      ["BRPOP none jobs 0", ["jobs", "d"]],
+      ["BLMOVE jobs done LEFT LEFT 0", "b"],
+      ["BRPOPLPUSH jobs done 0", "c"],
+      ["BZPOPMIN due 0", ["due", "x", "1"]],
+      ["BZPOPMAX due 0", ["due", "y", "2"]],
+    ]);
+    await client.rpush("jobs", "a", "b", "c", "d");
+    await client.zadd("due", 1, "x", 2, "y");
+    for (const [line, reply] of taken) assert.deepEqual(await call(line), reply, line);
+    for (const line of taken.keys()) assert.equal(await call(line), null, line);
+    assert.deepEqual(await client.lrange("done", 0, -1), ["c", "b"]);
+  });
+
   it("take a first line with flags, and empty keys, as on redis-server", {
     skip: skipWithoutRedis(),
   }, async (t) => {

@@ -8,6 +8,8 @@ const set = (g: Generator) => (g.pick([true, true, true, true, false]) ? g.pick(
 
 /** In it all scores are 0, as ranges by member need it. */
 const SAME_SCORES = "{z}same";
+/** And in this one the scores keep the members in order. */
+const RISING_SCORES = "{z}rising";
 
 const member = (g: Generator) =>
   g.pick(["a", "b", "c", "d", "member:10", "member:11", "", "\u00e9", `m${g.integer()}`]);
@@ -52,6 +54,8 @@ export const SORTED_SET_MAKERS: readonly Maker[] = [
   (g) => ["ZMSCORE", set(g), ...g.some(1, () => [member(g)])],
   (g) => [g.pick(["ZRANK", "ZREVRANK"]), set(g), member(g)],
   (g) => ["ZCOUNT", set(g), scoreBound(g), scoreBound(g)],
+  (g) => ["ZADD", RISING_SCORES, ...g.some(1, () => g.pick([["1", "a"], ["2", "b"], ["2", "c"], ["7", "d"]]))],
+  (g) => [g.pick(["ZRANGEBYLEX", "ZREVRANGEBYLEX", "ZLEXCOUNT", "ZREMRANGEBYLEX"]), RISING_SCORES, memberBound(g), memberBound(g)],
   (g) => ["ZLEXCOUNT", SAME_SCORES, memberBound(g), memberBound(g)],
   (g) => [g.pick(["ZRANGE", "ZREVRANGE"]), set(g), g.range(), g.range(), ...withScores(g)],
   (g) => ["ZRANGE", set(g), g.range(), g.range(), "REV", ...withScores(g), ...limit(g)],

@@ -94,7 +94,7 @@ function listPop(name: string, opcode: number, end: End, which: string): Command
     ...POP,
     name,
     opcode,
-    flags: "write noscript blocking",
+    flags: "write blocking",
     summary: `Remove and get the ${which} element in a list, or block until one is available`,
     run(view, args) {
       const found = popFromFirst(view, args, [1, args.count - 2], { end, count: 1 });
@@ -118,7 +118,7 @@ function setPop(name: string, opcode: number, isHighest: boolean): CommandSpec {
     ...POP,
     name,
     opcode,
-    flags: "write noscript blocking fast",
+    flags: "write blocking fast",
     summary: `Remove and return the member with the ${which} score from one or more sorted sets, or block until one is available`,
     run(view, args) {
       for (let i = 1; i < args.count - 1; i += 1) {
@@ -142,7 +142,7 @@ function setPop(name: string, opcode: number, isHighest: boolean): CommandSpec {
 // --- BLMOVE, BRPOPLPUSH: what is taken is in the other list, where it is looked for when its taker has died ---
 
 const MOVE = {
-  flags: "write denyoom noscript blocking",
+  flags: "write denyoom blocking",
   keys: TWO_KEYS,
   keyAccess: ["RW access delete", "RW insert"],
   waits: { ...LAST_IS_TIMEOUT, type: "list", keysIn: () => [1] },

@@ -1,5 +1,5 @@
 /**
- * The parts of sorted sets that commands ask for: by rank, by score, or by member where all scores are the same. A range
+ * The parts of sorted sets that commands ask for: by rank, by score, or by member where the members are in order. A range
  * is given by positions. Source: Redis 7.0, `t_zset.c`.
  */
 import { compareSpans, type Span, spanOf } from "../../collections/node.js";
@@ -98,13 +98,25 @@ function memberRange(args: Args, lowest: number, highest: number): RangeOf {
   });
 }
 
-/** How many members come before the bound, or, with `isAbove`, are not behind it. All have the first one's score. */
+/** How many members come before the bound, or, with `isAbove`, are not behind it. */
 function positionOf(set: SortedSet, { member, isBehindAll }: MemberBound, isAbove: boolean): number {
-  if (member === undefined) return isBehindAll ? set.size : 0;
-  const walk = set.order.walk(0);
-  if (!walk.advance()) return 0;
-  const key = orderKey(readScore(walk.bytes, walk.keyStart), member);
+  if (member === undefined || set.size === 0) return isBehindAll ? set.size : 0;
+  const { score } = scoredAt(set, 0);
+  if (score !== scoredAt(set, set.size - 1).score) return bisect(set, member, isAbove);
+  const key = orderKey(score, member);
   return set.order.seek(isAbove ? spanOf(concatBytes([key.bytes, ZERO])) : key).position;
+}
+
+/** Where scores differ Redis promises nothing, and finds the members as long as their scores keep them in order. */
+function bisect(set: SortedSet, bound: Span, isAbove: boolean): number {
+  let [low, high] = [0, set.size];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const order = compare(scoredAt(set, middle).member, bound);
+    if (order < 0 || (order === 0 && isAbove)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Behind a member: the smallest that comes after it. */
@@ -129,6 +141,9 @@ export function membersIn(set: SortedSet, { from, to }: Positions, isReversed = 
   return members;
 }
 
+export const scoredAt = (set: SortedSet, position: number): Scored =>
+  membersIn(set, { from: position, to: position + 1 })[0];
+
 /** `LIMIT offset count` of a range that is read from its end when it is reversed; a negative count stands for all. */
 export function limited(
   { from, to }: Positions,
@@ -143,5 +158,6 @@ export function limited(
     : { from: Math.min(to, from + offset), to: Math.min(to, from + offset + size) };
 }
 
-export const isSame = (a: Span, b: Span): boolean =>
-  compareSpans(a.bytes, a.start, a.end, b.bytes, b.start, b.end) === 0;
+const compare = (a: Span, b: Span): number => compareSpans(a.bytes, a.start, a.end, b.bytes, b.start, b.end);
+
+export const isSame = (a: Span, b: Span): boolean => compare(a, b) === 0;

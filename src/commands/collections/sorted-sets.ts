@@ -23,6 +23,7 @@ import {
   type RangeOf,
   rangeArgs,
   type Scored,
+  scoredAt,
 } from "./sorted-set-ranges.js";
 
 const read = (view: KeyValueView, args: Args) => readSortedSet(view, args.key(1));
@@ -241,7 +242,7 @@ function runRandom(view: KeyValueView, seededArgs: Args): Reply {
   const wanted = args.count > 2 ? randomCountArg(args, 2) : 1;
   const chosen = itemsAt(choosePositions(set?.size ?? 0, wanted, seed), (from) => {
     assert(set !== undefined, "there are no positions without a set");
-    return membersIn(set, { from, to: from + 1 })[0];
+    return scoredAt(set, from);
   });
   if (args.count === 2) return chosen.length === 0 ? null : memberReply(chosen[0]);
   const members = chosen.map(memberReply);

@@ -19,8 +19,9 @@ export interface TrimOptions {
   readonly limit: number;
 }
 
-/** As many entries as Redis has in one node, which a rough trim removes as a whole or not at all. */
+/** As much as Redis has in one node, which a rough trim removes as a whole or not at all. */
 const STEP_ENTRIES = 100;
+const STEP_BYTES = 4096;
 const LIMIT_DEFAULT = 100 * STEP_ENTRIES;
 
 export interface StreamOptions {
@@ -93,14 +94,15 @@ export function trimStream(
 ): number {
   const { length } = stream;
   const tooMany = idMin === undefined ? Math.max(0, length - (lengthMax ?? 0)) : stream.countBefore(idMin);
-  const removed = isRough ? inSteps(tooMany, length, limit) : tooMany;
+  const removed = isRough && tooMany > 0 ? inSteps(tooMany, stream, limit) : tooMany;
   stream.trim(removed);
   return removed;
 }
 
-const wholeSteps = (count: number): number => count - (count % STEP_ENTRIES);
-
-function inSteps(tooMany: number, length: number, limit: number): number {
+/** The newest entry decides how many make a step: so a stream grows by a few kilobytes at most before it is trimmed. */
+function inSteps(tooMany: number, { length, topEntryBytes }: EditableStream, limit: number): number {
+  const step = Math.min(STEP_ENTRIES, Math.ceil(STEP_BYTES / topEntryBytes));
+  const wholeSteps = (count: number): number => count - (count % step);
   const removed = tooMany === length ? length : wholeSteps(tooMany);
   return limit > 0 && removed > limit ? wholeSteps(limit) : removed;
 }

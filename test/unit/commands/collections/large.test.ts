@@ -201,3 +201,57 @@ describe("large sets", () => {
     assert.equal(plain(database.execute(argsOf("EXISTS", "s"))), 0);
   });
 });
+
+describe("large sorted sets", () => {
+  for (const [scores, membersAScore] of [
+    ["are the same", Number.POSITIVE_INFINITY],
+    ["keep them in order", 3],
+  ] as const) {
+    it(`have ranges of members whose scores ${scores}`, () => {
+      const nameOf = (i: number): string => `${i}`.padStart(5, "0");
+      // Every other name, so that half of the bounds are no members.
+      const members = Array.from({ length: 3000 }, (_, i) => nameOf(2 * i + 1));
+      const pairs = members.flatMap((member, i) => [`${Math.floor(i / membersAScore)}`, member]);
+      const database = new MemoryDatabase({ clock: systemClock(), partitions: 1 });
+      database.execute(argsOf("ZADD", "names", ...pairs));
+      const seed = testSeed();
+      const random = new Seeded(seed);
+      for (let i = 0; i < STEPS; i += 1) {
+        const from = random.below(6000);
+        const [min, max] = [nameOf(from), nameOf(from + random.below(200))];
+        const range = (...bounds: string[]) =>
+          plain(database.execute(argsOf("ZRANGEBYLEX", "names", ...bounds)));
+        const within = members.filter((member) => member >= min && member <= max);
+        const between = within.filter((member) => member !== min && member !== max);
+        assert.deepEqual(range(`[${min}`, `[${max}`), within, `seed ${seed}`);
+        assert.deepEqual(range(`(${min}`, `(${max}`), between, `seed ${seed}`);
+      }
+    });
+  }
+});
+
+describe("streams that are trimmed roughly", () => {
+  /** The length after each `XADD … MAXLEN ~ 10` of a value of that size. */
+  function lengthsAfter(sizes: readonly number[]): number[] {
+    const database = new MemoryDatabase({ clock: systemClock(), partitions: 1 });
+    return sizes.map((size) => {
+      database.execute(argsOf("XADD", "events", "MAXLEN", "~", "10", "*", "f", "v".repeat(size)));
+      return Number(plain(database.execute(argsOf("XLEN", "events"))));
+    });
+  }
+
+  for (const [size, longest] of [
+    [1, 109],
+    [1000, 14],
+    [100_000, 10],
+  ]) {
+    it(`keep 10 to ${longest} entries of ${size} bytes`, () => {
+      const lengths = lengthsAfter(Array.from({ length: 250 }, () => size)).slice(10);
+      assert.deepEqual([Math.min(...lengths), Math.max(...lengths)], [10, longest]);
+    });
+  }
+
+  it("lose all that are too many when a large entry comes", () => {
+    assert.deepEqual(lengthsAfter([...Array.from({ length: 50 }, () => 1), 5000]).slice(-2), [50, 10]);
+  });
+});
