@@ -1,7 +1,7 @@
 /**
  * Messages: clients on all nodes publish numbers and listen. Whatever happens, a listener hears the numbers of one publisher in their
  * order and none twice. Once the cluster is whole, each node counts all listeners, and all of them hear everything.
- * Those of a node that dies then are counted no more.
+ * When a node dies after that, the others stop counting its listeners.
  */
 import assert from "node:assert/strict";
 import { latin1ToBytes } from "../../src/core/bytes.js";

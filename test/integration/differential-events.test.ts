@@ -26,10 +26,12 @@ const SEED = testSeed();
 const COMMAND_COUNT = Number(process.env["DIFFERENTIAL_COMMANDS"] ?? 300);
 
 const wordsOf = (line: string): Words => line.trim().split(" ");
-/** Scripts may call these since Redis 7.2. */
+const CALL = ["EVAL", "return redis.pcall(unpack(ARGV))", "0"];
+const inScript = (words: Words): Words[] => [[...CALL, ...words]];
+/** Scripts may call these since Redis 7.2: the redis-server of the tests is sent them by themselves. */
 const WAITING = /^(?:b[lr]pop|blmove|brpoplpush|bzpopm(?:in|ax))$/i;
-const inScript = (words: Words): Words[] =>
-  WAITING.test(String(words[0])) ? [words] : [["EVAL", "return redis.pcall(unpack(ARGV))", "0", ...words]];
+const forRedis = (words: Words): Words =>
+  words[1] === CALL[1] && WAITING.test(String(words[CALL.length])) ? words.slice(CALL.length) : words;
 const inTransaction = (words: Words): Words[] => [["MULTI"], words, ["EXEC"]];
 
 /** Every write command of Redis that is here, with and without an effect. `@` begins each key. */
@@ -129,7 +131,7 @@ describe("keyspace notifications, compared with those of redis-server", { skip: 
     ignored?: RegExp,
   ): Promise<readonly string[]> {
     const [expected, actual] = await Promise.all([
-      eventsOf(redis, [...commands, NAME_ALL_KEYS]),
+      eventsOf(redis, [...commands.map(forRedis), NAME_ALL_KEYS]),
       eventsOf(own, commands),
     ]);
     const shown = commands.map((words) => words.join(" ").slice(0, 200)).join("; ");

@@ -213,7 +213,7 @@ export function randomCommand(random: Seeded): Words {
   const words = random.pick(MAKERS)(new Generator(random));
   // Without a count, SPOP leaves each server with members of its own choice.
   if (random.chance(0.02) && words.length > 1 && words[0] !== "SPOP") words.pop();
-  // Behind an empty timeout it would make a key of that, and keys are not empty here.
+  // An extra word could turn an empty one, such as a timeout, into an empty key, which is refused here.
   if (random.chance(0.02) && words.at(-1) !== "") words.push("extra");
   if (random.chance(0.1) && typeof words[0] === "string") words[0] = words[0].toLowerCase();
   return words;

@@ -15,6 +15,8 @@ import { spanArg } from "./open.js";
 export interface Positions {
   readonly from: number;
   readonly to: number;
+  /** Where some of them may lie outside the bounds that were asked for: the range ends at the first that does. */
+  readonly isWithin?: (member: Span) => boolean;
 }
 
 export type RangeKind = "rank" | "score" | "member";
@@ -90,30 +92,41 @@ function memberBound(args: Args, i: number): MemberBound {
   return { member, isBehindAll: false, isExclusive: first === OPEN_BRACKET };
 }
 
+/** Members are in order where all scores are the same. Where these differ they may be, and then they are found, as in Redis. */
 function memberRange(args: Args, lowest: number, highest: number): RangeOf {
   const [min, max] = [memberBound(args, lowest), memberBound(args, highest)];
-  return (set) => ({
-    from: positionOf(set, min, min.isExclusive),
-    to: positionOf(set, max, !max.isExclusive),
-  });
+  return (set) => {
+    if (set.size === 0) return NOTHING;
+    const { score } = scoredAt(set, 0);
+    if (score === scoredAt(set, set.size - 1).score) {
+      return { from: seek(set, score, min, min.isExclusive), to: seek(set, score, max, !max.isExclusive) };
+    }
+    const isBelow = (member: Span) => isBefore(member, min, min.isExclusive);
+    const isUpTo = (member: Span) => isBefore(member, max, !max.isExclusive);
+    const isWithin = (member: Span) => !isBelow(member) && isUpTo(member);
+    return { from: bisect(set, isBelow), to: bisect(set, isUpTo), isWithin };
+  };
 }
 
-/** How many members come before the bound, or, with `isAbove`, are not behind it. */
-function positionOf(set: SortedSet, { member, isBehindAll }: MemberBound, isAbove: boolean): number {
-  if (member === undefined || set.size === 0) return isBehindAll ? set.size : 0;
-  const { score } = scoredAt(set, 0);
-  if (score !== scoredAt(set, set.size - 1).score) return bisect(set, member, isAbove);
+/** Whether `one` comes before the bound, or, with `isAbove`, is not behind it. */
+function isBefore(one: Span, { member, isBehindAll }: MemberBound, isAbove: boolean): boolean {
+  if (member === undefined) return isBehindAll;
+  return isAbove ? compare(one, member) <= 0 : compare(one, member) < 0;
+}
+
+/** Of how many members that holds, where all have this score. */
+function seek(set: SortedSet, score: number, { member, isBehindAll }: MemberBound, isAbove: boolean): number {
+  if (member === undefined) return isBehindAll ? set.size : 0;
   const key = orderKey(score, member);
   return set.order.seek(isAbove ? spanOf(concatBytes([key.bytes, ZERO])) : key).position;
 }
 
-/** Where scores differ Redis promises nothing, and finds the members as long as their scores keep them in order. */
-function bisect(set: SortedSet, bound: Span, isAbove: boolean): number {
+/** How many members pass a test that the first ones pass, and the others fail. */
+function bisect(set: SortedSet, passes: (member: Span) => boolean): number {
   let [low, high] = [0, set.size];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const order = compare(scoredAt(set, middle).member, bound);
-    if (order < 0 || (order === 0 && isAbove)) low = middle + 1;
+    if (passes(scoredAt(set, middle).member)) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -130,12 +143,17 @@ export interface Scored {
 }
 
 /** The members of a range, forwards or from its end. */
-export function membersIn(set: SortedSet, { from, to }: Positions, isReversed = false): readonly Scored[] {
+export function membersIn(
+  set: SortedSet,
+  { from, to, isWithin }: Positions,
+  isReversed = false,
+): readonly Scored[] {
   const members: Scored[] = [];
   const walk = isReversed ? set.order.walk(to - 1, -1) : set.order.walk(from);
   while (members.length < to - from && walk.advance()) {
     const { bytes, keyStart, keyEnd } = walk;
     const member = { bytes, start: keyStart + SCORE_BYTES, end: keyEnd };
+    if (isWithin?.(member) === false) break;
     members.push({ member, score: readScore(bytes, keyStart) });
   }
   return members;
@@ -145,17 +163,13 @@ export const scoredAt = (set: SortedSet, position: number): Scored =>
   membersIn(set, { from: position, to: position + 1 })[0];
 
 /** `LIMIT offset count` of a range that is read from its end when it is reversed; a negative count stands for all. */
-export function limited(
-  { from, to }: Positions,
-  offset: number,
-  count: number,
-  isReversed: boolean,
-): Positions {
+export function limited(range: Positions, offset: number, count: number, isReversed: boolean): Positions {
   if (offset < 0 || count === 0) return NOTHING;
+  const { from, to } = range;
   const size = count < 0 ? Number.POSITIVE_INFINITY : count;
   return isReversed
-    ? { from: Math.max(from, to - offset - size), to: Math.max(from, to - offset) }
-    : { from: Math.min(to, from + offset), to: Math.min(to, from + offset + size) };
+    ? { ...range, from: Math.max(from, to - offset - size), to: Math.max(from, to - offset) }
+    : { ...range, from: Math.min(to, from + offset), to: Math.min(to, from + offset + size) };
 }
 
 const compare = (a: Span, b: Span): number => compareSpans(a.bytes, a.start, a.end, b.bytes, b.start, b.end);

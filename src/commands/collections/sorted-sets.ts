@@ -156,7 +156,9 @@ function removal(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
     },
     run: (view, args) => {
       const edit = new SortedSetEdit(view, args.key(1));
-      const { from, to } = rangeArgs(args, kind, 2, 3)(edit.set);
+      const range = rangeArgs(args, kind, 2, 3)(edit.set);
+      const { from } = range;
+      const to = range.isWithin === undefined ? range.to : from + membersIn(edit.set, range).length;
       if (from >= to) return 0;
       edit.set.removeRange(from, to);
       edit.save();

@@ -99,9 +99,9 @@ export function trimStream(
   return removed;
 }
 
-/** The newest entry decides how many make a step: so a stream grows by a few kilobytes at most before it is trimmed. */
+/** How many make a step goes by the newest entry: it is at hand, and it is what the stream grows by. */
 function inSteps(tooMany: number, { length, topEntryBytes }: EditableStream, limit: number): number {
-  const step = Math.min(STEP_ENTRIES, Math.ceil(STEP_BYTES / topEntryBytes));
+  const step = Math.min(STEP_ENTRIES, Math.max(1, Math.floor(STEP_BYTES / topEntryBytes)));
   const wholeSteps = (count: number): number => count - (count % step);
   const removed = tooMany === length ? length : wholeSteps(tooMany);
   return limit > 0 && removed > limit ? wholeSteps(limit) : removed;

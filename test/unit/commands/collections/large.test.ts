@@ -228,6 +228,26 @@ describe("large sorted sets", () => {
       }
     });
   }
+
+  it("show and lose no member outside the bounds where scores leave the members in no order", () => {
+    const seed = testSeed();
+    const random = new Seeded(seed);
+    const database = new MemoryDatabase({ clock: systemClock(), partitions: 1 });
+    const run = (...words: string[]) => plain(database.execute(argsOf(...words)));
+    const name = () => `${100 + random.below(900)}`;
+    for (let i = 0; i < STEPS; i += 1) {
+      run("ZADD", "names", ...Array.from({ length: 10 }, () => [`${random.below(5)}`, name()]).flat());
+      const [min, max] = [name(), name()].toSorted();
+      const outside = (...words: string[]) =>
+        (run(...words) as string[]).filter((member) => member < min || member > max);
+      assert.deepEqual(outside("ZRANGEBYLEX", "names", `[${min}`, `[${max}`), [], `seed ${seed}`);
+      const limited = outside("ZREVRANGEBYLEX", "names", `[${max}`, `[${min}`, "LIMIT", "1", "50");
+      assert.deepEqual(limited, [], `seed ${seed}`);
+      const before = outside("ZRANGE", "names", "0", "-1");
+      run("ZREMRANGEBYLEX", "names", `[${min}`, `[${max}`);
+      assert.deepEqual(outside("ZRANGE", "names", "0", "-1"), before, `seed ${seed}`);
+    }
+  });
 });
 
 describe("streams that are trimmed roughly", () => {
@@ -242,7 +262,8 @@ describe("streams that are trimmed roughly", () => {
 
   for (const [size, longest] of [
     [1, 109],
-    [1000, 14],
+    [1000, 13],
+    [3000, 10],
     [100_000, 10],
   ]) {
     it(`keep 10 to ${longest} entries of ${size} bytes`, () => {
