@@ -95,15 +95,15 @@ function memberBound(args: Args, i: number): MemberBound {
 /** Members are in order where all scores are the same. Where these differ they may be, and then they are found, as in Redis. */
 function memberRange(args: Args, lowest: number, highest: number): RangeOf {
   const [min, max] = [memberBound(args, lowest), memberBound(args, highest)];
+  const isBelow = (member: Span) => isBefore(member, min, min.isExclusive);
+  const isUpTo = (member: Span) => isBefore(member, max, !max.isExclusive);
+  const isWithin = (member: Span) => !isBelow(member) && isUpTo(member);
   return (set) => {
     if (set.size === 0) return NOTHING;
     const { score } = scoredAt(set, 0);
     if (score === scoredAt(set, set.size - 1).score) {
       return { from: seek(set, score, min, min.isExclusive), to: seek(set, score, max, !max.isExclusive) };
     }
-    const isBelow = (member: Span) => isBefore(member, min, min.isExclusive);
-    const isUpTo = (member: Span) => isBefore(member, max, !max.isExclusive);
-    const isWithin = (member: Span) => !isBelow(member) && isUpTo(member);
     return { from: bisect(set, isBelow), to: bisect(set, isUpTo), isWithin };
   };
 }
