@@ -87,16 +87,21 @@ export class Stream<T extends Tree = Tree> {
     return this.tree.seek(BEFORE_ENTRIES).position;
   }
 
-  /** Of the entry that is last; undefined when there are none. */
-  get topId(): StreamId | undefined {
+  /** The entry that is last; undefined when there are none. */
+  get #top(): Walk | undefined {
     const last = this.tree.walk(this.tree.size - 1, -1);
-    return last.advance() && last.bytes[last.keyStart] === ENTRY ? idOf(last) : undefined;
+    return last.advance() && last.bytes[last.keyStart] === ENTRY ? last : undefined;
   }
 
-  /** What the fields of that entry take; 0 when there are none. */
+  get topId(): StreamId | undefined {
+    const top = this.#top;
+    return top && idOf(top);
+  }
+
+  /** What the fields of the last entry take; 0 when there is none. */
   get topEntryBytes(): number {
-    const last = this.tree.walk(this.tree.size - 1, -1);
-    return last.advance() && last.bytes[last.keyStart] === ENTRY ? last.valueEnd - last.valueStart : 0;
+    const top = this.#top;
+    return top === undefined ? 0 : top.valueEnd - top.valueStart;
   }
 
   get firstId(): StreamId | undefined {

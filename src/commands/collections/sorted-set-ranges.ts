@@ -114,7 +114,7 @@ function isBefore(one: Span, { member, isBehindAll }: MemberBound, isAbove: bool
   return isAbove ? compare(one, member) <= 0 : compare(one, member) < 0;
 }
 
-/** Of how many members that holds, where all have this score. */
+/** How many members `isBefore` the bound, in a set where all have this score. */
 function seek(set: SortedSet, score: number, { member, isBehindAll }: MemberBound, isAbove: boolean): number {
   if (member === undefined) return isBehindAll ? set.size : 0;
   const key = orderKey(score, member);
