@@ -31,13 +31,10 @@ for (const [name, options] of [
 ] as const) {
   // One for all tests: a start takes longer than they do.
   let node: Promise<EmbeddedNode> | undefined;
-  const place = makePlace();
-  after(async () => {
-    await (await node)?.stop();
-    place.remove();
-  });
+  const dataDir = makeTempDir({ after });
+  after(async () => await (await node)?.stop());
   testClient(name, async () => {
-    node ??= startNode({ dataDir: place.dataDir, partitions: 4, ...options });
+    node ??= startNode({ dataDir, partitions: 4, ...options });
     const client = (await node).client();
     await client.command("FLUSHALL");
     return client;
@@ -57,29 +54,15 @@ test("MULTI and CLIENT REPLY are refused by the client: other calls share its co
 });
 
 test("an embedded node keeps its data over a restart, and its directory to itself", async (t) => {
-  const { dataDir, remove } = makePlace();
+  const dataDir = makeTempDir(t);
   const first = await startNode({ dataDir });
   await first.client().put("k", { n: 1 });
   await assert.rejects(startNode({ dataDir }), { code: "DATA_IN_USE" });
   await first.stop();
   const second = await startNode({ dataDir });
-  t.after(async () => {
-    await second.stop();
-    remove();
-  });
+  t.after(() => second.stop());
   assert.deepEqual(await second.client().get("k"), { n: 1 });
 });
-
-/** A directory that outlives the node in it: what is registered with a test first is also undone first. */
-function makePlace(): { readonly dataDir: string; readonly remove: () => void } {
-  let remove = (): void => {};
-  const dataDir = makeTempDir({
-    after: (undo) => {
-      remove = undo;
-    },
-  });
-  return { dataDir, remove: () => remove() };
-}
 
 test("a wrong address and a missing directory are told at once", async () => {
   assert.throws(() => connect([]), MinikeyError);

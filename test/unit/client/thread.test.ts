@@ -9,18 +9,14 @@ import { freePorts } from "../../../torture/machine/ports.js";
 import { connect, MinikeyError, startNode } from "../../support/library.js";
 import { makeTempDir } from "../../support/temp-dir.js";
 
-/** Stopped before its directory is removed, unless the test has done so. */
+/** Stopped after the test, unless that has done so. */
 async function start(
   t: TestContext,
   options: Partial<StartNodeOptions>,
 ): Promise<{ readonly node: EmbeddedNode; readonly dataDir: string }> {
-  let remove = (): void => {};
-  const dataDir = options.dataDir ?? makeTempDir({ after: (undo) => (remove = undo) });
+  const dataDir = options.dataDir ?? makeTempDir(t);
   const node = await startNode({ id: "n1", partitions: 2, ...options, dataDir });
-  t.after(async () => {
-    await node.stop();
-    remove();
-  });
+  t.after(() => node.stop());
   return { node, dataDir };
 }
 
