@@ -419,6 +419,8 @@ export class SimCluster {
           ? {}
           : { hintsMax: this.eventual.settings.hintsMax }),
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,
+        // No time passes within a turn here. With none to spend, each group advances in a turn of its own.
+        turnMs: this.#options.seed % 7 === 6 ? 0 : undefined,
         version: "test",
       },
       {

@@ -4,8 +4,9 @@
  *
  * The commands are those that a connection makes of WATCH and EXEC (`server/resp/local/transaction-commands.ts`).
  */
+
+import { areLong, Bundle, isSameKey, type KeyVersion, keyVersionOf } from "../../src/commands/bundle.js";
 import { COMMANDS } from "../../src/commands/table.js";
-import { Bundle, isSameKey, type KeyVersion, keyVersionOf } from "../../src/commands/transact.js";
 import { makeArgs } from "../../src/node/partition/node-commands.js";
 import { History, type Model } from "../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
@@ -66,17 +67,23 @@ export function transactionWords(
   commands: readonly (readonly string[])[],
   watched: ReadonlyMap<string, KeyVersion>,
 ): string[] {
-  const bundle = new Bundle();
-  for (const [key, version] of watched) bundle.expect(key, version);
-  for (const words of commands) {
+  const bundled = commands.flatMap((words) => {
     const args = makeArgs(words);
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
-    if (spec !== undefined) bundle.add(spec, args);
-  }
+    return spec === undefined ? [] : [{ spec, args }];
+  });
+  const bundle = new Bundle(areLong(bundled));
+  for (const [key, version] of watched) bundle.expect(key, version);
+  for (const { spec, args } of bundled) bundle.add(spec, args);
   return bundle.words.map((word) => (typeof word === "string" ? word : word.latin1Slice()));
 }
 
 export const NOTHING_WATCHED: ReadonlyMap<string, KeyVersion> = new Map();
+
+/** With these among its commands a transaction is long, and has slices before them and behind them. */
+const FILLER = Array.from({ length: 18 }, () => ["EXISTS", ...Array.from({ length: 120 }, () => "nothing")]);
+const fillerFor = (by: number) => (by % 5 === 0 ? FILLER : []);
+
 const LOOK = transactionWords(
   ACCOUNTS.map((account) => ["GET", account]),
   NOTHING_WATCHED,
@@ -103,12 +110,13 @@ export class Transfers implements Workload {
     else if (choice < 0.6) {
       const commands = [
         ["DECRBY", from, `${by}`],
+        ...fillerFor(by),
         ["DECRBY", from, `${by}`],
         ["INCRBY", to, `${2 * by}`],
       ];
       const words = transactionWords([...commands, ["GET", from], ["GET", to]], NOTHING_WATCHED);
       await this.#record(load, client, { do: "move", from, to, by }, words, (reply) =>
-        (reply as unknown[]).slice(3),
+        (reply as unknown[]).slice(-2),
       );
     } else await this.#settle(load, client, from, to, by);
   }
@@ -135,7 +143,7 @@ export class Transfers implements Workload {
       const now = keyVersionOf((await send(client, ["KEYVERSION", account])) as never);
       if (now === undefined || !isSameKey(version, now)) return;
     }
-    const commands = Object.entries(after).map(([account, value]) =>
+    const [first, second] = Object.entries(after).map(([account, value]) =>
       value === null ? ["DEL", account] : ["SET", account, value],
     );
     const understand = (reply: Answer): Answer => (reply === null ? CHANGED : DONE);
@@ -143,7 +151,7 @@ export class Transfers implements Workload {
       load,
       client,
       { do: "settle", seen, after },
-      transactionWords(commands, watched),
+      transactionWords([first, ...fillerFor(by), second], watched),
       understand,
     );
   }

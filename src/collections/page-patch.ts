@@ -27,11 +27,13 @@ export class DraftPages implements Pages {
   readonly #partition: PageReader;
   /** Both kinds. */
   readonly #pages = new Map<number, NodeBytes>();
+  readonly #total: { sizeBytes: number };
   #made = 0;
 
-  /** `partition`: what it gives must never change. */
-  constructor(partition: PageReader) {
+  /** `partition`: what it gives must never change. `total`: where the new pages are counted. */
+  constructor(partition: PageReader, total: { sizeBytes: number }) {
     this.#partition = partition;
+    this.#total = total;
   }
 
   newPage(): number {
@@ -53,20 +55,27 @@ export class DraftPages implements Pages {
   }
 
   write(page: number, node: NodeBytes): void {
+    this.#total.sizeBytes += node.end - node.start;
     this.#pages.set(page, node);
   }
 
   /** Which of the partition's pages go is found out at the end, by what is left. */
   drop(page: number): void {
-    if (page >= FIRST_NEW_PAGE) this.#pages.delete(page);
+    const node = page < FIRST_NEW_PAGE ? undefined : this.#pages.get(page);
+    if (node === undefined) return;
+    this.#total.sizeBytes -= node.end - node.start;
+    this.#pages.delete(page);
   }
 
   dropTree(page: number): void {
     this.drop(page);
   }
 
-  /** From the record in the partition to one that was made here. Undefined when they have no page in common. */
-  patch(before: NodeBytes, after: NodeBytes): PagePatch | undefined {
+  /**
+   * From the record in the partition, if that was read, to one that was made here. `isWhole`: they have no page in common, and
+   * the patch is for a key that is not there.
+   */
+  patch(before: NodeBytes | undefined, after: NodeBytes): { patch: PagePatch; isWhole: boolean } {
     const kept = new Set<number>();
     const pages: Bytes[] = [];
     const collect = (page: number): number => {
@@ -78,7 +87,9 @@ export class DraftPages implements Pages {
       return FIRST_NEW_PAGE + pages.push(bytes) - 1;
     };
     const record = renumbered(after, collect);
-    return kept.size === 0 ? undefined : { record, pages, ...this.#allBut(kept, before) };
+    if (kept.size === 0) return { patch: { record, pages, dropped: [], droppedTrees: [] }, isWhole: true };
+    assert(before !== undefined, "pages are found by the record");
+    return { patch: { record, pages, ...this.#allBut(kept, before) }, isWhole: false };
   }
 
   /** Below a page that was never read nothing can have been kept: nobody here knows what is there. */

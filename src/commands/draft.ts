@@ -2,12 +2,12 @@
  * Changes to keys of any partitions that are not committed yet: what staged views (staged-view.ts) are applied to on the node
  * that was asked. Several may be, one after the other, and each sees what those before it have written.
  *
- * For each key it tells the version that all rests on, and the one write that makes the key what it is here. Of a large
+ * For each key it tells the version that all rests on, and the writes that make the key what it is here. Of a large
  * collection it reads and writes only the pages that commands have touched.
  */
 import { isEmpty, type NodeBytes } from "../collections/node.js";
 import { DraftPages, type PagePatch } from "../collections/page-patch.js";
-import { hasPages, wholeOf } from "../collections/record.js";
+import { hasPages } from "../collections/record.js";
 import { assert } from "../core/assert.js";
 import { type Bytes, type Key, pooledCopy } from "../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
@@ -37,7 +37,7 @@ export interface DraftSource {
 /** One change to one key. Its bytes stay as they are. */
 export type StagedWrite =
   | { readonly action: "delete"; readonly key: Key }
-  /** A collection comes as a whole. */
+  /** A collection comes as a whole: one leaf. */
   | {
       readonly action: "put";
       readonly key: Key;
@@ -64,6 +64,7 @@ export class Draft implements StagingBase {
   /** Undefined for a key that is deleted. */
   readonly #written = new Map<Key, Entry | undefined>();
   readonly #pages = new Map<Key, DraftPages>();
+  readonly #total = { sizeBytes: 0 };
 
   constructor(source: DraftSource) {
     this.#source = source;
@@ -81,21 +82,31 @@ export class Draft implements StagingBase {
     return this.#read.has(key) ? (this.#read.get(key)?.version ?? 0) : ANY_VERSION;
   }
 
+  get hasWrites(): boolean {
+    return this.#written.size > 0;
+  }
+
   isWritten(key: Key): boolean {
     return this.#written.has(key);
   }
 
-  /** Of a key that `isWritten`. */
-  writeOf(key: Key): StagedWrite {
+  /** About what all writes take: what has been replaced here does not count. */
+  get writtenBytes(): number {
+    return this.#total.sizeBytes;
+  }
+
+  /** In their order; none of a key that was only read. A large collection that is new comes in its pages: no replica builds it. */
+  writesOf(key: Key): readonly StagedWrite[] {
     const entry = this.#written.get(key);
-    if (entry === undefined) return { action: "delete", key };
-    const { type, expiresAtMs } = entry;
-    if (!isCollection(type) || !hasPages(entry)) return putOf(key, entry, entry);
-    const pages = this.#pagesOf(key);
+    if (entry === undefined) return this.#written.has(key) ? [{ action: "delete", key }] : [];
+    const { type, expiresAtMs, bytes, start, end } = entry;
+    if (!isCollection(type) || !hasPages(entry)) {
+      return [{ action: "put", key, type, expiresAtMs, value: pooledCopy(bytes, start, end) }];
+    }
     const before = this.#read.get(key);
-    const patch = before?.type === type ? pages.patch(before, entry) : undefined;
-    if (patch !== undefined) return { action: "patch", key, type, expiresAtMs, patch };
-    return putOf(key, entry, wholeOf(type, entry, pages));
+    const { patch, isWhole } = this.#pagesOf(key).patch(before, entry);
+    const write: StagedWrite = { action: "patch", key, type, expiresAtMs, patch };
+    return isWhole ? [{ action: "delete", key }, write] : [write];
   }
 
   // --- As staged views see it ---
@@ -107,32 +118,37 @@ export class Draft implements StagingBase {
   }
 
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
-    this.#written.set(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
+    this.#write(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
     return NO_VERSION;
   }
 
   setExpiry(key: Key, expiresAtMs: number): number {
     const entry = this.get(key);
-    if (entry !== undefined) this.#written.set(key, { ...entry, expiresAtMs, version: NO_VERSION });
+    if (entry !== undefined) this.#write(key, { ...entry, expiresAtMs, version: NO_VERSION });
     return NO_VERSION;
   }
 
   delete(key: Key): boolean {
     const wasThere = this.get(key) !== undefined;
-    this.#written.set(key, undefined);
+    this.#write(key, undefined);
     return wasThere;
+  }
+
+  #write(key: Key, entry: Entry | undefined): void {
+    this.#total.sizeBytes += sizeOf(entry) - sizeOf(this.#written.get(key));
+    this.#written.set(key, entry);
   }
 
   #pagesOf(key: Key): DraftPages {
     let pages = this.#pages.get(key);
     if (pages !== undefined) return pages;
-    pages = new DraftPages({ read: (page) => this.#source.page(key, page) });
+    pages = new DraftPages({ read: (page) => this.#source.page(key, page) }, this.#total);
     this.#pages.set(key, pages);
     return pages;
   }
 
   #putRecord(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void {
-    if (isEmpty(record)) this.#written.set(key, undefined);
+    if (isEmpty(record)) this.#write(key, undefined);
     else this.set(key, type, record.bytes, record.start, record.end, expiresAtMs);
   }
 
@@ -140,15 +156,9 @@ export class Draft implements StagingBase {
     const entry = this.get(from);
     if (entry === undefined) return;
     assert(!isCollection(entry.type) || !hasPages(entry), "pages belong to their key");
-    this.#written.set(from, undefined);
-    this.#written.set(to, { ...entry, version: NO_VERSION });
+    this.#write(from, undefined);
+    this.#write(to, { ...entry, version: NO_VERSION });
   }
 }
 
-const putOf = (key: Key, { type, expiresAtMs }: Entry, { bytes, start, end }: NodeBytes): StagedWrite => ({
-  action: "put",
-  key,
-  type,
-  expiresAtMs,
-  value: pooledCopy(bytes, start, end),
-});
+const sizeOf = (entry: Entry | undefined): number => (entry === undefined ? 0 : entry.end - entry.start);

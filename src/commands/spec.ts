@@ -28,6 +28,7 @@ type Optional =
   | "tips"
   | "needs"
   | "isStaged"
+  | "slices"
   | "internal"
   | "check"
   | "prepare"
@@ -57,6 +58,7 @@ export function command(fields: CommandFields): CommandSpec {
     summary: fields.summary,
     needs: fields.needs,
     isStaged: fields.isStaged ?? false,
+    slices: fields.slices,
     internal: fields.internal ?? false,
     check: fields.check,
     prepare: fields.prepare,

@@ -141,8 +141,8 @@ export class StagedView implements KeyValueView {
 
   #write(key: Key, entry: Entry): void {
     this.#written.sizeBytes += entry.end - entry.start;
-    const bytesMax = Math.max(WRITTEN_BYTES_MAX, 2 * this.valueBytesMax);
-    if (this.#written.sizeBytes > bytesMax) this.giveUp(tooMuchWritten(bytesMax));
+    const refusal = tooMuchToWrite(this.#written.sizeBytes, this.valueBytesMax);
+    if (refusal !== undefined) this.giveUp(refusal);
     this.#entries.set(key, entry);
   }
 
@@ -263,11 +263,15 @@ class StagedPages implements Pages {
   }
 }
 
-const tooMuchWritten = (bytesMax: number): MinikeyError =>
-  new MinikeyError(
+/** Why so much cannot be held back; undefined when it can. */
+export function tooMuchToWrite(sizeBytes: number, valueBytesMax: number): MinikeyError | undefined {
+  const bytesMax = Math.max(WRITTEN_BYTES_MAX, 2 * valueBytesMax);
+  if (sizeBytes <= bytesMax) return undefined;
+  return new MinikeyError(
     "VALUE_TOO_LARGE",
     `nothing is carried out: it would write more than ${bytesMax / 1024 / 1024} MiB at once`,
   );
+}
 
 const aboutAllKeys = (): MinikeyError =>
   new MinikeyError("UNSUPPORTED", "a transaction is about certain keys, not about all of a keyspace");

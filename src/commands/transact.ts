@@ -4,114 +4,28 @@
  * | command | arguments | reply |
  * | --- | --- | --- |
  * | `TRANSACT` | bundle key [key …] | the commands' replies, errors among them; nil when a watched key has changed |
+ * | `TRANSACT.HERE` | the same | the same; carried out by the node that was asked, as scripts are |
+ * | `TRANSACT.LONG` | the same | the same; carried out by that node in slices, over several turns |
  * | `KEYVERSION` | key | its version; [absent since, now] for a key that is not there: revisions of its partition |
  *
- * The keys are all that the bundle is about, each once: they say where it is carried out, and what must not be locked.
- *
- *   bundle   ┌───────────────┬── for each watched key ──┬── for each command ──┐
- *            │ watched keys  │ key       │ version      │ as commands/encoding │
- *            │ varint        │ latin1    │ varint       │ .ts draws them       │
- *            └───────────────┴──────────────────────────┴──────────────────────┘
- *
- * Version 0 is for a key that is not there. That it was there in between does not matter to a transaction: whoever read it
- * then, asks before it (`isSameKey`).
+ * The keys are all that the bundle (bundle.ts) is about, each once: they say where it is carried out, and what must not be
+ * locked.
  */
 import { ByteReader } from "../codec/byte-reader.js";
-import { ByteWriter } from "../codec/byte-writer.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../core/bytes.js";
+import { EMPTY_BYTES, type Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
-import { PathList } from "../document/path-list.js";
+import { type BundledCommand, planLookups, workOf } from "./bundle.js";
 import { checkPassedOn } from "./check.js";
-import { decodeCommandFrom, encodeCommand } from "./encoding.js";
+import { decodeCommandFrom } from "./encoding.js";
 import { refusedEventually } from "./eventual.js";
 import { lookupsOf, resolveAll } from "./look.js";
 import { lookAmong } from "./look-all.js";
-import { keyIndexes, planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
 import { valueBytesOf } from "./reply-encoding.js";
 import { runCommand } from "./run.js";
 import { command, ONE_KEY } from "./spec.js";
 import { StagedView } from "./staged-view.js";
-import { Args, type CommandSpec, type KeyValueView } from "./types.js";
-
-/** A key as `WATCH` found it. */
-export type KeyVersion =
-  | { readonly version: number }
-  /** Not there: `since` that revision at the latest, and up to `now`. */
-  | { readonly since: number; readonly now: number };
-
-/** Of a reply of `KEYVERSION`; undefined when it is none. */
-export function keyVersionOf(reply: Reply): KeyVersion | undefined {
-  if (typeof reply === "number") return { version: reply };
-  if (!Array.isArray(reply) || reply.length !== 2) return undefined;
-  const [since, now] = reply.map(Number);
-  return { since, now };
-}
-
-/** Whether the key has been as it was all the time. No wrong yes; of a key that is not there perhaps a wrong no. */
-export function isSameKey(before: KeyVersion, after: KeyVersion): boolean {
-  if ("version" in before) return "version" in after && after.version === before.version;
-  return !("version" in after) && after.since <= before.now;
-}
-
-/** Gathers what one `TRANSACT` carries out. */
-export class Bundle {
-  readonly #watched = new ByteWriter(64);
-  #watchedCount = 0;
-  readonly #commands = new ByteWriter(256);
-  readonly #keys = new Set<Key>();
-  #isStaged = false;
-  #commandCount = 0;
-
-  get isEmpty(): boolean {
-    return this.#commandCount === 0 && this.#keys.size === 0;
-  }
-
-  /** The key must be as it was when all is carried out. */
-  expect(key: Key, version: KeyVersion): void {
-    this.#watchedCount += 1;
-    this.#watched.latin1(key);
-    this.#watched.varint("version" in version ? version.version : 0);
-    this.#keys.add(key);
-  }
-
-  /** A command that was checked, and has its form. */
-  add(spec: CommandSpec, args: Args): void {
-    for (const key of keysOf(spec, args)) this.#keys.add(key);
-    this.#isStaged ||= spec.isStaged;
-    this.#commandCount += 1;
-    encodeCommand(this.#commands, spec.opcode, args);
-  }
-
-  /** The words of the `TRANSACT`; keys are Latin-1. */
-  get words(): readonly (Key | Bytes)[] {
-    const bundle = new ByteWriter(16 + this.#watched.length + this.#commands.length);
-    bundle.varint(this.#watchedCount);
-    for (const part of [this.#watched, this.#commands]) {
-      const at = bundle.reserve(part.length);
-      part.bytes.copy(bundle.bytes, at, 0, part.length);
-    }
-    return [this.#isStaged ? "TRANSACT.HERE" : "TRANSACT", bundle.toBytes(), ...this.#keys];
-  }
-}
-
-/** Every key that the command may be about. */
-function keysOf(spec: CommandSpec, args: Args): Key[] {
-  const keys = keyIndexes(spec, args).map((i) => args.key(i));
-  const inside = spec.keysInside?.(args) ?? [];
-  for (let i = 0; i < inside.length; i += 2) keys.push(args.bytes.latin1Slice(inside[i], inside[i + 1]));
-  if (spec.query !== undefined) {
-    const { paths } = planLookups(spec, args);
-    keys.push(...lookupsOf(paths).map(({ key }) => key));
-  }
-  return keys;
-}
-
-function planLookups(spec: CommandSpec, args: Args) {
-  const list = new PathList();
-  const plan = planQuery(spec, args, list);
-  return { plan, list, paths: Array.from({ length: list.count }, (_, i) => list.candidatesAt(i)) };
-}
+import { Args, type CommandSpec, type KeyValueView, type Slices } from "./types.js";
 
 /** Why such a command has no place among others that are carried out as one; undefined when it has. */
 export function outsideTransactions({ name, routing, group }: CommandSpec): string | undefined {
@@ -131,6 +45,8 @@ export function outsideTransactions({ name, routing, group }: CommandSpec): stri
 const REPLY_BYTES_MAX = 64 * 1024 * 1024;
 /** Of each item in a list, beside its value. */
 const REPLY_ITEM_BYTES = 64;
+/** What is run again when something was not at hand, and the least that a turn does: as `workOf` counts. */
+const SLICE_WORK = 128;
 
 /** Finds a command by the number that it has in the log. */
 type OpcodeLookup = (opcode: number) => CommandSpec | undefined;
@@ -151,22 +67,65 @@ export function runInTransaction(spec: CommandSpec, view: KeyValueView, args: Ar
   }
 }
 
+/** The versions of the keys that are watched: they come first. */
+const readWatched = (reader: ByteReader): (readonly [Key, number])[] =>
+  reader.list(() => [reader.latin1(), reader.varint()] as const);
+
+const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, number])[]): boolean =>
+  watched.every(([key, version]) => (view.get(key)?.version ?? 0) === version);
+
 function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
   const reader = bundleOf(args);
-  for (let left = reader.varint(); left > 0; left -= 1) {
-    const key = reader.latin1();
-    if ((view.get(key)?.version ?? 0) !== reader.varint()) return null;
-  }
-  const replies: Reply[] = [];
-  let replyBytes = 0;
+  if (!areUnchanged(view, readWatched(reader))) return null;
+  const commands: BundledCommand[] = [];
   while (reader.remaining > 0) {
     // Each has arguments of its own: what it writes refers to their bytes, and its reply may.
     const own = new Args(EMPTY_BYTES);
     const spec = lookup(decodeCommandFrom(reader, own));
     if (spec === undefined) return view.giveUp(reader.error("unknown command"));
-    const reply = runInTransaction(spec, view, own);
+    commands.push({ spec, args: own });
+  }
+  const replies = runEach(view, commands, REPLY_BYTES_MAX);
+  return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
+}
+
+/** As `runAll`. */
+function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
+  const reader = bundleOf(args);
+  const watched = readWatched(reader);
+  const compare = (view: KeyValueView): Reply => (areUnchanged(view, watched) ? [] : null);
+  if ((yield { run: compare, work: watched.length, findsKeys: false }) === null) return null;
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  while (reader.remaining > 0) {
+    const commands: BundledCommand[] = [];
+    let work = 0;
+    while (reader.remaining > 0 && work < SLICE_WORK) {
+      const next = readCommand(reader, new Args(EMPTY_BYTES), lookup);
+      commands.push(next);
+      work += workOf(next);
+    }
+    const run = (view: KeyValueView) => runEach(view, commands, REPLY_BYTES_MAX - replyBytes);
+    const own = yield { run, work, findsKeys: commands.some(({ spec }) => spec.isStaged) };
+    if (!Array.isArray(own)) throw own;
+    replyBytes += valueBytesOf(own, REPLY_ITEM_BYTES);
+    replies.push(...own);
+  }
+  return replies;
+}
+
+/** An error in place of all replies when these take more than `roomBytes`. */
+function runEach(
+  view: KeyValueView,
+  commands: readonly BundledCommand[],
+  roomBytes: number,
+): Reply[] | MinikeyError {
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  for (const { spec, args } of commands) {
+    const reply = runInTransaction(spec, view, args);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
-    if (replyBytes > REPLY_BYTES_MAX) view.giveUp(tooLongReplies());
+    if (replyBytes > roomBytes) return tooLongReplies();
     replies.push(reply);
   }
   return replies;
@@ -192,22 +151,23 @@ const tooLongReplies = (): MinikeyError =>
 /** Throws `MinikeyError` for what `runAll` could not carry out. */
 function checkBundle(args: Args, lookup: OpcodeLookup): void {
   const reader = bundleOf(args);
-  for (let left = reader.varint(); left > 0; left -= 1) {
-    reader.latin1();
-    reader.varint();
-  }
+  readWatched(reader);
   const own = new Args(EMPTY_BYTES);
-  while (reader.remaining > 0) {
-    const spec = lookup(decodeCommandFrom(reader, own));
-    if (
-      spec === undefined ||
-      (spec.run ?? spec.query) === undefined ||
-      outsideTransactions(spec) !== undefined
-    ) {
-      throw reader.error("a command that has no place in it");
-    }
-    checkPassedOn(spec, own);
+  while (reader.remaining > 0) readCommand(reader, own, lookup);
+}
+
+/** The next one, into `args`. Throws `MinikeyError` when it could not be carried out. */
+function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): BundledCommand {
+  const spec = lookup(decodeCommandFrom(reader, args));
+  if (
+    spec === undefined ||
+    (spec.run ?? spec.query) === undefined ||
+    outsideTransactions(spec) !== undefined
+  ) {
+    throw reader.error("a command that has no place in it");
   }
+  checkPassedOn(spec, args);
+  return { spec, args };
 }
 
 function runVersion(view: KeyValueView, args: Args): Reply {
@@ -242,8 +202,14 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
 /** `lookup`: in the table that these are a part of. */
 export const transactCommands = (lookup: OpcodeLookup): readonly CommandSpec[] => [
   transaction("TRANSACT", 223, lookup),
-  // With scripts among the commands: these run where they were sent to, and nowhere else.
   { ...transaction("TRANSACT.HERE", 0, lookup), isStaged: true },
+  // Each slice is checked as it is cut.
+  {
+    ...transaction("TRANSACT.LONG", 0, lookup),
+    isStaged: true,
+    check: undefined,
+    slices: (args) => inSlices(args, lookup),
+  },
   command({
     name: "KEYVERSION",
     opcode: 224,

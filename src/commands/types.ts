@@ -102,6 +102,18 @@ export interface EventRecorder {
   append(other: EventRecorder): void;
 }
 
+/** A part of a command, for a staged view above what the parts before it have written. It may be run several times. */
+export interface CommandSlice {
+  readonly run: (view: KeyValueView) => Reply;
+  /** About how many arguments it goes through. */
+  readonly work: number;
+  /** It may want keys that the command has not named. */
+  readonly findsKeys: boolean;
+}
+
+/** Is told the last reply of each slice, and ends with the command's. When it throws `MinikeyError`, no slice counts. */
+export type Slices = Generator<CommandSlice, Reply, Reply>;
+
 /** What commands on collections need beside the keys. */
 export interface Collections {
   /** Where the pages of the key's collection are, or would be. Keys of one partition may share them. */
@@ -271,6 +283,8 @@ export interface CommandSpec {
   readonly routing: Routing;
   /** Carried out by the node that was asked, on a staged view, also when all keys are in one partition. */
   readonly isStaged: boolean;
+  /** Of a staged command that is too long for one turn: what `run` does, in parts. */
+  readonly slices: ((args: Args) => Slices) | undefined;
   /** `write`: replicated. `read`: needs no log entry. `none`: `local`. */
   readonly access: "write" | "read" | "none";
   readonly eventual: EventualRule;

@@ -125,7 +125,7 @@ export class MinikeyNode implements Database {
     this.#options = options;
     this.#parts = parts;
     this.#self = identity.nodeId;
-    const { clock, random, disk, logger, transport, log } = parts;
+    const { clock, random, disk, logger, transport } = parts;
     this.scripts = parts.scripts;
     this.pubsub = new PubSub(parts);
     const publisher = new EventPublisher(this.pubsub, this.#router);
@@ -154,7 +154,7 @@ export class MinikeyNode implements Database {
     const founders = () => foundersIn(map());
     const versions = new LogVersions({ self: this.#self, clock, transport, map, founders });
     this.#time = new ClusterTime({ clock, logger, versions, nodes });
-    this.#groups = new Groups({ log, logger, clock, transport, notifications: publisher }, this.#time, {
+    this.#groups = new Groups({ ...parts, notifications: publisher, turnMs: options.turnMs }, this.#time, {
       onApplied: (group, batch, index) => this.#onApplied(group, batch, index),
       placesIn: (group) => this.#requests.placesIn(group),
       onProgress: (group) => this.#requests.onProgress(group),

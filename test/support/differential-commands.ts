@@ -4,6 +4,8 @@
  * keys, expiry times beyond 2^53 ms, `COPY … DB`; and what would depend on the speed of the test: expiries that
  * come while it runs.
  */
+import { hasArity } from "../../src/commands/check.js";
+import { COMMANDS } from "../../src/commands/table.js";
 import { HASH_MAKERS } from "./differential-hashes.js";
 import { LIST_MAKERS } from "./differential-lists.js";
 import { SET_MAKERS } from "./differential-sets.js";
@@ -255,7 +257,15 @@ const IN_TRANSACTIONS: ReadonlySet<string> = new Set([
   ...["XADD", "XLEN", "XRANGE", "XREVRANGE", "XDEL", "XTRIM", "XACK"],
 ]);
 
-/** MULTI, commands and EXEC; sometimes with watched keys that change before, and with what has no place there. */
+const LONG_CHANCE = 0.03;
+const LONG_COMMANDS = 800;
+
+function isQueued(words: Words): boolean {
+  const spec = COMMANDS.byName(String(words[0]).toUpperCase());
+  return spec !== undefined && hasArity(spec, words.length);
+}
+
+/** MULTI, commands and EXEC; sometimes with watched keys that change before, with what has no place there, or for several turns. */
 export function randomTransaction(random: Seeded): Words[] {
   const key = (): string | Buffer => random.pick(FIXED_KEYS);
   const commands: Words[] = [];
@@ -263,9 +273,10 @@ export function randomTransaction(random: Seeded): Words[] {
   if (random.chance(0.3))
     commands.push(random.pick([["SET", key(), "x"], ["DEL", key()], ["GET", key()], ["UNWATCH"]]));
   commands.push(["MULTI"]);
-  for (let left = random.below(8); left > 0; ) {
+  const isLong = random.chance(LONG_CHANCE);
+  for (let left = isLong ? LONG_COMMANDS : random.below(8); left > 0; ) {
     const words = randomCommand(random);
-    if (!IN_TRANSACTIONS.has(String(words[0]).toUpperCase())) continue;
+    if (!IN_TRANSACTIONS.has(String(words[0]).toUpperCase()) || (isLong && !isQueued(words))) continue;
     commands.push(words);
     left -= 1;
   }

@@ -373,7 +373,7 @@ export class MemoryDatabase implements Database {
     const staged = new StagedView({ nowMs, valueBytesMax, scripts: this.scripts }, draft);
     const reply = staged.run((view) => runCommand(spec, view, args));
     staged.apply();
-    for (const key of staged.touchedKeys) if (draft.isWritten(key)) viewOf(key).make(draft.writeOf(key));
+    for (const key of staged.touchedKeys) draft.writesOf(key).forEach((write) => viewOf(key).make(write));
     return reply;
   }
 

@@ -47,7 +47,11 @@ export interface GroupsParts {
   readonly clock: Clock;
   readonly transport: Transport;
   readonly notifications: EventSink;
+  readonly turnMs?: number | undefined;
 }
+
+/** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
+const TURN_MS = 10;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
@@ -63,8 +67,9 @@ export class Groups implements GroupHost {
   readonly #elections = new Map<GroupId, number>();
   /** Won by replicas that have gone since: the sum of a keyspace never falls. */
   readonly formerElections = new Map<KeyspaceId, number>();
-  #awake: GroupReplica[] = [];
-  #advancing: GroupReplica[] = [];
+  readonly #turnMs: number;
+  /** In the order in which they were woken. */
+  readonly #awake: GroupReplica[] = [];
   #ticks = 0;
 
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
@@ -73,6 +78,7 @@ export class Groups implements GroupHost {
     this.log = log;
     this.logger = logger;
     this.#clock = clock;
+    this.#turnMs = parts.turnMs ?? TURN_MS;
     this.#time = time;
     this.#transport = transport;
     this.#events = events;
@@ -131,21 +137,21 @@ export class Groups implements GroupHost {
     if (isHeartbeatDue) this.heartbeats.send();
   }
 
-  /** Lets every group that has something to do do it, then writes the log. */
+  /** Lets the groups that have something to do do it, then writes the log. */
   advance(): void {
-    while (this.#awake.length > 0) {
-      const batch = this.#awake;
-      this.#awake = this.#advancing;
-      this.#advancing = batch;
-      for (const group of batch) {
-        group.isAwake = false;
-        if (this.#groups.get(group.id) === group) {
-          group.advance();
-          this.#events.onProgress(group);
-        }
-      }
-      batch.length = 0;
+    const awake = this.#awake;
+    const endMs = this.#clock.monotonicMs() + this.#turnMs;
+    let done = 0;
+    while (done < awake.length) {
+      const group = awake[done++];
+      group.isAwake = false;
+      if (this.#groups.get(group.id) !== group) continue;
+      group.advance();
+      this.#events.onProgress(group);
+      if (this.#clock.monotonicMs() >= endMs) break;
     }
+    awake.splice(0, done);
+    if (awake.length > 0) this.#clock.after(0, () => this.#events.scheduleTurn());
     this.log.flush();
   }
 

@@ -2,7 +2,7 @@
 import { keyIndexes } from "../../commands/plan.js";
 import type { Reply } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
-import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../commands/types.js";
+import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
 import type { EventSink } from "../protocol/event-sink.js";
@@ -30,13 +30,14 @@ export interface AskedTransaction extends TransactionSink {
 export class CommandTransaction implements Transaction {
   readonly keys: readonly Key[];
   readonly findsKeys: boolean;
+  readonly slices: (() => Slices) | undefined;
   readonly route: Route;
   readonly place: TransactionPlace;
   readonly isPlain: boolean;
   readonly isKnownToAll: boolean;
   readonly #host: CommandTransactionHost;
   readonly #asked: AskedTransaction;
-  readonly #log: EventRecorder | undefined;
+  #log: EventRecorder | undefined;
   /** That the events in the log come with. */
   #lastReply: Reply | undefined = undefined;
 
@@ -44,6 +45,7 @@ export class CommandTransaction implements Transaction {
     const { spec, args } = asked;
     this.keys = keyIndexes(spec, args).map((i) => args.key(i));
     this.findsKeys = spec.isStaged;
+    this.slices = spec.slices && this.#slicesOf(spec.slices);
     this.route = asked.route;
     this.place = asked.place;
     this.isPlain = spec.needs === undefined && spec.routing === "transaction";
@@ -58,6 +60,28 @@ export class CommandTransaction implements Transaction {
     if (this.#log === undefined) return runCommand(spec, view, args);
     this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
     return this.#lastReply;
+  }
+
+  #slicesOf(cut: (args: Args) => Slices): () => Slices {
+    return () => {
+      const slices = cut(this.#asked.args);
+      return this.#log === undefined ? slices : this.#recorded(slices, this.#log.fork());
+    };
+  }
+
+  /** Of each slice, the events of its last run count. */
+  *#recorded(slices: Slices, log: EventRecorder): Slices {
+    const attempt = log.fork();
+    let next = slices.next();
+    while (next.done !== true) {
+      const { run } = next.value;
+      const reply = yield { ...next.value, run: (view) => attempt.recordAttempt(view, () => run(view)) };
+      log.append(attempt);
+      next = slices.next(reply);
+    }
+    this.#log = log;
+    this.#lastReply = next.value;
+    return next.value;
   }
 
   async readTogether(keys: readonly Key[]): Promise<Entries> {

@@ -1,7 +1,7 @@
 /** A transaction from when it is asked for until it is answered: what its queue and its rounds know of it. */
 
 import type { Reply } from "../../commands/reply.js";
-import type { KeyValueView } from "../../commands/types.js";
+import type { KeyValueView, Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
 import { type ReplySink } from "../protocol/database.js";
@@ -25,6 +25,8 @@ export interface Transaction extends TransactionSink {
    * must come to the same end on the same entries. The last time counts.
    */
   run(view: KeyValueView): Reply;
+  /** Of one that is too long for a turn, in place of `run`: from its start, each time. */
+  readonly slices: (() => Slices) | undefined;
   readonly route: Route;
   readTogether(keys: readonly Key[]): Promise<Entries>;
   readonly place: TransactionPlace;
@@ -57,25 +59,31 @@ export interface QueuedTransaction {
   reply: Reply;
 }
 
+/** Of a transaction's keys. Whoever wants a later one meets it in the partition, as those of other nodes do. */
+const CLAIMED_KEYS_MAX = 2_048;
+
+export const claimedOf = (keys: readonly Key[]): readonly Key[] =>
+  keys.length > CLAIMED_KEYS_MAX ? keys.slice(0, CLAIMED_KEYS_MAX) : keys;
+
 /** Whether one of its claims is among these. */
 export function hasClaimIn(
   claims: Pick<ReadonlySet<Claim>, "has" | "size">,
   { sender, keys }: QueuedTransaction,
 ): boolean {
   if (claims.size === 0) return false;
-  for (const key of keys) if (claims.has(key)) return true;
+  for (const key of claimedOf(keys)) if (claims.has(key)) return true;
   return claims.has(sender);
 }
 
 export function addClaims(claims: Set<Claim>, { sender, keys }: QueuedTransaction): void {
   claims.add(sender);
-  for (const key of keys) claims.add(key);
+  for (const key of claimedOf(keys)) claims.add(key);
 }
 
 export const distinct = (keys: readonly Key[]): readonly Key[] =>
   keys.length < 2 ? keys : [...new Set(keys)];
 
-export function keysOfAll(members: readonly QueuedTransaction[]): readonly Key[] {
+export function keysOfAll(members: readonly Pick<QueuedTransaction, "keys">[]): readonly Key[] {
   if (members.length === 1) return members[0].keys;
   const all = new Set<Key>();
   for (const { keys } of members) for (const key of keys) all.add(key);

@@ -11,11 +11,14 @@ export interface Part {
   readonly writes: StagedWrite[];
 }
 
-/** What a draft has of these keys, each of which is named once. */
-export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route): Part[] {
+/**
+ * What a draft has of these keys, each of which is named once. Those that are `held` for it are not compared: nobody has
+ * changed them, nor seen them expire, and among many there is always one whose time comes meanwhile.
+ */
+export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route, held?: ReadonlySet<Key>): Part[] {
   return cutUp(keys, route, (key, { checks, writes }) => {
-    checks.push({ key, version: draft.versionOf(key) });
-    if (draft.isWritten(key)) writes.push(draft.writeOf(key));
+    checks.push({ key, version: held?.has(key) === true ? ANY_VERSION : draft.versionOf(key) });
+    for (const write of draft.writesOf(key)) writes.push(write);
   });
 }
 

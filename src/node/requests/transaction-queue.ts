@@ -22,6 +22,7 @@ import { Gathering } from "./gathering.js";
 import {
   addClaims,
   type Claim,
+  claimedOf,
   distinct,
   hasClaimIn,
   keysOfAll,
@@ -113,7 +114,7 @@ export class TransactionQueue implements TurnWork {
       isAnswered: false,
       wasReady: false,
       conflicts: 0,
-      membersMax: STARTED_MAX,
+      membersMax: transaction.slices === undefined ? STARTED_MAX : 1,
       sinceMs: this.#host.clock.monotonicMs(),
       gathering: "not begun",
       refusal: undefined,
@@ -154,7 +155,7 @@ export class TransactionQueue implements TurnWork {
       if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
       else if (this.#waitsForCompany(chain, awaited)) continue;
       else if (this.#needsLatch(chain)) this.#awaitLatch(chain);
-      else if (mode === "local" && chain.length <= SHORT_CHAIN_MAX) local.push(...chain);
+      else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
     }
     for (const members of groupedBy(local, kindOf)) {
@@ -284,7 +285,7 @@ export class TransactionQueue implements TurnWork {
       return;
     }
     const done = members.slice(0, end.done);
-    const keys = keysOfAll(done);
+    const keys = claimedOf(keysOfAll(done));
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
     this.#host.commits.whenFree(keys, () => {
       if (end.unknown === undefined) for (const member of done) addClaims(this.#moved, member);
@@ -295,8 +296,9 @@ export class TransactionQueue implements TurnWork {
   #onConflict(members: readonly Queued[], release: () => void): void {
     for (const member of members) {
       member.conflicts += 1;
-      member.mode = member.conflicts >= LOCKED_FROM && member.transaction.isKnownToAll ? "locked" : "read";
-      if (member.conflicts >= LATCHED_FROM) this.contended.add(member.keys);
+      if (member.conflicts >= LOCKED_FROM && member.transaction.isKnownToAll) member.mode = "locked";
+      else if (member.mode === "local") member.mode = "read";
+      if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
     }
     if (members[0].conflicts === 1) release();
     else this.#host.commits.afterPause(release);
@@ -324,6 +326,9 @@ export class TransactionQueue implements TurnWork {
     queued.transaction.onReply(reply);
   }
 }
+
+const isShort = (chain: readonly Queued[]): boolean =>
+  chain.length <= SHORT_CHAIN_MAX && chain[0].transaction.slices === undefined;
 
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): number =>

@@ -5,21 +5,17 @@
  * all. Nothing is answered before the versions of all that its chain has read were compared.
  */
 
-import { ANY_VERSION, Draft, NotAtHand } from "../../commands/draft.js";
-import { valueBytesOf } from "../../commands/reply-encoding.js";
-import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
-import { type KeyValueView } from "../../commands/types.js";
+import { ANY_VERSION, NotAtHand } from "../../commands/draft.js";
+import type { Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
-import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
-import { lookAhead } from "./look-ahead.js";
+import { runLong } from "./long-transaction.js";
 import {
   addClaims,
   type Claim,
-  distinct,
   hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
@@ -27,8 +23,8 @@ import {
 } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { type Hold, type TransactionCommits, unknownOutcome } from "./transaction-commits.js";
-import { joinParts, type Part, partsOf } from "./transaction-parts.js";
-import { TransactionSource } from "./transaction-source.js";
+import { joinParts, type Part } from "./transaction-parts.js";
+import { TransactionStage } from "./transaction-stage.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
 export interface RoundHost {
@@ -55,36 +51,25 @@ const ROUND_BYTES = 1024 * 1024;
 const ROUND_MS = 100;
 /** Or spent so much of a request's time on it, waiting included. */
 const FETCHING_SHARE = 0.2;
-/** It has the event loop for so long at a time. */
-const TURN_MS = 10;
-/** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
-const LOCKED_READ_MS = 200;
+
+/** The transactions that have run, and what comes of them. */
+interface Outcome<T> {
+  readonly ran: readonly T[];
+  readonly parts: readonly Part[];
+}
 
 export class TransactionRound<T extends QueuedTransaction> {
   readonly #host: RoundHost;
   readonly #members: readonly T[];
-  readonly #source: TransactionSource;
-  readonly #draft: Draft;
-  readonly #terms: StagingTerms;
+  readonly #stage: TransactionStage;
   readonly #deadlineMs: number;
-  #sizeBytes = 0;
-  #workMs = 0;
-  #hasFetched = false;
 
-  /** `members`: in their order, at least one, all of one keyspace and level. */
+  /** `members`: in their order, at least one, all of one keyspace and level. A long one is alone. */
   constructor(host: RoundHost, members: readonly T[]) {
     const { requests, clock } = host;
-    const { valueBytesMax, scripts } = requests;
-    const nowMs = requests.nowMs();
     this.#host = host;
     this.#members = members;
-    this.#source = new TransactionSource(
-      requests,
-      requests.currentRoute(members[0].transaction.route),
-      nowMs,
-    );
-    this.#draft = new Draft(this.#source);
-    this.#terms = { nowMs, valueBytesMax, scripts };
+    this.#stage = new TransactionStage(requests, clock, members);
     this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
   }
 
@@ -98,7 +83,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const ran: T[] = [];
     const putOff = new Set<Claim>();
     for (const member of this.#members) {
-      if (this.#isFull || this.#workMs >= TURN_MS) break;
+      if (this.#isFull || this.#stage.isTurnOver) break;
       if (!hasClaimIn(putOff, member) && this.#tryLocally(member, isBusy)) ran.push(member);
       else addClaims(putOff, member);
     }
@@ -111,13 +96,13 @@ export class TransactionRound<T extends QueuedTransaction> {
   }
 
   #tryLocally(member: T, isBusy: (key: Key) => boolean): boolean {
-    const view = this.#stage(member);
+    const view = this.#stage.run(member);
     if (view instanceof NotAtHand) {
       if (!isBusy(view.key)) member.mode = "read";
       return false;
     }
     for (const key of member.keys) if (isBusy(key)) return false;
-    this.#apply(member, view);
+    this.#stage.apply(member, view);
     return true;
   }
 
@@ -132,126 +117,64 @@ export class TransactionRound<T extends QueuedTransaction> {
   /** All members are one chain. Rejects with `MinikeyError`. */
   async runChain(mode: ReadMode): Promise<Verdict> {
     const { commits } = this.#host;
+    const { source } = this.#stage;
+    const [first] = this.#members;
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
-    const hold =
-      mode === "locked" ? await commits.hold(keys, this.#source.route, this.#deadlineMs) : undefined;
+    const hold = mode === "locked" ? await commits.hold(keys, source.route, this.#deadlineMs) : undefined;
+    if (hold !== undefined) this.#stage.held = new Set(keys);
     try {
-      this.#source.add(keys, hold?.entries ?? (await this.#members[0].transaction.readTogether(keys)));
-      const ran = await this.#runInOrder(hold);
-      return ran === undefined ? "conflict" : await this.#end(ran, new Set(keys), hold);
+      source.add(keys, hold?.entries ?? (await first.transaction.readTogether(keys)));
+      const { slices } = first.transaction;
+      const outcome = await (slices === undefined ? this.#runInOrder() : this.#runLong(first, slices()));
+      return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
       if (hold !== undefined) commits.release(hold);
     }
   }
 
-  /** Those that have run; undefined when something has changed that was read. */
-  async #runInOrder(hold: Hold | undefined): Promise<readonly T[] | undefined> {
+  /** Undefined when something has changed that was read. */
+  async #runInOrder(): Promise<Outcome<T> | undefined> {
     const ran: T[] = [];
+    const stage = this.#stage;
     const { clock, requests } = this.#host;
     const endMs = clock.monotonicMs() + requests.requestTimeoutMs * FETCHING_SHARE;
-    let turnEndMs = TURN_MS;
     for (const member of this.#members) {
       if (this.#isFull || clock.monotonicMs() > endMs) break;
-      if (this.#workMs >= turnEndMs) {
-        await pause(clock, 0);
-        this.#source.noteWait();
-        turnEndMs = this.#workMs + TURN_MS;
-      }
-      if (this.#isSplit) return undefined;
-      const missing = this.#try(member);
-      if (missing !== undefined && !(await this.#tryFetching(member, missing, hold))) return undefined;
+      if (stage.isTurnOver) await stage.nextTurn();
+      if (stage.isSplit) return undefined;
+      const missing = stage.try(member);
+      if (missing !== undefined && !(await stage.tryFetching(member, missing, this.#deadlineMs)))
+        return undefined;
       ran.push(member);
     }
-    return ran;
+    return { ran, parts: this.#partsOf(ran) };
+  }
+
+  async #runLong(member: T, slices: Slices): Promise<Outcome<T> | undefined> {
+    const parts = await runLong(this.#host, this.#stage, member, slices);
+    // Whoever was faster once would be again, and each try is dear.
+    if (this.#stage.draft.hasWrites) member.mode = "locked";
+    return parts && { ran: [member], parts };
   }
 
   /** `first`: the keys that were read at one moment. */
-  async #end(ran: readonly T[], first: ReadonlySet<Key>, hold: Hold | undefined): Promise<Verdict> {
-    const parts = this.#partsOf(ran);
+  async #end({ ran, parts }: Outcome<T>, first: readonly Key[], hold: Hold | undefined): Promise<Verdict> {
     if (hasWrites(parts)) return await this.#commit(ran, parts, hold);
-    if (keysOfAll(ran).every((key) => first.has(key))) return { done: ran.length };
+    const together = new Set(first);
+    if (keysOfAll(ran).every((key) => together.has(key))) return { done: ran.length };
     // A read would wait for the locks.
     return hold === undefined ? await this.#confirm(ran) : await this.#commit(ran, parts, hold);
-  }
-
-  /** Undefined when it has run; else what it lacks. */
-  #try(member: T): NotAtHand | undefined {
-    const view = this.#stage(member);
-    if (view instanceof NotAtHand) return view;
-    this.#apply(member, view);
-    return undefined;
-  }
-
-  /** After a split the same versions lie in other pages. */
-  get #isSplit(): boolean {
-    const { route } = this.#source;
-    return this.#host.requests.currentRoute(route).keyspace.id !== route.keyspace.id;
-  }
-
-  /** False when something has changed that was read. */
-  async #tryFetching(member: T, first: NotAtHand, hold: Hold | undefined): Promise<boolean> {
-    let fetches = 0;
-    for (let missing: NotAtHand | undefined = first; missing !== undefined; missing = this.#try(member)) {
-      const { key, page } = missing;
-      const isFetched =
-        page === undefined
-          ? await this.#fetch(member, key, fetches++, hold)
-          : await this.#source.fetchPage(key, page);
-      this.#source.noteWait();
-      if (!isFetched || this.#isSplit || this.#host.clock.monotonicMs() > this.#deadlineMs) return false;
-    }
-    return true;
-  }
-
-  /** `fetches`: those for the same member before this one. */
-  async #fetch(member: T, key: Key, fetches: number, hold: Hold | undefined): Promise<boolean> {
-    const { transaction } = member;
-    const run = (view: KeyValueView) => transaction.run(view);
-    const lookout = { run, draft: this.#draft, terms: this.#terms, fetches };
-    if (transaction.findsKeys) member.keys = distinct([...member.keys, ...lookAhead(lookout, key)]);
-    // The first time, those of all the others with them.
-    const keys = keysOfAll(this.#hasFetched ? [member] : this.#members).filter(
-      (one) => !this.#source.has(one),
-    );
-    this.#hasFetched = true;
-    const reading = transaction.readTogether(keys);
-    const entries = await (hold === undefined ? reading : within(this.#host.clock, LOCKED_READ_MS, reading));
-    if (entries !== undefined) this.#source.add(keys, entries);
-    return entries !== undefined;
   }
 
   // --- Either way ---
 
   get #isFull(): boolean {
-    return this.#sizeBytes >= ROUND_BYTES || this.#workMs >= ROUND_MS;
-  }
-
-  /** Runs the transaction, which notes its reply and its keys. Nothing else has changed yet. */
-  #stage(member: T): StagedView | NotAtHand {
-    const { clock } = this.#host;
-    const view = new StagedView(this.#terms, this.#draft);
-    const startMs = clock.monotonicMs();
-    try {
-      member.reply = view.run((own) => member.transaction.run(own));
-      member.keys = view.touchedKeys;
-      return view;
-    } catch (error) {
-      if (!(error instanceof NotAtHand)) throw error;
-      member.keys = distinct([...member.keys, ...view.touchedKeys, error.key]);
-      return error;
-    } finally {
-      this.#workMs += clock.monotonicMs() - startMs;
-    }
-  }
-
-  #apply({ reply }: T, view: StagedView): void {
-    this.#sizeBytes += view.writtenBytes + valueBytesOf(reply);
-    view.apply();
+    return this.#stage.sizeBytes >= ROUND_BYTES || this.#stage.workMs >= ROUND_MS;
   }
 
   #partsOf(members: readonly T[]): Part[] {
-    return partsOf(keysOfAll(members), this.#draft, this.#source.route);
+    return this.#stage.partsOf(keysOfAll(members));
   }
 
   /** Of transactions that write nothing: whether all that they have read is so at one moment. */
@@ -259,7 +182,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const keys = keysOfAll(members);
     const entries = await members[0].transaction.readTogether(keys);
     const isCurrent = (key: Key) =>
-      [ANY_VERSION, entries.get(key)?.version ?? 0].includes(this.#draft.versionOf(key));
+      [ANY_VERSION, entries.get(key)?.version ?? 0].includes(this.#stage.draft.versionOf(key));
     return keys.every(isCurrent) ? { done: members.length } : "conflict";
   }
 
@@ -269,7 +192,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       for (const { transaction } of members) transaction.onCommitted();
     };
     const deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
-    const commit = { parts, level: this.#source.route.level, deadlineMs, onCommitted, hold };
+    const commit = { parts, level: this.#stage.source.route.level, deadlineMs, onCommitted, hold };
     const isAtOnce = parts.length === 1 && hold === undefined && members[0].transaction.isKnownToAll;
     const done = members.length;
     try {

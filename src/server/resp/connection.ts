@@ -2,11 +2,9 @@
  * One client's connection: requests in, replies out, in order. Commands are passed on as they are parsed, so that
  * a pipeline of them is carried out together; replies of a turn are sent with one write.
  *
- * Bounds: no more commands are read while `PENDING_MAX` of them wait for replies or `KEPT_BYTES_PAUSE` of their
- * arguments for their turn, while replies that the client has not taken pile up, or while the node has too much to
- * do. A client that lets `outputBytesMax` pile up is
- * disconnected: before the reply that would exceed it is encoded or copied, as one turn may bring any number of
- * replies. Those that still come for it are discarded.
+ * Bounds: no more commands are read at the limits of flow-limits.ts, or while the node has too much to do. A client that lets
+ * `outputBytesMax` pile up is disconnected: before the reply that would exceed it is encoded or copied, as one turn may bring
+ * any number of replies. Those that still come for it are discarded.
  */
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
@@ -22,6 +20,13 @@ import { throwOutside } from "../throw-outside.js";
 import { isCrossProtocolRequest, logDropped, tooMuchAtOnce, unknownCommand } from "./bad-requests.js";
 import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-command.js";
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
+import {
+  ANSWERS_PAUSE,
+  EXPECTED_BYTES_PAUSE,
+  KEPT_BYTES_PAUSE,
+  OUTPUT_BYTES_PAUSE,
+  PENDING_MAX,
+} from "./flow-limits.js";
 import { GatheredAnswers } from "./gathered-answers.js";
 import { InTurn } from "./in-turn.js";
 import { Departure, type Leaver } from "./leaving.js";
@@ -36,14 +41,6 @@ import type { Session } from "./session.js";
 import { refusalInSubscribedMode } from "./subscribed-mode.js";
 
 export type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
-
-const PENDING_MAX = 1024;
-/** Unsent replies at which reading stops. */
-const OUTPUT_BYTES_PAUSE = 1024 * 1024;
-/** Expected size of the replies under way at which reading stops. */
-const EXPECTED_BYTES_PAUSE = 4 * 1024 * 1024;
-/** Arguments that the node keeps for commands that wait for earlier ones, at which reading stops. */
-const KEPT_BYTES_PAUSE = 4 * 1024 * 1024;
 
 /** Longer ones are not copied: their bytes are shared by all who get them. */
 const COPIED_PUSH_BYTES_MAX = 16 * 1024;
@@ -306,7 +303,9 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     }
     if (reply instanceof MinikeyError) this.#host.onError(reply);
     const protocol = this.#replyProtocol();
-    if (protocol !== 0 && this.#hasRoomFor(reply)) this.#writer().write(reply, protocol);
+    if (protocol === 0 || !this.#hasRoomFor(reply)) return;
+    this.#writer().write(reply, protocol);
+    this.#gathered.add(1);
   }
 
   #replyProtocol(): 0 | 2 | 3 {
@@ -481,6 +480,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     return (
       this.#held ||
       this.#pendingCount >= PENDING_MAX ||
+      this.#gathered.count >= ANSWERS_PAUSE ||
       this.#pendingCount * this.#replyBytes >= EXPECTED_BYTES_PAUSE ||
       (this.session.context.order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       this.outputBytes >= OUTPUT_BYTES_PAUSE ||

@@ -31,6 +31,11 @@ export class GatheredAnswers {
   #isOverdue = false;
   #cancelTimer: CancelTimer | undefined = undefined;
 
+  /** Written, and not sent yet. */
+  get count(): number {
+    return this.#count;
+  }
+
   /** Answers to so many commands have been written. */
   add(count: number): void {
     this.#count += count;

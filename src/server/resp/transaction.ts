@@ -2,10 +2,12 @@
  * What a connection keeps between MULTI and EXEC: the commands that wait, the keys that are watched, and whether something
  * was refused on the way, so that EXEC does nothing. Source: Redis 7.0, `multi.c` and `processCommand` in `server.c`.
  */
+
+import type { KeyVersion } from "../../commands/bundle.js";
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
-import { type KeyVersion, outsideTransactions } from "../../commands/transact.js";
+import { outsideTransactions } from "../../commands/transact.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -28,8 +30,8 @@ export interface Transaction {
   readonly watchedIn: ReadonlySet<KeyspaceId>;
 }
 
-/** All are carried out in one turn of the event loop. */
-const COMMANDS_MAX = 65_536;
+/** Each partition makes its share of their writes in one turn of the event loop. */
+const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;
 const WATCHED_MAX = 65_536;
@@ -74,10 +76,6 @@ export class ClientTransaction {
   /** From WATCH or MULTI until EXEC, DISCARD or UNWATCH. */
   get isUnderWay(): boolean {
     return this.isOpen || this.#watched.size > 0;
-  }
-
-  get hasScripts(): boolean {
-    return this.#commands?.some(({ spec }) => isEvaluation(spec)) === true;
   }
 
   /** As `CLIENT LIST` shows it: −1 outside MULTI. */

@@ -73,11 +73,12 @@ function commit(view: StoreView, transactions: readonly (readonly Words[])[]) {
     return own;
   });
   const writer = new ByteWriter();
-  for (const key of keys) if (draft.isWritten(key)) encodeWrite(draft.writeOf(key), writer);
+  const writes = [...keys].flatMap((key) => draft.writesOf(key));
+  for (const write of writes) encodeWrite(write, writer);
   cost.writtenBytes = writer.length;
   for (const reader = new ByteReader(writer.toBytes(), "writes"); reader.remaining > 0; )
     applyWrite(view, decodeWrite(reader));
-  return { replies, cost };
+  return { replies, cost, writes };
 }
 
 /** How many pages the keys lead to. */
@@ -111,6 +112,7 @@ const anyCommand = fc.oneof<fc.Arbitrary<Words>[]>(
     fc.tuple(fc.constant("DEL"), anyKey),
     fc.tuple(fc.constant("SET"), anyKey, fc.constant("text")),
     fc.tuple(fc.constant("RENAME"), list, list),
+    fc.constant(["SUNIONSTORE", "s", "s"]),
   ),
 );
 
@@ -154,6 +156,20 @@ test("a few commands read and write a few pages, however large the collections a
     ],
   ]);
   assert.ok(cost.readPages < 20 && cost.writtenBytes < 20_000, JSON.stringify(cost));
+});
+
+test("a large collection that is new comes in its pages, and those of what was there go, read or not", async () => {
+  const { store, view } = await partitionOf(2_000);
+  run(view, ["PEXPIREAT", "l", "5"]);
+  view.nowMs = 10;
+  const { writes } = commit(view, [[["RPUSH", "l", ...items(0, 500)]], [["ZUNIONSTORE", "s", "1", "z"]]]);
+  assert.deepEqual(
+    writes.map(({ action, key }) => `${action} ${key}`),
+    ["delete l", "patch l", "delete s", "patch s"],
+  );
+  assert.deepEqual([run(view, ["LLEN", "l"]), run(view, ["ZCARD", "s"])], [500, 2_000]);
+  for (let i = 0; i < 8; i += 1) view.pages.sweep(10_000);
+  assert.equal(store.count("meta"), pagesInUse(view));
 });
 
 test("a collection moves to another key as a whole, and no more than may be written at once", async () => {

@@ -21,7 +21,7 @@ const REFUSED = [
   ...["SETNX", "MSETNX", "RENAME", "RENAMENX", "COPY", "INCRBYFLOAT", "JSON.NUMINCRBY", "JSON.NUMMULTBY"],
 ];
 /** What a client's MULTI and scripts are carried out as. */
-const STAGED = ["TRANSACT", "TRANSACT.HERE", "SCRIPT.RUN"];
+const STAGED = ["TRANSACT", "TRANSACT.HERE", "TRANSACT.LONG", "SCRIPT.RUN"];
 
 /** The refusal of a command as a client sends it; undefined when there is none. */
 function refusalOf(...words: string[]): string | undefined {

@@ -27,7 +27,7 @@ function stagedOn(entry: DraftSource["entry"]) {
     view.apply();
     const written = [...view.touchedKeys]
       .filter((key) => draft.isWritten(key))
-      .map((key) => draft.writeOf(key));
+      .flatMap((key) => draft.writesOf(key));
     return written.map((write) =>
       write.action === "put"
         ? `${write.key}=${write.value.latin1Slice()}@${write.expiresAtMs}`

@@ -236,7 +236,7 @@ describe("the command table", () => {
   it("gives every command that reaches a log or another node the opcode it has always had", () => {
     // SUBSTR travels as GETRANGE, and what chooses at random with a seed, under a name of its own.
     const travelsOtherwise = (name: string): boolean =>
-      name === "SUBSTR" || name === "TRANSACT.HERE" || COMMANDS.byName(`${name}.SEED`) !== undefined;
+      name === "SUBSTR" || name.startsWith("TRANSACT.") || COMMANDS.byName(`${name}.SEED`) !== undefined;
     for (const spec of COMMANDS.specs) {
       assert.equal(spec.opcode, OPCODES[spec.name] ?? 0, spec.name);
       if (spec.opcode !== 0) assert.equal(COMMANDS.byOpcode(spec.opcode), spec);

@@ -26,6 +26,23 @@ export async function until(
   assert(isDone, `in ${limitMs} ms it never came that ${what}`);
 }
 
+/** Lets time go on until `isOver`, and tells how often each mock was called at most in one turn of a node. */
+export async function mostInOneTurn(
+  cluster: SimCluster,
+  mocks: readonly { callCount(): number }[],
+  isOver: () => boolean,
+): Promise<number[]> {
+  const counts = mocks.map((mock) => ({ mock, before: mock.callCount(), most: 0 }));
+  await until(cluster, "it is over", () => {
+    for (const count of counts) {
+      count.most = Math.max(count.most, count.mock.callCount() - count.before);
+      count.before = count.mock.callCount();
+    }
+    return isOver();
+  });
+  return counts.map(({ most }) => most);
+}
+
 export async function pass(cluster: SimCluster, timeMs: number): Promise<void> {
   await cluster.world.run(timeMs, () => false);
   assert.deepEqual(cluster.fatal, [], "a node ended");

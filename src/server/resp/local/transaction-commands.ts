@@ -3,29 +3,34 @@
  * command (`commands/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait only when a watched key was not there. A version tells whether a key has changed, and such a key has none. So it is
- * asked first whether it has been absent all the time: what the client has read of it since WATCH then holds, and in the
+ * wait when it is long, or a watched key was not there. A version tells whether a key has changed, and such a key has none. So
+ * it is asked first whether it has been absent all the time: what the client has read of it since WATCH then holds, and in the
  * transaction it must still be absent.
  */
 
-import { checkCommand } from "../../../commands/check.js";
+import {
+  areLong,
+  isSameKey,
+  type KeyVersion,
+  keyVersionOf,
+  TURN_WORK,
+  workOf,
+} from "../../../commands/bundle.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
-import { SCRIPT_RUN } from "../../../commands/scripting.js";
-import { COMMANDS } from "../../../commands/table.js";
-import { Bundle, isSameKey, type KeyVersion, keyVersionOf } from "../../../commands/transact.js";
 import type { Args } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { pause } from "../../../core/pause.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import { InTurn } from "../in-turn.js";
-import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
+import { ofOneKeyspace, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { Evaluation } from "./evaluation.js";
-import { isEvaluation, scriptsOf } from "./script-commands.js";
-import { type Client, Forwarded, type LocalHandler, type LocalServices } from "./services.js";
+import { Execution, isForData, publishes, type RunLocal } from "./execution.js";
+import { isEvaluation } from "./script-commands.js";
+import { Forwarded, type LocalHandler, type LocalServices } from "./services.js";
 
 const multi: LocalHandler = (_services, client) => {
   client.session.transaction.begin();
@@ -76,180 +81,123 @@ async function versionsOf(
 
 // --- EXEC ---
 
-/** Carries out a command of the node itself. */
-type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
-
-/** To a command: its place among the data's replies, or a reply that is made when these are there. */
-type Answer = { readonly at: number; readonly evaluation?: Evaluation } | { readonly make: () => Reply };
-
-interface Execution {
-  readonly bundle: Bundle;
-  readonly answers: readonly Answer[];
-}
-
 const exec =
   (runLocal: RunLocal): LocalHandler =>
   (services, client) => {
-    const { transaction, context } = client.session;
-    const { watched, watchedNumber, watchedIn, commands } = transaction.end();
-    if (watched.size > 0 && watchedNumber !== selectedNumber(services.database, context))
+    const { context } = client.session;
+    const transaction = client.session.transaction.end();
+    const { watched, watchedNumber, commands } = transaction;
+    if (watched.size > 0 && watchedNumber !== selectedNumber(services.database, context)) {
       throw ofOneKeyspace();
-    for (const id of watchedIn) if (services.database.keyspaceById(id)?.id !== id) return NO_LIST;
-    const { bundle, answers } = prepare(services, client, { watched, commands }, runLocal);
-    const finish = (reply: Reply): Reply => repliesOf(answers, reply);
-    const carryOut = () => (bundle.isEmpty ? [] : ask(services, context, ...bundle.words));
-    const absent = [...watched].filter(([, version]) => !("version" in version));
-    if (absent.length > 0) {
-      return areStillAbsent(services, context, absent).then(async (areSame) =>
-        finish(areSame ? await carryOut() : null),
-      );
     }
-    if (commands.every(({ spec }) => spec.routing !== "local" || isEvaluation(spec))) {
-      return bundle.isEmpty ? finish([]) : new ForwardedExec(makeArgs(bundle.words), answers);
+    if (isReplaced(services, transaction)) return NO_LIST;
+    const forData = commands.filter(isForData);
+    const isLong = areLong(forData);
+    const execution = new Execution(services, client, runLocal, isLong);
+    const { bundle } = execution;
+    for (const [key, version] of watched) bundle.expect(key, version);
+    if (isLong || absentOf(transaction).length > 0 || awaitsScripts(services, transaction)) {
+      return execInSteps(services, context, transaction, execution);
     }
-    // Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it.
-    let reply: Reply = null;
-    const ready = Promise.resolve(carryOut()).then((replies) => {
-      reply = replies;
-    });
-    // What has been written is told, also when its client has gone.
-    const telling = answers.filter(
-      (answer, i) => "at" in answer || commands[i].spec.name.endsWith("PUBLISH"),
-    );
-    return new InTurn(
-      () => finish(reply),
-      ready,
-      bundle.isEmpty ? undefined : () => repliesOf(telling, reply),
-    );
+    for (const command of commands) execution.add(command);
+    if (forData.length < commands.length) return execInTurn(services, context, execution);
+    return bundle.isEmpty ? execution.finish([]) : new ForwardedExec(execution);
   };
 
 /** Of commands that are all the data's. */
 class ForwardedExec extends Forwarded {
   readonly args: Args;
-  readonly #answers: readonly Answer[];
+  readonly #execution: Execution;
 
-  constructor(args: Args, answers: readonly Answer[]) {
+  constructor(execution: Execution) {
     super();
-    this.args = args;
-    this.#answers = answers;
+    this.args = makeArgs(execution.bundle.words);
+    this.#execution = execution;
   }
 
   finish(reply: Reply): Reply {
-    return repliesOf(this.#answers, reply);
+    return this.#execution.finish(reply);
   }
 
   abandon(): void {
-    abandon(this.#answers);
+    this.#execution.abandon();
   }
 }
 
-/** `reply`: of the data, to the commands that are theirs. */
-function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
-  if (!Array.isArray(reply)) {
-    abandon(answers);
-    if (reply === null) return NO_LIST;
-    return reply instanceof MinikeyError ? reply : malformedAnswer();
-  }
-  return answers.map((answer) => {
-    if (!("at" in answer)) return answer.make();
-    const own = (reply as readonly Reply[])[answer.at];
-    return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
+/** Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it. */
+function execInTurn(services: LocalServices, context: RequestContext, execution: Execution): InTurn {
+  const { bundle } = execution;
+  if (bundle.isEmpty) return new InTurn(() => execution.finish([]));
+  let reply: Reply = null;
+  const ready = askThis(services, context, makeArgs(bundle.words)).then((replies) => {
+    reply = replies;
   });
+  return new InTurn(
+    () => execution.finish(reply),
+    ready,
+    () => execution.publish(reply),
+  );
 }
 
-function abandon(answers: readonly Answer[]): void {
-  for (const answer of answers) if ("at" in answer) answer.evaluation?.abandon();
+/** Later commands of the connection wait. Rejects with `MinikeyError`. */
+async function execInSteps(
+  services: LocalServices,
+  context: RequestContext,
+  transaction: Transaction,
+  execution: Execution,
+): Promise<Reply> {
+  if (awaitsScripts(services, transaction)) await services.database.scripts?.prepare();
+  const absent = absentOf(transaction);
+  if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
+  const nextTurn = () => pause(services.clock, 0);
+  let work = 0;
+  for (const command of transaction.commands) {
+    if (work >= TURN_WORK) {
+      await nextTurn();
+      work = 0;
+    }
+    execution.add(command);
+    work += workOf(command);
+  }
+  const { bundle } = execution;
+  if (transaction.commands.some(publishes)) bundle.stage();
+  if (bundle.isEmpty) return execution.finish([]);
+  const args = makeArgs(bundle.words);
+  if (bundle.isLong) await nextTurn();
+  const reply = isReplaced(services, transaction) ? null : await askThis(services, context, args);
+  if (bundle.isLong) await nextTurn();
+  return execution.finish(reply);
+}
+
+/** Whether another keyspace has come in the place of that of the watched keys. */
+function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): boolean {
+  for (const id of watchedIn) if (database.keyspaceById(id)?.id !== id) return true;
+  return false;
 }
 
 /** For a node's first script: until it can be run. */
-const whenScriptsAreReady =
-  (execute: LocalHandler): LocalHandler =>
-  (services, client, args) => {
-    const { scripts } = services.database;
-    if (!client.session.transaction.hasScripts || scripts?.isReady !== false) {
-      return execute(services, client, args);
-    }
-    return scripts.prepare().then(async () => {
-      const answer = execute(services, client, args);
-      if (answer instanceof Forwarded) {
-        return answer.finish(await askThis(services, client.session.context, answer.args));
-      }
-      if (!(answer instanceof InTurn)) return (await answer) ?? null;
-      await new Promise<void>((resolve) => answer.whenReady(resolve));
-      return answer.run() ?? null;
-    });
-  };
+const awaitsScripts = ({ database }: LocalServices, { commands }: Transaction): boolean =>
+  database.scripts?.isReady === false && commands.some(({ spec }) => isEvaluation(spec));
+
+type Watched = readonly (readonly [Key, KeyVersion])[];
+
+const absentOf = ({ watched }: Transaction): Watched =>
+  [...watched].filter(([, version]) => !("version" in version));
 
 async function areStillAbsent(
   services: LocalServices,
   context: RequestContext,
-  watched: readonly (readonly [Key, KeyVersion])[],
+  watched: Watched,
 ): Promise<boolean> {
   const keys = watched.map(([key]) => key);
   const now = await versionsOf(services, context, keys);
   return watched.every(([, version], i) => isSameKey(version, now[i]));
 }
 
-/** What cannot be carried out gets its error here, and the others go on: so does Redis. */
-function prepare(
-  services: LocalServices,
-  client: Client,
-  { commands, watched }: Pick<Transaction, "commands" | "watched">,
-  runLocal: RunLocal,
-): Execution {
-  const { access, database, valueBytesMax } = services;
-  const { principal, context } = client.session;
-  const bundle = new Bundle();
-  const rules = {
-    valueBytesMax,
-    nowMs: () => database.nowMs(),
-    seed: () => 1 + Math.floor(Math.random() * (2 ** 32 - 1)),
-  };
-  for (const [key, version] of watched) bundle.expect(key, version);
-  let count = 0;
-  const answers = commands.map((queued): Answer => {
-    const { spec, args } = queued;
-    const denied = access.refusal(principal, spec, args, context);
-    if (denied !== undefined) return { make: () => deniedSince(denied) };
-    if (isEvaluation(spec)) {
-      try {
-        const evaluation = new Evaluation(scriptsOf(services), services, client, queued);
-        bundle.add(SCRIPT_RUN, evaluation.args);
-        count += 1;
-        return { at: count - 1, evaluation };
-      } catch (error) {
-        if (error instanceof MinikeyError) return { make: () => error };
-        throw error;
-      }
-    }
-    if (spec.routing === "local") return { make: () => runLocal(services, client, queued) };
-    try {
-      const checked = checkCommand(spec, args, rules);
-      bundle.add(checked === args ? spec : (specOf(checked) ?? spec), checked);
-    } catch (error) {
-      if (error instanceof MinikeyError) return { make: () => error };
-      throw error;
-    }
-    count += 1;
-    return { at: count - 1 };
-  });
-  return { bundle, answers };
-}
-
-const specOf = (args: Args) => COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
-
-const deniedSince = ({ message }: MinikeyError): MinikeyError =>
-  new MinikeyError(
-    "NO_PERMISSION",
-    "ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
-      `This command is no longer allowed for the following reason: ${message}`,
-  );
-
-/** `runLocal`: errors are replies, too. */
 export const transactionHandlers = (runLocal: RunLocal) =>
   ({
     MULTI: multi,
-    EXEC: whenScriptsAreReady(exec(runLocal)),
+    EXEC: exec(runLocal),
     DISCARD: discard,
     WATCH: watch,
     UNWATCH: unwatch,

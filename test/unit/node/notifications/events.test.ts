@@ -1,10 +1,10 @@
 /** The keyspace events of a partition's log entries, where redis-server has nothing to compare with. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Bundle } from "../../../../src/commands/bundle.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import { EVENT_RULES } from "../../../../src/commands/events/event-rules.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
-import { Bundle } from "../../../../src/commands/transact.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { recordsOf } from "../../../support/records.js";
@@ -43,7 +43,7 @@ function transaction(...lines: readonly string[]): Words {
 test("every write command has a rule for its events, unless it is known to need none", () => {
   const writes = COMMANDS.specs.filter(({ access }) => access === "write").map(({ name }) => name);
   assert.deepEqual(writes.filter((name) => !EVENT_RULES.has(name)).toSorted(), [
-    ...["ENDKEY", "FLUSHDB", "FLUSHPART", "ONCE", "SCRIPT.RUN", "TRANSACT", "TRANSACT.HERE"],
+    ...["ENDKEY", "FLUSHDB", "FLUSHPART", "ONCE", "SCRIPT.RUN", "TRANSACT", "TRANSACT.HERE", "TRANSACT.LONG"],
   ]);
   assert.deepEqual(
     [...EVENT_RULES.keys()].filter((name) => !writes.includes(name)),

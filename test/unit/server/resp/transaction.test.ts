@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { type RespServer, startRespServer } from "../../../../src/server/resp/server.js";
+import { ClientTransaction } from "../../../../src/server/resp/transaction.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
@@ -173,14 +174,25 @@ describe("MULTI", () => {
     assert.equal(replies[5], "$-1\r\n");
   });
 
-  it("holds 65,536 commands at most", async () => {
+  it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
     const connection = await open();
     await say(connection, "MULTI");
+    const queue = Reflect.get(ClientTransaction.prototype, "queue");
+    let [inTurn, most] = [0, 0];
+    // Not a mock: that would keep all calls.
+    ClientTransaction.prototype.queue = function (spec, args) {
+      if (inTurn === 0) setImmediate(() => (inTurn = 0));
+      inTurn += 1;
+      most = Math.max(most, inTurn);
+      return queue.call(this, spec, args);
+    };
+    t.after(() => (ClientTransaction.prototype.queue = queue));
     const line = encodeRequest(["INCR", "n"]);
-    connection.send(Buffer.concat(Array.from({ length: 65_537 }, () => line)));
-    for (let left = 65_536; left > 0; left -= 1) await connection.reply();
-    assert.match(String(await connection.reply()), /^-ERR more than 65536 commands cannot wait for EXEC/);
+    connection.send(Buffer.concat(Array.from({ length: 262_145 }, () => line)));
+    for (let left = 262_144; left > 0; left -= 1) await connection.reply();
+    assert.match(String(await connection.reply()), /^-ERR more than 262144 commands cannot wait for EXEC/);
     assert.equal(await say(connection, "EXEC"), ABORTED);
+    assert.ok(most <= 8_192, `${most} in one turn`);
     connection.close();
   });
 });

@@ -1,0 +1,133 @@
+/**
+ * What one `TRANSACT` carries out (transact.ts), as bytes.
+ *
+ *   bundle   ┌───────────────┬── for each watched key ──┬── for each command ──┐
+ *            │ watched keys  │ key       │ version      │ as commands/encoding │
+ *            │ varint        │ latin1    │ varint       │ .ts draws them       │
+ *            └───────────────┴──────────────────────────┴──────────────────────┘
+ *
+ * Version 0 is for a key that is not there. That it was there in between does not matter to a transaction: whoever read it
+ * then, asks before it (`isSameKey`).
+ */
+import { ByteWriter } from "../codec/byte-writer.js";
+import type { Bytes, Key } from "../core/bytes.js";
+import { PathList } from "../document/path-list.js";
+import { encodeCommand } from "./encoding.js";
+import { lookupsOf } from "./look.js";
+import { keyIndexes, planQuery } from "./plan.js";
+import type { Reply } from "./reply.js";
+import type { Args, CommandSpec } from "./types.js";
+
+/** A key as `WATCH` found it. */
+export type KeyVersion =
+  | { readonly version: number }
+  /** Not there: `since` that revision at the latest, and up to `now`. */
+  | { readonly since: number; readonly now: number };
+
+/** Of a reply of `KEYVERSION`; undefined when it is none. */
+export function keyVersionOf(reply: Reply): KeyVersion | undefined {
+  if (typeof reply === "number") return { version: reply };
+  if (!Array.isArray(reply) || reply.length !== 2) return undefined;
+  const [since, now] = reply.map(Number);
+  return { since, now };
+}
+
+/** Whether the key has been as it was all the time. No wrong yes; of a key that is not there perhaps a wrong no. */
+export function isSameKey(before: KeyVersion, after: KeyVersion): boolean {
+  if ("version" in before) return "version" in after && after.version === before.version;
+  return !("version" in after) && after.since <= before.now;
+}
+
+export interface BundledCommand {
+  readonly spec: CommandSpec;
+  readonly args: Args;
+}
+
+/** What a node does of a transaction in one turn, counted in arguments: some 500 `ZADD`s, or 10 ms. */
+export const TURN_WORK = 2_048;
+/** Of a script, beside its arguments. */
+const SCRIPT_WORK = 32;
+/** So few are as one command, however many arguments they have. */
+const FEW_COMMANDS = 16;
+
+export const workOf = ({ spec, args }: BundledCommand): number =>
+  args.count + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+
+/** Whether these are too much for one turn (docs/adr/0039). */
+export function areLong(commands: readonly BundledCommand[]): boolean {
+  if (commands.length <= FEW_COMMANDS) return false;
+  let work = 0;
+  return commands.some((command) => (work += workOf(command)) > TURN_WORK);
+}
+
+/** Gathers what one `TRANSACT` carries out. */
+export class Bundle {
+  readonly #watched = new ByteWriter(64);
+  #watchedCount = 0;
+  readonly #commands = new ByteWriter(256);
+  readonly #keys = new Set<Key>();
+  #name: "TRANSACT" | "TRANSACT.HERE" | "TRANSACT.LONG";
+
+  /** `isLong`: as `areLong` says of its commands. */
+  constructor(isLong = false) {
+    this.#name = isLong ? "TRANSACT.LONG" : "TRANSACT";
+  }
+
+  get isLong(): boolean {
+    return this.#name === "TRANSACT.LONG";
+  }
+
+  /** Nothing would come of carrying it out. */
+  get isEmpty(): boolean {
+    return this.#name === "TRANSACT" && this.#commands.length === 0 && this.#keys.size === 0;
+  }
+
+  /** It is to be carried out by the node that is asked, and so behind all that its connection has sent before. */
+  stage(): void {
+    if (this.#name === "TRANSACT") this.#name = "TRANSACT.HERE";
+  }
+
+  /** The key must be as it was when all is carried out. */
+  expect(key: Key, version: KeyVersion): void {
+    this.#watchedCount += 1;
+    this.#watched.latin1(key);
+    this.#watched.varint("version" in version ? version.version : 0);
+    this.#keys.add(key);
+  }
+
+  /** A command that was checked, and has its form. */
+  add(spec: CommandSpec, args: Args): void {
+    for (const key of keysOf(spec, args)) this.#keys.add(key);
+    if (spec.isStaged) this.stage();
+    encodeCommand(this.#commands, spec.opcode, args);
+  }
+
+  /** The words of the `TRANSACT`; keys are Latin-1. */
+  get words(): readonly (Key | Bytes)[] {
+    const bundle = new ByteWriter(16 + this.#watched.length + this.#commands.length);
+    bundle.varint(this.#watchedCount);
+    for (const part of [this.#watched, this.#commands]) {
+      const at = bundle.reserve(part.length);
+      part.bytes.copy(bundle.bytes, at, 0, part.length);
+    }
+    return [this.#name, bundle.toBytes(), ...this.#keys];
+  }
+}
+
+/** Every key that the command may be about. */
+function keysOf(spec: CommandSpec, args: Args): Key[] {
+  const keys = keyIndexes(spec, args).map((i) => args.key(i));
+  const inside = spec.keysInside?.(args) ?? [];
+  for (let i = 0; i < inside.length; i += 2) keys.push(args.bytes.latin1Slice(inside[i], inside[i + 1]));
+  if (spec.query !== undefined) {
+    const { paths } = planLookups(spec, args);
+    for (const { key } of lookupsOf(paths)) keys.push(key);
+  }
+  return keys;
+}
+
+export function planLookups(spec: CommandSpec, args: Args) {
+  const list = new PathList();
+  const plan = planQuery(spec, args, list);
+  return { plan, list, paths: Array.from({ length: list.count }, (_, i) => list.candidatesAt(i)) };
+}

@@ -1,0 +1,66 @@
+/**
+ * A transaction that is too long for one turn of the event loop (docs/adr/0039). It has a round to itself, and runs slice by
+ * slice on the round's draft. Others go on in between: what they change of its keys is noticed when it is committed.
+ */
+import { TURN_WORK } from "../../commands/bundle.js";
+import { tooMuchToWrite } from "../../commands/staged-view.js";
+import type { Slices } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
+import type { Clock } from "../../ports/clock.js";
+import { distinct, type QueuedTransaction } from "./queued-transaction.js";
+import type { Requests } from "./requests.js";
+import { joinParts, type Part } from "./transaction-parts.js";
+import type { Step, TransactionStage } from "./transaction-stage.js";
+
+export interface LongHost {
+  readonly requests: Pick<Requests, "requestTimeoutMs" | "valueBytesMax">;
+  readonly clock: Clock;
+}
+
+/**
+ * Notes its keys and its reply, and gives what is to be committed; undefined when something has changed that was read.
+ * Rejects with `MinikeyError`.
+ */
+export async function runLong(
+  { requests, clock }: LongHost,
+  stage: TransactionStage,
+  member: QueuedTransaction,
+  slices: Slices,
+): Promise<readonly Part[] | undefined> {
+  const touched = new Set<Key>();
+  let turnWork = TURN_WORK;
+  let next = slices.next();
+  while (next.done !== true) {
+    const { run, work, findsKeys } = next.value;
+    if (turnWork >= TURN_WORK || stage.isTurnOver) {
+      await stage.nextTurn();
+      turnWork = 0;
+    }
+    if (stage.isSplit) return undefined;
+    const step: Step = { transaction: { run, findsKeys }, keys: [], reply: null };
+    const missing = stage.try(step);
+    const deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
+    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, deadlineMs));
+    for (const key of step.keys) touched.add(key);
+    if (!hasRun) {
+      member.keys = distinct([...member.keys, ...touched]);
+      return undefined;
+    }
+    const refusal = tooMuchToWrite(stage.draft.writtenBytes, requests.valueBytesMax);
+    if (refusal !== undefined) throw refusal;
+    turnWork += work;
+    next = slices.next(step.reply);
+  }
+  member.reply = next.value;
+  member.keys = [...touched];
+  return await partsInTurns(stage, member.keys);
+}
+
+async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Promise<readonly Part[]> {
+  const parts: Part[][] = [];
+  for (let from = 0; from < keys.length; from += TURN_WORK) {
+    await stage.nextTurn();
+    parts.push(stage.partsOf(keys.slice(from, from + TURN_WORK)));
+  }
+  return joinParts(parts);
+}

@@ -1,0 +1,146 @@
+/** Where the transactions of a round run, one after the other: a draft, and the fetching of what is not at hand for it. */
+import { Draft, NotAtHand } from "../../commands/draft.js";
+import type { Reply } from "../../commands/reply.js";
+import { valueBytesOf } from "../../commands/reply-encoding.js";
+import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
+import type { KeyValueView } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
+import { pause } from "../../core/pause.js";
+import type { Clock } from "../../ports/clock.js";
+import { lookAhead } from "./look-ahead.js";
+import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
+import type { Requests } from "./requests.js";
+import { type Part, partsOf } from "./transaction-parts.js";
+import { TransactionSource } from "./transaction-source.js";
+import { within } from "./within.js";
+
+/** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes its keys and its reply. */
+export interface Step {
+  readonly transaction: Pick<Transaction, "run" | "findsKeys">;
+  keys: readonly Key[];
+  reply: Reply;
+}
+
+/** A round has the event loop for so long at a time. */
+const TURN_MS = 10;
+/** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
+const LOCKED_READ_MS = 200;
+
+export class TransactionStage {
+  readonly source: TransactionSource;
+  readonly draft: Draft;
+  /** The keys that are locked for the round, when any are. */
+  held: ReadonlySet<Key> | undefined = undefined;
+  readonly #requests: Requests;
+  readonly #clock: Clock;
+  readonly #members: readonly QueuedTransaction[];
+  readonly #terms: StagingTerms;
+  #sizeBytes = 0;
+  #workMs = 0;
+  #turnEndMs = TURN_MS;
+  #hasFetched = false;
+
+  /** `members`: at least one, all of one keyspace and level. */
+  constructor(requests: Requests, clock: Clock, members: readonly QueuedTransaction[]) {
+    const { valueBytesMax, scripts } = requests;
+    const nowMs = requests.nowMs();
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#members = members;
+    this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
+    this.draft = new Draft(this.source);
+    this.#terms = { nowMs, valueBytesMax, scripts };
+  }
+
+  /** Written and answered so far. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  get workMs(): number {
+    return this.#workMs;
+  }
+
+  get isTurnOver(): boolean {
+    return this.#workMs >= this.#turnEndMs;
+  }
+
+  async nextTurn(): Promise<void> {
+    await pause(this.#clock, 0);
+    this.source.noteWait();
+    this.#turnEndMs = this.#workMs + TURN_MS;
+  }
+
+  /** After a split the same versions lie in other pages. */
+  get isSplit(): boolean {
+    const { route } = this.source;
+    return this.#requests.currentRoute(route).keyspace.id !== route.keyspace.id;
+  }
+
+  partsOf(keys: readonly Key[]): Part[] {
+    return partsOf(keys, this.draft, this.source.route, this.held);
+  }
+
+  // --- With what is at hand ---
+
+  /** Nothing but the step has changed until the view is applied. */
+  run(step: Step): StagedView | NotAtHand {
+    const view = new StagedView(this.#terms, this.draft);
+    const startMs = this.#clock.monotonicMs();
+    try {
+      step.reply = view.run((own) => step.transaction.run(own));
+      step.keys = view.touchedKeys;
+      return view;
+    } catch (error) {
+      if (!(error instanceof NotAtHand)) throw error;
+      step.keys = distinct([...step.keys, ...view.touchedKeys, error.key]);
+      return error;
+    } finally {
+      this.#workMs += this.#clock.monotonicMs() - startMs;
+    }
+  }
+
+  apply({ reply }: Step, view: StagedView): void {
+    this.#sizeBytes += view.writtenBytes + valueBytesOf(reply);
+    view.apply();
+  }
+
+  /** Undefined when it has run, and is applied; else what it lacks. */
+  try(step: Step): NotAtHand | undefined {
+    const view = this.run(step);
+    if (view instanceof NotAtHand) return view;
+    this.apply(step, view);
+    return undefined;
+  }
+
+  // --- With what is not ---
+
+  /** Until it has run. False when something has changed that was read, or the time is over. Rejects with `MinikeyError`. */
+  async tryFetching(step: Step, first: NotAtHand, deadlineMs: number): Promise<boolean> {
+    let fetches = 0;
+    for (let missing: NotAtHand | undefined = first; missing !== undefined; missing = this.try(step)) {
+      const { key, page } = missing;
+      const isFetched =
+        page === undefined ? await this.#fetch(step, key, fetches++) : await this.source.fetchPage(key, page);
+      this.source.noteWait();
+      if (!isFetched || this.isSplit || this.#clock.monotonicMs() > deadlineMs) return false;
+    }
+    return true;
+  }
+
+  /** `fetches`: those for the same step before this one. */
+  async #fetch(step: Step, key: Key, fetches: number): Promise<boolean> {
+    const { transaction } = step;
+    const run = (view: KeyValueView) => transaction.run(view);
+    const lookout = { run, draft: this.draft, terms: this.#terms, fetches };
+    if (transaction.findsKeys) step.keys = distinct([...step.keys, ...lookAhead(lookout, key)]);
+    // The first time, those of all the others with them.
+    const wanted = this.#hasFetched ? step.keys : keysOfAll([...this.#members, step]);
+    const keys = wanted.filter((one) => !this.source.has(one));
+    this.#hasFetched = true;
+    const reading = this.#members[0].transaction.readTogether(keys);
+    const entries = await (this.held === undefined ? reading : within(this.#clock, LOCKED_READ_MS, reading));
+    if (entries !== undefined) this.source.add(keys, entries);
+    return entries !== undefined;
+  }
+}

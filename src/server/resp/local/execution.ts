@@ -1,0 +1,126 @@
+/** What one `EXEC` carries out: a bundle for the data, and how each of its commands is answered when that has been. */
+import { Bundle } from "../../../commands/bundle.js";
+import { type AdmissionRules, checkCommand } from "../../../commands/check.js";
+import { malformedAnswer } from "../../../commands/errors.js";
+import { NO_LIST, type Reply } from "../../../commands/reply.js";
+import { SCRIPT_RUN } from "../../../commands/scripting.js";
+import { COMMANDS } from "../../../commands/table.js";
+import type { Args, CommandSpec } from "../../../commands/types.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { QueuedCommand } from "../transaction.js";
+import { Evaluation } from "./evaluation.js";
+import { isEvaluation, scriptsOf } from "./script-commands.js";
+import type { Client, LocalServices } from "./services.js";
+
+/** Carries out a command of the node itself; errors are replies, too. */
+export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
+
+/** To a command: its place among the data's replies, or a reply that is made when these are there. */
+type Answer =
+  | { readonly at: number; readonly evaluation: Evaluation | undefined }
+  | { readonly make: () => Reply; readonly publishes?: boolean };
+
+/** Not a command of the node itself. */
+export const isForData = ({ spec }: QueuedCommand): boolean => spec.routing !== "local" || isEvaluation(spec);
+
+export const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
+
+export class Execution {
+  readonly bundle: Bundle;
+  readonly #services: LocalServices;
+  readonly #client: Client;
+  readonly #runLocal: RunLocal;
+  readonly #rules: AdmissionRules;
+  readonly #answers: Answer[] = [];
+  #bundled = 0;
+
+  constructor(services: LocalServices, client: Client, runLocal: RunLocal, isLong: boolean) {
+    this.bundle = new Bundle(isLong);
+    this.#services = services;
+    this.#client = client;
+    this.#runLocal = runLocal;
+    let nowMs: number | undefined;
+    this.#rules = {
+      valueBytesMax: services.valueBytesMax,
+      nowMs: () => (nowMs ??= services.database.nowMs()),
+      seed: () => 1 + Math.floor(Math.random() * (2 ** 32 - 1)),
+    };
+  }
+
+  /** What cannot be carried out gets its error here, and the others go on: so does Redis. */
+  add(queued: QueuedCommand): void {
+    try {
+      this.#answers.push(this.#answerTo(queued));
+    } catch (error) {
+      if (!(error instanceof MinikeyError)) throw error;
+      this.#answers.push({ make: () => error });
+    }
+  }
+
+  #answerTo(queued: QueuedCommand): Answer {
+    const services = this.#services;
+    const client = this.#client;
+    const { spec, args } = queued;
+    const denied = services.access.refusal(client.session.principal, spec, args, client.session.context);
+    if (denied !== undefined) throw deniedSince(denied);
+    if (isEvaluation(spec)) {
+      const evaluation = new Evaluation(scriptsOf(services), services, client, queued);
+      return this.#bundle(SCRIPT_RUN, evaluation.args, evaluation);
+    }
+    if (spec.routing === "local") {
+      return { make: () => this.#runLocal(services, client, queued), publishes: publishes(queued) };
+    }
+    const checked = checkCommand(spec, args, this.#rules);
+    return this.#bundle(checked === args ? spec : (specOf(checked) ?? spec), checked, undefined);
+  }
+
+  #bundle(spec: CommandSpec, args: Args, evaluation: Evaluation | undefined): Answer {
+    this.bundle.add(spec, args);
+    this.#bundled += 1;
+    return { at: this.#bundled - 1, evaluation };
+  }
+
+  /** The reply to `EXEC`. `reply`: of the data, to the bundle. */
+  finish(reply: Reply): Reply {
+    return repliesOf(this.#answers, reply);
+  }
+
+  /** In the place of `finish`, when the client has gone: what has been written is told to others all the same. */
+  publish(reply: Reply): void {
+    repliesOf(
+      this.#answers.filter((answer) => "at" in answer || answer.publishes === true),
+      reply,
+    );
+  }
+
+  /** In the place of `finish`, when it is not carried out after all. */
+  abandon(): void {
+    abandon(this.#answers);
+  }
+}
+
+function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
+  if (!Array.isArray(reply)) {
+    abandon(answers);
+    if (reply === null) return NO_LIST;
+    return reply instanceof MinikeyError ? reply : malformedAnswer();
+  }
+  return answers.map((answer) => {
+    if (!("at" in answer)) return answer.make();
+    const own = (reply as readonly Reply[])[answer.at];
+    return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
+  });
+}
+
+function abandon(answers: readonly Answer[]): void {
+  for (const answer of answers) if ("at" in answer) answer.evaluation?.abandon();
+}
+
+const specOf = (args: Args) => COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+
+const deniedSince = ({ message }: MinikeyError): MinikeyError =>
+  new MinikeyError(
+    "NO_PERMISSION",
+    "ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+      `This command is no longer allowed for the following reason: ${message}`,
+  );
