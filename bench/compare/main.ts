@@ -21,6 +21,7 @@ import { measureProgram } from "./program.js";
 import { measureBesideRelease } from "./release.js";
 import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
+import { measureTransactions } from "./transactions.js";
 
 const PARTS = [
   "etcd",
@@ -29,6 +30,7 @@ const PARTS = [
   "release",
   "mset",
   "megabytes",
+  "transactions",
   "eventual",
   "large",
   "prefix",
@@ -107,6 +109,8 @@ async function main(): Promise<void> {
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
+  if (wants("transactions", withServer, "no redis-server"))
+    rows.push(...(await measureTransactions(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));

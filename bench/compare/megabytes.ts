@@ -6,17 +6,14 @@
  * too. `PING` goes by RESP also when the `GET`s go by HTTP: both share one event loop. The figures are of all rounds'
  * `PING`s together. A turn may take 20 ms because of one client, and so the bound is that for each client.
  */
-import { fork } from "node:child_process";
-import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { RespClient } from "../../test/support/resp-client.js";
 import { waitFor } from "../../test/support/wait.js";
 import { type Framing, HTTP_REPLIES, pipelineLarge, RESP_REPLIES } from "./large-replies.js";
+import { TURN_MS_MAX, whilePinged } from "./pinged.js";
 import { RedisServer } from "./redis.js";
 import { median, type Row } from "./report.js";
 
-const TURN_MS_MAX = 20;
 const GETS = 100;
 const LARGE_BYTES = 1024 * 1024;
 const LARGE_KEY = "{big}large";
@@ -111,24 +108,11 @@ async function prepareKeyspace(cluster: Cluster, name: string, keyspace: number)
 async function runLoad(target: Target, { clients, gets, hasSet }: Load): Promise<Outcome> {
   const { port, framing, opening, get, set, pingedPorts } = target;
   const requests = [...opening, ...Array.from({ length: gets }, () => get), ...(hasSet ? [set] : [])];
-  const pinger = fork(fileURLToPath(new URL("pinger.js", import.meta.url)), pingedPorts.map(String));
-  const ended = new AbortController();
-  pinger.once("exit", () => ended.abort(new Error("the process that pings has ended")));
-  try {
-    await once(pinger, "message", { signal: ended.signal });
-    const startMs = performance.now();
-    const failures = await Promise.all(
-      Array.from({ length: clients }, () => pipelineLarge(port, framing, requests)),
-    );
-    const tookMs = performance.now() - startMs;
-    pinger.send("end");
-    const [[delaysMs, ...ofPeers]] = (await once(pinger, "message", { signal: ended.signal })) as [
-      number[][],
-    ];
-    return { delaysMs, peerDelaysMs: ofPeers.flat(), tookMs, failures: failures.flat() };
-  } finally {
-    pinger.kill();
-  }
+  const { result, tookMs, delaysMs } = await whilePinged(pingedPorts, () =>
+    Promise.all(Array.from({ length: clients }, () => pipelineLarge(port, framing, requests))),
+  );
+  const [asked, ...ofPeers] = delaysMs;
+  return { delaysMs: asked, peerDelaysMs: ofPeers.flat(), tookMs, failures: result.flat() };
 }
 
 function summarize(rounds: readonly Outcome[]): { text: string; maxMs: number; hasFailed: boolean } {
