@@ -136,6 +136,11 @@ export class Accounts {
     return this.#anonymous.account === undefined ? undefined : this.#anonymous;
   }
 
+  /** With the rights that it has now, whatever becomes of its user: for what is judged over several turns. */
+  asItIs(principal: Principal = this.#anonymous): Principal {
+    return new Login(principal.user, accountOf(principal));
+  }
+
   /** The user it has logged in as was deleted. */
   isGone(principal: Principal | undefined): boolean {
     return principal !== undefined && principal !== this.#anonymous && accountOf(principal) === undefined;

@@ -12,6 +12,8 @@
 import { ByteWriter } from "../codec/byte-writer.js";
 import type { Bytes, Key } from "../core/bytes.js";
 import { PathList } from "../document/path-list.js";
+import { partitionOfSlot } from "../sharding/partitions.js";
+import { slotOfKey } from "../sharding/slots.js";
 import { encodeCommand } from "./encoding.js";
 import { lookupsOf } from "./look.js";
 import { keyIndexes, planQuery } from "./plan.js";
@@ -60,31 +62,44 @@ export function areLong(commands: readonly BundledCommand[]): boolean {
   return commands.some((command) => (work += workOf(command)) > TURN_WORK);
 }
 
+/** With fewer for each key, making their writes costs a replica about as much as carrying them out. */
+const COMMANDS_A_KEY = 8;
+/** What a partition carries out of one transaction, in one turn: so many commands, or the writes to so many keys. */
+export const PARTITION_SHARE_MAX = 65_536;
+
 /** Gathers what one `TRANSACT` carries out. */
 export class Bundle {
   readonly #watched = new ByteWriter(64);
   #watchedCount = 0;
   readonly #commands = new ByteWriter(256);
   readonly #keys = new Set<Key>();
-  #name: "TRANSACT" | "TRANSACT.HERE" | "TRANSACT.LONG";
+  #commandCount = 0;
+  #isStaged = false;
+  #isLong: boolean;
 
   /** `isLong`: as `areLong` says of its commands. */
   constructor(isLong = false) {
-    this.#name = isLong ? "TRANSACT.LONG" : "TRANSACT";
-  }
-
-  get isLong(): boolean {
-    return this.#name === "TRANSACT.LONG";
+    this.#isLong = isLong;
   }
 
   /** Nothing would come of carrying it out. */
   get isEmpty(): boolean {
-    return this.#name === "TRANSACT" && this.#commands.length === 0 && this.#keys.size === 0;
+    return !this.#isStaged && this.#commandCount === 0 && this.#keys.size === 0;
   }
 
   /** It is to be carried out by the node that is asked, and so behind all that its connection has sent before. */
   stage(): void {
-    if (this.#name === "TRANSACT") this.#name = "TRANSACT.HERE";
+    this.#isStaged = true;
+  }
+
+  /** Of a complete one: it goes to the log after all when slices would gain nothing, and only fetch all of its values. */
+  considerLog(partitions: number): void {
+    const count = this.#commandCount;
+    if (this.#isStaged || count > PARTITION_SHARE_MAX || count >= COMMANDS_A_KEY * this.#keys.size) return;
+    const partitionOf = (key: Key) => partitionOfSlot(slotOfKey(key), partitions);
+    const [first, ...others] = this.#keys;
+    const partition = partitionOf(first);
+    this.#isLong &&= others.some((key) => partitionOf(key) !== partition);
   }
 
   /** The key must be as it was when all is carried out. */
@@ -98,7 +113,8 @@ export class Bundle {
   /** A command that was checked, and has its form. */
   add(spec: CommandSpec, args: Args): void {
     for (const key of keysOf(spec, args)) this.#keys.add(key);
-    if (spec.isStaged) this.stage();
+    this.#isStaged ||= spec.isStaged;
+    this.#commandCount += 1;
     encodeCommand(this.#commands, spec.opcode, args);
   }
 
@@ -111,6 +127,11 @@ export class Bundle {
       part.bytes.copy(bundle.bytes, at, 0, part.length);
     }
     return [this.#name, bundle.toBytes(), ...this.#keys];
+  }
+
+  get #name(): string {
+    if (this.#isLong) return "TRANSACT.LONG";
+    return this.#isStaged ? "TRANSACT.HERE" : "TRANSACT";
   }
 }
 

@@ -90,7 +90,7 @@ export class Draft implements StagingBase {
     return this.#written.has(key);
   }
 
-  /** About what all writes take: what has been replaced here does not count. */
+  /** About what all writes take: what has been replaced does not count, but for the pages of a deleted collection. */
   get writtenBytes(): number {
     return this.#total.sizeBytes;
   }

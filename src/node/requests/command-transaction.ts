@@ -9,7 +9,7 @@ import type { EventSink } from "../protocol/event-sink.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
 import type { Transaction, TransactionSink } from "./queued-transaction.js";
-import type { Entries, SnapshotReads } from "./snapshot-reads.js";
+import type { Entries, KnownEntries, SnapshotReads } from "./snapshot-reads.js";
 
 export interface CommandTransactionHost {
   readonly notifications: EventSink;
@@ -84,8 +84,8 @@ export class CommandTransaction implements Transaction {
     return next.value;
   }
 
-  async readTogether(keys: readonly Key[]): Promise<Entries> {
-    return await this.#host.reads.read(keys, this.route);
+  async readTogether(keys: readonly Key[], known?: KnownEntries): Promise<Entries> {
+    return await this.#host.reads.read(keys, this.route, known);
   }
 
   onCommitted(): void {

@@ -2,20 +2,25 @@
  * A transaction that is too long for one turn of the event loop (docs/adr/0039). It has a round to itself, and runs slice by
  * slice on the round's draft. Others go on in between: what they change of its keys is noticed when it is committed.
  */
-import { TURN_WORK } from "../../commands/bundle.js";
+import { PARTITION_SHARE_MAX, TURN_WORK } from "../../commands/bundle.js";
 import { tooMuchToWrite } from "../../commands/staged-view.js";
 import type { Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
+import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
 
 export interface LongHost {
-  readonly requests: Pick<Requests, "requestTimeoutMs" | "valueBytesMax">;
+  readonly requests: Pick<Requests, "valueBytesMax">;
   readonly clock: Clock;
 }
+
+/** Of one run. A node that stops waits for it. */
+const RUN_MS_MAX = 20_000;
 
 /**
  * Notes its keys and its reply, and gives what is to be committed; undefined when something has changed that was read.
@@ -28,6 +33,8 @@ export async function runLong(
   slices: Slices,
 ): Promise<readonly Part[] | undefined> {
   const touched = new Set<Key>();
+  const limitMs = stage.isHolding ? ABANDONED_AFTER_MS : RUN_MS_MAX;
+  const deadlineMs = clock.monotonicMs() + limitMs;
   let turnWork = TURN_WORK;
   let next = slices.next();
   while (next.done !== true) {
@@ -37,9 +44,9 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
+    if (clock.monotonicMs() > deadlineMs) throw tooSlow(limitMs, stage.isHolding);
     const step: Step = { transaction: { run, findsKeys }, keys: [], reply: null };
     const missing = stage.try(step);
-    const deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
     const hasRun = missing === undefined || (await stage.tryFetching(step, missing, deadlineMs));
     for (const key of step.keys) touched.add(key);
     if (!hasRun) {
@@ -53,7 +60,11 @@ export async function runLong(
   }
   member.reply = next.value;
   member.keys = [...touched];
-  return await partsInTurns(stage, member.keys);
+  const parts = await partsInTurns(stage, member.keys);
+  if (parts.some(({ checks }) => checks.length > PARTITION_SHARE_MAX)) {
+    throw notCarriedOut(`more than ${PARTITION_SHARE_MAX} of its keys are in one partition`);
+  }
+  return parts;
 }
 
 async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Promise<readonly Part[]> {
@@ -64,3 +75,9 @@ async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Prom
   }
   return joinParts(parts);
 }
+
+const notCarriedOut = (why: string): MinikeyError =>
+  new MinikeyError("VALUE_TOO_LARGE", `nothing is carried out: ${why}`);
+
+const tooSlow = (limitMs: number, isHolding: boolean): MinikeyError =>
+  notCarriedOut(`it takes more than ${limitMs / 1_000} s${isHolding ? ", and others write its keys" : ""}`);

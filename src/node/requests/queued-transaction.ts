@@ -6,7 +6,7 @@ import type { Key } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
 import { type ReplySink } from "../protocol/database.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
-import type { Entries } from "./snapshot-reads.js";
+import type { Entries, KnownEntries } from "./snapshot-reads.js";
 
 /** Who has asked for a transaction. */
 export interface TransactionSink extends ReplySink {
@@ -28,7 +28,8 @@ export interface Transaction extends TransactionSink {
   /** Of one that is too long for a turn, in place of `run`: from its start, each time. */
   readonly slices: (() => Slices) | undefined;
   readonly route: Route;
-  readTogether(keys: readonly Key[]): Promise<Entries>;
+  /** `known`: of those that are still so, the values do not travel. */
+  readTogether(keys: readonly Key[], known?: KnownEntries): Promise<Entries>;
   readonly place: TransactionPlace;
   /** `MSET`, `RENAME` and their kin: it may read nothing, and waits for others no longer than any request. */
   readonly isPlain: boolean;
@@ -55,6 +56,8 @@ export interface QueuedTransaction {
   /** Those that it is known to want, each once. */
   keys: readonly Key[];
   mode: ReadMode;
+  /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */
+  isDear: boolean;
   /** Of its last run. */
   reply: Reply;
 }

@@ -51,6 +51,9 @@ import { STEPS_GRACE_MS, within } from "./within.js";
 /** By key; missing keys are left out. */
 export type Entries = ReadonlyMap<Key, Entry>;
 
+/** As they were read earlier, in memory of their own. */
+export type KnownEntries = ReadonlyMap<Key, Entry | undefined>;
+
 /** Times that all are asked before the lock. */
 const ROUNDS_MAX = 3;
 /** Nothing of the partition is known to have been committed. */
@@ -110,7 +113,7 @@ export class SnapshotReads {
   }
 
   /** Values, and records of collections, in memory of their own, whatever the route says of reads. Rejects with `MinikeyError`. */
-  async read(keys: readonly Key[], route: Route): Promise<Entries> {
+  async read(keys: readonly Key[], route: Route, known?: KnownEntries): Promise<Entries> {
     if (keys.length === 0) return new Map();
     return await new Promise((resolve, reject) => {
       const lookups = keys.map((key) => ({ key, path: [] }));
@@ -119,7 +122,9 @@ export class SnapshotReads {
         else resolve(entriesOf(keys, results));
       };
       const linearizable: Route = { ...route, guarantee: "linearizable" };
-      new SnapshotRead(lookups, linearizable, true, { onLooked }, this.#host).start();
+      const read = new SnapshotRead(lookups, linearizable, true, { onLooked }, this.#host);
+      if (known !== undefined) read.assume(known);
+      read.start();
     });
   }
 }
@@ -184,6 +189,16 @@ class SnapshotRead {
     };
     this.#parts.push(part);
     return part;
+  }
+
+  /** Of lookups for whole values: those that are still so do not travel. */
+  assume(known: KnownEntries): void {
+    this.#lookups.forEach(({ key }, i) => {
+      const entry = known.get(key);
+      if (entry === undefined) return;
+      const { type, version, expiresAtMs, bytes, start, end } = entry;
+      this.#results[i] = { type, version, expiresAtMs, found: { kind: "value", start, end }, bytes };
+    });
   }
 
   start(): void {

@@ -109,6 +109,7 @@ export class TransactionQueue implements TurnWork {
       sender: place.sender,
       keys: distinct(transaction.keys),
       mode: "local",
+      isDear: false,
       reply: null,
       isRunning: false,
       isAnswered: false,
@@ -296,8 +297,8 @@ export class TransactionQueue implements TurnWork {
   #onConflict(members: readonly Queued[], release: () => void): void {
     for (const member of members) {
       member.conflicts += 1;
-      if (member.conflicts >= LOCKED_FROM && member.transaction.isKnownToAll) member.mode = "locked";
-      else if (member.mode === "local") member.mode = "read";
+      const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
+      member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
     }
     if (members[0].conflicts === 1) release();

@@ -122,7 +122,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
     const hold = mode === "locked" ? await commits.hold(keys, source.route, this.#deadlineMs) : undefined;
-    if (hold !== undefined) this.#stage.held = new Set(keys);
+    if (hold !== undefined) this.#stage.hold(keys);
     try {
       source.add(keys, hold?.entries ?? (await first.transaction.readTogether(keys)));
       const { slices } = first.transaction;
@@ -153,8 +153,7 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   async #runLong(member: T, slices: Slices): Promise<Outcome<T> | undefined> {
     const parts = await runLong(this.#host, this.#stage, member, slices);
-    // Whoever was faster once would be again, and each try is dear.
-    if (this.#stage.draft.hasWrites) member.mode = "locked";
+    member.isDear = this.#stage.draft.hasWrites;
     return parts && { ran: [member], parts };
   }
 
@@ -180,7 +179,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   /** Of transactions that write nothing: whether all that they have read is so at one moment. */
   async #confirm(members: readonly T[]): Promise<Verdict> {
     const keys = keysOfAll(members);
-    const entries = await members[0].transaction.readTogether(keys);
+    const entries = await members[0].transaction.readTogether(keys, this.#stage.source.entries);
     const isCurrent = (key: Key) =>
       [ANY_VERSION, entries.get(key)?.version ?? 0].includes(this.#stage.draft.versionOf(key));
     return keys.every(isCurrent) ? { done: members.length } : "conflict";

@@ -23,7 +23,7 @@ import { retainReply } from "../partition/retain-reply.js";
 import { groupOfKey } from "./local-reads.js";
 import { MOVED } from "./moved-commands.js";
 import type { Requests } from "./requests.js";
-import type { Entries } from "./snapshot-reads.js";
+import type { Entries, KnownEntries } from "./snapshot-reads.js";
 
 export type SourceHost = Pick<Requests, "replica" | "isServed" | "read">;
 
@@ -58,6 +58,11 @@ export class TransactionSource implements DraftSource {
   /** What was fetched for these keys. */
   add(keys: Iterable<Key>, entries: Entries): void {
     for (const key of keys) this.#fetched.set(key, entries.get(key));
+  }
+
+  /** All that was read. */
+  get entries(): KnownEntries {
+    return this.#fetched;
   }
 
   /** Something was waited for: a partition may have lost its leader meanwhile. */

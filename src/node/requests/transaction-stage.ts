@@ -29,12 +29,11 @@ const LOCKED_READ_MS = 200;
 export class TransactionStage {
   readonly source: TransactionSource;
   readonly draft: Draft;
-  /** The keys that are locked for the round, when any are. */
-  held: ReadonlySet<Key> | undefined = undefined;
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
+  #held: ReadonlySet<Key> | undefined = undefined;
   #sizeBytes = 0;
   #workMs = 0;
   #turnEndMs = TURN_MS;
@@ -50,6 +49,15 @@ export class TransactionStage {
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
     this.#terms = { nowMs, valueBytesMax, scripts };
+  }
+
+  /** These keys are locked for the round. */
+  hold(keys: readonly Key[]): void {
+    this.#held = new Set(keys);
+  }
+
+  get isHolding(): boolean {
+    return this.#held !== undefined;
   }
 
   /** Written and answered so far. */
@@ -78,7 +86,7 @@ export class TransactionStage {
   }
 
   partsOf(keys: readonly Key[]): Part[] {
-    return partsOf(keys, this.draft, this.source.route, this.held);
+    return partsOf(keys, this.draft, this.source.route, this.#held);
   }
 
   // --- With what is at hand ---
@@ -139,7 +147,7 @@ export class TransactionStage {
     const keys = wanted.filter((one) => !this.source.has(one));
     this.#hasFetched = true;
     const reading = this.#members[0].transaction.readTogether(keys);
-    const entries = await (this.held === undefined ? reading : within(this.#clock, LOCKED_READ_MS, reading));
+    const entries = await (this.#held === undefined ? reading : within(this.#clock, LOCKED_READ_MS, reading));
     if (entries !== undefined) this.source.add(keys, entries);
     return entries !== undefined;
   }

@@ -191,6 +191,10 @@ export class ClusterAccess implements AccessControl {
     return this.#accounts.principalOf(name);
   }
 
+  asItIs(principal: Principal | undefined): Principal {
+    return this.#accounts.asItIs(principal);
+  }
+
   isGone(principal: Principal | undefined): boolean {
     return this.#accounts.isGone(principal);
   }

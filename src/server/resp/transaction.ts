@@ -30,7 +30,7 @@ export interface Transaction {
   readonly watchedIn: ReadonlySet<KeyspaceId>;
 }
 
-/** Each partition makes its share of their writes in one turn of the event loop. */
+/** Their replies are written in one turn of the event loop. */
 const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;

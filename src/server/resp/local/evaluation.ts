@@ -6,7 +6,8 @@ import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyBytes, copyInto, writeKey } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { type Client, Forwarded, type LocalServices } from "./services.js";
+import type { Session } from "../session.js";
+import { Forwarded, type LocalServices } from "./services.js";
 
 const FIRST_KEY = 3;
 const NO_PLACES: readonly number[] = [];
@@ -30,7 +31,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
   constructor(
     scripts: Scripts,
     services: LocalServices,
-    { session: { principal, context } }: Client,
+    { principal, context }: Pick<Session, "principal" | "context">,
     { spec, args }: { readonly spec: CommandSpec; readonly args: Args },
   ) {
     super();

@@ -7,6 +7,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
+import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
 import { Evaluation } from "./evaluation.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
@@ -27,8 +28,10 @@ export const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWit
 
 export class Execution {
   readonly bundle: Bundle;
+  readonly isLong: boolean;
   readonly #services: LocalServices;
   readonly #client: Client;
+  readonly #asker: Pick<Session, "principal" | "context">;
   readonly #runLocal: RunLocal;
   readonly #rules: AdmissionRules;
   readonly #answers: Answer[] = [];
@@ -36,8 +39,12 @@ export class Execution {
 
   constructor(services: LocalServices, client: Client, runLocal: RunLocal, isLong: boolean) {
     this.bundle = new Bundle(isLong);
+    this.isLong = isLong;
     this.#services = services;
     this.#client = client;
+    const { principal, context } = client.session;
+    // Rights that change between two of its turns would let a part of it through.
+    this.#asker = { principal: isLong ? services.access.asItIs(principal) : principal, context };
     this.#runLocal = runLocal;
     let nowMs: number | undefined;
     this.#rules = {
@@ -61,10 +68,10 @@ export class Execution {
     const services = this.#services;
     const client = this.#client;
     const { spec, args } = queued;
-    const denied = services.access.refusal(client.session.principal, spec, args, client.session.context);
+    const denied = services.access.refusal(this.#asker.principal, spec, args, this.#asker.context);
     if (denied !== undefined) throw deniedSince(denied);
     if (isEvaluation(spec)) {
-      const evaluation = new Evaluation(scriptsOf(services), services, client, queued);
+      const evaluation = new Evaluation(scriptsOf(services), services, this.#asker, queued);
       return this.#bundle(SCRIPT_RUN, evaluation.args, evaluation);
     }
     if (spec.routing === "local") {

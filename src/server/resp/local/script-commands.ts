@@ -19,11 +19,11 @@ const evaluate =
   (spec: CommandSpec): LocalHandler =>
   (services, client, args) => {
     const scripts = scriptsOf(services);
-    if (scripts.isReady) return new Evaluation(scripts, services, client, { spec, args });
+    if (scripts.isReady) return new Evaluation(scripts, services, client.session, { spec, args });
     // Once in a node's life.
     const own = copyArgs(args);
     return scripts.prepare().then(async () => {
-      const evaluation = new Evaluation(scripts, services, client, { spec, args: own });
+      const evaluation = new Evaluation(scripts, services, client.session, { spec, args: own });
       return evaluation.finish(await askThis(services, client.session.context, evaluation.args));
     });
   };

@@ -25,8 +25,10 @@ import { pause } from "../../../core/pause.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
+import type { Clock } from "../../../ports/clock.js";
+import { PARTITIONS_MAX } from "../../../sharding/partitions.js";
 import { InTurn } from "../in-turn.js";
-import { ofOneKeyspace, type Transaction } from "../transaction.js";
+import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
 import { Execution, isForData, publishes, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
@@ -149,25 +151,41 @@ async function execInSteps(
   if (awaitsScripts(services, transaction)) await services.database.scripts?.prepare();
   const absent = absentOf(transaction);
   if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
-  const nextTurn = () => pause(services.clock, 0);
+  const { commands } = transaction;
+  const { bundle, isLong } = execution;
+  await addInTurns(services.clock, commands, execution);
+  // What it tells others is to come behind all earlier writes of the connection.
+  if (commands.some(publishes)) bundle.stage();
+  if (bundle.isEmpty) return execution.finish([]);
+  if (isLong)
+    bundle.considerLog(services.database.keyspaceById(context.keyspace)?.partitions ?? PARTITIONS_MAX);
+  const args = makeArgs(bundle.words);
+  if (isLong) await pause(services.clock, 0);
+  const reply = isReplaced(services, transaction) ? null : await askThis(services, context, args);
+  if (isLong) await pause(services.clock, 0);
+  return execution.finish(reply);
+}
+
+/** In one where scripts are among them: these are looked up at one moment. */
+async function addInTurns(
+  clock: Clock,
+  commands: readonly QueuedCommand[],
+  execution: Execution,
+): Promise<void> {
+  const mayPause = execution.isLong && !hasScripts(commands);
   let work = 0;
-  for (const command of transaction.commands) {
-    if (work >= TURN_WORK) {
-      await nextTurn();
+  for (const command of commands) {
+    if (mayPause && work >= TURN_WORK) {
+      await pause(clock, 0);
       work = 0;
     }
     execution.add(command);
     work += workOf(command);
   }
-  const { bundle } = execution;
-  if (transaction.commands.some(publishes)) bundle.stage();
-  if (bundle.isEmpty) return execution.finish([]);
-  const args = makeArgs(bundle.words);
-  if (bundle.isLong) await nextTurn();
-  const reply = isReplaced(services, transaction) ? null : await askThis(services, context, args);
-  if (bundle.isLong) await nextTurn();
-  return execution.finish(reply);
 }
+
+const hasScripts = (commands: readonly QueuedCommand[]): boolean =>
+  commands.some(({ spec }) => isEvaluation(spec));
 
 /** Whether another keyspace has come in the place of that of the watched keys. */
 function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): boolean {
@@ -177,7 +195,7 @@ function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): bo
 
 /** For a node's first script: until it can be run. */
 const awaitsScripts = ({ database }: LocalServices, { commands }: Transaction): boolean =>
-  database.scripts?.isReady === false && commands.some(({ spec }) => isEvaluation(spec));
+  database.scripts?.isReady === false && hasScripts(commands);
 
 type Watched = readonly (readonly [Key, KeyVersion])[];
 

@@ -6,6 +6,7 @@ import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { TURN_WORK } from "../../../../src/commands/bundle.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
+import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { Execution } from "../../../../src/server/resp/local/execution.js";
 import { keysApart, mostInOneTurn, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
 
@@ -65,6 +66,42 @@ test("scripts in it find keys of other nodes, and its events are published once,
   assert.deepEqual(
     heard,
     [...keys, ...keys].map((key) => `__keyevent@0__:incrby ${key}`),
+  );
+});
+
+test("many keys of one partition go to its log, and no value is fetched for them", async (t) => {
+  const cluster = await startedCluster();
+  const slices = t.mock.method(TransactionStage.prototype, "nextTurn").mock;
+  const deleting = (keyOf: (i: number) => string) => [
+    ["MULTI"],
+    ...times(2_000, (i) => ["DEL", keyOf(i)]),
+    ["EXEC"],
+  ];
+  const isSliced = async (keyOf: (i: number) => string) => {
+    slices.resetCalls();
+    const answers = await replies(cluster, cluster.nodes[0], deleting(keyOf));
+    assert.deepEqual(
+      answers.at(-1),
+      times(2_000, () => 0),
+    );
+    return slices.callCount() > 0;
+  };
+  assert.equal(await isSliced((i) => `{${A}}${i}`), false);
+  assert.equal(await isSliced((i) => `{${A}}${i % 200}`), true);
+  assert.equal(await isSliced((i) => `{${i === 1_999 ? B : A}}${i}`), true);
+});
+
+test("its scripts are looked up at one moment", async (t) => {
+  await loadLua();
+  const cluster = await startedCluster();
+  const checks = t.mock.method(Execution.prototype, "add").mock;
+  let isOver = false;
+  const commands = [["MULTI"], ...times(200, () => ["EVAL", "return 1", "0"]), ["EXEC"]];
+  const sending = send(cluster, cluster.nodes[0], commands).finally(() => (isOver = true));
+  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [200]);
+  assert.deepEqual(
+    (await sending).at(-1),
+    times(200, () => 1),
   );
 });
 

@@ -6,10 +6,12 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { TURN_WORK } from "../../../../src/commands/bundle.js";
+import { valueBytesOf } from "../../../../src/commands/reply-encoding.js";
 import { StagedView } from "../../../../src/commands/staged-view.js";
 import { pause } from "../../../../src/core/pause.js";
+import { KV_FIELD } from "../../../../src/node/partition/field-command.js";
 import { Transactions } from "../../../../src/node/partition/transactions.js";
-import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { type Commit, TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../scenario.js";
 
@@ -34,10 +36,10 @@ function begin(cluster: SimCluster, words: Words): { reply?: unknown; isOver: bo
 }
 
 /** Time passes between the turns of long transactions, as `waitMs` says at each. */
-function slowDown(t: TestContext, cluster: SimCluster, waitMs: (stage: TransactionStage) => number) {
+function slowDown(t: TestContext, cluster: SimCluster, waitMs: () => number) {
   const nextTurn = Reflect.get(TransactionStage.prototype, "nextTurn");
   return t.mock.method(TransactionStage.prototype, "nextTurn", async function (this: TransactionStage) {
-    await pause(cluster.nodes[0].process!.clock, waitMs(this));
+    await pause(cluster.nodes[0].process!.clock, waitMs());
     await nextTurn.call(this);
   }).mock;
 }
@@ -100,15 +102,75 @@ test("when its locks have been taken for abandoned, what was written since is no
   const cluster = await startedCluster();
   // Who ends them also fences their coordinator, but in a later step.
   t.mock.method(Transactions.prototype, "fence", () => undefined);
-  let lockedTurns = 0;
-  const turns = slowDown(t, cluster, ({ held }) => (held !== undefined && ++lockedTurns === 2 ? 6_000 : 100));
+  const turns = slowDown(t, cluster, () => 100);
+  const commit = Reflect.get(TransactionCommits.prototype, "commit");
+  let isLate = false;
+  t.mock.method(
+    TransactionCommits.prototype,
+    "commit",
+    async function (this: TransactionCommits, one: Commit) {
+      if (!isLate) {
+        isLate = true;
+        await pause(cluster.nodes[0].process!.clock, 6_000);
+      }
+      return await commit.call(this, one);
+    },
+  );
   const outcome = begin(cluster, multi(counting(A)));
   await disturb(cluster, turns);
-  await until(cluster, "it has read under its locks", () => lockedTurns === 2);
+  await until(cluster, "it has run under its locks", () => isLate);
   await pass(cluster, 5_000);
   assert.equal(await ask(cluster, cluster.nodes[1], ["INCRBY", A, "1000000"]), 2_000_000);
+  await pass(cluster, 3_000);
+  assert.match(String(outcome.reply), /all or none may be done/);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["GET", A]), "2000000");
+});
+
+test("it is given up after 20 s, and after 4 s under locks", async (t) => {
+  const cluster = await startedCluster();
+  let waitMs = 1_000;
+  const turns = slowDown(t, cluster, () => waitMs);
+  const outcome = begin(cluster, multi(counting(A)));
+  await disturb(cluster, turns);
   await until(cluster, "it is answered", () => outcome.isOver);
-  assert.equal(await ask(cluster, cluster.nodes[1], ["GET", A]), String(2_000_000 + COUNT));
+  assert.match(
+    String(outcome.reply),
+    /nothing is carried out: it takes more than 4 s, and others write its keys/,
+  );
+  waitMs = 6_000;
+  assert.match(String(await ask(cluster, cluster.nodes[0], multi(counting(A)))), /it takes more than 20 s$/);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["GET", A]), "1000000");
+  assert.deepEqual(openTransactions(cluster), []);
+});
+
+test("it has 65,536 keys of one partition at most", async () => {
+  const cluster = await startedCluster({ nodes: 1, replicas: 1 });
+  const words = multi(times(65_537, (i) => ["SET", `{${A}}${i}`, ""]));
+  assert.match(
+    String(await ask(cluster, cluster.nodes[0], words)),
+    /more than 65536 of its keys are in one partition/,
+  );
+  assert.equal(await ask(cluster, cluster.nodes[0], ["DBSIZE"]), 0);
+});
+
+test("what it has only read is confirmed by the versions, without the values", async (t) => {
+  const cluster = await startedCluster();
+  const keys = times(20, (i) => `large ${i}`);
+  for (const key of keys) await ask(cluster, cluster.nodes[0], ["SETRANGE", key, "9999", "x"]);
+  await pass(cluster, 500);
+  const run = KV_FIELD.run!;
+  let answeredBytes = 0;
+  const reads = t.mock.method(KV_FIELD as { run: typeof run }, "run", (...asked: Parameters<typeof run>) => {
+    const reply = run(...asked);
+    answeredBytes += valueBytesOf(reply);
+    return reply;
+  }).mock;
+  const replies = await ask(cluster, cluster.nodes[0], multi(times(2_000, (i) => ["STRLEN", keys[i % 20]])));
+  assert.deepEqual(
+    replies,
+    times(2_000, () => 10_000),
+  );
+  assert.deepEqual([reads.callCount() > 0, answeredBytes], [true, 0]);
 });
 
 test("what it replaces itself does not count as written; with more than 64 MiB nothing is carried out", async () => {

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import type { Args } from "../../../../src/commands/types.js";
 import type { ReplySink, RequestContext } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
+import type { Clock } from "../../../../src/ports/clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
@@ -59,6 +60,27 @@ test("a script keeps its rights when RESET follows it", async (t) => {
   const { database, app } = await start(t, "+@all ~* db=1");
   await database.scripts.prepare();
   assert.deepEqual(await ask(app, "SELECT 1", WRITING_SCRIPT, "RESET"), ["+OK", "+OK", "+RESET"]);
+});
+
+test("a long transaction has the rights of its EXEC to its end", async (t) => {
+  const { admin, app } = await start(t, "+@all ~*");
+  const middle = Array.from({ length: 3_000 }, () => "INCR n");
+  await ask(app, "MULTI", "DECRBY from 100", ...middle, "INCRBY to 100");
+  // Its second turn comes when the rights are gone.
+  const after = Reflect.get(Object.getPrototypeOf(systemClock()) as Clock, "after");
+  const turns = t.mock.method(
+    Object.getPrototypeOf(systemClock()) as Clock,
+    "after",
+    function (this: Clock, ...[delayMs, run]: Parameters<Clock["after"]>) {
+      if (delayMs > 0) return after.call(this, delayMs, run);
+      turns.mock.restore();
+      ask(admin, "ACL SETUSER app -@all").then(run, assert.ifError);
+      return () => undefined;
+    },
+  );
+  assert.doesNotMatch((await ask(app, "EXEC"))[0], /NOPERM/);
+  assert.match((await ask(app, "GET n"))[0], /NOPERM/);
+  assert.deepEqual(await ask(admin, "GET from", "GET to"), ["$4\r\n-100", "$3\r\n100"]);
 });
 
 async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
