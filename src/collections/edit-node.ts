@@ -34,7 +34,7 @@ export class EditNode implements NodeBytes {
       this.bytes.copy(larger, 0, 0, from);
       this.bytes.copy(larger, from + sizeBytes, to, this.end);
       this.bytes = larger;
-    } else if (sizeBytes !== to - from) {
+    } else if (sizeBytes !== to - from && to < this.end) {
       this.bytes.copyWithin(from + sizeBytes, to, this.end);
     }
     this.end = end;

@@ -7,7 +7,7 @@
  *
  * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
  */
-import { EMPTY_BYTES } from "../core/bytes.js";
+import { copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { EditNode } from "./edit-node.js";
 import { hashedKey, sortedItems, sortLeaf } from "./hashed-keys.js";
 import {
@@ -209,7 +209,7 @@ export class EditableTree extends Tree {
       }
       const at = leaf.end;
       leaf.splice(at, at, end - start);
-      bytes.copy(leaf.bytes, at, start, end);
+      copyInto(leaf.bytes, at, bytes, start, end);
       last = item;
     }
     if (leaf.end > LEVEL_BYTES) this.#appendLeaf(leaf, separator);

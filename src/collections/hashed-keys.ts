@@ -5,6 +5,7 @@
  * A leaf has its items in the order in which they came, until it is split.
  */
 import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
+import { listOf } from "../core/lists.js";
 import type { EditNode } from "./edit-node.js";
 import { Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span, spanOf } from "./node.js";
 
@@ -61,16 +62,31 @@ export function sortLeaf(leaf: EditNode, shape: Shape): void {
   sorted.copy(bytes, LEVEL_BYTES, LEVEL_BYTES, end);
 }
 
-/** Where the items lie that are in a row, in the order of the tree. */
-export function sortedItems({ bytes, start, end }: Span, shape: Shape): readonly Span[] {
-  const items: (Span & { readonly hash: number; readonly keyStart: number; readonly keyEnd: number })[] = [];
-  const cursor = new Cursor();
-  for (let at = start; at < end; at = cursor.next) {
-    cursor.readItem(bytes, at, shape);
-    const { keyStart, keyEnd, next } = cursor;
-    items.push({ bytes, start: at, end: next, hash: hashOf(bytes, keyStart, keyEnd), keyStart, keyEnd });
+/** Where the items lie that are in a row, in the order of the tree. There may be millions: none is an object for long. */
+export function* sortedItems({ bytes, start, end }: Span, shape: Shape): IterableIterator<Span> {
+  const starts: number[] = [];
+  const hashes: number[] = [];
+  const [item, other] = [new Cursor(), new Cursor()];
+  for (let at = start; at < end; at = item.next) {
+    item.readItem(bytes, at, shape);
+    starts.push(at);
+    hashes.push(hashOf(bytes, item.keyStart, item.keyEnd));
   }
-  return items.sort(
-    (a, b) => a.hash - b.hash || compareSpans(bytes, a.keyStart, a.keyEnd, bytes, b.keyStart, b.keyEnd),
-  );
+  const compareKeys = (a: number, b: number): number => {
+    item.readItem(bytes, starts[a], shape);
+    other.readItem(bytes, starts[b], shape);
+    return compareSpans(bytes, item.keyStart, item.keyEnd, bytes, other.keyStart, other.keyEnd);
+  };
+  const order = nearlyInOrder(hashes).sort((a, b) => hashes[a] - hashes[b] || compareKeys(a, b));
+  starts.push(end);
+  for (const i of order) yield { bytes, start: starts[i], end: starts[i + 1] };
+}
+
+/** The places of the hashes, by the highest bits of these: each place takes the lowest, and numbers are sorted natively. */
+function nearlyInOrder(hashes: readonly number[]): number[] {
+  const places = 2 ** Math.ceil(Math.log2(hashes.length + 1));
+  const numbers = new Float64Array(hashes.length);
+  for (let i = 0; i < hashes.length; i += 1) numbers[i] = Math.floor(hashes[i] / places) * places + i;
+  numbers.sort();
+  return listOf(hashes.length, (i) => numbers[i] - Math.floor(numbers[i] / places) * places);
 }

@@ -113,7 +113,7 @@ export function sortedLeaf(type: CollectionType, leaf: Bytes): Bytes {
   const sorted = sortedItems(itemsOfWhole(spanOf(leaf)), shape);
   return concatBytes([
     leaf.subarray(0, LEVEL_BYTES),
-    ...sorted.map(({ start, end }) => leaf.subarray(start, end)),
+    ...Array.from(sorted, ({ start, end }) => leaf.subarray(start, end)),
   ]);
 }
 

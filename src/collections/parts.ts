@@ -35,7 +35,7 @@ export function partAt(
   for (let position = after; position < size; ) {
     const { leaf, before } = tree.leafAt(position);
     const items = { bytes: leaf.bytes, start: leaf.start + LEVEL_BYTES, end: leaf.end };
-    const inOrder = shape.isHashed ? sortedItems(items, shape) : itemsIn(items, shape);
+    const inOrder = shape.isHashed ? [...sortedItems(items, shape)] : itemsIn(items, shape);
     for (const { bytes, start, end } of inOrder.slice(position - before)) {
       const at = part.end;
       if (at > LEVEL_BYTES && at + end - start > sizeBytes) return { leaf: part, next: position };

@@ -5,9 +5,21 @@
  * which is a leaf, a member is looked for from the start. A larger one has a second tree, from members to scores.
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
-import { isLeaf, isSameSpan, type NodeBytes, nextAfter, type Shape, type Span, spanOf } from "./node.js";
-import { type PageReader, Tree } from "./tree.js";
+import {
+  isLeaf,
+  isSameSpan,
+  itemBytes,
+  LEVEL_BYTES,
+  type NodeBytes,
+  nextAfter,
+  type Shape,
+  type Span,
+  spanOf,
+  writeItem,
+} from "./node.js";
+import { type PageReader, Tree, type Walk } from "./tree.js";
 
 export const ORDER_SHAPE: Shape = { hasKeys: true, hasValues: false, isHashed: false };
 const MEMBERS_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: true };
@@ -15,6 +27,11 @@ const MEMBERS_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: true };
 export const SCORE_BYTES = 8;
 /** A set that has become smaller needs no second tree; it is given up late, as the next member may ask for it again. */
 const SMALL_BYTES = PAGE_BYTES_MAX / 2;
+
+/** From so many members on, the second tree is made in one go: a member then costs a fraction of what one does by itself. */
+const MANY_MEMBERS = 1_024;
+/** It is made anew when no more than so many stay for each that goes. */
+const STAYING_MAX = 6;
 
 /** Writes a score that sorts as its bytes do; −0 is 0. */
 function writeScore(bytes: Bytes, at: number, score: number): void {
@@ -128,13 +145,16 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
 
   /** Removes the members from position `from` to before `to`. */
   removeRange(from: number, to: number): void {
-    if (this.members !== undefined) {
+    const { members } = this;
+    const count = to - from;
+    const isMadeAnew = count >= MANY_MEMBERS && this.size - count <= STAYING_MAX * count;
+    if (isMadeAnew) members?.removeRange(0, members.size);
+    else if (members !== undefined) {
       const walk = this.order.walk(from);
-      while (walk.position + 1 < to && walk.advance()) {
-        this.members.remove({ bytes: walk.bytes, start: walk.keyStart + SCORE_BYTES, end: walk.keyEnd });
-      }
+      while (walk.position + 1 < to && walk.advance()) members.remove(memberAt(walk));
     }
     this.order.removeRange(from, to);
+    if (isMadeAnew) this.#index(0);
     this.#fitIndex();
   }
 
@@ -142,7 +162,7 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
   append(items: Span): void {
     const { size } = this;
     this.order.append(items);
-    if (this.members !== undefined) this.#index(size);
+    this.#index(size);
     this.#fitIndex();
   }
 
@@ -166,11 +186,34 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
   }
 
   #index(from: number): void {
+    const { members } = this;
+    if (members === undefined) return;
     const walk = this.order.walk(from);
-    while (walk.advance()) {
-      const memberStart = walk.keyStart + SCORE_BYTES;
-      const score = { bytes: walk.bytes, start: walk.keyStart, end: memberStart };
-      this.members?.put({ bytes: walk.bytes, start: memberStart, end: walk.keyEnd }, score);
-    }
+    if (from === 0 && this.size >= MANY_MEMBERS) members.append(indexItems(walk));
+    else while (walk.advance()) members.put(memberAt(walk), scoreAt(walk));
   }
+}
+
+/** Of a walk over the tree in order. */
+const scoreAt = ({ bytes, keyStart }: Walk): Span => ({
+  bytes,
+  start: keyStart,
+  end: keyStart + SCORE_BYTES,
+});
+const memberAt = ({ bytes, keyStart, keyEnd }: Walk): Span => ({
+  bytes,
+  start: keyStart + SCORE_BYTES,
+  end: keyEnd,
+});
+
+/** What is left of such a walk, as items of the second tree. */
+function indexItems(walk: Walk): Span {
+  const leaf = EditNode.copyOf(EMPTY_ROOT);
+  while (walk.advance()) {
+    const [member, score] = [memberAt(walk), scoreAt(walk)];
+    const at = leaf.end;
+    leaf.splice(at, at, itemBytes(MEMBERS_SHAPE, member, score));
+    writeItem(leaf.bytes, at, MEMBERS_SHAPE, member, score);
+  }
+  return { bytes: leaf.bytes, start: LEVEL_BYTES, end: leaf.end };
 }

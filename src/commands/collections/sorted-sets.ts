@@ -1,10 +1,11 @@
 /** Sorted sets, one at a time. Source: Redis 7.2, `t_zset.c`. */
 
-import type { SortedSet } from "../../collections/sorted-set.js";
+import { wholeOfKeys } from "../../collections/record.js";
+import { orderKey, type SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { listOf } from "../../core/lists.js";
+import { joined, listOf } from "../../core/lists.js";
 import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError } from "../errors.js";
 import { DoubleReply, NO_LIST, ProtocolReply, type Reply, Slice } from "../reply.js";
@@ -41,7 +42,10 @@ const scoreReply = (score: number | undefined): Reply =>
 /** Pairs in RESP3, and one after another in RESP2. */
 export function scoredReply(members: readonly Scored[]): Reply {
   const pairs = members.map(pairReply);
-  return new ProtocolReply(pairs.flat(), pairs);
+  return new ProtocolReply(
+    joined(pairs, (pair) => pair),
+    pairs,
+  );
 }
 
 // --- ZADD, ZINCRBY ---
@@ -332,16 +336,16 @@ function ranges(how: { kind?: RangeKind; isReversed?: boolean }): Pick<CommandSp
 function storeRange(view: KeyValueView, args: Args): Reply {
   const options = parseRange(args, 3, { mayScore: false });
   const set = readSortedSet(view, args.key(2));
-  return storeMembers(view, args.key(1), set === undefined ? [] : select(set, options));
+  const members = set === undefined ? [] : select(set, options);
+  return storeMembers(view, args.key(1), options.isReversed ? members.toReversed() : members);
 }
 
-/** Puts these members, each once, in the place of what the key holds. Returns how many they are. */
+/** Puts these members, each once and in their order, in the place of what the key holds. Returns how many they are. */
 export function storeMembers(view: KeyValueView, key: Key, members: readonly Scored[]): number {
-  // They may lie in what is replaced.
+  // Before anything goes: they may lie in what is replaced.
+  const { bytes, start, end } = wholeOfKeys(members.map(({ member, score }) => orderKey(score, member)));
   view.delete(key);
-  const edit = new SortedSetEdit(view, key);
-  for (const { member, score } of members) edit.set.put(member, score, undefined);
-  if (members.length > 0) edit.save();
+  if (members.length > 0) view.set(key, "zset", bytes, start, end, 0);
   return members.length;
 }
 

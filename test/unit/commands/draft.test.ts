@@ -172,6 +172,32 @@ test("a large collection that is new comes in its pages, and those of what was t
   assert.equal(store.count("meta"), pagesInUse(view));
 });
 
+test("a sorted set that loses most of its members reads only those that stay, and finds these", async () => {
+  const [count, staying] = [20_000, 1_500];
+  const { store, view } = await partitionOf(count);
+  const before = run(view, ["ZRANGE", "z", "0", "-1"]) as string[];
+  const scores = run(view, ["ZMSCORE", "z", ...before]) as unknown[];
+  const { cost } = commit(view, [[["ZREMRANGEBYRANK", "z", "0", `${-staying - 1}`]]]);
+  assert.ok(cost.readPages < staying / 10, `${cost.readPages} pages`);
+  assert.deepEqual(
+    run(view, ["ZMSCORE", "z", ...before]),
+    scores.map((score, i) => (i < count - staying ? null : score)),
+  );
+  for (let i = 0; i < 8; i += 1) view.pages.sweep(10_000);
+  assert.equal(store.count("meta"), pagesInUse(view));
+});
+
+test("a large sorted set that is stored from a range read backwards is in order, and finds its members", async () => {
+  const { view } = await partitionOf(3_000);
+  assert.equal(run(view, ["ZRANGESTORE", "copy", "z", "0", "-1", "REV"]), 3_000);
+  for (const [name, ...rest] of [
+    ["ZRANGE", "0", "-1", "WITHSCORES"],
+    ["ZMSCORE", ...items(0, 3_001)],
+  ]) {
+    assert.deepEqual(run(view, [name, "copy", ...rest]), run(view, [name, "z", ...rest]));
+  }
+});
+
 test("a collection moves to another key as a whole, and no more than may be written at once", async () => {
   const { view } = await partitionOf(1);
   for (let i = 0; i < 70; i += 1) run(view, ["RPUSH", "l", "x".repeat(1024 * 1024)]);
