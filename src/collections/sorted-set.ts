@@ -30,8 +30,11 @@ const SMALL_BYTES = PAGE_BYTES_MAX / 2;
 
 /** From so many members on, the second tree is made in one go: a member then costs a fraction of what one does by itself. */
 const MANY_MEMBERS = 1_024;
-/** It is made anew when no more than so many stay for each that goes. */
+/** It is made anew when no more stay for each that goes: so many members, and so many bytes. */
 const STAYING_MAX = 6;
+const STAYING_BYTES_MAX = 256;
+/** Of all that is put in at one go: it lies in one piece of memory. */
+const INDEX_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Writes a score that sorts as its bytes do; −0 is 0. */
 function writeScore(bytes: Bytes, at: number, score: number): void {
@@ -145,17 +148,22 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
 
   /** Removes the members from position `from` to before `to`. */
   removeRange(from: number, to: number): void {
-    const { members } = this;
-    const count = to - from;
-    const isMadeAnew = count >= MANY_MEMBERS && this.size - count <= STAYING_MAX * count;
-    if (isMadeAnew) members?.removeRange(0, members.size);
-    else if (members !== undefined) {
-      const walk = this.order.walk(from);
-      while (walk.position + 1 < to && walk.advance()) members.remove(memberAt(walk));
-    }
+    if (this.members !== undefined) this.#removeFromIndex(this.members, from, to);
     this.order.removeRange(from, to);
-    if (isMadeAnew) this.#index(0);
     this.#fitIndex();
+  }
+
+  #removeFromIndex(members: EditableTree, from: number, to: number): void {
+    const count = to - from;
+    const areMany = count >= MANY_MEMBERS && this.size - count <= STAYING_MAX * count;
+    const staying = areMany ? indexItems(this.order, { from, to }, STAYING_BYTES_MAX * count) : undefined;
+    if (staying !== undefined) {
+      members.removeRange(0, members.size);
+      members.append(staying);
+      return;
+    }
+    const walk = this.order.walk(from);
+    while (walk.position + 1 < to && walk.advance()) members.remove(memberAt(walk));
   }
 
   /** Adds members as they lie in the leaves of the tree in order; behind all others. */
@@ -188,8 +196,9 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
   #index(from: number): void {
     const { members } = this;
     if (members === undefined) return;
+    const all = from === 0 && this.size >= MANY_MEMBERS ? indexItems(this.order) : undefined;
     const walk = this.order.walk(from);
-    if (from === 0 && this.size >= MANY_MEMBERS) members.append(indexItems(walk));
+    if (all !== undefined) members.append(all);
     else while (walk.advance()) members.put(memberAt(walk), scoreAt(walk));
   }
 }
@@ -206,14 +215,25 @@ const memberAt = ({ bytes, keyStart, keyEnd }: Walk): Span => ({
   end: keyEnd,
 });
 
-/** What is left of such a walk, as items of the second tree. */
-function indexItems(walk: Walk): Span {
+/** The items of the second tree, but for the members at some positions. Undefined when they take more than `bytesMax`. */
+function indexItems(
+  order: Tree,
+  { from, to } = { from: 0, to: 0 },
+  bytesMax = INDEX_BYTES_MAX,
+): Span | undefined {
   const leaf = EditNode.copyOf(EMPTY_ROOT);
-  while (walk.advance()) {
-    const [member, score] = [memberAt(walk), scoreAt(walk)];
-    const at = leaf.end;
-    leaf.splice(at, at, itemBytes(MEMBERS_SHAPE, member, score));
-    writeItem(leaf.bytes, at, MEMBERS_SHAPE, member, score);
+  for (const [start, end] of [
+    [0, from],
+    [to, order.size],
+  ]) {
+    const walk = order.walk(start);
+    while (walk.position + 1 < end && walk.advance()) {
+      const [member, score] = [memberAt(walk), scoreAt(walk)];
+      const at = leaf.end;
+      if (at > Math.min(bytesMax, INDEX_BYTES_MAX)) return undefined;
+      leaf.splice(at, at, itemBytes(MEMBERS_SHAPE, member, score));
+      writeItem(leaf.bytes, at, MEMBERS_SHAPE, member, score);
+    }
   }
   return { bytes: leaf.bytes, start: LEVEL_BYTES, end: leaf.end };
 }

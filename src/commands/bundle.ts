@@ -62,7 +62,8 @@ export function areLong(commands: readonly BundledCommand[]): boolean {
   return commands.some((command) => (work += workOf(command)) > TURN_WORK);
 }
 
-/** With fewer for each key, making their writes costs a replica about as much as carrying them out. */
+/** Of these, with fewer for each key, making the writes costs a replica about as much as carrying them out. */
+const PLAIN_GROUPS: ReadonlySet<string> = new Set(["string", "generic"]);
 const COMMANDS_A_KEY = 8;
 /** What a partition carries out of one transaction, in one turn: so many commands, or the writes to so many keys. */
 export const PARTITION_SHARE_MAX = 65_536;
@@ -74,12 +75,14 @@ export class Bundle {
   readonly #commands = new ByteWriter(256);
   readonly #keys = new Set<Key>();
   #commandCount = 0;
+  /** Of the commands that are not plain. */
+  #otherWork = 0;
   #isStaged = false;
-  #isLong: boolean;
+  #isSliced: boolean;
 
   /** `isLong`: as `areLong` says of its commands. */
   constructor(isLong = false) {
-    this.#isLong = isLong;
+    this.#isSliced = isLong;
   }
 
   /** Nothing would come of carrying it out. */
@@ -95,11 +98,12 @@ export class Bundle {
   /** Of a complete one: it goes to the log after all when slices would gain nothing, and only fetch all of its values. */
   considerLog(partitions: number): void {
     const count = this.#commandCount;
-    if (this.#isStaged || count > PARTITION_SHARE_MAX || count >= COMMANDS_A_KEY * this.#keys.size) return;
+    const isPlain = this.#otherWork <= TURN_WORK && count < COMMANDS_A_KEY * this.#keys.size;
+    if (!isPlain || this.#isStaged || count > PARTITION_SHARE_MAX) return;
     const partitionOf = (key: Key) => partitionOfSlot(slotOfKey(key), partitions);
     const [first, ...others] = this.#keys;
     const partition = partitionOf(first);
-    this.#isLong &&= others.some((key) => partitionOf(key) !== partition);
+    this.#isSliced &&= others.some((key) => partitionOf(key) !== partition);
   }
 
   /** The key must be as it was when all is carried out. */
@@ -115,6 +119,7 @@ export class Bundle {
     for (const key of keysOf(spec, args)) this.#keys.add(key);
     this.#isStaged ||= spec.isStaged;
     this.#commandCount += 1;
+    if (!PLAIN_GROUPS.has(spec.group)) this.#otherWork += args.count;
     encodeCommand(this.#commands, spec.opcode, args);
   }
 
@@ -130,7 +135,7 @@ export class Bundle {
   }
 
   get #name(): string {
-    if (this.#isLong) return "TRANSACT.LONG";
+    if (this.#isSliced) return "TRANSACT.LONG";
     return this.#isStaged ? "TRANSACT.HERE" : "TRANSACT";
   }
 }

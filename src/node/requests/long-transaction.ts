@@ -44,10 +44,10 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
-    if (clock.monotonicMs() > deadlineMs) throw tooSlow(limitMs, stage.isHolding);
     const step: Step = { transaction: { run, findsKeys }, keys: [], reply: null };
     const missing = stage.try(step);
     const hasRun = missing === undefined || (await stage.tryFetching(step, missing, deadlineMs));
+    if (clock.monotonicMs() > deadlineMs) throw tooSlow(limitMs, stage.isHolding);
     for (const key of step.keys) touched.add(key);
     if (!hasRun) {
       member.keys = distinct([...member.keys, ...touched]);

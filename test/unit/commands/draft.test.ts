@@ -177,14 +177,23 @@ test("a sorted set that loses most of its members reads only those that stay, an
   const { store, view } = await partitionOf(count);
   const before = run(view, ["ZRANGE", "z", "0", "-1"]) as string[];
   const scores = run(view, ["ZMSCORE", "z", ...before]) as unknown[];
-  const { cost } = commit(view, [[["ZREMRANGEBYRANK", "z", "0", `${-staying - 1}`]]]);
+  const { cost } = commit(view, [[["ZREMRANGEBYRANK", "z", "500", `${500 - staying - 1}`]]]);
   assert.ok(cost.readPages < staying / 10, `${cost.readPages} pages`);
   assert.deepEqual(
     run(view, ["ZMSCORE", "z", ...before]),
-    scores.map((score, i) => (i < count - staying ? null : score)),
+    scores.map((score, i) => (i >= 500 && i < 500 + count - staying ? null : score)),
   );
   for (let i = 0; i < 8; i += 1) view.pages.sweep(10_000);
   assert.equal(store.count("meta"), pagesInUse(view));
+});
+
+test("a sorted set with long members writes none of those that stay", async () => {
+  const { view } = await partitionOf(1);
+  const members = items(0, 4_000).map((member) => member.padEnd(1_200, "."));
+  run(view, ["ZADD", "long", ...scored(members)]);
+  const { replies, cost } = commit(view, [[["ZREMRANGEBYRANK", "long", "0", "1099"]]]);
+  assert.deepEqual(replies, [1_100]);
+  assert.ok(cost.writtenBytes < 200_000, `${cost.writtenBytes} bytes`);
 });
 
 test("a large sorted set that is stored from a range read backwards is in order, and finds its members", async () => {

@@ -166,16 +166,16 @@ async function execInSteps(
   return execution.finish(reply);
 }
 
-/** In one where scripts are among them: these are looked up at one moment. */
+/** Without a pause from the first script to the last: they are looked up at one moment. */
 async function addInTurns(
   clock: Clock,
   commands: readonly QueuedCommand[],
   execution: Execution,
 ): Promise<void> {
-  const mayPause = execution.isLong && !hasScripts(commands);
+  const [first, last] = [commands.findIndex(isScript), commands.findLastIndex(isScript)];
   let work = 0;
-  for (const command of commands) {
-    if (mayPause && work >= TURN_WORK) {
+  for (const [i, command] of commands.entries()) {
+    if (execution.isLong && work >= TURN_WORK && (i <= first || i > last)) {
       await pause(clock, 0);
       work = 0;
     }
@@ -184,8 +184,7 @@ async function addInTurns(
   }
 }
 
-const hasScripts = (commands: readonly QueuedCommand[]): boolean =>
-  commands.some(({ spec }) => isEvaluation(spec));
+const isScript = ({ spec }: QueuedCommand): boolean => isEvaluation(spec);
 
 /** Whether another keyspace has come in the place of that of the watched keys. */
 function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): boolean {
@@ -195,7 +194,7 @@ function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): bo
 
 /** For a node's first script: until it can be run. */
 const awaitsScripts = ({ database }: LocalServices, { commands }: Transaction): boolean =>
-  database.scripts?.isReady === false && hasScripts(commands);
+  database.scripts?.isReady === false && commands.some(isScript);
 
 type Watched = readonly (readonly [Key, KeyVersion])[];
 

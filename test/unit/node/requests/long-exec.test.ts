@@ -69,26 +69,22 @@ test("scripts in it find keys of other nodes, and its events are published once,
   );
 });
 
-test("many keys of one partition go to its log, and no value is fetched for them", async (t) => {
+test("many strings of one partition go to its log, and no value is fetched for them", async (t) => {
   const cluster = await startedCluster();
   const slices = t.mock.method(TransactionStage.prototype, "nextTurn").mock;
-  const deleting = (keyOf: (i: number) => string) => [
-    ["MULTI"],
-    ...times(2_000, (i) => ["DEL", keyOf(i)]),
-    ["EXEC"],
-  ];
-  const isSliced = async (keyOf: (i: number) => string) => {
+  const isSliced = async (command: (i: number) => Words) => {
     slices.resetCalls();
-    const answers = await replies(cluster, cluster.nodes[0], deleting(keyOf));
+    const answers = await replies(cluster, cluster.nodes[0], [["MULTI"], ...times(2_000, command), ["EXEC"]]);
     assert.deepEqual(
       answers.at(-1),
       times(2_000, () => 0),
     );
     return slices.callCount() > 0;
   };
-  assert.equal(await isSliced((i) => `{${A}}${i}`), false);
-  assert.equal(await isSliced((i) => `{${A}}${i % 200}`), true);
-  assert.equal(await isSliced((i) => `{${i === 1_999 ? B : A}}${i}`), true);
+  assert.equal(await isSliced((i) => ["DEL", `{${A}}${i}`]), false);
+  assert.equal(await isSliced((i) => ["DEL", `{${A}}${i % 200}`]), true);
+  assert.equal(await isSliced((i) => ["DEL", `{${i === 1_999 ? B : A}}${i}`]), true);
+  assert.equal(await isSliced((i) => (i % 2 === 0 ? ["DEL", `{${A}}${i}`] : ["ZREM", A, "member"])), true);
 });
 
 test("its scripts are looked up at one moment", async (t) => {
@@ -96,12 +92,13 @@ test("its scripts are looked up at one moment", async (t) => {
   const cluster = await startedCluster();
   const checks = t.mock.method(Execution.prototype, "add").mock;
   let isOver = false;
-  const commands = [["MULTI"], ...times(200, () => ["EVAL", "return 1", "0"]), ["EXEC"]];
+  const others = times(2_048, (i) => ["SETNX", `key ${i}`, "x"]);
+  const commands = [["MULTI"], ...times(1_000, () => ["EVAL", "return 1", "0"]), ...others, ["EXEC"]];
   const sending = send(cluster, cluster.nodes[0], commands).finally(() => (isOver = true));
-  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [200]);
+  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [1_000]);
   assert.deepEqual(
     (await sending).at(-1),
-    times(200, () => 1),
+    times(3_048, () => 1),
   );
 });
 
