@@ -35,6 +35,8 @@ await until("progress is heard", () => progress.length > 0);
 
 await queue.add("tick", {}, { repeat: { every: 200 } });
 await until("a repeating job runs", () => order.includes("tick"));
+// Waits for a job that runs: Bull reports an error when one is obliterated under its worker, on redis-server too.
+await queue.pause(true);
 for (const { key } of await queue.getRepeatableJobs()) await queue.removeRepeatableByKey(key);
 assert.equal((await queue.getJobCounts()).failed, 0);
 await queue.obliterate({ force: true });
