@@ -60,10 +60,14 @@ function outputOf(subcommand: string): OutputOf {
   return WRITERS.has(subcommand) ? "writer" : "reader";
 }
 
+type RunStart = (flags: StartFlags) => Promise<void>;
+
+const importAndStart: RunStart = async (flags) => (await import("./start/start-command.js")).runStart(flags);
+
 /** Runs `minikey` with these arguments and sets the process's exit status; never rejects. */
-export async function run(args: readonly string[]): Promise<void> {
+export async function run(args: readonly string[], runStart = importAndStart): Promise<void> {
   watchOutput(outputOf(args[0] ?? ""));
-  const program = buildProgram();
+  const program = buildProgram(runStart);
   try {
     await program.parseAsync(args, { from: "user" });
   } catch (error) {
@@ -83,7 +87,7 @@ function explainSecretFlag({ code, message }: CommanderError): void {
     process.stderr.write(`minikey: ${flag} is not a flag but a variable, ${variable}\n`);
 }
 
-export function buildProgram(): Command {
+export function buildProgram(runStart = importAndStart): Command {
   const program = new Command("minikey")
     .description("MinikeyDB: a distributed, linearizable, durable key-value database")
     .version(VERSION, "-V, --version", "print the version")
@@ -92,8 +96,8 @@ export function buildProgram(): Command {
     .showSuggestionAfterError(true)
     .showHelpAfterError("(minikey --help lists commands and flags)")
     .exitOverride();
+  addStart(program, runStart);
   for (const add of [
-    addStart,
     addCluster,
     addShell,
     addLoad,
@@ -129,7 +133,7 @@ function addHelp(program: Command): void {
     });
 }
 
-function addStart(program: Command): void {
+function addStart(program: Command, runStart: RunStart): void {
   const start = program
     .command("start")
     .description("run one node; with --cluster, as one of several")
@@ -148,7 +152,7 @@ function addStart(program: Command): void {
     start.addOption(new Option(flags, shown === undefined ? help : `${help} (default: ${shown})`));
   }
   start.addOption(new Option("--stop-with-parent").hideHelp());
-  start.action(async (flags: StartFlags) => (await import("./start/start-command.js")).runStart(flags));
+  start.action(runStart);
 }
 
 function addCluster(program: Command): void {

@@ -163,6 +163,13 @@ test("the scripts for CommonJS are strict, as the modules are that they are made
   }
 });
 
+test("in a node's script, what each command passes through has its constants as such", () => {
+  const text = readFileSync(join(packageRoot, "dist/bundle/program.cjs"), "utf8");
+  for (const name of ["LOOP_BYTES_MAX", "Args", "COMMANDS", "PartitionMachine", "Overlay", "RespWriter"]) {
+    assert.ok(text.includes(`\nconst ${name} = `), `${name}: something that is imported late imports it`);
+  }
+});
+
 test("modules that are loaded again share a database as docs/library.md says", (t) => {
   const directory = makeProject(t);
   const docs = readFileSync(join(packageRoot, "docs/library.md"), "utf8");

@@ -30,6 +30,7 @@ import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { restoreConstants } from "./constants.mjs";
 import { blankOut } from "./source.mjs";
 
 const ENTRIES = {
@@ -59,7 +60,7 @@ const SINGLE_FILES = [
   },
   {
     ...SCRIPT,
-    entryPoints: { program: PROGRAM },
+    entryPoints: { program: "src/cli/start/start-script.ts" },
     // All licences are in one file.
     legalComments: "none",
   },
@@ -87,11 +88,11 @@ const LUA_DIRECTORIES = ["dist/bundle", "dist/src/scripts"];
 /** The loader of LMDB's compiled part, and what is in its place. */
 const BINARY_LOADER = { "node-gyp-build-optional-packages": "./src/platform/lmdb/native-binary.ts" };
 
-/** The subcommands beside `start` are no part of its script: they are modules that `main.js` loads. */
-function otherSubcommands(root) {
+/** What the command imports late is no part of the script of `start`: these are modules that `main.js` loads. */
+function lateSubcommands(root) {
   const text = readFileSync(join(root, PROGRAM), "utf8");
-  const loaded = [...text.matchAll(/import\("\.\/([^"]+)"\)/g)].map(([, path]) => `./src/cli/${path}`);
-  return loaded.filter((path) => !path.endsWith("/start-command.js"));
+  // With a wildcard esbuild goes by the path as it is written: the script imports `start` by another.
+  return [...text.matchAll(/import\("(\.\/[^"]+)\.js"\)/g)].map(([, path]) => `*${path}.js`);
 }
 
 /** 0 where there is none. */
@@ -131,12 +132,13 @@ export function bundle(root) {
         js: 'import * as module from "node:module"; const require = module.createRequire(import.meta.url);',
       },
     });
-    const external = otherSubcommands(root);
+    const external = lateSubcommands(root);
     const singles = SINGLE_FILES.map((options) => buildSync({ ...common, external, ...options }).metafile);
     writeInAscii(join(directory, "program.cjs"));
     const misread = findMisreadImports(root, metafile.inputs);
     if (misread.length > 0) return misread.join("\n");
     const outputs = [metafile, ...singles].flatMap((built) => Object.keys(built.outputs));
+    for (const path of outputs) restoreConstants(root, join(root, path));
     const dashboard = buildDashboard(root, buildSync);
     const current = [...outputs.map((path) => basename(path)), ...writePages(root, dashboard.files), LUA];
     for (const place of LUA_DIRECTORIES) {
@@ -235,6 +237,7 @@ function isUpToDate(root, directory) {
   const states = join(root, "dist/.tsbuild");
   const inputs = [
     fileURLToPath(import.meta.url),
+    fileURLToPath(new URL("constants.mjs", import.meta.url)),
     join(root, "package.json"),
     join(root, "node_modules/.package-lock.json"),
     join(root, DASHBOARD["dashboard.css"]),

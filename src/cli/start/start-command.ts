@@ -4,7 +4,7 @@
  */
 import { toAddress } from "../../core/address.js";
 import { loadConfig } from "../../server/config/load-config.js";
-import type { RunningServer } from "../../server/start.js";
+import { type RunningServer, startServer } from "../../server/start.js";
 import { reportFailure } from "../failure.js";
 import { onNpmGone } from "../npm-parent.js";
 import { onStopSignals } from "../stop-signals.js";
@@ -29,7 +29,6 @@ export async function runStart(flags: StartFlags): Promise<void> {
   });
   for (const warning of warnings) note(warning);
   tuneCollector();
-  const { startServer } = await import("../../server/start.js");
   const lifetime = new Lifetime(flags.stopWithParent === true);
   try {
     const server = await startServer(config, exitWith);

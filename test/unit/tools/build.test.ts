@@ -16,6 +16,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   "client/in-bundle.ts": "export const inBundle = 1;\n",
   "client/thread/node-thread.ts": "export const thread = 1;\n",
   "cli/program.ts": "export const run = 1;\n",
+  "cli/start/start-script.ts": 'export { run } from "../program.js";\n',
   "dashboard/main.tsx": "export {};\n",
   "dashboard/style.css": "p { margin: 0 }\n",
   "cli/main.ts": '#!/usr/bin/env node\nconsole.log("runs");\n',
@@ -100,6 +101,25 @@ describe("npm run build", () => {
     const { status, stderr } = product.tryToBuild();
     assert.equal(status, 1);
     assert.match(stderr, /^src\/cli\/main\.ts: import\("yaml"\) gives only a default once it is bundled$/m);
+  });
+
+  it("leaves constants constant, and variables variable", (t) => {
+    const product = new Product(t);
+    product.write("src/core/old.ts", 'export const word = ["ru"];\nexport class Word {}\n');
+    product.write(
+      "src/cli/main.ts",
+      `import * as old from "../core/old.js";
+const word1 = "s";
+let word = "n";
+word += word1;
+console.log(old.word[0] + word);
+export const kind = old.Word;
+`,
+    );
+    product.write("src/client/index.ts", "export {};\n");
+    product.build();
+    const bundled = readFileSync(product.pathOf("dist/bundle/main.js"), "utf8");
+    assert.match(bundled, /^const word\d* = \["ru"\];\nconst Word = class/m);
   });
 
   it("goes on after a build that was cut off", (t) => {
