@@ -32,7 +32,7 @@ export function requestOf(
 ): Promise<WireReply> {
   return new Promise((resolve, reject) => {
     checkArguments(args);
-    if (isSubscribing(args)) throw noMessages(String(args[0]));
+    if (isSubscribing(String(args[0]))) throw noMessages(String(args[0]));
     checkLevel(levels.readLevel, READ_LEVELS);
     checkLevel(levels.writeLevel, WRITE_LEVELS);
     const onReply = (reply: WireReply): void =>
@@ -64,7 +64,8 @@ class Request implements WireRequest {
 }
 
 /** They are answered with messages, which are no replies. */
-const isSubscribing = ([name]: readonly Argument[]): boolean => /^[ps]?(?:un)?subscribe$/i.test(String(name));
+const isSubscribing = (name: string): boolean =>
+  name.length >= "subscribe".length && /^[ps]?(?:un)?subscribe$/i.test(name);
 
 const noMessages = (name: string): MinikeyError =>
   new MinikeyError(

@@ -46,6 +46,8 @@ interface BufferFactory {
 }
 
 declare const Buffer: BufferFactory;
+/** Taken once: the global is a getter, which would be called at each use. */
+const buffers = Buffer;
 
 /** Any byte sequence as a string of one character (0–255) a byte. */
 export type Key = string;
@@ -53,44 +55,47 @@ export type Key = string;
 /** Keys have 1 to this many bytes. */
 export const KEY_BYTES_MAX = 1024;
 
-export const EMPTY_BYTES: Bytes = Buffer.alloc(0);
+export const EMPTY_BYTES: Bytes = buffers.alloc(0);
 
 /** Zeroed memory. */
-export const allocBytes = (sizeBytes: number): Bytes => Buffer.alloc(sizeBytes);
+export const allocBytes = (sizeBytes: number): Bytes => buffers.alloc(sizeBytes);
 
 /** Memory with old content, possibly from a shared pool: for what is short-lived and written in full. */
-export const allocUnsafeBytes = (sizeBytes: number): Bytes => Buffer.allocUnsafe(sizeBytes);
+export const allocUnsafeBytes = (sizeBytes: number): Bytes => buffers.allocUnsafe(sizeBytes);
 
 /** Memory with old content and of its own: for what is kept. */
-export const allocOwnBytes = (sizeBytes: number): Bytes => Buffer.allocUnsafeSlow(sizeBytes);
+export const allocOwnBytes = (sizeBytes: number): Bytes => buffers.allocUnsafeSlow(sizeBytes);
 
 /** Zeroed memory that several threads can see. */
 export const allocSharedBytes = (sizeBytes: number): Bytes =>
-  Buffer.from(new SharedArrayBuffer(sizeBytes), 0, sizeBytes);
+  buffers.from(new SharedArrayBuffer(sizeBytes), 0, sizeBytes);
 
 /** A view, no copy. */
 export function asBytes(array: Uint8Array): Bytes {
-  return Buffer.from(array.buffer, array.byteOffset, array.byteLength);
+  return buffers.from(array.buffer, array.byteOffset, array.byteLength);
 }
 
-export const concatBytes = (parts: readonly Uint8Array[]): Bytes => Buffer.concat(parts);
+export const concatBytes = (parts: readonly Uint8Array[]): Bytes => buffers.concat(parts);
 
-/** Below this, a loop is faster than a call into native code, which also makes a view of the source. */
-const LOOP_BYTES_MAX = 112;
+/** Up to here a loop is faster than a view of the source and a call into native code. */
+const LOOP_BYTES_MAX = 32;
 /** V8 copies to and from shared memory byte by byte. `fill` does not: it is faster from here on, six times at 4 KiB. */
 const FILL_BYTES_MIN = 256;
 
-const isShared = ({ buffer }: Uint8Array): boolean => buffer instanceof SharedArrayBuffer;
-
 /** Copies `source[start, end)` to `target` at `at`. Both ranges lie within their bytes, and do not overlap. */
-export function copyInto(target: Bytes, at: number, source: Bytes, start: number, end: number): void {
-  const sizeBytes = end - start;
-  if (sizeBytes <= LOOP_BYTES_MAX) {
-    for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
-  } else if (sizeBytes >= FILL_BYTES_MIN && isShared(source) !== isShared(target)) {
-    // Of a pattern that is too long it takes the beginning.
-    target.fill(start === 0 ? source : source.subarray(start, end), at, at + sizeBytes);
-  } else source.copy(target, at, start, end);
+export function copyInto(target: Bytes, at: number, source: Uint8Array, start: number, end: number): void {
+  if (end - start > LOOP_BYTES_MAX) copyNatively(target, at, source, start, end - start);
+  else for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
+}
+
+/** A plain view is made faster than a `subarray`; and to ask whether memory is shared costs more than `fill` does. */
+function copyNatively(target: Bytes, at: number, source: Uint8Array, start: number, sizeBytes: number): void {
+  const isLong = sizeBytes >= FILL_BYTES_MIN;
+  // Of a pattern that is too long `fill` takes the beginning.
+  const needsView = isLong ? start > 0 : sizeBytes < source.length;
+  const part = needsView ? new Uint8Array(source.buffer, source.byteOffset + start, sizeBytes) : source;
+  if (isLong) target.fill(part, at, at + sizeBytes);
+  else target.set(part, at);
 }
 
 /** Up to here a loop writes a key faster than a call into the runtime does. */
@@ -129,10 +134,8 @@ export function isKeyAt(bytes: Bytes, start: number, key: Key): boolean {
 
 /** A copy in memory of its own, which keeps nothing else alive. */
 export function copyBytes(source: Uint8Array, start = 0, end = source.length): Bytes {
-  const copy = Buffer.allocUnsafeSlow(end - start);
-  const part = start === 0 && end === source.length ? source : source.subarray(start, end);
-  if (part.length >= FILL_BYTES_MIN && isShared(part)) copy.fill(part);
-  else copy.set(part);
+  const copy = buffers.allocUnsafeSlow(end - start);
+  copyInto(copy, 0, source, start, end);
   return copy;
 }
 
@@ -143,12 +146,12 @@ export function pooledCopy(source: Bytes, start = 0, end = source.length): Bytes
   return copy;
 }
 
-export const utf8ToBytes = (text: string): Bytes => Buffer.from(text, "utf8");
-export const latin1ToBytes = (text: string): Bytes => Buffer.from(text, "latin1");
+export const utf8ToBytes = (text: string): Bytes => buffers.from(text, "utf8");
+export const latin1ToBytes = (text: string): Bytes => buffers.from(text, "latin1");
 /** What is no base64 in it is left out. */
-export const base64ToBytes = (text: string): Bytes => Buffer.from(text, "base64");
+export const base64ToBytes = (text: string): Bytes => buffers.from(text, "base64");
 export const utf8Length = (text: string): number =>
-  isShortAscii(text) ? text.length : Buffer.byteLength(text, "utf8");
+  isShortAscii(text) ? text.length : buffers.byteLength(text, "utf8");
 
 /** The key that a text names: its UTF-8 bytes, one character each. */
 export const keyFromText = (text: string): Key => (isAscii(text) ? text : utf8ToBytes(text).latin1Slice());

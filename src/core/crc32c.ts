@@ -4,11 +4,13 @@
  * Polynomial 0x1EDC6F41, reflected 0x82F63B78, initial value and final inversion all ones: RFC 3720 §12.1 and
  * appendix B.4, where the test vectors come from. Computed sixteen bytes a step ("slicing", Kounavis and
  * Berry, "A Systematic Approach to Building High Performance, Software-based, CRC Generators", 2005): the
- * table's row k holds the effect of a byte followed by k zero bytes. About 2 GB/s.
+ * table's row k holds the effect of a byte followed by k zero bytes.
  */
 
 const POLYNOMIAL_REFLECTED = 0x82f63b78;
 const SLICES = 16;
+/** Fewer are not worth a view. */
+const SLICED_BYTES_MIN = 64;
 
 const TABLE = buildTable();
 
@@ -17,32 +19,33 @@ const TABLE = buildTable();
  * together; any other seed makes the same bytes give another checksum in another place.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
-  const t = TABLE;
+  const isShort = end - start < SLICED_BYTES_MIN;
+  const slicedBytes = isShort ? 0 : end - start - ((end - start) % SLICES);
   let crc = ~seed;
-  let i = start;
-  for (; i + SLICES <= end; i += SLICES) {
-    const head = crc ^ (bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24));
-    crc =
-      t[0xf00 + (head & 0xff)] ^
-      t[0xe00 + ((head >>> 8) & 0xff)] ^
-      t[0xd00 + ((head >>> 16) & 0xff)] ^
-      t[0xc00 + (head >>> 24)] ^
-      t[0xb00 + bytes[i + 4]] ^
-      t[0xa00 + bytes[i + 5]] ^
-      t[0x900 + bytes[i + 6]] ^
-      t[0x800 + bytes[i + 7]] ^
-      t[0x700 + bytes[i + 8]] ^
-      t[0x600 + bytes[i + 9]] ^
-      t[0x500 + bytes[i + 10]] ^
-      t[0x400 + bytes[i + 11]] ^
-      t[0x300 + bytes[i + 12]] ^
-      t[0x200 + bytes[i + 13]] ^
-      t[0x100 + bytes[i + 14]] ^
-      t[bytes[i + 15]];
-  }
-  for (; i < end; i += 1) crc = (crc >>> 8) ^ t[(crc ^ bytes[i]) & 0xff];
+  if (!isShort) crc = addSlices(crc, new DataView(bytes.buffer, bytes.byteOffset + start, slicedBytes));
+  for (let i = start + slicedBytes; i < end; i += 1) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[i]) & 0xff];
   return ~crc >>> 0;
 }
+
+/** V8 checks each read of memory, and takes as long for a word as for a byte. */
+function addSlices(before: number, words: DataView): number {
+  let crc = before;
+  for (let i = 0, end = words.byteLength; i < end; i += SLICES) {
+    crc =
+      effectOf(words.getInt32(i, true) ^ crc, 0xc00) ^
+      effectOf(words.getInt32(i + 4, true), 0x800) ^
+      effectOf(words.getInt32(i + 8, true), 0x400) ^
+      effectOf(words.getInt32(i + 12, true), 0);
+  }
+  return crc;
+}
+
+/** `row`: where that of the word's last byte begins. */
+const effectOf = (word: number, row: number): number =>
+  TABLE[row + 0x300 + (word & 0xff)] ^
+  TABLE[row + 0x200 + ((word >>> 8) & 0xff)] ^
+  TABLE[row + 0x100 + ((word >>> 16) & 0xff)] ^
+  TABLE[row + (word >>> 24)];
 
 function buildTable(): Int32Array {
   const table = new Int32Array(SLICES * 256);

@@ -6,12 +6,12 @@
  * then left as it is, and another takes its place. The same holds for what our own functions throw, which ends the script alone.
  */
 
+import { hash } from "node:crypto";
 import { type Span, spanOf } from "../collections/node.js";
 import type { Reply } from "../commands/reply.js";
 import type { Args } from "../commands/types.js";
 import { type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
-import { sha1 } from "../core/sha1.js";
 import { BIT } from "./bit.js";
 import { CallArguments } from "./call-arguments.js";
 import { JsonInstances } from "./cjson-instances.js";
@@ -45,8 +45,7 @@ const COMPILED = 27;
 const CHUNK = "@user_script";
 const VERSION = [7, 2, 0] as const;
 
-const hex = (bytes: Bytes): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+const sha1Hex = (bytes: Bytes): string => hash("sha1", bytes);
 
 /**
  * Carries out a command that a script asks for. An error is a reply, which the script may catch; what is thrown ends the
@@ -153,7 +152,7 @@ export class LuaEngine {
 
   /** Returns its SHA-1. Throws `SYNTAX` for what is no script. */
   load(source: Bytes): string {
-    const name = hex(sha1(source));
+    const name = sha1Hex(source);
     if (this.#scripts.has(name)) return name;
     const { source: code, mayWrite } = readShebang(source);
     this.#compile(code, CHUNK);
@@ -398,7 +397,7 @@ export class LuaEngine {
   #sha1hex(): number {
     const stack = this.#stack;
     if (stack.top !== 1) stack.fail("wrong number of arguments");
-    stack.pushLatin1(hex(sha1(this.#copyAt(1))));
+    stack.pushLatin1(sha1Hex(this.#copyAt(1)));
     return 1;
   }
 

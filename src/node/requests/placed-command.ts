@@ -1,5 +1,6 @@
 /** A client's command that has been admitted, and where it goes by the map of that moment. */
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
+import { pooledCopy } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
 import type { CommandKind } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
@@ -20,5 +21,5 @@ export interface PlacedCommand {
 /** The same command with arguments of its own, for later. */
 export const keepCommand = (command: PlacedCommand): PlacedCommand => ({
   ...command,
-  args: copyArgs(command.args),
+  args: copyArgs(command.args, pooledCopy),
 });

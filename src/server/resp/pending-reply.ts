@@ -1,10 +1,10 @@
 /**
  * A command that waits for its reply, or for its turn: replies are sent in the order of the commands, in
- * whatever order they come. A reply out of turn is kept as it is, or where it holds bytes, which are valid only
- * during the call, as it will be sent.
+ * whatever order they come. A reply out of turn is kept as it is, unless it holds bytes, which are valid only
+ * during the call: then a single value is copied, and anything else kept as it will be sent.
  */
 
-import { type Reply, Status } from "../../commands/reply.js";
+import { type Reply, Slice, Status } from "../../commands/reply.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -94,6 +94,11 @@ export class PendingReply implements ReplySink {
     }
     this.long = LongReply.of(reply, this.protocol);
     if (this.long !== undefined) return this.long.leftBytes;
+    if (reply instanceof Slice) {
+      const value = pooledCopy(reply.bytes, reply.start, reply.end);
+      this.#reply = new Slice(value, 0, value.length);
+      return value.length;
+    }
     scratch.clear();
     scratch.write(reply, this.protocol);
     this.#encoded = pooledCopy(scratch.bytes, 0, scratch.length);
@@ -106,7 +111,7 @@ export class PendingReply implements ReplySink {
     if (this.protocol === 0) return 0;
     if (this.#encoded === undefined) {
       writer.write(this.#reply, this.protocol);
-      return 0;
+      return this.#reply instanceof Slice ? this.#reply.bytes.length : 0;
     }
     writer.raw(this.#encoded, 0, this.#encoded.length);
     return this.#encoded.length;

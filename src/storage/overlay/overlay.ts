@@ -57,6 +57,7 @@ export type Below = typeof BELOW_ABSENT | typeof BELOW_PRESENT | typeof BELOW_UN
 const IN_PLACE_BYTES_MAX = 1152;
 /** A value that outgrew its room gets so much more, as it may go on growing. */
 const GROWTH = 1.25;
+const NO_KEY: Key = "";
 const FIRST_PLACES = 16;
 /** Of the places, so many are used at most: then their number doubles. */
 const USED_PART_MAX = 0.6;
@@ -92,6 +93,9 @@ export class Overlay {
   #live = 0;
   #cleared = false;
   readonly #prefetched: PrefetchedKeys;
+  /** The key that was sought or written last, and where it is: a command asks for its key several times. */
+  #soughtKey = NO_KEY;
+  #soughtPosition = -1;
 
   constructor({ hash, copies, pool }: OverlayParts) {
     this.#hash = hash;
@@ -157,6 +161,7 @@ export class Overlay {
   /** A hint: the keys `bytes[spans[2i], spans[2i + 1])`, `from` ≤ i < `to`, are about to be written, in order. */
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
     if (this.#size === 0) return;
+    this.#remember(NO_KEY, -1);
     this.#prefetched.searchFor(this.#places, this.#records, this.#keyLengthMax, bytes, spans, from, to);
   }
 
@@ -176,6 +181,7 @@ export class Overlay {
     const newest = records.add(key, isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes, AGAIN);
     records.setFlags(position, flags | OUTDATED);
     this.#places[2 * this.#placeOf(this.#hash.of(key), position) + 1] = newest + 1;
+    this.#remember(key, newest);
     return records.reserve(newest, sizeBytes);
   }
 
@@ -217,6 +223,7 @@ export class Overlay {
   #enter(key: Key, position: number, below: Below): void {
     if (this.#size >= USED_PART_MAX * (this.#mask + 1)) this.#grow();
     this.#occupy(this.#hash.of(key), position);
+    this.#remember(key, position);
     this.#size += 1;
     this.#keyLengthMax = Math.max(this.#keyLengthMax, key.length);
     if (below === BELOW_PRESENT && !this.#cleared) this.#below += 1;
@@ -227,6 +234,7 @@ export class Overlay {
   #forget(key: Key, position: number): void {
     this.#vacate(this.#placeOf(this.#hash.of(key), position));
     this.#records.free(position, key);
+    this.#remember(key, -1);
     this.#size -= 1;
   }
 
@@ -242,6 +250,7 @@ export class Overlay {
     this.#mask = FIRST_PLACES - 1;
     this.#records.release();
     this.#prefetched.clear();
+    this.#remember(NO_KEY, -1);
     this.#size = 0;
     this.#keyLengthMax = 0;
     this.#sorted.clear();
@@ -272,6 +281,16 @@ export class Overlay {
   /** The position of a key's newest record, −1 for none. */
   #find(key: Key): number {
     if (key.length > this.#keyLengthMax) return -1;
+    if (key !== this.#soughtKey) this.#remember(key, this.#search(key));
+    return this.#soughtPosition;
+  }
+
+  #remember(key: Key, position: number): void {
+    this.#soughtKey = key;
+    this.#soughtPosition = position;
+  }
+
+  #search(key: Key): number {
     const prefetched = this.#prefetched.take(this.#records, key);
     if (prefetched >= 0) return prefetched;
     const hash = this.#hash.of(key);

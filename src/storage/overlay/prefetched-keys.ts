@@ -57,7 +57,8 @@ export class PrefetchedKeys {
     for (let i = 0; i < keys; i += 1) {
       const position = positionOf(places, mask, hashes[i]);
       positions[found] = position;
-      if (position >= 0) found += 1;
+      // The overlay does not ask twice in a row for a key.
+      if (position >= 0 && (found === 0 || position !== positions[found - 1])) found += 1;
     }
     for (let i = 0; i < found; i += 1) sum ^= records.touch(positions[i]);
     this.fetched = sum;
@@ -65,15 +66,13 @@ export class PrefetchedKeys {
     this.#next = 0;
   }
 
-  /** The position of the newest record of `key`, when it is the next of those prefetched or the one before; else −1. */
+  /** The position of the newest record of `key`, when it is the next of those prefetched; else −1. */
   take(records: Records, key: Key): number {
     const next = this.#next;
     if (next < this.#count && records.isNewest(this.#positions[next], key)) {
       this.#next = next + 1;
       return this.#positions[next];
     }
-    // A command may ask more than once for its key.
-    if (next > 0 && records.isNewest(this.#positions[next - 1], key)) return this.#positions[next - 1];
     return -1;
   }
 

@@ -4,7 +4,7 @@ import type { ScriptRun, Scripts } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
-import { allocUnsafeBytes, copyBytes, copyInto, writeKey } from "../../../core/bytes.js";
+import { allocUnsafeBytes, copyInto, writeKey } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import { Forwarded, type LocalServices } from "./services.js";
@@ -38,7 +38,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
     const keyCount = keyCountOf(args);
     this.name = spec.name.startsWith("EVALSHA")
       ? args.key(1).toLowerCase()
-      : scripts.load(copyBytes(args.bytes, args.start(1), args.end(1)));
+      : scripts.load(args.bytes.subarray(args.start(1), args.end(1)));
     this.isReadOnly = spec.name.endsWith("_RO");
     this.emptyKeys = emptyKeysOf(args, keyCount);
     this.#scripts = scripts;
