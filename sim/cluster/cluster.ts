@@ -361,9 +361,9 @@ export class SimCluster {
 
   /** With `rebuild`, as by `minikey start --rebuild`: resolves only once the cluster can do without its data. */
   async start(sim: SimNode, { rebuild = false, isSlow = false } = {}): Promise<void> {
-    const { world } = this;
-    const { skewMs } = this;
+    const { world, skewMs } = this;
     const process = new SimProcess(world, world.random.below(2 * skewMs + 1) - skewMs);
+    if (this.#options.seed % 7 === 6) process.turnGapMs = 0.2;
     sim.process = process;
     world.trace.tell(sim.id, rebuild ? "starts, to be rebuilt" : "starts");
     const random = world.random.fork();
@@ -419,8 +419,8 @@ export class SimCluster {
           ? {}
           : { hintsMax: this.eventual.settings.hintsMax }),
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,
-        // No time passes within a turn here. With none to spend, each group advances in a turn of its own.
-        turnMs: this.#options.seed % 7 === 6 ? 0 : undefined,
+        // With no time to spend, each group, each entry and each step of a heavy command has a turn of its own.
+        turnMs: process.turnGapMs > 0 ? 0 : undefined,
         version: "test",
       },
       {

@@ -18,6 +18,23 @@ const HUGE: Attack = { scenario: "collections-huge", seedsMax: 40 };
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
+    name: "precomputed-pages-not-counted",
+    mistake:
+      "The pages of a command that was precomputed do not count as made: their numbers are given again.",
+    file: "src/node/partition/precomputation.ts",
+    text: "this.#below.made = this.#made;",
+    replacement: "",
+    attack: SETS,
+  },
+  {
+    name: "read-before-backlog",
+    mistake: "A read does not wait for committed entries that are left for a later turn.",
+    file: "src/node/replication/group-replica.ts",
+    text: "else if (index <= this.machine.appliedIndex) ready(true);",
+    replacement: "else if (index <= this.machine.appliedIndex || this.hasBacklog) ready(true);",
+    attack: SETS,
+  },
+  {
     name: "joined-page-kept",
     mistake: "A page whose items have gone to its neighbour is not dropped.",
     file: "src/collections/editable-tree.ts",

@@ -120,6 +120,8 @@ export class SimProcess {
   isAlive = true;
   /** What its wall clock shows too much. */
   skewMs: number;
+  /** No time passes within a turn of its event loop; so much does until the next, for what is put off. */
+  turnGapMs = 0;
   /** How fast its clocks go: 1 is right. */
   #tempo = 1;
   /** What its clocks showed when the tempo changed last. */
@@ -214,7 +216,7 @@ export class SimProcess {
   readonly clock: Clock = {
     wallMs: () => Math.floor(EPOCH_MS + this.#localMs() + this.skewMs),
     monotonicMs: () => this.#localMs(),
-    after: (delayMs, run) => this.later(delayMs, run),
+    after: (delayMs, run) => this.later(delayMs === 0 ? this.turnGapMs : delayMs, run),
     every: (periodMs, run) => {
       let cancel: CancelTimer = () => undefined;
       const again = () => {

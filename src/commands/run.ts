@@ -4,9 +4,11 @@ import { MinikeyError } from "../core/errors.js";
 import type { Reply } from "./reply.js";
 import type { Args, CommandSpec, KeyValueView } from "./types.js";
 
-/** The command's reply; what it throws as `MinikeyError` is its reply too, and it has then changed nothing. */
-export function runCommand(spec: CommandSpec, view: KeyValueView, args: Args): Reply {
-  const run = spec.run;
+/**
+ * The command's reply; what it throws as `MinikeyError` is its reply too, and it has then changed nothing. `run`: what its
+ * steps have ended with, if they were taken.
+ */
+export function runCommand(spec: CommandSpec, view: KeyValueView, args: Args, run = spec.run): Reply {
   assert(run !== undefined, "% is not carried out on a partition", spec.name);
   try {
     const { events } = view;

@@ -33,6 +33,7 @@ type Optional =
   | "check"
   | "prepare"
   | "run"
+  | "steps"
   | "query"
   | "waits";
 
@@ -63,6 +64,7 @@ export function command(fields: CommandFields): CommandSpec {
     check: fields.check,
     prepare: fields.prepare,
     run: fields.run,
+    steps: fields.steps,
     query: fields.query,
     waits: fields.waits,
   };

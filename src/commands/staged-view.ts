@@ -32,7 +32,7 @@ const WRITTEN_BYTES_MAX = 64 * 1024 * 1024;
 export const NO_VERSION = -1;
 
 /** Thrown through all commands, too. */
-class GivenUp extends Error {
+export class GivenUp extends Error {
   readonly reply: MinikeyError;
 
   constructor(reply: MinikeyError) {
@@ -45,6 +45,7 @@ export class StagedView implements KeyValueView {
   readonly nowMs: number;
   readonly valueBytesMax: number;
   readonly scripts: KeyValueView["scripts"];
+  events: KeyValueView["events"] = undefined;
   readonly #base: StagingBase;
   #collections: Collections | undefined;
   /** By the pages that they are above. */

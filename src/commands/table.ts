@@ -29,7 +29,7 @@ import { SCAN_COMMANDS } from "./scan.js";
 import { SCRIPT_RUN } from "./scripting.js";
 import { STRING_COMMANDS } from "./strings.js";
 import { transactCommands } from "./transact.js";
-import type { CommandSpec } from "./types.js";
+import type { Args, CommandSpec } from "./types.js";
 import { VERSIONED_COMMANDS } from "./versioned.js";
 
 /** A power of two, several times the number of commands. */
@@ -141,3 +141,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...INTERNAL_COMMANDS,
   ...transactCommands((opcode) => COMMANDS.byOpcode(opcode)),
 ]);
+
+/** The command that the first argument names. */
+export const specOf = (args: Args): CommandSpec | undefined =>
+  COMMANDS.lookup(args.bytes, args.start(0), args.end(0));

@@ -25,7 +25,14 @@ import { valueBytesOf } from "./reply-encoding.js";
 import { runCommand } from "./run.js";
 import { command, ONE_KEY } from "./spec.js";
 import { StagedView } from "./staged-view.js";
-import { Args, type CommandSpec, type KeyValueView, type Slices } from "./types.js";
+import {
+  Args,
+  type CommandSpec,
+  type KeyValueView,
+  type LastingView,
+  type Slices,
+  type Steps,
+} from "./types.js";
 
 /** Why such a command has no place among others that are carried out as one; undefined when it has. */
 export function outsideTransactions({ name, routing, group }: CommandSpec): string | undefined {
@@ -51,7 +58,7 @@ const SLICE_WORK = 128;
 /** Finds a command by the number that it has in the log. */
 type OpcodeLookup = (opcode: number) => CommandSpec | undefined;
 
-const bundleOf = (args: Args): ByteReader =>
+export const bundleOf = (args: Args): ByteReader =>
   new ByteReader(args.bytes, "transaction", "PROTOCOL", args.start(1), args.end(1));
 
 /** A command among others, on a view that all of them have. */
@@ -68,7 +75,7 @@ export function runInTransaction(spec: CommandSpec, view: KeyValueView, args: Ar
 }
 
 /** The versions of the keys that are watched: they come first. */
-const readWatched = (reader: ByteReader): (readonly [Key, number])[] =>
+export const readWatched = (reader: ByteReader): (readonly [Key, number])[] =>
   reader.list(() => [reader.latin1(), reader.varint()] as const);
 
 const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, number])[]): boolean =>
@@ -142,6 +149,34 @@ function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): R
   return reply;
 }
 
+/** As `runInPartition`. Where that would give up, this throws. */
+function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
+  const staged = new StagedView(view, view);
+  staged.events = view.events?.fork();
+  const reader = bundleOf(args);
+  if (!areUnchanged(staged, readWatched(reader))) return () => null;
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  while (reader.remaining > 0) {
+    const own = new Args(EMPTY_BYTES);
+    const spec = lookup(decodeCommandFrom(reader, own));
+    if (spec === undefined) throw reader.error("unknown command");
+    const rest =
+      spec.steps !== undefined && own.count > SLICE_WORK ? yield* spec.steps(staged, own) : undefined;
+    const reply =
+      rest === undefined ? runInTransaction(spec, staged, own) : runCommand(spec, staged, own, rest);
+    replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
+    if (replyBytes > REPLY_BYTES_MAX) throw tooLongReplies();
+    replies.push(reply);
+    yield;
+  }
+  return ({ events }) => {
+    staged.apply();
+    if (staged.events !== undefined) events?.append(staged.events);
+    return replies;
+  };
+}
+
 const tooLongReplies = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
@@ -201,7 +236,7 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
 
 /** `lookup`: in the table that these are a part of. */
 export const transactCommands = (lookup: OpcodeLookup): readonly CommandSpec[] => [
-  transaction("TRANSACT", 223, lookup),
+  { ...transaction("TRANSACT", 223, lookup), steps: (view, args) => inSteps(view, args, lookup) },
   { ...transaction("TRANSACT.HERE", 0, lookup), isStaged: true },
   // Each slice is checked as it is cut.
   {

@@ -89,7 +89,7 @@ export interface EventRecorder {
   /** Those of the enabled classes, in order. */
   readonly events: readonly KeyEvent[];
   /** Runs the command `name` and adds its events. */
-  record(name: string, run: NonNullable<CommandSpec["run"]>, view: KeyValueView, args: Args): Reply;
+  record(name: string, run: Run, view: KeyValueView, args: Args): Reply;
   /** An expired key is removed or overwritten. */
   noteExpired(key: Key): void;
   /**
@@ -113,6 +113,21 @@ export interface CommandSlice {
 
 /** Is told the last reply of each slice, and ends with the command's. When it throws `MinikeyError`, no slice counts. */
 export type Slices = Generator<CommandSlice, Reply, Reply>;
+
+/** Carries a command out. */
+export type Run = (view: KeyValueView, args: Args) => Reply;
+
+/** What is read from it stays as it is over turns of the event loop. */
+export type LastingView = Pick<
+  KeyValueView,
+  "nowMs" | "valueBytesMax" | "events" | "get" | "set" | "setExpiry" | "delete" | "collections"
+>;
+
+/**
+ * The work of a command, which may pause at each step and writes nothing. It ends with what makes the writes: together they
+ * do to the byte what the command's `run` does.
+ */
+export type Steps = Generator<undefined, Run, undefined>;
 
 /** What commands on collections need beside the keys. */
 export interface Collections {
@@ -330,7 +345,9 @@ export interface CommandSpec {
    * Carries the command out on one partition, or on several as one (`StagedView`). Deterministic. May throw
    * `MinikeyError`; then it has changed nothing. For `local` and `all`: absent.
    */
-  readonly run: ((view: KeyValueView, args: Args) => Reply) | undefined;
+  readonly run: Run | undefined;
+  /** Of a write that may have any number of items: the same in steps, for a replica to take between other things. */
+  readonly steps: ((view: LastingView, args: Args) => Steps) | undefined;
   /**
    * For `query`: adds the paths that the command looks at, and tells what to answer. Called after `check`, which it
    * may rely on. When it throws, some paths may have been added.

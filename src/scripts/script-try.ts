@@ -6,7 +6,7 @@ import { spanArg } from "../commands/collections/open.js";
 import { PONG, type Reply, Slice } from "../commands/reply.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
-import { COMMANDS } from "../commands/table.js";
+import { COMMANDS, specOf } from "../commands/table.js";
 import { outsideTransactions, runInTransaction } from "../commands/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
@@ -117,9 +117,6 @@ const FOR_SCRIPTS: ReadonlySet<CommandSpec> = new Set(
     (spec) => !spec.flags.includes("noscript") && outsideTransactions(spec) === undefined,
   ),
 );
-
-const specOf = (args: Args): CommandSpec | undefined =>
-  COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
 
 const spansOf = (args: Args, from: number, to: number): Span[] =>
   listOf(to - from, (i) => spanArg(args, from + i));

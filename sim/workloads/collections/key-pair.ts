@@ -1,6 +1,8 @@
 /** Two keys of one type that clients share, and the history of all that they did to them. */
+
 import { itemsOf } from "../../../src/collections/items.js";
 import type { Span } from "../../../src/collections/node.js";
+import { BATCH_WEIGHT_MAX } from "../../../src/commands/weight.js";
 import { History } from "../../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../../cluster/client.js";
 import { recordFinalRead } from "../final-read.js";
@@ -24,6 +26,17 @@ const UNKNOWN_MAX = 4;
 const SCRIPT_COMMANDS_MAX = 4;
 const BURST_SHARE = 0.1;
 const BURST_COMMANDS = 3;
+/** The arguments of one item, in commands that may have it twice. */
+const ITEM_WIDTHS: Readonly<Record<string, number | undefined>> = {
+  HSET: 2,
+  HDEL: 1,
+  SADD: 1,
+  SREM: 1,
+  ZADD: 2,
+  ZREM: 1,
+};
+const HEAVY_EVERY = 8;
+const HEAVY_PADDING_MAX = 30;
 /** These read, whatever the type. */
 const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
 
@@ -38,6 +51,7 @@ export class KeyPair {
   readonly #low: Set<string>;
   #unknown = 0;
   #fresh = 0;
+  #repeatable = 0;
 
   /** `prefix`: with a `{tag}`, both keys are in one partition. */
   constructor(load: Load, rules: Rules, size: Size, prefix: string) {
@@ -60,7 +74,7 @@ export class KeyPair {
     const keys = this.#drawKeys();
     let open = random.chance(BURST_SHARE) ? BURST_COMMANDS : 1;
     for (const call of Array.from({ length: open }, () => this.#choose(this.#size.wholeShare, keys))) {
-      client.send(this.#padded(call), (reply) => {
+      client.send(this.#padded(this.#weighted(call)), (reply) => {
         this.#record(call, this.#understand(call, reply), nowMs, READS.test(call[0]));
         open -= 1;
         if (open === 0) next();
@@ -90,6 +104,15 @@ export class KeyPair {
       this.#history.record(call, undefined, invokedMs, nowMs);
       this.#unknown += 1;
     }
+  }
+
+  /** Some commands name their last item again and again. That changes nothing, but replicas carry them out in steps. */
+  #weighted(call: Call): Call {
+    const width = ITEM_WIDTHS[call[0]];
+    if (width === undefined || this.#padding.length > HEAVY_PADDING_MAX) return call;
+    this.#repeatable += 1;
+    if (this.#repeatable % HEAVY_EVERY !== 1) return call;
+    return [...call, ...Array.from({ length: BATCH_WEIGHT_MAX / width }, () => call.slice(-width)).flat()];
   }
 
   #padded(call: Call): string[] {

@@ -13,6 +13,7 @@ import { MapReply, OK, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { integerArg, isWord, seedOf } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
+import { counting, itemByItem } from "./item-by-item.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
@@ -46,16 +47,22 @@ const checkPairs =
     if (args.count % 2 !== 0) throw wrongArity(name);
   };
 
-/** Returns how many fields are new. */
-function setPairs(view: KeyValueView, args: Args): number {
-  const edit = new TreeEdit(view, args.key(1), "hash");
-  let added = 0;
-  for (let i = 2; i + 1 < args.count; i += 2) {
-    if (edit.tree.put(spanArg(args, i), spanArg(args, i + 1))) added += 1;
-  }
-  edit.save();
-  return added;
-}
+/** `replyOf`: is told how many fields are new. */
+const setPairs = (replyOf: (added: number) => Reply) =>
+  itemByItem(2, (view, args) => {
+    const edit = new TreeEdit(view, args.key(1), "hash");
+    let added = 0;
+    return {
+      first: 2,
+      take(i) {
+        if (edit.tree.put(spanArg(args, i), spanArg(args, i + 1))) added += 1;
+      },
+      finish(target) {
+        edit.save(target);
+        return replyOf(added);
+      },
+    };
+  });
 
 function setIfAbsent(view: KeyValueView, args: Args): Reply {
   const edit = new TreeEdit(view, args.key(1), "hash");
@@ -66,13 +73,10 @@ function setIfAbsent(view: KeyValueView, args: Args): Reply {
   return 1;
 }
 
-function remove(view: KeyValueView, args: Args): Reply {
+const REMOVE = itemByItem(1, (view, args) => {
   const edit = new TreeEdit(view, args.key(1), "hash");
-  let removed = 0;
-  for (let i = 2; i < args.count; i += 1) if (edit.tree.remove(spanArg(args, i))) removed += 1;
-  if (removed > 0) edit.save();
-  return removed;
-}
+  return counting(edit, (i) => edit.tree.remove(spanArg(args, i)));
+});
 
 /** Puts what `change` makes of the field's value, which may not be there. */
 function changeValue(view: KeyValueView, args: Args, change: (old: Span | undefined) => string): Span {
@@ -173,7 +177,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW update",
     summary: "Set the string value of a hash field",
     check: checkPairs("hset"),
-    run: setPairs,
+    ...setPairs((added) => added),
   }),
   hash({
     name: "HMSET",
@@ -183,10 +187,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW update",
     summary: "Set multiple hash fields to multiple values",
     check: checkPairs("hmset"),
-    run: (view, args) => {
-      setPairs(view, args);
-      return OK;
-    },
+    ...setPairs(() => OK),
   }),
   hash({
     name: "HSETNX",
@@ -204,7 +205,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Delete one or more hash fields",
-    run: remove,
+    ...REMOVE,
   }),
   hash({
     name: "HINCRBY",

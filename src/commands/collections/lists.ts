@@ -11,6 +11,7 @@ import { isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
+import { itemByItem } from "./item-by-item.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removeAt } from "./positions.js";
 import { checkItemCount, checkReplySize } from "./reply-size.js";
@@ -44,16 +45,20 @@ const pushAt = ({ tree }: TreeEdit, end: End, value: Span): void =>
   tree.insertAt(end === "LEFT" ? 0 : tree.size, { value });
 
 /** `RPUSH key element [element …]`; returns how many elements there are then. */
-const push =
-  (end: End, onlyIfThere: boolean) =>
-  (view: KeyValueView, args: Args): Reply => {
-    const list = edit(view, args);
-    if (onlyIfThere && list.before === undefined) return 0;
-    for (let i = 2; i < args.count; i += 1) pushAt(list, end, spanArg(args, i));
-    const { size } = list.tree;
-    list.save();
-    return size;
-  };
+const push = (end: End, onlyIfThere: boolean) =>
+  itemByItem(1, (view, args) => {
+    const list = new TreeEdit(view, args.key(1), "list");
+    const isLeftOut = onlyIfThere && list.before === undefined;
+    return {
+      first: isLeftOut ? args.count : 2,
+      take: (i) => pushAt(list, end, spanArg(args, i)),
+      finish(target) {
+        const { size } = list.tree;
+        if (!isLeftOut) list.save(target);
+        return size;
+      },
+    };
+  });
 
 /** Takes up to `count` elements away, the outermost first. */
 function popFrom({ before, tree }: TreeEdit, end: End, count: number): Slice[] {
@@ -283,28 +288,28 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     name: "LPUSH",
     opcode: 330,
     summary: "Prepend one or multiple elements to a list",
-    run: push("LEFT", false),
+    ...push("LEFT", false),
   }),
   list({
     ...PUSH,
     name: "RPUSH",
     opcode: 331,
     summary: "Append one or multiple elements to a list",
-    run: push("RIGHT", false),
+    ...push("RIGHT", false),
   }),
   list({
     ...PUSH,
     name: "LPUSHX",
     opcode: 332,
     summary: "Prepend an element to a list, only if the list exists",
-    run: push("LEFT", true),
+    ...push("LEFT", true),
   }),
   list({
     ...PUSH,
     name: "RPUSHX",
     opcode: 333,
     summary: "Append an element to a list, only if the list exists",
-    run: push("RIGHT", true),
+    ...push("RIGHT", true),
   }),
   list({
     ...POP,

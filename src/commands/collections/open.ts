@@ -13,6 +13,8 @@ import { refusedEventually } from "../eventual.js";
 import { Slice } from "../reply.js";
 import type { Args, Collections, Entry, EventualRule, KeyValueView } from "../types.js";
 
+type Source = Pick<KeyValueView, "get" | "collections">;
+
 /** Argument i as a field, a member or an element. */
 export const spanArg = (args: Args, i: number): Span => ({
   bytes: args.bytes,
@@ -24,13 +26,13 @@ export const spanArg = (args: Args, i: number): Span => ({
 export const spanReply = ({ bytes, start, end }: Span): Slice => new Slice(bytes, start, end);
 
 /** What the key holds of that type; undefined when it is not there. Throws `WRONG_TYPE` for another. */
-function entryOf(view: KeyValueView, key: Key, type: CollectionType): Entry | undefined {
+function entryOf(view: Source, key: Key, type: CollectionType): Entry | undefined {
   const entry = view.get(key);
   if (entry !== undefined && entry.type !== type) throw wrongType();
   return entry;
 }
 
-function collectionsOf({ collections }: KeyValueView): Collections {
+function collectionsOf({ collections }: Source): Collections {
   assert(collections !== undefined, "a keyspace without collections refuses their commands");
   return collections;
 }
@@ -58,38 +60,39 @@ export class TreeEdit {
   /** As it was, and stays for the reply; undefined when the key is not there. */
   readonly before: Tree | undefined;
   readonly tree: EditableTree;
-  readonly #save: (root: NodeBytes) => void;
+  readonly #save: (root: NodeBytes, target?: Source) => void;
 
-  constructor(view: KeyValueView, key: Key, type: Exclude<CollectionType, "zset">) {
+  constructor(view: Source, key: Key, type: Exclude<CollectionType, "zset">) {
     const entry = entryOf(view, key, type);
     const pages = collectionsOf(view).pagesOf(key);
     this.before = entry && itemTree(type, entry, pages);
     this.tree = new EditableTree(SHAPES[type], entry ?? EMPTY_ROOT, pages);
-    this.#save = (root) => collectionsOf(view).put(key, type, root, entry?.expiresAtMs ?? 0);
+    this.#save = (root, target = view) => collectionsOf(target).put(key, type, root, entry?.expiresAtMs ?? 0);
   }
 
-  /** Keeps the key's time to live. A key whose collection is empty is gone. */
-  save(): void {
-    this.#save(this.tree.finish());
+  /** Keeps the key's time to live. A key whose collection is empty is gone. `target`: another view of the same data. */
+  save(target?: Source): void {
+    this.#save(this.tree.finish(), target);
   }
 }
 
 /** As `TreeEdit`, of a sorted set. */
 export class SortedSetEdit {
   readonly set: EditableSortedSet;
-  readonly #save: (record: NodeBytes) => void;
+  readonly #save: (record: NodeBytes, target?: Source) => void;
 
-  constructor(view: KeyValueView, key: Key) {
+  constructor(view: Source, key: Key) {
     const entry = entryOf(view, key, "zset");
     this.set = new EditableSortedSet(
       entry === undefined ? [EMPTY_ROOT] : rootsOf(entry),
       collectionsOf(view).pagesOf(key),
     );
-    this.#save = (record) => collectionsOf(view).put(key, "zset", record, entry?.expiresAtMs ?? 0);
+    this.#save = (record, target = view) =>
+      collectionsOf(target).put(key, "zset", record, entry?.expiresAtMs ?? 0);
   }
 
-  save(): void {
-    this.#save(recordOf(this.set.finish()));
+  save(target?: Source): void {
+    this.#save(recordOf(this.set.finish()), target);
   }
 }
 

@@ -12,6 +12,7 @@ import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
+import { counting, itemByItem } from "./item-by-item.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removeAt } from "./positions.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
@@ -37,26 +38,18 @@ const membersReply = (members: Iterable<Span>): SetReply => new SetReply(Array.f
 
 // --- One set ---
 
-function add(view: KeyValueView, args: Args): Reply {
+const ADD = itemByItem(1, (view, args) => {
   const edit = new TreeEdit(view, args.key(1), "set");
-  let added = 0;
-  for (let i = 2; i < args.count; i += 1) {
+  return counting(edit, (i) => {
     const member = spanArg(args, i);
-    if (edit.tree.seek(member).isFound) continue;
-    edit.tree.put(member, NO_VALUE);
-    added += 1;
-  }
-  if (added > 0) edit.save();
-  return added;
-}
+    return !edit.tree.seek(member).isFound && edit.tree.put(member, NO_VALUE);
+  });
+});
 
-function remove(view: KeyValueView, args: Args): Reply {
+const REMOVE = itemByItem(1, (view, args) => {
   const edit = new TreeEdit(view, args.key(1), "set");
-  let removed = 0;
-  for (let i = 2; i < args.count; i += 1) if (edit.tree.remove(spanArg(args, i))) removed += 1;
-  if (removed > 0) edit.save();
-  return removed;
-}
+  return counting(edit, (i) => edit.tree.remove(spanArg(args, i)));
+});
 
 function areMembers(view: KeyValueView, args: Args): Reply {
   const set = read(view, args);
@@ -237,7 +230,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write denyoom fast",
     keyAccess: "RW insert",
     summary: "Add one or more members to a set",
-    run: add,
+    ...ADD,
   }),
   set({
     name: "SREM",
@@ -246,7 +239,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Remove one or more members from a set",
-    run: remove,
+    ...REMOVE,
   }),
   set({
     name: "SMOVE",

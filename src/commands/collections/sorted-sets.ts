@@ -10,9 +10,10 @@ import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError } from "../errors.js";
 import { DoubleReply, NO_LIST, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { isWord, numberArg, seedOf, TWO_KEYS } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg } from "./count-args.js";
+import { counting, type ItemEdit, itemByItem } from "./item-by-item.js";
 import { readSortedSet, SortedSetEdit, spanArg } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkItemCount, checkReplySize } from "./reply-size.js";
@@ -110,47 +111,46 @@ const INCREMENT: AddOptions = {
   first: 2,
 };
 
-function add(view: KeyValueView, args: Args, options: AddOptions): Reply {
+function add(view: LastingView, args: Args, options: AddOptions): ItemEdit {
   const { onlyNew, onlyOld, onlyGreater, onlyLess, countsChanges, increments, first } = options;
   const edit = new SortedSetEdit(view, args.key(1));
   let added = 0;
   let updated = 0;
   let result: number | undefined;
-  for (let i = first; i < args.count; i += 2) {
+  const take = (i: number): void => {
     const member = spanArg(args, i + 1);
     const old = edit.set.scoreOf(member);
-    if (old === undefined ? onlyOld : onlyNew) continue;
+    if (old === undefined ? onlyOld : onlyNew) return;
     const score = scoreArg(args, i) + (increments ? (old ?? 0) : 0);
     if (Number.isNaN(score)) {
       throw new MinikeyError("OUT_OF_RANGE", "resulting score is not a number (NaN)");
     }
-    if (old !== undefined && ((onlyGreater && score <= old) || (onlyLess && score >= old))) continue;
+    if (old !== undefined && ((onlyGreater && score <= old) || (onlyLess && score >= old))) return;
     result = score;
-    if (old === score) continue;
+    if (old === score) return;
     edit.set.put(member, score, old);
     if (old === undefined) added += 1;
     else updated += 1;
-  }
-  if (added + updated > 0) edit.save();
-  if (increments) return result === undefined ? null : new DoubleReply(result);
-  return countsChanges ? added + updated : added;
+  };
+  const finish = (target: KeyValueView): Reply => {
+    if (added + updated > 0) edit.save(target);
+    if (increments) return result === undefined ? null : new DoubleReply(result);
+    return countsChanges ? added + updated : added;
+  };
+  return { first, take, finish };
 }
 
 // --- Removing ---
 
-function remove(view: KeyValueView, args: Args): Reply {
+const REMOVE = itemByItem(1, (view, args) => {
   const edit = new SortedSetEdit(view, args.key(1));
-  let removed = 0;
-  for (let i = 2; i < args.count; i += 1) {
+  return counting(edit, (i) => {
     const member = spanArg(args, i);
     const score = edit.set.scoreOf(member);
-    if (score === undefined) continue;
-    edit.set.remove(member, score);
-    removed += 1;
-  }
-  if (removed > 0) edit.save();
-  return removed;
-}
+    if (score !== undefined) edit.set.remove(member, score);
+    return score !== undefined;
+  });
+});
 
 /** `ZREMRANGEBY… key min max` */
 function removal(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
@@ -367,7 +367,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW update",
     summary: "Add one or more members to a sorted set, or update its score if it already exists",
     check: checkAdd,
-    run: (view, args) => add(view, args, parseAddOptions(args)),
+    ...itemByItem(2, (view, args) => add(view, args, parseAddOptions(args))),
   }),
   sortedSet({
     name: "ZINCRBY",
@@ -379,7 +379,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       scoreArg(args, 2);
     },
-    run: (view, args) => add(view, args, INCREMENT),
+    ...itemByItem(2, (view, args) => add(view, args, INCREMENT)),
   }),
   sortedSet({
     name: "ZREM",
@@ -388,7 +388,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Remove one or more members from a sorted set",
-    run: remove,
+    ...REMOVE,
   }),
   sortedSet({
     ...REMOVE_RANGE,

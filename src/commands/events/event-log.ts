@@ -4,7 +4,7 @@
  */
 import type { Key } from "../../core/bytes.js";
 import type { Reply } from "../reply.js";
-import type { Args, CommandSpec, EventRecorder, KeyEvent, KeyValueView } from "../types.js";
+import type { Args, EventRecorder, KeyEvent, KeyValueView, Run } from "../types.js";
 import type { EventClass } from "./event-classes.js";
 import { EVENT_RULES } from "./event-rules.js";
 import { RecordingView } from "./recording-view.js";
@@ -22,7 +22,7 @@ export class EventLog implements EventRecorder {
     if (this.#classes.includes(eventClass)) this.events.push({ name, key });
   };
 
-  record(name: string, run: NonNullable<CommandSpec["run"]>, view: KeyValueView, args: Args): Reply {
+  record(name: string, run: Run, view: KeyValueView, args: Args): Reply {
     const rule = EVENT_RULES.get(name);
     if (rule === undefined) return run(view, args);
     const recording = new RecordingView(view, this.#classes.includes("n"));

@@ -10,7 +10,7 @@ import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
-import { Args, type Entry, type KeyPositions } from "../../commands/types.js";
+import { Args, type Entry, type KeyPositions, type Run } from "../../commands/types.js";
 import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
@@ -46,8 +46,8 @@ export interface NodeCommandSpec {
   readonly ignoresLocks: boolean;
   /** Throws `MinikeyError` for arguments that `apply` takes for granted to be otherwise. */
   readonly check?: (args: Args) => void;
-  /** What it throws as `MinikeyError` is its reply, and it has then changed nothing. */
-  apply(state: PartitionState, args: Args): Reply;
+  /** What it throws as `MinikeyError` is its reply, and it has then changed nothing. `precomputed`: of a command inside. */
+  apply(state: PartitionState, args: Args, precomputed?: Run): Reply;
 }
 
 const NO_KEYS: KeyPositions = { first: 0, last: 0, step: 0 };
@@ -88,7 +88,7 @@ export const ONCE: NodeCommandSpec = {
     onceNumber(args);
     checkPassedOn(spec, inner);
   },
-  apply(state, args) {
+  apply(state, args, precomputed) {
     const client = args.key(1);
     const sequence = onceNumber(args);
     const repeat = state.sessions.repeatOf(client, sequence);
@@ -117,7 +117,7 @@ export const ONCE: NodeCommandSpec = {
     if (spec?.run === undefined) {
       return new MinikeyError("UNKNOWN_COMMAND", `unknown command '${inner.text(0)}'`);
     }
-    const reply = retainReply(runCommand(spec, state.view, inner));
+    const reply = retainReply(runCommand(spec, state.view, inner, precomputed));
     state.sessions.remember(client, sequence, reply);
     return reply;
   },

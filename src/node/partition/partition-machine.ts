@@ -20,7 +20,8 @@ import { keyArguments } from "../../commands/key-positions.js";
 import { OK, type Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
-import { Args, type CommandSpec } from "../../commands/types.js";
+import { Args, type CommandSpec, type EventRecorder, type Run } from "../../commands/types.js";
+import { BATCH_WEIGHT_MAX } from "../../commands/weight.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -29,6 +30,7 @@ import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../por
 import { BATCH_HEADER_BYTES, type BatchLevel, readBatchHeader, timeCorrectionIn } from "./batch.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
+import { type Precomputation, precomputationOf } from "./precomputation.js";
 import { retainReply } from "./retain-reply.js";
 import { type OriginSession, Sessions } from "./sessions.js";
 import { checkSplit, Split } from "./split.js";
@@ -160,8 +162,21 @@ export class PartitionMachine {
     if (configuration !== undefined) this.#configuration = configuration;
   }
 
-  /** Applies one `command` entry. Throws only for a broken invariant. */
-  apply(entry: Entry, places?: BatchPlaces): AppliedBatch {
+  /** Of the first command of the next entry, if that may be heavy and will be carried out. `events`: while they are notified. */
+  precompute({ kind, data }: Entry, events?: EventRecorder): Precomputation | undefined {
+    // An argument takes a byte at least, so that most entries need no look.
+    if (kind !== "command" || data.length <= BATCH_WEIGHT_MAX) return undefined;
+    const { session, sequence, timeMs } = readBatchHeader(data);
+    const { lastSequence = 0, closed = false } = this.sessions.origin(session) ?? {};
+    if (closed || sequence !== lastSequence + 1) return undefined;
+    const args = new Args(EMPTY_BYTES);
+    const spec = this.#lookup(decodeCommandFrom(commandsOf(data), args));
+    if (spec === undefined || this.transactions.blocks(spec, args)) return undefined;
+    return precomputationOf(spec, args, { view: this.view, nowMs: Math.max(this.#timeMs, timeMs), events });
+  }
+
+  /** Applies one `command` entry. Throws only for a broken invariant. `precomputed`: what `precompute` has ended with. */
+  apply(entry: Entry, places?: BatchPlaces, precomputed?: Run): AppliedBatch {
     this.#advance(entry);
     const batch = entry.data;
     const correctedMs = timeCorrectionIn(batch);
@@ -203,7 +218,7 @@ export class PartitionMachine {
     const entered = places?.enter(id, sequence) === true ? places : undefined;
     const { pages } = this.view;
     const madeBefore = pages.made;
-    const complete = this.#runCommands(entry, replies, entered);
+    const complete = this.#runCommands(entry, replies, entered, precomputed);
     pages.fresh.release();
     entered?.leave(replies.length, complete);
     pages.sweep(Math.min(SWEPT_PAGES_MAX, SWEPT_PAGES + 2 * Math.max(0, pages.made - madeBefore)));
@@ -298,7 +313,7 @@ export class PartitionMachine {
   }
 
   /** Fills `replies`; false when a command met a lock and it and the rest were left out. */
-  #runCommands(entry: Entry, replies: Reply[], places: BatchPlaces | undefined): boolean {
+  #runCommands(entry: Entry, replies: Reply[], places?: BatchPlaces, precomputed?: Run): boolean {
     const args = this.#args;
     const reader = commandsOf(entry.data);
     const writtenBefore = this.view.writtenBytes;
@@ -323,7 +338,10 @@ export class PartitionMachine {
         this.view.writtenBytes - writtenBefore > BATCH_WRITTEN_BYTES_MAX;
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
       if (isFollowed) fresh.hold();
-      const reply = isFull && isClients(spec) ? tooMuchAtOnce() : this.#run(spec, args);
+      const reply =
+        isFull && isClients(spec)
+          ? tooMuchAtOnce()
+          : this.#run(spec, args, i === 0 ? precomputed : undefined);
       if (!isFollowed) fresh.release();
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
@@ -331,19 +349,19 @@ export class PartitionMachine {
     return true;
   }
 
-  #run(spec: CommandSpec | NodeCommandSpec, args: Args): Reply {
-    if ("apply" in spec) return this.#runOwn(spec, args);
-    const reply = runCommand(spec, this.view, args);
+  #run(spec: CommandSpec | NodeCommandSpec, args: Args, precomputed: Run | undefined): Reply {
+    if ("apply" in spec) return this.#runOwn(spec, args, precomputed);
+    const reply = runCommand(spec, this.view, args, precomputed);
     // A slice may lie in the engine's memory, which changes; the reply is remembered for longer.
     return reply === OK || typeof reply !== "object" ? reply : retainReply(reply);
   }
 
-  #runOwn(spec: NodeCommandSpec, args: Args): Reply {
+  #runOwn(spec: NodeCommandSpec, args: Args, precomputed: Run | undefined): Reply {
     const { events } = this.view;
     // The coordinator notifies the writes of a transaction. Splits and restores notify nothing.
     if (spec !== ONCE && spec !== PURGE) this.view.events = undefined;
     try {
-      return spec.apply(this, args);
+      return spec.apply(this, args, precomputed);
     } catch (error) {
       if (error instanceof MinikeyError) return error;
       throw error;

@@ -10,6 +10,7 @@
 
 import { decodeConfiguration } from "../../codec/raft-entry.js";
 import type { Entry, Message, SnapshotMeta } from "../../codec/raft-types.js";
+import type { EventRecorder, Run } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Bytes } from "../../core/bytes.js";
 import { HELD_WITHIN_MS } from "../../core/cluster-clock.js";
@@ -18,6 +19,7 @@ import {
   keyspaceOf,
   type LogIndex,
   logIndex,
+  META_GROUP,
   memberNumberOf,
   type ReplicaId,
   type Term,
@@ -30,6 +32,7 @@ import type { WriteAheadLog } from "../../storage/log/types.js";
 import { makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
+import { ApplyQueue } from "./apply-queue.js";
 import type { SnapshotGroup } from "./snapshot-group.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
@@ -75,6 +78,8 @@ const LOG_BYTES_KEPT = 4 * 1024 * 1024;
 /** A log that reaches back to the group's beginning fills a new replica while it is no longer than this. */
 const FILLING_LOG_BYTES_MAX = 64 * 1024;
 
+const NEVER = Number.POSITIVE_INFINITY;
+
 export class GroupReplica {
   readonly id: GroupId;
   /** Who this replica is in its group. */
@@ -93,6 +98,7 @@ export class GroupReplica {
   readonly #host: GroupHost;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
+  readonly #committed: ApplyQueue;
   /** What the latest checkpoint was asked to hold. */
   #checkpointed: SnapshotMeta | undefined;
   #trimmedTo: LogIndex = logIndex(0);
@@ -129,6 +135,11 @@ export class GroupReplica {
     };
     this.#sender = new SnapshotSender(snapshotGroup);
     this.#receiver = new SnapshotReceiver(snapshotGroup);
+    this.#committed = new ApplyQueue({
+      monotonicMs: () => host.monotonicMs(),
+      precompute: (entry) => machine.precompute(entry, this.#eventLogFor(entry)),
+      apply: (entry, precomputed) => this.#apply(entry, precomputed),
+    });
   }
 
   /** Not once it is closed: its core never hears that others have gone on. */
@@ -225,10 +236,28 @@ export class GroupReplica {
     this.#host.wake(this);
   }
 
-  /** Carries out what the core asks for, until it asks for nothing more in this turn. */
-  advance(): void {
-    while (this.core.hasReady()) this.#handle(this.core.ready());
+  /** Carries out what the core asks for, until it asks for nothing more in this turn. Entries are applied until `endMs`. */
+  advance(endMs = NEVER): void {
+    while (this.core.hasReady()) this.#handle(this.core.ready(), endMs);
     this.#isInstallUnlogged = false;
+  }
+
+  /** Committed entries wait for `applyUntil`; those that follow join them. */
+  get hasBacklog(): boolean {
+    return this.#committed.hasBacklog && !this.#isClosed;
+  }
+
+  /** For how long that has been so, all times together. */
+  get backlogMs(): number {
+    return this.#committed.backlogMs;
+  }
+
+  /** Nothing is left for later in the metadata group, which all others go by, nor under a snapshot that replaces the state. */
+  applyUntil(endMs: number): void {
+    this.#committed.work(this.id === META_GROUP || this.#receiver.isBusy ? NEVER : endMs);
+    this.core.applied(this.machine.appliedIndex);
+    this.#receiver.onApplied();
+    this.#releaseReads();
   }
 
   /** Whether followers are on their way here by a snapshot. */
@@ -326,10 +355,12 @@ export class GroupReplica {
     for (const { ready } of waiting) ready(false);
   }
 
-  #handle(ready: Ready): void {
+  #handle(ready: Ready, endMs: number): void {
     for (const message of ready.messages) this.#host.sendMessage(this, message);
     if (ready.append !== undefined) this.#append(ready.append);
-    if (ready.committed.length > 0) this.#apply(ready);
+    this.#committed.add(ready.committed);
+    if (ready.committed.length > 0 && !this.hasBacklog) this.applyUntil(endMs);
+    if (ready.snapshotWrites.length > 0 && this.hasBacklog) this.applyUntil(NEVER);
     for (const read of ready.readStates) this.#onReadState(read.context, read.index);
     for (const read of ready.snapshotReads) this.#sender.read(read);
     for (const write of ready.snapshotWrites) this.#receiver.write(write);
@@ -355,39 +386,29 @@ export class GroupReplica {
     });
   }
 
-  #apply(ready: Ready): void {
-    let last = this.machine.appliedIndex;
-    for (const entry of ready.committed) {
-      if (entry.kind === "command") {
-        this.#host.onApplied(this, this.#applyBatch(entry), entry.index);
-      } else {
-        this.machine.skip(entry, entry.kind === "config" ? decodeConfiguration(entry.data) : undefined);
-        if (entry.kind === "config") this.#isBlank = false;
-      }
-      last = entry.index;
+  #apply(entry: Entry, precomputed: Run | undefined): void {
+    const { machine } = this;
+    if (entry.kind !== "command") {
+      machine.skip(entry, entry.kind === "config" ? decodeConfiguration(entry.data) : undefined);
+      if (entry.kind === "config") this.#isBlank = false;
+      return;
     }
-    this.core.applied(last);
-    this.#receiver.onApplied();
-    this.#releaseReads();
+    const log = this.#eventLogFor(entry);
+    machine.view.events = log;
+    const batch = machine.apply(entry, this.#host.placesIn(this.id), precomputed);
+    machine.view.events = undefined;
+    if (log !== undefined) this.#host.notifications?.publish(keyspaceOf(this.id), log);
+    this.#host.onApplied(this, batch, entry.index);
   }
 
   /**
    * Only the leader that has proposed an entry publishes its keyspace events. A term has one leader, and a restart ends it:
    * so no event is published twice, by a later leader or by a replay of the log.
    */
-  #applyBatch(entry: Entry): AppliedBatch {
+  #eventLogFor(entry: Entry): EventRecorder | undefined {
     const { notifications } = this.#host;
-    const { machine } = this;
-    const places = this.#host.placesIn(this.id);
-    if (notifications?.isOn !== true || !this.isLeader || entry.term !== this.core.term) {
-      return machine.apply(entry, places);
-    }
-    const log = notifications.newLog();
-    machine.view.events = log;
-    const batch = machine.apply(entry, places);
-    machine.view.events = undefined;
-    notifications.publish(keyspaceOf(this.id), log);
-    return batch;
+    const isOwn = notifications?.isOn === true && this.isLeader && entry.term === this.core.term;
+    return isOwn ? notifications.newLog() : undefined;
   }
 
   #onReadState(context: number, index: LogIndex): void {

@@ -52,6 +52,8 @@ export interface GroupsParts {
 
 /** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
 const TURN_MS = 10;
+/** Of that time, what those with a backlog get on top. A request to another partition passes several such turns. */
+const BACKLOG_SHARE = 0.5;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
@@ -70,6 +72,10 @@ export class Groups implements GroupHost {
   readonly #turnMs: number;
   /** In the order in which they were woken. */
   readonly #awake: GroupReplica[] = [];
+  /** With a backlog, in the order in which they go on with it. */
+  readonly #behind = new Set<GroupReplica>();
+  /** They go on once in each round of the event loop, which may have several of the node's turns. */
+  #backlogTurn: "none" | "awaited" | "due" = "none";
   #ticks = 0;
 
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
@@ -146,13 +152,37 @@ export class Groups implements GroupHost {
       const group = awake[done++];
       group.isAwake = false;
       if (this.#groups.get(group.id) !== group) continue;
-      group.advance();
+      group.advance(endMs);
+      if (group.hasBacklog) this.#behind.add(group);
       this.#events.onProgress(group);
       if (this.#clock.monotonicMs() >= endMs) break;
     }
     awake.splice(0, done);
     if (awake.length > 0) this.#clock.after(0, () => this.#events.scheduleTurn());
     this.log.flush();
+    if (this.#backlogTurn === "due") this.#applyBacklogs();
+    if (this.#behind.size > 0 && this.#backlogTurn === "none") this.#awaitBacklogTurn();
+  }
+
+  #awaitBacklogTurn(): void {
+    this.#backlogTurn = "awaited";
+    this.#clock.after(0, () => {
+      this.#backlogTurn = "due";
+      this.#events.scheduleTurn();
+    });
+  }
+
+  #applyBacklogs(): void {
+    this.#backlogTurn = "none";
+    this.#transport.flush();
+    const endMs = this.#clock.monotonicMs() + this.#turnMs * BACKLOG_SHARE;
+    for (const group of this.#behind) {
+      this.#behind.delete(group);
+      if (this.#groups.get(group.id) !== group || !group.hasBacklog) continue;
+      group.applyUntil(endMs);
+      if (group.hasBacklog) this.#behind.add(group);
+      if (this.#clock.monotonicMs() >= endMs) break;
+    }
   }
 
   nowMs(): number {

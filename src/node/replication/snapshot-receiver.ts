@@ -29,6 +29,7 @@ export class SnapshotReceiver {
   readonly #group: SnapshotGroup;
   #receipt: Receipt | undefined;
   #queue: Promise<void> = Promise.resolve();
+  #queued = 0;
 
   constructor(group: SnapshotGroup) {
     this.#group = group;
@@ -36,6 +37,11 @@ export class SnapshotReceiver {
 
   get isActive(): boolean {
     return this.#receipt !== undefined && !this.#isOvertaken(this.#receipt);
+  }
+
+  /** A chunk is being stored: if it is the last, the state is replaced at any moment. */
+  get isBusy(): boolean {
+    return this.#queued > 0;
   }
 
   /** The store may hold the snapshot already. */
@@ -72,12 +78,14 @@ export class SnapshotReceiver {
   }
 
   #enqueue(work: () => Promise<void>): void {
+    this.#queued += 1;
     this.#queue = this.#queue.then(async () => {
       try {
         await work();
       } catch (error) {
         this.#group.onDiskFailure(error);
       }
+      this.#queued -= 1;
       this.#group.wake();
     });
   }

@@ -30,6 +30,7 @@ import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReplyBudget } from "./reply-budget.js";
+import { RequestClock } from "./request-clock.js";
 import type { Awaited } from "./turn-work.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
 
@@ -65,6 +66,7 @@ export class PartitionReader implements BatchPlaces {
   readonly group: GroupId;
   isAwake = false;
   readonly #host: ReaderHost;
+  readonly #requestClock: RequestClock;
   /** Those of this node's clients, among which reads have places. */
   readonly writes = new WritePlaces();
   /** The batch that is applied now. */
@@ -88,6 +90,7 @@ export class PartitionReader implements BatchPlaces {
   constructor(group: GroupId, host: ReaderHost) {
     this.group = group;
     this.#host = host;
+    this.#requestClock = new RequestClock(group, host);
     this.#kept = new KeptReplies(host.replyBudget);
   }
 
@@ -131,7 +134,7 @@ export class PartitionReader implements BatchPlaces {
     let batch = this.#gathering;
     if (batch === undefined || batch.guarantee !== guarantee) {
       this.flush();
-      const deadlineMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
+      const deadlineMs = this.#requestClock.nowMs() + this.#host.requestTimeoutMs;
       batch = new ReadBatch(guarantee, deadlineMs);
       this.#gathering = batch;
     }
@@ -262,7 +265,7 @@ export class PartitionReader implements BatchPlaces {
       this.#askLater(batch, "locked");
       return;
     }
-    const reply = replica.machine.read(spec, this.#args, 0);
+    const reply = this.#read(batch, i, replica.machine, 0);
     if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
     else this.#putOff(batch, i);
@@ -311,7 +314,8 @@ export class PartitionReader implements BatchPlaces {
       const isRefused = isLost && batch.guarantee !== "stale";
       // Nothing is missing for what was put off: it neither fails nor is asked for again.
       if (batch.late.size === batch.open) continue;
-      if (isRefused || nowMs >= batch.deadlineMs) this.#expire(batch, refusalError(batch.refusal));
+      if (isRefused || this.#requestClock.nowMs() >= batch.deadlineMs)
+        this.#expire(batch, refusalError(batch.refusal));
       else if (nowMs - batch.askedMs > ASK_AGAIN_MS) this.#ask(batch);
     }
   }
@@ -360,7 +364,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
   #extendDeadlines(batch: ReadBatch): void {
-    const deadlineMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
+    const deadlineMs = this.#requestClock.nowMs() + this.#host.requestTimeoutMs;
     for (const each of this.#asked.slice(this.#asked.indexOf(batch))) each.deadlineMs = deadlineMs;
   }
 
@@ -528,10 +532,20 @@ export class PartitionReader implements BatchPlaces {
       this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs));
       return false;
     }
-    const reply = machine.read(spec, this.#args, nowMs);
+    const reply = this.#read(batch, i, machine, nowMs);
     if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else this.#putOff(batch, i);
     return true;
+  }
+
+  /** The command that is loaded. Only a collection can take much longer than its answer shows. */
+  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
+    const spec = batch.specs[i];
+    if (spec.needs !== "collections") return machine.read(spec, this.#args, nowMs);
+    const startMs = this.#host.monotonicMs();
+    const reply = machine.read(spec, this.#args, nowMs);
+    this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
+    return reply;
   }
 
   /** Of the command that is loaded, the keys at `positions`. */

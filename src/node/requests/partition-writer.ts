@@ -12,9 +12,9 @@
  *   order, in a new one. So does what certainly was not applied in a session that the partition has forgotten.
  */
 
-import { ByteWriter } from "../../codec/byte-writer.js";
-import { encodeCommand } from "../../commands/encoding.js";
-import { Args } from "../../commands/types.js";
+import { COMMANDS } from "../../commands/table.js";
+import type { Args } from "../../commands/types.js";
+import { weightOf } from "../../commands/weight.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -24,15 +24,16 @@ import type { AppliedBatch } from "../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
+import { BatchBuilder } from "./batch-builder.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
-import { type Batch, Command, movedWrites, NONE_OVERDUE, restOf } from "./write-batch.js";
+import { RequestClock, type RequestClockHost } from "./request-clock.js";
+import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 
 /** What a writer needs of its node. */
-export interface WriterHost {
+export interface WriterHost extends RequestClockHost {
   readonly requestTimeoutMs: number;
-  monotonicMs(): number;
   wallMs(): number;
   newSession(): number;
   /** Hands a batch to the leader, here or over the network. */
@@ -54,8 +55,6 @@ const NOBODY: readonly Command[] = [];
 
 /** Batches under way to one partition. */
 const WINDOW = 64;
-/** A batch is cut when it has grown so large. */
-const BATCH_BYTES_MAX = 1024 * 1024;
 /** Commands under way and waiting for a place in the window. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** An answer that is so late is not waited for, even if nothing seems to have gone wrong. */
@@ -81,10 +80,8 @@ export class PartitionWriter {
   readonly #host: WriterHost;
   readonly #places: WritePlaces;
   readonly #hasPlaces: boolean;
-  readonly #building = new ByteWriter(16 * 1024);
-  #buildingLevel: BatchLevel = "majority";
-  #buildingCommands: Command[] = [];
-  #buildingSinceMs = 0;
+  readonly #requestClock: RequestClock;
+  readonly #building = new BatchBuilder();
   /** Cut, waiting for a place in the window. */
   #cut: Batch[] = [];
   #cutBytes = 0;
@@ -119,6 +116,7 @@ export class PartitionWriter {
   constructor(group: GroupId, host: WriterHost, places?: WritePlaces) {
     this.group = group;
     this.#host = host;
+    this.#requestClock = new RequestClock(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
   }
@@ -130,7 +128,7 @@ export class PartitionWriter {
 
   /** Nothing is under way, not even what was given up. */
   get isIdle(): boolean {
-    return this.#inFlight.length === 0 && this.#cut.length === 0 && this.#buildingCommands.length === 0;
+    return this.#inFlight.length === 0 && this.#cut.length === 0 && this.#building.isEmpty;
   }
 
   submit(
@@ -144,7 +142,7 @@ export class PartitionWriter {
       answer(sink, context, "write", MOVED);
       return;
     }
-    if (this.#cutBytes + this.#inFlightBytes + this.#building.length > WAITING_BYTES_MAX) {
+    if (this.#cutBytes + this.#inFlightBytes + this.#building.sizeBytes > WAITING_BYTES_MAX) {
       answer(
         sink,
         context,
@@ -153,25 +151,23 @@ export class PartitionWriter {
       );
       return;
     }
-    const isTooLarge = this.#building.length + args.bytesUsed > BATCH_BYTES_MAX;
-    if (this.#buildingCommands.length > 0 && (isTooLarge || level !== this.#buildingLevel)) this.#cutBatch();
-    if (this.#buildingCommands.length === 0) {
-      this.#buildingLevel = level;
-      this.#buildingSinceMs = this.#host.monotonicMs();
+    const weight = weightOf(COMMANDS.byOpcode(opcode), args);
+    if (!this.#building.takes(args, weight, level)) this.#cutBatch();
+    if (this.#building.isEmpty) {
+      this.#building.begin(level, this.#requestClock.nowMs() + this.#host.requestTimeoutMs);
       this.#host.wakeWriter(this);
     }
     this.#pending += 1;
     this.#places.given += 1;
     context?.order?.noteWrite(this.group, this.#places.given);
-    encodeCommand(this.#building, opcode, args);
-    this.#buildingCommands.push(new Command(sink, context));
-    if (this.#building.length >= BATCH_BYTES_MAX) this.#cutBatch();
+    this.#building.add(opcode, args, weight, new Command(sink, context));
+    if (this.#building.isFull) this.#cutBatch();
   }
 
   /** At the end of a turn: cuts what has gathered and sends what the window has room for. */
   flush(): void {
     if (this.#inFlight.length >= WINDOW || this.#isLeaving) return;
-    if (this.#buildingCommands.length > 0) this.#cutBatch();
+    this.#cutBatch();
     const nowMs = this.#host.monotonicMs();
     if (nowMs < this.#notBeforeMs) return;
     // A session that is used up ends before the next begins.
@@ -185,7 +181,7 @@ export class PartitionWriter {
       this.#inFlight.push(batch);
       batch.windowBytes = batch.data.length;
       this.#inFlightBytes += batch.windowBytes;
-      this.#send(batch, nowMs);
+      this.#send(batch);
     }
     if (count > 0) this.#cut.splice(0, count);
   }
@@ -209,9 +205,9 @@ export class PartitionWriter {
 
   /** From time to time: deadlines, and answers that never came. */
   sweep(): void {
-    const nowMs = this.#host.monotonicMs();
+    const nowMs = this.#requestClock.nowMs();
     // While the window is full nothing else cuts it, and what is not cut has no deadline.
-    if (this.#buildingCommands.length > 0) this.#cutBatch();
+    this.#cutBatch();
     const isLost = this.#host.isLost(this.group);
     for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) {
       const isOver = nowMs >= batch.deadlineMs;
@@ -278,7 +274,7 @@ export class PartitionWriter {
     for (let i = 0; i < answered; i += 1)
       answer(commands[i].sink, commands[i].context, "write", result.replies[i]);
     if (batch.overdue.length > 0) answerOverdue(batch, refusalError("locked"), result.replies);
-    if (this.#cut.length > 0 || this.#buildingCommands.length > 0) this.#host.wakeWriter(this);
+    if (this.#cut.length > 0 || !this.#building.isEmpty) this.#host.wakeWriter(this);
   }
 
   /** Throws `PROTOCOL` for a result that no state machine gives: another node has sent it. */
@@ -303,7 +299,7 @@ export class PartitionWriter {
   beginHandover(): void {
     this.#isLeaving = true;
     this.#leaveByMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
-    if (this.#buildingCommands.length > 0) this.#cutBatch();
+    this.#cutBatch();
   }
 
   /** Of all that was sent somebody has said what became of it, or nobody waits for that any more. */
@@ -330,7 +326,7 @@ export class PartitionWriter {
 
   /** Everything unanswered is answered: by `refusal` what was certainly not applied. */
   close(refusal: MinikeyError): void {
-    if (this.#buildingCommands.length > 0) this.#cutBatch();
+    this.#cutBatch();
     for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) this.#giveUp(batch, refusal);
     if (this.#session !== 0) this.#host.sessionClosed(this.#session);
     for (const { session } of this.#lingering) this.#host.sessionClosed(session);
@@ -351,48 +347,12 @@ export class PartitionWriter {
     this.#isPressed = false;
   }
 
+  /** Of what has gathered, if anything has. */
   #cutBatch(): void {
-    const building = this.#building;
-    const deadlineMs = this.#buildingSinceMs + this.#host.requestTimeoutMs;
-    this.#enqueue(
-      this.#buildingLevel,
-      building.bytes,
-      0,
-      building.length,
-      this.#buildingCommands,
-      deadlineMs,
-    );
-    building.clear();
-    this.#buildingCommands = [];
-  }
-
-  #enqueue(
-    level: BatchLevel,
-    bytes: Bytes,
-    start: number,
-    end: number,
-    commands: readonly Command[],
-    deadlineMs: number,
-  ): void {
-    const data = makeBatch(level, bytes, start, end);
-    this.#cutBytes += data.length;
-    this.#cut.push({
-      first: this.#places.given - commands.length + 1,
-      count: commands.length,
-      windowBytes: 0,
-      session: 0,
-      sequence: 0,
-      data,
-      level,
-      commands,
-      overdue: NONE_OVERDUE,
-      deadlineMs,
-      uncertain: 0,
-      refusal: "unreachable",
-      sentEpoch: 0,
-      sentMs: 0,
-      isDone: false,
-    });
+    if (this.#building.isEmpty) return;
+    const batch = this.#building.cut(this.#places.given);
+    this.#cutBytes += batch.data.length;
+    this.#cut.push(batch);
   }
 
   #number(batch: Batch, nowMs: number): void {
@@ -424,8 +384,8 @@ export class PartitionWriter {
 
   /** Sends again, in order, what was refused or may have been lost. */
   #resend(): void {
-    const nowMs = this.#host.monotonicMs();
-    if (nowMs < this.#notBeforeMs) return;
+    if (this.#host.monotonicMs() < this.#notBeforeMs) return;
+    const nowMs = this.#requestClock.nowMs();
     for (const batch of this.#lingering) this.#sendAgain(batch, nowMs);
     for (const batch of this.#inFlight) {
       const isWaiting = !batch.isDone && batch.uncertain === 0;
@@ -438,11 +398,11 @@ export class PartitionWriter {
   #sendAgain(batch: Batch, nowMs: number): void {
     const isUnderWay = batch.uncertain > 0 && batch.sentEpoch === this.#epoch;
     if (batch.isDone || (isUnderWay && nowMs - batch.sentMs < RESEND_AFTER_MS)) return;
-    this.#send(batch, nowMs);
+    this.#send(batch);
   }
 
-  #send(batch: Batch, nowMs: number): void {
-    batch.sentMs = nowMs;
+  #send(batch: Batch): void {
+    batch.sentMs = this.#requestClock.nowMs();
     batch.sentEpoch = this.#epoch;
     // The bytes of an earlier sending may still lie in a log or a queue: a leader stamps its own copy.
     if (batch.uncertain > 0) batch.data = copyBytes(batch.data);

@@ -41,6 +41,7 @@ export interface Batch {
   /** Empty when they have been answered already, or are overdue. */
   commands: readonly Command[];
   overdue: readonly OverdueWrite[];
+  /** By the partition's `RequestClock`, as `sentMs` is. */
   readonly deadlineMs: number;
   /** Times sent and not refused since: above 0, a leader may have proposed it. */
   uncertain: number;
@@ -52,28 +53,44 @@ export interface Batch {
   isDone: boolean;
 }
 
+type Contents = Pick<Batch, "first" | "count" | "data" | "level" | "commands" | "deadlineMs">;
+
+/** Not numbered or sent yet. */
+export function newBatch(
+  { first, count, data, level, commands, deadlineMs }: Contents,
+  refusal: Refusal = "unreachable",
+): Batch {
+  return {
+    first,
+    count,
+    windowBytes: 0,
+    session: 0,
+    sequence: 0,
+    data,
+    level,
+    commands,
+    overdue: NONE_OVERDUE,
+    deadlineMs,
+    uncertain: 0,
+    refusal,
+    sentEpoch: 0,
+    sentMs: 0,
+    isDone: false,
+  };
+}
+
 /** A batch of what is left after the first `skipped` commands. */
 export function restOf(batch: Batch, skipped: number): Batch {
   const args = new Args(EMPTY_BYTES);
   const reader = new ByteReader(batch.data, "batch", "INTERNAL", BATCH_HEADER_BYTES);
   for (let i = 0; i < skipped; i += 1) decodeCommandFrom(reader, args);
-  return {
+  const data = makeBatch(batch.level, batch.data, reader.position, batch.data.length);
+  const rest = {
     first: batch.first + skipped,
     count: batch.count - skipped,
-    windowBytes: 0,
-    session: 0,
-    sequence: 0,
-    data: makeBatch(batch.level, batch.data, reader.position, batch.data.length),
-    level: batch.level,
     commands: batch.commands.slice(skipped),
-    overdue: NONE_OVERDUE,
-    deadlineMs: batch.deadlineMs,
-    uncertain: 0,
-    refusal: batch.refusal,
-    sentEpoch: 0,
-    sentMs: 0,
-    isDone: false,
   };
+  return newBatch({ ...batch, ...rest, data }, batch.refusal);
 }
 
 /** Its commands, of which none was carried out, for other partitions. */

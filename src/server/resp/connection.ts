@@ -9,8 +9,9 @@
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
 import type { Reply } from "../../commands/reply.js";
-import { COMMANDS } from "../../commands/table.js";
+import { specOf } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
+import { weightOf } from "../../commands/weight.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { CancelTimer } from "../../ports/clock.js";
@@ -20,13 +21,7 @@ import { throwOutside } from "../throw-outside.js";
 import { isCrossProtocolRequest, logDropped, tooMuchAtOnce, unknownCommand } from "./bad-requests.js";
 import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-command.js";
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
-import {
-  ANSWERS_PAUSE,
-  EXPECTED_BYTES_PAUSE,
-  KEPT_BYTES_PAUSE,
-  OUTPUT_BYTES_PAUSE,
-  PENDING_MAX,
-} from "./flow-limits.js";
+import { ANSWERS_PAUSE, ExpectedLoad, KEPT_BYTES_PAUSE, OUTPUT_BYTES_PAUSE } from "./flow-limits.js";
 import { GatheredAnswers } from "./gathered-answers.js";
 import { InTurn } from "./in-turn.js";
 import { Departure, type Leaver } from "./leaving.js";
@@ -76,8 +71,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #partIsDue = false;
   /** When the commands at hand were read, as `RequestMeter` has it. */
   #arrivedUs = 0;
-  /** The size of large replies seen lately, which the next ones are expected to have. */
-  #replyBytes = 0;
+  readonly #load = new ExpectedLoad();
 
   #paused = false;
   #isBeginning = false;
@@ -131,7 +125,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const session = this.session;
     if (session.closing) return;
     this.#host.onCommand();
-    const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+    const spec = specOf(args);
     if (spec === undefined || spec.internal) this.#refuse(args);
     else {
       session.onCommand(spec);
@@ -182,6 +176,12 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       pending.isRead = true;
       pending.keysAsked = spec.keys.last === 1 ? 1 : args.count - 1;
     }
+    this.#passOn(spec, args, pending);
+  }
+
+  #passOn(spec: CommandSpec | undefined, args: Args, pending: PendingReply): void {
+    pending.weight = weightOf(spec, args);
+    this.#load.weight += pending.weight;
     this.#host.database.submit(args, this.session.context, pending);
   }
 
@@ -244,7 +244,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     if (reply instanceof Forwarded) {
       const pending = this.#enqueue(measure, keptArgs);
       pending.forwarded = reply;
-      this.#host.database.submit(reply.args, this.session.context, pending);
+      this.#passOn(specOf(reply.args), reply.args, pending);
       return;
     }
     if (reply instanceof Promise) {
@@ -317,6 +317,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   onReply(pending: PendingReply, answer: Reply): void {
     const { measure } = pending;
+    this.#load.weight -= pending.weight;
     const fits = this.#closed || pending.protocol === 0 || this.#hasRoomFor(answer);
     // Disconnected for it, or not.
     const reply = fits || this.#closed || !pending.isRead ? answer : tooMuchAtOnce();
@@ -344,7 +345,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const writer = this.#writer();
     const before = writer.length;
     if (pending.protocol !== 0) writer.write(reply, pending.protocol);
-    this.#noteReplyBytes(writer.length - before);
+    this.#load.noteReplyBytes(writer.length - before);
     this.#releaseBehind(pending, writer);
   }
 
@@ -369,7 +370,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   #beginLong(long: LongReply): void {
     this.#long = long;
-    this.#noteReplyBytes(long.leftBytes);
+    this.#load.noteReplyBytes(long.leftBytes);
     this.#awaitNextPart();
   }
 
@@ -432,11 +433,6 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     return this.#output;
   }
 
-  /** Rises at once, falls by and by. */
-  #noteReplyBytes(sizeBytes: number): void {
-    this.#replyBytes = Math.max(sizeBytes, this.#replyBytes - (this.#replyBytes >> 3));
-  }
-
   /** Sends what has been written, and goes on reading or ends the connection where that was waited for. */
   flush(): void {
     this.#flushIsDue = false;
@@ -479,9 +475,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #mustPause(): boolean {
     return (
       this.#held ||
-      this.#pendingCount >= PENDING_MAX ||
+      this.#load.isTooHigh(this.#pendingCount) ||
       this.#gathered.count >= ANSWERS_PAUSE ||
-      this.#pendingCount * this.#replyBytes >= EXPECTED_BYTES_PAUSE ||
       (this.session.context.order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       this.outputBytes >= OUTPUT_BYTES_PAUSE ||
       this.#host.isOverloaded()

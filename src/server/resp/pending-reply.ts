@@ -26,6 +26,8 @@ export class PendingReply implements ReplySink {
   isRead = false;
   /** Of a read: how many keys it looks for. */
   keysAsked = 0;
+  /** As commands/weight.ts has it. */
+  weight = 0;
   /** Where it is counted, and when it was read, as `RequestMeter` has it. */
   measure: CommandMeasure | undefined = undefined;
   arrivedUs = 0;

@@ -3,20 +3,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allocBytes, allocSharedBytes, copyBytes, copyInto } from "../../../src/core/bytes.js";
 
-const SIZES = [0, 48, 49, 255, 256, 5_000];
+const SIZES = [0, 32, 33, 255, 256, 5_000];
 const TOTAL = 5_010;
 const counting = (sizeBytes: number, from: number) =>
   Array.from({ length: sizeBytes }, (_, i) => (from + i) % 251);
 
 test("a copy has the bytes asked for, and touches no others", () => {
   for (const allocSource of [allocBytes, allocSharedBytes]) {
-    const source = allocSource(TOTAL);
+    const source = allocSource(TOTAL + 1).subarray(1);
     source.set(counting(TOTAL, 0));
     for (const size of SIZES) {
-      assert.deepEqual([...copyBytes(source, 3, 3 + size)], counting(size, 3));
-      for (const target of [allocBytes(TOTAL), allocSharedBytes(TOTAL)]) {
-        copyInto(target, 2, source, 3, 3 + size);
-        assert.deepEqual([...target], [0, 0, ...counting(size, 3), ...new Uint8Array(TOTAL - size - 2)]);
+      // From the middle, from the beginning, and all of it.
+      for (const [from, start] of [
+        [source, 3],
+        [source.subarray(3), 0],
+        [source.subarray(3, 3 + size), 0],
+      ] as const) {
+        assert.deepEqual([...copyBytes(from, start, start + size)], counting(size, 3));
+        for (const target of [allocBytes(TOTAL), allocSharedBytes(TOTAL)]) {
+          copyInto(target, 2, from, start, start + size);
+          assert.deepEqual([...target], [0, 0, ...counting(size, 3), ...new Uint8Array(TOTAL - size - 2)]);
+        }
       }
     }
   }

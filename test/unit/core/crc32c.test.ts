@@ -33,7 +33,7 @@ describe("crc32c", () => {
   }
 
   it("agrees with the bit-by-bit definition at every length and offset", () => {
-    const bytes = Buffer.from(Array.from({ length: 80 }, (_, i) => (i * 167 + 13) & 0xff));
+    const bytes = Buffer.from(Array.from({ length: 130 }, (_, i) => (i * 167 + 13) & 0xff));
     for (let start = 0; start < 20; start += 1) {
       for (let end = start; end <= bytes.length; end += 1) {
         assert.equal(crc32c(bytes, start, end), slowCrc32c(bytes.subarray(start, end)), `${start}..${end}`);

@@ -4,7 +4,7 @@ import { type AdmissionRules, checkCommand } from "../../../commands/check.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, type Reply } from "../../../commands/reply.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
-import { COMMANDS } from "../../../commands/table.js";
+import { specOf } from "../../../commands/table.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
@@ -122,8 +122,6 @@ function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
 function abandon(answers: readonly Answer[]): void {
   for (const answer of answers) if ("at" in answer) answer.evaluation?.abandon();
 }
-
-const specOf = (args: Args) => COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
 
 const deniedSince = ({ message }: MinikeyError): MinikeyError =>
   new MinikeyError(

@@ -120,3 +120,14 @@ test("a replica that is to leave serves until the change that takes its vote: it
   await replica.pass();
   assert.equal(replica.group.isServing, false);
 });
+
+test("entries that were left for a later turn are applied before a snapshot replaces the state", async () => {
+  const replica = await new LoneReplica().start();
+  replica.turnEndMs = 0;
+  replica.append(1, START, entries(1, 3), 3);
+  await replica.pass();
+  assert.deepEqual([replica.group.machine.appliedIndex, replica.group.hasBacklog], [1, true]);
+  await install(replica, await snapshotAt(9));
+  await replica.pass();
+  assert.deepEqual([replica.group.machine.appliedIndex, replica.group.hasBacklog], [9, false]);
+});

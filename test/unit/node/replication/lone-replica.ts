@@ -49,6 +49,8 @@ export class LoneReplica {
   readonly durable: DurableState;
   readonly sent: Message[] = [];
   onInstalled: () => void = ignore;
+  /** Its clock shows 0: with that, a turn has time for one entry. */
+  turnEndMs = Number.POSITIVE_INFINITY;
   #engine: SimEngine | undefined;
   #group: GroupReplica | undefined;
   #process = new SimProcess(this.world, 0);
@@ -86,7 +88,7 @@ export class LoneReplica {
       sendMessage: (_, message) => this.sent.push(message),
       wake: (group) => {
         process.later(0, () => {
-          group.advance();
+          group.advance(this.turnEndMs);
           log.flush();
         });
       },

@@ -508,3 +508,26 @@ test("when other partitions take over, a read stays while a later write of its c
     [3],
   );
 });
+
+test("slow reads of one connection are spread over turns, and those of others pass them", async (t) => {
+  const replica = await followerWith(["RPUSH", "list", "x"], ["SET", "a", "1"]);
+  const host = new ScriptedHost(replica.group);
+  const { machine } = replica.group;
+  const read = machine.read.bind(machine);
+  t.mock.method(machine, "read", (...asked: Parameters<typeof read>) => {
+    host.timeMs += 3;
+    return read(...asked);
+  });
+  const { spec, args } = readOf("LPOS", "list", "x");
+  const answers: unknown[] = [];
+  const sink = { onReply: (reply: unknown) => answers.push(reply), owner: {} };
+  for (let i = 0; i < 5; i += 1) host.reader.submit(spec, args, "linearizable", sink, undefined);
+  const other = host.get("a");
+  host.reader.flush();
+  await confirmReads(replica, 2);
+  assert.deepEqual([answers, other], [[0, 0], ["1"]]);
+  host.nextTurn();
+  assert.equal(answers.length, 4);
+  host.nextTurn();
+  assert.equal(answers.length, 5);
+});

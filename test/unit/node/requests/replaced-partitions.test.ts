@@ -15,6 +15,7 @@ test("a step of the node itself to a partition that has been replaced and delete
     random: { below: () => 1 },
     requestTimeoutMs: 1_000,
     exists: () => isThere,
+    applyingReplica: () => undefined,
     isReplaced: () => true,
     scheduleTurn: () => undefined,
   } as unknown as RequestsHost;

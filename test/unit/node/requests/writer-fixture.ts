@@ -92,6 +92,10 @@ export class ScriptedHost implements WriterHost {
     return this.lost;
   }
 
+  applyingReplica(): undefined {
+    return undefined;
+  }
+
   hasReplica(): boolean {
     return this.isReplicaHere;
   }

@@ -1,0 +1,51 @@
+/** Writes that do the same for each of any number of items, as `SADD` does: at once, or in steps (docs/adr/0041). */
+import type { Reply } from "../reply.js";
+import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
+
+/** One such command under way. */
+export interface ItemEdit {
+  /** The argument that the first item begins at. */
+  readonly first: number;
+  /** Takes the item that begins at argument `i`, and writes nothing. */
+  readonly take: (i: number) => void;
+  /** Makes the writes. */
+  readonly finish: (view: KeyValueView) => Reply;
+}
+
+/** About a millisecond's work. */
+const ITEMS_A_STEP = 64;
+
+/** `width`: the arguments of one item. */
+export const itemByItem = (
+  width: 1 | 2,
+  begin: (view: LastingView, args: Args) => ItemEdit,
+): Pick<CommandSpec, "run" | "steps"> => ({
+  run(view, args) {
+    const { first, take, finish } = begin(view, args);
+    for (let i = first; i + width <= args.count; i += width) take(i);
+    return finish(view);
+  },
+  *steps(view, args) {
+    const { first, take, finish } = begin(view, args);
+    for (let i = first, taken = 1; i + width <= args.count; i += width, taken += 1) {
+      take(i);
+      if (taken % ITEMS_A_STEP === 0) yield;
+    }
+    return finish;
+  },
+});
+
+/** Of `… key item [item …]`, which answers how many items have changed something. `change` says whether one has. */
+export function counting(edit: { save(view: KeyValueView): void }, change: (i: number) => boolean): ItemEdit {
+  let count = 0;
+  return {
+    first: 2,
+    take(i) {
+      if (change(i)) count += 1;
+    },
+    finish(view) {
+      if (count > 0) edit.save(view);
+      return count;
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/**
+ * The entries of a group that are committed and not applied yet. They are applied in order for as long as the turn has time,
+ * and a heavy one is precomputed over as many turns as that takes (docs/adr/0041). Consensus goes on meanwhile.
+ */
+import type { Entry } from "../../codec/raft-types.js";
+import type { Run } from "../../commands/types.js";
+import type { Precomputation } from "../partition/precomputation.js";
+
+export interface ApplyHost {
+  monotonicMs(): number;
+  precompute(entry: Entry): Precomputation | undefined;
+  apply(entry: Entry, precomputed: Run | undefined): void;
+}
+
+/**
+ * Of the entries behind the first. Beyond it nothing waits for a later turn: a follower that applies more slowly than its leader
+ * commits would else take entries until its memory is full.
+ */
+const WAITING_BYTES_MAX = 64 * 1024 * 1024;
+/** Applied entries are dropped from the list by so many at a time. */
+const APPLIED_KEPT_MAX = 1024;
+
+export class ApplyQueue {
+  readonly #host: ApplyHost;
+  /** Those before `#head` are applied. */
+  #entries: (Entry | undefined)[] = [];
+  #head = 0;
+  #sizeBytes = 0;
+  /** Of the first entry. */
+  #precomputation: Precomputation | undefined;
+  #backlogMs = 0;
+  #backlogSinceMs: number | undefined;
+
+  constructor(host: ApplyHost) {
+    this.#host = host;
+  }
+
+  /** The last `work` has left something. */
+  get hasBacklog(): boolean {
+    return this.#backlogSinceMs !== undefined;
+  }
+
+  /** For how long that has been so, all times together. */
+  get backlogMs(): number {
+    const sinceMs = this.#backlogSinceMs;
+    return this.#backlogMs + (sinceMs === undefined ? 0 : this.#host.monotonicMs() - sinceMs);
+  }
+
+  add(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.#entries.push(entry);
+      this.#sizeBytes += entry.data.length;
+    }
+  }
+
+  /** One step at least, and more until `endMs`. */
+  work(endMs: number): void {
+    let next = this.#entries.at(this.#head);
+    while (next !== undefined) {
+      this.#step(next);
+      next = this.#entries.at(this.#head);
+      if (next !== undefined && this.#mayPause(next, endMs)) break;
+    }
+    if (next === undefined || this.#head >= APPLIED_KEPT_MAX) {
+      this.#entries = this.#entries.slice(this.#head);
+      this.#head = 0;
+    }
+    this.#backlogMs = this.backlogMs;
+    this.#backlogSinceMs = next === undefined ? undefined : this.#host.monotonicMs();
+  }
+
+  #mayPause({ data }: Entry, endMs: number): boolean {
+    return this.#sizeBytes - data.length <= WAITING_BYTES_MAX && this.#host.monotonicMs() >= endMs;
+  }
+
+  #step(entry: Entry): void {
+    this.#precomputation ??= this.#host.precompute(entry);
+    const step = this.#precomputation?.next();
+    if (step?.done === false) return;
+    this.#precomputation = undefined;
+    this.#entries[this.#head] = undefined;
+    this.#head += 1;
+    this.#sizeBytes -= entry.data.length;
+    this.#host.apply(entry, step?.value);
+  }
+}

@@ -1,0 +1,113 @@
+/** A partition that has more to apply than a turn has time for: its clients wait, and all else goes on. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { differences } from "../../../../sim/checks/replicas.js";
+import { newContext } from "../../../../sim/cluster/client.js";
+import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import { EditableTree } from "../../../../src/collections/editable-tree.js";
+import { allocOwnBytes } from "../../../../src/core/bytes.js";
+import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
+import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
+import { commandEntry } from "../partition/partition-fixture.js";
+import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../scenario.js";
+
+const [A, B] = keysApart(3, 2);
+/** Its nodes have time for one step a turn. */
+const BUSY_SEED = 6;
+
+const members = (count: number, prefix = ""): string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+
+async function busyCluster(stepMs: number): Promise<SimCluster> {
+  const cluster = await startedCluster({ seed: BUSY_SEED });
+  await pass(cluster, 5_000);
+  for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
+  return cluster;
+}
+
+/** On one connection to that node. Returns where the replies will be. */
+function pipeline(cluster: SimCluster, node: number, commands: readonly (readonly string[])[]): unknown[] {
+  const replies: unknown[] = [];
+  const context = newContext();
+  for (const words of commands) {
+    cluster.submissions.submit(cluster.nodes[node], words, context, (reply) => replies.push(reply));
+  }
+  return replies;
+}
+
+test("heavy commands, and many of middling weight, are applied a little in each turn", async (t) => {
+  const cluster = await busyCluster(1);
+  const inserts = t.mock.method(EditableTree.prototype, "insertAt").mock;
+  const counts = [1, 3_000, 3_000, ...Array.from({ length: 30 }, () => 100)];
+  const replies = pipeline(
+    cluster,
+    0,
+    counts.map((count, i) => ["SADD", A, ...members(count, `${i}:`)]),
+  );
+  const [most] = await mostInOneTurn(cluster, [inserts], () => replies.length === counts.length);
+  assert.deepEqual(replies, counts);
+  assert.equal(most, 1_000);
+  await until(cluster, "all replicas are alike", () => differences(cluster).length === 0);
+  assert.equal(inserts.callCount(), 3 * 9_001);
+});
+
+test("few commands that go through whole collections share an entry", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, replicas: 1 });
+  const applied = t.mock.method(PartitionMachine.prototype, "apply").mock;
+  for (const [words, most] of [
+    [["LREM", A, "0", "x"], 15],
+    [["SUNIONSTORE", A, A], 3],
+  ] as const) {
+    applied.resetCalls();
+    const replies = pipeline(
+      cluster,
+      0,
+      Array.from({ length: 40 }, () => words),
+    );
+    await until(cluster, "all are answered", () => replies.length === 40);
+    assert.equal(Math.max(...applied.calls.map(({ result }) => result?.replies.length ?? 0)), most);
+  }
+});
+
+test("beside a command of six seconds other partitions answer, and its own makes clients wait without an error", async (t) => {
+  const cluster = await busyCluster(20);
+  const applied = t.mock.method(PartitionMachine.prototype, "apply").mock;
+  const heavy = pipeline(cluster, 0, [["SADD", A, ...members(20_000)]]);
+  await pass(cluster, 500);
+  const reads = [0, 1, 2].map((node) => pipeline(cluster, node, [["SISMEMBER", A, "0"]]));
+  const writes = [0, 1, 2].map((node) => pipeline(cluster, node, [["SADD", A, `of ${node}`]]));
+  await pass(cluster, 4_000);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["INCR", B]), 1);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["SCARD", A], { readLevel: "stale" }), 0);
+  const all = [heavy, ...reads, ...writes];
+  assert.deepEqual(all.flat(), []);
+  await until(cluster, "all are answered", () => all.flat().length === all.length);
+  assert.deepEqual(all.flat(), [20_000, 1, 1, 1, 1, 1, 1]);
+  await pass(cluster, 1_000);
+  const large = applied.calls.filter(({ arguments: [{ data }] }) => data.length > 20_000);
+  assert.equal(large.length, 3, "it is not sent again");
+});
+
+test("a client waits for a busy partition for 30 s at most", async () => {
+  const cluster = await busyCluster(20);
+  const startMs = cluster.world.nowMs;
+  const replies = pipeline(cluster, 0, [["RPUSH", A, ...members(120_000)]]);
+  await until(cluster, "it is answered", () => replies.length === 1, 30_100);
+  assert.match(String(replies[0]), /may or may not be applied/);
+  assert.ok(cluster.world.nowMs - startMs > 25_000);
+});
+
+test("no more than 64 MiB of entries wait behind the one that is next", () => {
+  const applied: number[] = [];
+  const queue = new ApplyQueue({
+    monotonicMs: () => 1,
+    precompute: () => undefined,
+    apply: ({ index }) => applied.push(index),
+  });
+  const data = allocOwnBytes(16 * 1024 * 1024);
+  queue.add(Array.from({ length: 8 }, (_, i) => commandEntry(i + 1, data)));
+  queue.work(0);
+  assert.deepEqual(applied, [1, 2, 3]);
+  queue.work(0);
+  assert.deepEqual(applied, [1, 2, 3, 4]);
+});

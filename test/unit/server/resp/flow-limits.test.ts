@@ -1,0 +1,45 @@
+/** A connection has only so much work under way, however few commands that is. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startRespServer } from "../../../../src/server/resp/server.js";
+import { HandClock } from "../../../support/hand-clock.js";
+import { LogRecorder } from "../../../support/log-recorder.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
+import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { waitFor } from "../../../support/wait.js";
+
+const COUNT = 51;
+const WIDE = ["SADD", "set", ...Array.from({ length: 998 }, () => "")];
+
+for (const [name, commands] of [
+  ["commands", [WIDE]],
+  ["transactions", [["MULTI"], WIDE, ["EXEC"]]],
+] as const) {
+  test(`no more ${name} are read while 16,384 arguments are under way`, async (t) => {
+    const clock = new HandClock();
+    const waiting: (() => void)[] = [];
+    const limits = { valueBytesMax: 1_024 };
+    const database = new MemoryDatabase({ clock, ...limits, defer: (reply) => waiting.push(reply) });
+    const server = await startRespServer({
+      host: "127.0.0.1",
+      port: 0,
+      database,
+      logger: new LogRecorder(),
+      clock,
+      limits,
+    });
+    const client = await RawConnection.open(server.port);
+    t.after(async () => {
+      client.close();
+      for (const reply of waiting.splice(0)) reply();
+      await server.stop();
+    });
+    const once = commands.map((words) => encodeRequest(words));
+    client.send(Buffer.concat(Array.from({ length: COUNT }, () => once).flat()));
+    for (let answered = 0; answered < COUNT; answered += 17) {
+      await waitFor("the bound is reached", () => waiting.length >= 17);
+      assert.equal(waiting.length, 17);
+      for (const reply of waiting.splice(0)) reply();
+    }
+  });
+}
