@@ -13,6 +13,7 @@ import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
 import { measureLarge } from "./large.js";
+import { measureLongWrites } from "./long-writes.js";
 import { measureMegabytes } from "./megabytes.js";
 import { measureMset } from "./mset.js";
 import { planOf } from "./plan.js";
@@ -21,7 +22,6 @@ import { measureProgram } from "./program.js";
 import { measureBesideRelease } from "./release.js";
 import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
-import { measureTransactions } from "./transactions.js";
 
 const PARTS = [
   "etcd",
@@ -31,6 +31,7 @@ const PARTS = [
   "mset",
   "megabytes",
   "transactions",
+  "bulk",
   "eventual",
   "large",
   "prefix",
@@ -109,8 +110,8 @@ async function main(): Promise<void> {
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
-  if (wants("transactions", withServer, "no redis-server"))
-    rows.push(...(await measureTransactions(options)));
+  for (const only of ["transactions", "bulk"] as const)
+    if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));
