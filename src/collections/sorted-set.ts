@@ -28,6 +28,7 @@ export const SCORE_BYTES = 8;
 /** A set that has become smaller needs no second tree; it is given up late, as the next member may ask for it again. */
 const SMALL_BYTES = PAGE_BYTES_MAX / 2;
 
+// These four decide the numbers of pages, and so are a part of the log's format.
 /** From so many members on, the second tree is made in one go: a member then costs a fraction of what one does by itself. */
 const MANY_MEMBERS = 1_024;
 /** It is made anew when no more stay for each that goes: so many members, and so many bytes. */

@@ -161,10 +161,7 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
     const own = new Args(EMPTY_BYTES);
     const spec = lookup(decodeCommandFrom(reader, own));
     if (spec === undefined) throw reader.error("unknown command");
-    const rest =
-      spec.steps !== undefined && own.count > SLICE_WORK ? yield* spec.steps(staged, own) : undefined;
-    const reply =
-      rest === undefined ? runInTransaction(spec, staged, own) : runCommand(spec, staged, own, rest);
+    const reply = yield* runInSteps(spec, staged, own);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
     if (replyBytes > REPLY_BYTES_MAX) throw tooLongReplies();
     replies.push(reply);
@@ -175,6 +172,21 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
     if (staged.events !== undefined) events?.append(staged.events);
     return replies;
   };
+}
+
+/** As `runInTransaction`. */
+function* runInSteps(
+  spec: CommandSpec,
+  view: StagedView,
+  args: Args,
+): Generator<undefined, Reply, undefined> {
+  if (spec.steps === undefined) return runInTransaction(spec, view, args);
+  try {
+    return runCommand(spec, view, args, yield* spec.steps(view, args));
+  } catch (error) {
+    if (error instanceof MinikeyError) return error;
+    throw error;
+  }
 }
 
 const tooLongReplies = (): MinikeyError =>

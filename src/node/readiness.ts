@@ -9,6 +9,7 @@
 import {
   type GroupId,
   groupOf,
+  type LogIndex,
   META_GROUP,
   memberNumberOf,
   partitionId,
@@ -30,6 +31,8 @@ const CAUGHT_UP_ENTRIES = 10_000;
 export class Readiness {
   /** Groups whose replica here has caught up since the node was started. */
   readonly #known = new Set<GroupId>();
+  /** While it starts: what each had to apply when it was first seen with a backlog. */
+  readonly #replayEnds = new Map<GroupId, LogIndex>();
   #hasStarted = false;
 
   /** To be asked often also when nobody wants to know: it remembers what it has seen. */
@@ -37,7 +40,7 @@ export class Readiness {
     let isFit = !source.isCutOff;
     const groups = groupsOf(source);
     for (const place of groups) {
-      if (isCaughtUp(source, place)) this.#known.add(place.group);
+      if (isCaughtUp(source, place) && !this.#isReplaying(source, place)) this.#known.add(place.group);
       else if (!this.#hasStarted || (this.#known.has(place.group) && !isInPlace(source, place)))
         isFit = false;
     }
@@ -45,6 +48,15 @@ export class Readiness {
     if (this.#known.size > groups.length) this.#keep(groups);
     if (groups.length > 0 && isFit) this.#hasStarted = true;
     return this.#hasStarted && isFit;
+  }
+
+  /** A few heavy entries can take seconds. Not those that come later: under load there are always some. */
+  #isReplaying({ groups }: StatusSource, { group: id }: Place): boolean {
+    const group = this.#hasStarted ? undefined : groups.get(id);
+    if (group?.hasBacklog !== true) return false;
+    const end = this.#replayEnds.get(id) ?? group.core.commit;
+    this.#replayEnds.set(id, end);
+    return group.machine.appliedIndex < end;
   }
 
   #keep(groups: readonly Place[]): void {

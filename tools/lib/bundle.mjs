@@ -27,7 +27,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { restoreConstants } from "./constants.mjs";
@@ -120,9 +120,10 @@ export function bundle(root) {
       // For the licences: where node_modules is a link, its packages still have their names.
       preserveSymlinks: true,
       metafile: true,
+      write: false,
       logLevel: "silent",
     };
-    const { metafile } = buildSync({
+    const { metafile, outputFiles } = buildSync({
       ...common,
       entryPoints: ENTRIES,
       splitting: true,
@@ -133,14 +134,14 @@ export function bundle(root) {
       },
     });
     const external = lateSubcommands(root);
-    const singles = SINGLE_FILES.map((options) => buildSync({ ...common, external, ...options }).metafile);
-    writeInAscii(join(directory, "program.cjs"));
+    const singles = SINGLE_FILES.flatMap(
+      (options) => buildSync({ ...common, external, ...options }).outputFiles,
+    );
     const misread = findMisreadImports(root, metafile.inputs);
     if (misread.length > 0) return misread.join("\n");
-    const outputs = [metafile, ...singles].flatMap((built) => Object.keys(built.outputs));
-    for (const path of outputs) restoreConstants(root, join(root, path));
+    const scripts = [...outputFiles, ...singles].map((file) => writeScript(root, file));
     const dashboard = buildDashboard(root, buildSync);
-    const current = [...outputs.map((path) => basename(path)), ...writePages(root, dashboard.files), LUA];
+    const current = [...scripts, ...writePages(root, dashboard.files), LUA];
     for (const place of LUA_DIRECTORIES) {
       mkdirSync(join(root, place), { recursive: true });
       copyFileSync(join(root, LUA_PACKAGE, "dist", LUA), join(root, place, LUA));
@@ -163,8 +164,17 @@ export function bundle(root) {
 const escapeCharacter = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
 /** V8 keeps and reads such a text in half the memory. What is beyond ASCII stands in comments, where it means nothing. */
-function writeInAscii(path) {
-  writeFileSync(path, readFileSync(path, "utf8").replace(/[\u0080-\uffff]/g, escapeCharacter));
+const inAscii = (text) => text.replace(/[\u0080-\uffff]/g, escapeCharacter);
+
+/** Returns the file's name. One that has not changed is left alone: a node may be loading it. */
+function writeScript(root, { path, text }) {
+  const name = basename(path);
+  const script = restoreConstants(root, name === "program.cjs" ? inAscii(text) : text);
+  mkdirSync(dirname(path), { recursive: true });
+  if (!existsSync(path) || readFileSync(path, "utf8") !== script) {
+    writeFileSync(path, script, { mode: script.startsWith("#!") ? 0o777 : 0o666 });
+  }
+  return name;
 }
 
 /**

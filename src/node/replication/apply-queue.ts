@@ -17,6 +17,7 @@ export interface ApplyHost {
  * commits would else take entries until its memory is full.
  */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
+const HELD_UP_STEPS = 100;
 /** Applied entries are dropped from the list by so many at a time. */
 const APPLIED_KEPT_MAX = 1024;
 
@@ -28,6 +29,7 @@ export class ApplyQueue {
   #sizeBytes = 0;
   /** Of the first entry. */
   #precomputation: Precomputation | undefined;
+  #steps = 0;
   #backlogMs = 0;
   #backlogSinceMs: number | undefined;
 
@@ -44,6 +46,11 @@ export class ApplyQueue {
   get backlogMs(): number {
     const sinceMs = this.#backlogSinceMs;
     return this.#backlogMs + (sinceMs === undefined ? 0 : this.#host.monotonicMs() - sinceMs);
+  }
+
+  /** It is at one entry that has taken many steps already. */
+  get isHeldUp(): boolean {
+    return this.#steps >= HELD_UP_STEPS;
   }
 
   add(entries: readonly Entry[]): void {
@@ -76,6 +83,7 @@ export class ApplyQueue {
   #step(entry: Entry): void {
     this.#precomputation ??= this.#host.precompute(entry);
     const step = this.#precomputation?.next();
+    this.#steps = step?.done === false ? this.#steps + 1 : 0;
     if (step?.done === false) return;
     this.#precomputation = undefined;
     this.#entries[this.#head] = undefined;

@@ -213,7 +213,7 @@ export class GroupReplica {
     });
   }
 
-  /** Resolves once the log says what is known here to be committed: a restart applies all of that before anything else. */
+  /** Resolves once the log says what is known here to be committed: of the metadata group, a restart applies that first. */
   async recordCommitted(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.whenCommitIsRecorded(resolve);
@@ -250,6 +250,11 @@ export class GroupReplica {
   /** For how long that has been so, all times together. */
   get backlogMs(): number {
     return this.#committed.backlogMs;
+  }
+
+  /** A heavy command keeps all that follows waiting, and nobody knows for how long. */
+  get isHeldUp(): boolean {
+    return this.#committed.isHeldUp;
   }
 
   /** Nothing is left for later in the metadata group, which all others go by, nor under a snapshot that replaces the state. */

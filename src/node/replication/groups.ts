@@ -52,8 +52,9 @@ export interface GroupsParts {
 
 /** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
 const TURN_MS = 10;
-/** Of that time, what those with a backlog get on top. A request to another partition passes several such turns. */
-const BACKLOG_SHARE = 0.5;
+/** Backlogs get as long as all else has had since their last turn, within these multiples of that time. */
+const BACKLOG_TURNS_MIN = 0.5;
+const BACKLOG_TURNS_MAX = 10;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
@@ -76,6 +77,7 @@ export class Groups implements GroupHost {
   readonly #behind = new Set<GroupReplica>();
   /** They go on once in each round of the event loop, which may have several of the node's turns. */
   #backlogTurn: "none" | "awaited" | "due" = "none";
+  #backlogPausedMs = 0;
   #ticks = 0;
 
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
@@ -166,6 +168,7 @@ export class Groups implements GroupHost {
 
   #awaitBacklogTurn(): void {
     this.#backlogTurn = "awaited";
+    this.#backlogPausedMs = this.#clock.monotonicMs();
     this.#clock.after(0, () => {
       this.#backlogTurn = "due";
       this.#events.scheduleTurn();
@@ -175,7 +178,9 @@ export class Groups implements GroupHost {
   #applyBacklogs(): void {
     this.#backlogTurn = "none";
     this.#transport.flush();
-    const endMs = this.#clock.monotonicMs() + this.#turnMs * BACKLOG_SHARE;
+    const nowMs = this.#clock.monotonicMs();
+    const shareMs = Math.max(nowMs - this.#backlogPausedMs, BACKLOG_TURNS_MIN * this.#turnMs);
+    const endMs = nowMs + Math.min(shareMs, BACKLOG_TURNS_MAX * this.#turnMs);
     for (const group of this.#behind) {
       this.#behind.delete(group);
       if (this.#groups.get(group.id) !== group || !group.hasBacklog) continue;

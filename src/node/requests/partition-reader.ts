@@ -71,6 +71,8 @@ export class PartitionReader implements BatchPlaces {
   readonly writes = new WritePlaces();
   /** The batch that is applied now. */
   #entered: SentBatch | undefined;
+  /** Reads that were put off have a later write of their connection, which may be in it. */
+  #mayOvertake = false;
   /** Read at their place, where a transaction held their key: before any later write of this node is applied. */
   #held: { readonly batch: ReadBatch; readonly i: number }[] = [];
   readonly #args = new ArgsClass(EMPTY_BYTES);
@@ -169,7 +171,9 @@ export class PartitionReader implements BatchPlaces {
 
   enter(session: number, sequence: number): boolean {
     this.#entered = this.writes.enter(session, sequence);
-    return this.#entered !== undefined;
+    if (this.#entered === undefined) return false;
+    this.#mayOvertake = this.#asked.some((batch) => batch.hasLateOvertaken(this.group));
+    return true;
   }
 
   beforeCommand(i: number): void {
@@ -221,7 +225,7 @@ export class PartitionReader implements BatchPlaces {
       for (const { batch, i } of held) this.#readNow(batch, i);
     }
     for (const batch of this.#asked) {
-      if (batch.late.size > 0) this.#readOvertaken(batch, write);
+      if (this.#mayOvertake) this.#readOvertaken(batch, write);
       while (batch.next < batch.places.length && batch.places[batch.next] < write) {
         const i = batch.next;
         batch.next += 1;

@@ -107,6 +107,12 @@ export class ReadBatch {
     return (this.contexts[i]?.order?.lastWrite(group) ?? 0) > this.places[i];
   }
 
+  /** Whether that is so of a read that was put off. */
+  hasLateOvertaken(group: GroupId): boolean {
+    for (const i of this.late) if (this.isOvertaken(i, group)) return true;
+    return false;
+  }
+
   /** Each read has its place beside a write of its connection that has yet to leave, and is carried out there. */
   goesWithWrites(group: GroupId): boolean {
     return this.isJoined.every((isJoined, i) => isJoined || this.isOvertaken(i, group));

@@ -11,7 +11,7 @@ export interface RequestClockHost {
   applyingReplica(group: GroupId): Pick<GroupReplica, "backlogMs"> | undefined;
 }
 
-/** 2.5 s become 30. */
+/** A server's 2.5 s become 30. */
 const SLOWDOWN = 12;
 
 export class RequestClock {

@@ -126,11 +126,14 @@ export class TransactionCommits {
     this.#underWay.after(keys, run);
   }
 
-  /** Whether all partitions can be asked, and no other transaction holds the keys, as far as this node knows. */
+  /** Whether all partitions can answer soon, and no other transaction holds the keys, as far as this node knows. */
   isReady(parts: readonly Part[]): boolean {
     const requests = this.#requests;
     return parts.every(
-      ({ group, checks }) => requests.isServed(group) && !requests.isHeldHere(group, checks),
+      ({ group, checks }) =>
+        requests.isServed(group) &&
+        requests.replica(group)?.isHeldUp !== true &&
+        !requests.isHeldHere(group, checks),
     );
   }
 

@@ -64,7 +64,9 @@ class Replica {
   }
 
   #state() {
-    const rows = (["data", "expiry", "meta"] as const).flatMap((table) => [...this.#store.range(table)]);
+    const rows = (["data", "expiry", "meta"] as const).flatMap((table) =>
+      Array.from(this.#store.range(table)),
+    );
     return [
       this.#machine.capture(),
       rows.map(([key, { bytes, start, end }]) => key + bytes.latin1Slice(start, end)),
@@ -133,11 +135,10 @@ test("a transaction within the partition is precomputed, whatever becomes of it"
   assert.deepEqual(apply(replacing), [["as it was", ["member 0"], "OK", 1_500, 1, 1], true]);
   const watched = new Map([["z", { version: 1 }]]);
   assert.deepEqual(apply(transactionWords([["SADD", "s", ...MEMBERS]], watched)), [null, false]);
-  assert.match(
-    String(apply(multi(["SADD", "s", ...MEMBERS], ["SADD", "z", ...MEMBERS]))[0]),
-    /^1500,.*wrong kind/,
-  );
+  const withError = apply(multi(["SADD", "z", ...MEMBERS], ["SADD", "s", ...MEMBERS]));
+  assert.match(String(withError), /wrong kind of value,1500,true$/);
   const growing = Array.from({ length: 70 }, () => ["SETRANGE", "text", "999999", "x"]);
+  // Too long for the log, had a node bundled it.
   const [, ...tooMuch] = multi(["SADD", "t", ...MEMBERS], ...growing);
   assert.match(String(apply(["TRANSACT", ...tooMuch])[0]), /more than 64 MiB/);
 });

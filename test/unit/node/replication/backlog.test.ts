@@ -8,11 +8,13 @@ import { EditableTree } from "../../../../src/collections/editable-tree.js";
 import { allocOwnBytes } from "../../../../src/core/bytes.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
+import type { GroupReplica } from "../../../../src/node/replication/group-replica.js";
+import { Groups } from "../../../../src/node/replication/groups.js";
 import { commandEntry } from "../partition/partition-fixture.js";
 import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../scenario.js";
 
-const [A, B] = keysApart(3, 2);
-/** Its nodes have time for one step a turn. */
+const [A, B, C] = keysApart(3, 3);
+/** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
 const BUSY_SEED = 6;
 
 const members = (count: number, prefix = ""): string[] =>
@@ -95,6 +97,52 @@ test("a client waits for a busy partition for 30 s at most", async () => {
   await until(cluster, "it is answered", () => replies.length === 1, 30_100);
   assert.match(String(replies[0]), /may or may not be applied/);
   assert.ok(cluster.world.nowMs - startMs > 25_000);
+});
+
+test("a transaction that needs a busy partition shares its commit with no other", async () => {
+  const cluster = await busyCluster(20);
+  pipeline(cluster, 0, [["SADD", A, ...members(40_000)]]);
+  await pass(cluster, 3_000);
+  pipeline(cluster, 0, [["MSET", `{${A}}1`, "x", `{${B}}1`, "x"]]);
+  assert.equal(await ask(cluster, cluster.nodes[0], ["MSET", B, "x", C, "x"]), "OK");
+});
+
+test("a node that starts is not ready before it has applied its log, and one that runs stays ready", async () => {
+  const cluster = await busyCluster(20);
+  const [first, , last] = cluster.nodes;
+  pipeline(cluster, 0, [["SADD", A, ...members(20_000)]]);
+  await pass(cluster, 1_000);
+  assert.equal(first.node?.status().ready, true);
+  cluster.crash(last);
+  cluster.startSoon(last);
+  await until(cluster, "it runs", () => last.node !== undefined);
+  last.process!.turnGapMs = 20;
+  await until(cluster, "it is ready", () => last.node?.status().ready === true);
+  assert.equal(await ask(cluster, last, ["SCARD", A], { readLevel: "stale" }), 20_000);
+});
+
+test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => {
+  let nowMs = 0;
+  const timers: (() => void)[] = [];
+  const givenMs: number[] = [];
+  const clock = { monotonicMs: () => nowMs, after: (_: number, run: () => void) => timers.push(run) };
+  const flushed = { flush: () => undefined };
+  const events = { scheduleTurn: () => undefined, onProgress: () => undefined };
+  const parts = [{ clock, log: flushed, transport: flushed }, {}, events];
+  const groups = new Groups(...(parts as unknown as ConstructorParameters<typeof Groups>));
+  const applyUntil = (endMs: number): void => {
+    givenMs.push(endMs - nowMs);
+    nowMs = endMs;
+  };
+  groups.add({ id: 1, hasBacklog: true, advance: () => undefined, applyUntil } as unknown as GroupReplica);
+  groups.advance();
+  for (const othersMs of [1, 40, 500]) {
+    nowMs += othersMs;
+    timers.pop()?.();
+    groups.advance();
+    groups.advance();
+  }
+  assert.deepEqual(givenMs, [5, 40, 100]);
 });
 
 test("no more than 64 MiB of entries wait behind the one that is next", () => {

@@ -296,14 +296,17 @@ test("a read that is put off is carried out before the next write of its connect
   const { replica, host, order, answered } = await withLargeReads(3);
   const { reader } = host;
   reader.writes.given = 2;
-  reader.writes.onSent(7, 1, 1, 2);
+  const applyWrite = (number: number): void => {
+    reader.writes.onSent(7, number, number, 1);
+    assert(reader.enter(7, number));
+    reader.beforeCommand(0);
+    reader.leave(1, true);
+  };
   // The first is another connection's.
-  assert(reader.enter(7, 1));
-  reader.beforeCommand(0);
+  applyWrite(1);
   assert.equal(answered(), 1);
   order.noteWrite(GROUP, 2);
-  reader.beforeCommand(1);
-  reader.leave(2, true);
+  applyWrite(2);
   const write = batchOf({
     session: 5,
     sequence: 3,
