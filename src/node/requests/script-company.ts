@@ -3,10 +3,12 @@
  * Such a command must answer there what it answers alone, and must not drag the others down.
  */
 import { hasPages } from "../../collections/record.js";
+import { decodeCommandFrom } from "../../commands/encoding.js";
 import { keyIndexes } from "../../commands/plan.js";
-import { outsideTransactions } from "../../commands/transact.js";
-import type { CommandSpec, Entry } from "../../commands/types.js";
-import type { Key } from "../../core/bytes.js";
+import { COMMANDS } from "../../commands/table.js";
+import { bundleOf, outsideTransactions, readWatched } from "../../commands/transact.js";
+import { Args, type CommandSpec, type Entry } from "../../commands/types.js";
+import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
@@ -32,6 +34,8 @@ const KEYS_MAX = 16;
 /** A key that rounds have lost on stays out for so long at least, in all keyspaces. */
 const KEPT_OUT_MS = 10_000;
 const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream"]);
+/** Of commands on several keys: `MSET`, `RENAME`, `LMOVE`. Those of sets make unions. */
+const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]);
 
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
@@ -47,11 +51,12 @@ export class ScriptCompany {
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
-    if (kind !== "slots-write" && !isSimple(spec)) return false;
+    const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
+    if (!steps.every(isSimple)) return false;
     const keys = keyIndexes(spec, args).map((i) => args.key(i));
     if (keys.length > KEYS_MAX) return false;
     this.#keepOutContended(keys, route);
-    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(spec, key, route));
+    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(steps, key, route));
   }
 
   /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
@@ -71,36 +76,50 @@ export class ScriptCompany {
     if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
   }
 
-  /** As far as this node knows. */
-  #isEasy(spec: CommandSpec, key: Key, route: Route): boolean {
+  /** As far as this node knows. `steps`: what would else be carried out in the key's partition. */
+  #isEasy(steps: readonly CommandSpec[], key: Key, route: Route): boolean {
     const { requests, coordinator } = this.#parts;
     const group = groupOfKey(key, route);
     if (!requests.isServed(group)) return false;
     const machine = requests.replica(group)?.machine;
     const isHeld = machine?.transactions.holderOf(key) !== undefined;
     if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
-    if (machine === undefined) return !mayGoThroughCollection(spec);
+    if (machine === undefined) return !steps.some(mayGoThroughCollection);
     const entry = machine.view.peek(key);
-    return entry === undefined || isCheap(spec, entry);
+    return entry === undefined || isCheap(steps, entry);
   }
 }
 
-/** About the keys that it names, each by itself; and it writes little more than it brings. */
+/** The commands of an `EXEC`, each kind once; any other command itself. */
+function stepsOf(spec: CommandSpec, args: Args): readonly CommandSpec[] {
+  if (spec.name !== "TRANSACT") return [spec];
+  const reader = bundleOf(args);
+  readWatched(reader);
+  const own = new Args(EMPTY_BYTES);
+  const steps = new Set<CommandSpec>();
+  while (reader.remaining > 0) steps.add(COMMANDS.byOpcode(decodeCommandFrom(reader, own)) ?? spec);
+  return [...steps];
+}
+
+/** About the keys that it names, and it writes little more than it brings or moves. */
 function isSimple(spec: CommandSpec): boolean {
   const { routing, access, group, keysInside } = spec;
   if (routing === "sum" || routing === "gather") return true;
-  if (routing !== "single" || keysInside !== undefined || outsideTransactions(spec) !== undefined)
-    return false;
+  if (keysInside !== undefined || outsideTransactions(spec) !== undefined) return false;
+  if (routing === "transaction") return access === "write" && MOVING_GROUPS.has(group) && !spec.waits;
+  if (routing !== "single") return false;
   return access === "read" || (SIMPLE_GROUPS.has(group) && spec.name !== "SETRANGE") || isFast(spec);
 }
 
 /** A transaction reads a large collection page by page, wherever it stands. */
-function isCheap(spec: CommandSpec, entry: Entry): boolean {
+function isCheap(steps: readonly CommandSpec[], entry: Entry): boolean {
   if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
-  return !hasPages(entry) || isFast(spec) || spec.routing === "transaction";
+  return !hasPages(entry) || steps.every(isFast);
 }
 
 const mayGoThroughCollection = (spec: CommandSpec): boolean =>
-  spec.routing === "single" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
+  spec.routing !== "sum" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
 
-const isFast = ({ flags }: CommandSpec): boolean => flags.includes("fast");
+/** Not `RENAMENX`, as Redis has it: on a draft it moves every page. */
+const isFast = ({ flags, routing }: CommandSpec): boolean =>
+  flags.includes("fast") && routing !== "transaction";

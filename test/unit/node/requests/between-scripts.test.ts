@@ -78,6 +78,22 @@ const PATTERNS: Record<string, { commands: (i: string) => Pipeline; lastReply: (
     commands: (i) => [["MULTI"], ["SET", `{${A}}${i}`, i], ["INCR", B], ["EXEC"]],
     lastReply: (i) => ["OK", Number(i)],
   },
+  "MULTI over partitions, and then in one": {
+    commands: (i) => [
+      ...[["MULTI"], ["HSET", `{${A}}${i}`, "f", i], ["SADD", B, i], ["EXEC"]],
+      ...[["MULTI"], ["SADD", B, `${i}+`], ["SCARD", B], ["EXEC"]],
+    ],
+    lastReply: (i) => [1, 2 * Number(i)],
+  },
+  "RENAME over partitions, and then in one": {
+    commands: (i) => [
+      ["SET", A, i],
+      ["RENAME", A, B],
+      ["RENAME", B, `{${B}}${i}`],
+      ["GET", `{${B}}${i}`],
+    ],
+    lastReply: (i) => i,
+  },
   "MSET and a read of it": {
     commands: (i) => [
       ["MSET", `{${A}}${i}`, i, `{${B}}${i}`, i],
@@ -218,6 +234,24 @@ test("a large value, or a large collection as a whole, is not copied into a draf
   assert.equal(scripted.callCount(), 0);
   assert.deepEqual(await send([add(A), ["LLEN", C], add(A)]), [4, 100, 5]);
   assert.equal(scripted.callCount(), 1);
+});
+
+test("nor is one that a transaction of one partition would move, go through or unite", async (t) => {
+  const { cluster, send } = await connected();
+  const other = `{${C}}other`;
+  await send([["RPUSH", C, ...Array.from({ length: 100 }, () => "y".repeat(1_000))]]);
+  await pass(cluster, 500);
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  const alone: readonly Pipeline[] = [
+    [["MULTI"], ["LLEN", C], ["LREM", C, "0", "x"], ["EXEC"]],
+    [["SUNIONSTORE", other, `${other}1`, `${other}2`]],
+    [["RENAMENX", C, other]],
+  ];
+  for (const commands of alone) await send([add(A), ...commands, add(A)]);
+  assert.equal(scripted.callCount(), 0);
+  await pass(cluster, 500);
+  const answers = await send([add(A), ["MULTI"], ["RPUSH", other, "x"], ["EXEC"], add(A)]);
+  assert.deepEqual([answers[3], scripted.callCount()], [[101], 1]);
 });
 
 test("a read is answered while a replica is away, though the scripts around it wait for all", async () => {
