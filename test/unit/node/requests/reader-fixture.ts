@@ -67,8 +67,9 @@ export class ScriptedHost implements ReaderHost {
     return this.lost;
   }
 
-  onRead(): void {
-    // The tests flush by themselves.
+  /** As on a node where single reads are few. The tests flush by themselves. */
+  onRead(_reader: PartitionReader, order: RequestContext["order"]): boolean {
+    return order?.isBusy === true;
   }
 
   wakeReaderAfter(): void {
