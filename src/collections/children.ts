@@ -1,6 +1,14 @@
 /** Which child of an inner node a key belongs to. */
 import { type Bytes, copyBytes } from "../core/bytes.js";
-import { Cursor, compareSpans, countAt, LEVEL_BYTES, type NodeBytes, type Span } from "./node.js";
+import {
+  behindChild,
+  compareSpans,
+  countAt,
+  LEVEL_BYTES,
+  type NodeBytes,
+  type Span,
+  separatorAt,
+} from "./node.js";
 
 export interface Child {
   /** Where it begins in its node. */
@@ -21,9 +29,7 @@ export class IndexedNode implements NodeBytes {
     this.bytes = copyBytes(bytes, start, end);
     this.end = end - start;
     const children: number[] = [];
-    const cursor = new Cursor();
-    for (let at = LEVEL_BYTES, before = 0; at < this.end; at = cursor.next) {
-      cursor.readChild(this.bytes, at);
+    for (let at = LEVEL_BYTES, before = 0; at < this.end; at = behindChild(this.bytes, at)) {
       children.push(at, before);
       before += countAt(this.bytes, at);
     }
@@ -32,13 +38,11 @@ export class IndexedNode implements NodeBytes {
 
   childFor(key: Span): Child {
     const children = this.#children;
-    const cursor = new Cursor();
     let low = 0;
     let high = children.length / 2 - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      cursor.readChild(this.bytes, children[2 * middle]);
-      if (isBehind(this.bytes, cursor, key)) high = middle - 1;
+      if (isBehind(this.bytes, children[2 * middle], key)) high = middle - 1;
       else low = middle;
     }
     return { at: children[2 * low], before: children[2 * low + 1] };
@@ -49,13 +53,10 @@ export class IndexedNode implements NodeBytes {
 export function childFor(node: NodeBytes, key: Span): Child {
   if (node instanceof IndexedNode) return node.childFor(key);
   const { bytes, end } = node;
-  const cursor = new Cursor();
   let at = node.start + LEVEL_BYTES;
   let before = 0;
-  cursor.readChild(bytes, at);
-  for (let next = cursor.next; next < end; next = cursor.next) {
-    cursor.readChild(bytes, next);
-    if (isBehind(bytes, cursor, key)) break;
+  for (let next = behindChild(bytes, at); next < end; next = behindChild(bytes, next)) {
+    if (isBehind(bytes, next, key)) break;
     before += countAt(bytes, at);
     at = next;
   }
@@ -64,12 +65,13 @@ export function childFor(node: NodeBytes, key: Span): Child {
 
 /** The separator of the child behind that at `at`; undefined behind the last. */
 export function separatorBehind({ bytes, end }: NodeBytes, at: number): Span | undefined {
-  const cursor = new Cursor();
-  cursor.readChild(bytes, at);
-  if (cursor.next === end) return undefined;
-  cursor.readChild(bytes, cursor.next);
-  return { bytes, start: cursor.keyStart, end: cursor.keyEnd };
+  const next = behindChild(bytes, at);
+  return next === end ? undefined : { bytes, start: separatorAt(bytes, next), end: behindChild(bytes, next) };
 }
 
-const isBehind = (bytes: Bytes, { keyStart, keyEnd }: Cursor, key: Span): boolean =>
-  compareSpans(bytes, keyStart, keyEnd, key.bytes, key.start, key.end) > 0;
+/** Whether the separator of the child at `at` is behind the key. */
+function isBehind(bytes: Bytes, at: number, key: Span): boolean {
+  return (
+    compareSpans(bytes, separatorAt(bytes, at), behindChild(bytes, at), key.bytes, key.start, key.end) > 0
+  );
+}

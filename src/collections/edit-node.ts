@@ -1,6 +1,6 @@
 /** A node that is being written: it grows and shrinks in memory of its own. */
 import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
-import { Cursor, isLeaf, LEVEL_BYTES, type NodeBytes, type Shape } from "./node.js";
+import { behindChild, behindItem, isLeaf, LEVEL_BYTES, type NodeBytes, type Shape } from "./node.js";
 
 /** Room that is made beyond what is needed, for what comes next. */
 const SLACK_BYTES = 256;
@@ -9,6 +9,7 @@ export class EditNode implements NodeBytes {
   bytes: Bytes;
   readonly start = 0;
   end: number;
+  #lastChild: number | undefined = undefined;
 
   /** With a copy of `bytes[start, end)` behind the level. */
   constructor(level: number, bytes: Bytes, start: number, end: number) {
@@ -38,26 +39,32 @@ export class EditNode implements NodeBytes {
       this.bytes.copyWithin(from + sizeBytes, to, this.end);
     }
     this.end = end;
+    this.#lastChild = undefined;
+  }
+
+  /** Where the last child of an inner node begins. */
+  get lastChild(): number {
+    if (this.#lastChild !== undefined) return this.#lastChild;
+    const { bytes, end } = this;
+    let last = LEVEL_BYTES;
+    for (let at = last; at < end; at = behindChild(bytes, at)) last = at;
+    this.#lastChild = last;
+    return last;
   }
 
   /** Where its items, or children, begin. */
   starts(shape: Shape): number[] {
-    const cursor = new Cursor();
+    const { bytes, end } = this;
     const starts: number[] = [];
-    const isOfItems = isLeaf(this);
-    for (let at = LEVEL_BYTES; at < this.end; at = cursor.next) {
-      starts.push(at);
-      if (isOfItems) cursor.readItem(this.bytes, at, shape);
-      else cursor.readChild(this.bytes, at);
-    }
+    if (isLeaf(this)) for (let at = LEVEL_BYTES; at < end; at = behindItem(bytes, at, shape)) starts.push(at);
+    else for (let at = LEVEL_BYTES; at < end; at = behindChild(bytes, at)) starts.push(at);
     return starts;
   }
 
-  /** Where the item at `position` begins; the end for the position behind the last. */
-  offsetOf(position: number, shape: Shape): number {
-    const cursor = new Cursor();
-    cursor.next = LEVEL_BYTES;
-    for (let i = 0; i < position; i += 1) cursor.readItem(this.bytes, cursor.next, shape);
-    return cursor.next;
+  /** Where the item begins that is `count` behind the one at `from`; the end for that behind the last. */
+  offsetOf(count: number, shape: Shape, from = LEVEL_BYTES): number {
+    let at = from;
+    for (let i = 0; i < count; i += 1) at = behindItem(this.bytes, at, shape);
+    return at;
   }
 }

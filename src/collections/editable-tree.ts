@@ -11,6 +11,8 @@ import { copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { EditNode } from "./edit-node.js";
 import { hashedKey, sortedItems, sortLeaf } from "./hashed-keys.js";
 import {
+  behindChild,
+  behindItem,
   Cursor,
   childBytes,
   countAt,
@@ -137,8 +139,8 @@ export class EditableTree extends Tree {
     return this.#top;
   }
 
-  protected override onChange(): void {
-    super.onChange();
+  protected override onChange(added?: number): void {
+    super.onChange(added);
     this.#sought = undefined;
   }
 
@@ -172,7 +174,7 @@ export class EditableTree extends Tree {
     const edge = this.#edgeAt(position);
     this.#put(this.#top, position, { key, value }, false, isAtLeafStart, edge);
     this.#fitTop(edge);
-    this.onChange();
+    this.onChange(1);
   }
 
   #edgeAt(position: number): Edge {
@@ -183,7 +185,7 @@ export class EditableTree extends Tree {
   replaceAt(position: number, { key = NO_SPAN, value = NO_SPAN }: Partial<Item>): void {
     this.#put(this.#top, position, { key, value }, true, true, "within");
     this.#fitTop("within");
-    this.onChange();
+    this.onChange(0);
   }
 
   /** Removes the items from `from` to before `to`. What lies between goes page by page, unread. */
@@ -244,24 +246,22 @@ export class EditableTree extends Tree {
     edge: Edge,
   ): void {
     const { shape } = this;
-    const cursor = new Cursor();
     if (isLeaf(node)) {
       const at = position === BEHIND_ALL ? node.end : node.offsetOf(position, shape);
-      cursor.next = at;
-      if (replaces) cursor.readItem(node.bytes, at, shape);
-      node.splice(at, cursor.next, itemBytes(shape, item.key, item.value));
+      const end = replaces ? behindItem(node.bytes, at, shape) : at;
+      node.splice(at, end, itemBytes(shape, item.key, item.value));
       writeItem(node.bytes, at, shape, item.key, item.value);
       return;
     }
-    let at = LEVEL_BYTES;
-    let rest = position;
+    let at = edge === "last" ? node.lastChild : LEVEL_BYTES;
+    let rest = edge === "last" ? countAt(node.bytes, at) : position;
     for (;;) {
       const count = countAt(node.bytes, at);
-      cursor.readChild(node.bytes, at);
-      const isHere = rest < count || (rest === count && !isAtLeafStart) || cursor.next === node.end;
+      const next = behindChild(node.bytes, at);
+      const isHere = rest < count || (rest === count && !isAtLeafStart) || next === node.end;
       if (isHere) break;
       rest -= count;
-      at = cursor.next;
+      at = next;
     }
     const child = this.#own(node, at);
     const isBehindAll = isLeaf(child) && rest === countAt(node.bytes, at);
@@ -275,13 +275,11 @@ export class EditableTree extends Tree {
     const cut = this.#cutOf(child, edge);
     if (cut === undefined) return;
     const { bytes } = child;
-    const cursor = new Cursor();
     const separator = this.#separatorAt(child, cut);
     const right = new EditNode(child.level, bytes, cut, child.end);
-    child.end = cut;
+    child.splice(cut, child.end, 0);
     setCountAt(parent.bytes, at, countOf(child, this.shape));
-    cursor.readChild(parent.bytes, at);
-    this.#putChild(parent, cursor.next, right, separator);
+    this.#putChild(parent, behindChild(parent.bytes, at), right, separator);
   }
 
   /** Where a node that is too large is to be cut; undefined for others, and for a single item or few children. */
@@ -384,21 +382,21 @@ export class EditableTree extends Tree {
   #removeBelow(node: EditNode, from: number, to: number): void {
     const { shape } = this;
     if (isLeaf(node)) {
-      node.splice(node.offsetOf(from, shape), node.offsetOf(to, shape), 0);
+      const start = node.offsetOf(from, shape);
+      node.splice(start, node.offsetOf(to - from, shape, start), 0);
       return;
     }
-    const cursor = new Cursor();
     let before = 0;
     let joinable = 0;
     for (let at = LEVEL_BYTES; at < node.end && before < to; ) {
-      cursor.readChild(node.bytes, at);
+      const next = behindChild(node.bytes, at);
       const count = countAt(node.bytes, at);
       const first = Math.max(from - before, 0);
       const last = Math.min(to - before, count);
       before += count;
       if (last - first === count) {
         this.#dropBelow(pageAt(node.bytes, at));
-        node.splice(at, cursor.next, 0);
+        node.splice(at, next, 0);
         continue;
       }
       if (first < last) {
@@ -407,7 +405,7 @@ export class EditableTree extends Tree {
         setCountAt(node.bytes, at, count - (last - first));
         joinable = child.end <= JOINED_BYTES_MAX ? at : 0;
       }
-      at = cursor.next;
+      at = next;
     }
     if (joinable > 0) this.#joinSmall(node, joinable);
   }
@@ -482,7 +480,7 @@ export class EditableTree extends Tree {
       this.#putChild(node, node.end, leaf, separator);
       return;
     }
-    const at = node.starts(this.shape).at(-1) ?? LEVEL_BYTES;
+    const at = node.lastChild;
     const child = this.#own(node, at);
     this.#appendBelow(child, leaf, separator);
     setCountAt(node.bytes, at, countOf(child, this.shape));

@@ -4,10 +4,10 @@
  *
  * A leaf has its items in the order in which they came, until it is split.
  */
-import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
+import { allocOwnBytes, allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
 import { listOf } from "../core/lists.js";
 import type { EditNode } from "./edit-node.js";
-import { Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span, spanOf } from "./node.js";
+import { Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span } from "./node.js";
 
 export const HASH_BYTES = 6;
 /** All hashes are below it. */
@@ -36,11 +36,24 @@ function mix(value: number): number {
 }
 
 /** What the tree is ordered by: the hash, and the key. */
-export function hashedKey({ bytes, start, end }: Span): Span {
-  const key = allocUnsafeBytes(HASH_BYTES + end - start);
-  key.writeUIntBE(hashOf(bytes, start, end), 0, HASH_BYTES);
-  copyInto(key, HASH_BYTES, bytes, start, end);
-  return spanOf(key);
+export const hashedKey = (key: Span): Span =>
+  writeHashedKey(allocUnsafeBytes(HASH_BYTES + key.end - key.start), key);
+
+const scratch = allocOwnBytes(256);
+
+/** The same until the next call. */
+export const briefHashedKey = (key: Span): Span =>
+  HASH_BYTES + key.end - key.start <= scratch.length ? writeHashedKey(scratch, key) : hashedKey(key);
+
+function writeHashedKey(target: Bytes, { bytes, start, end }: Span): Span {
+  const hash = hashOf(bytes, start, end);
+  const high = Math.floor(hash / 2 ** 24);
+  for (let i = 0; i < 3; i += 1) {
+    target[2 - i] = high >>> (8 * i);
+    target[5 - i] = hash >>> (8 * i);
+  }
+  copyInto(target, HASH_BYTES, bytes, start, end);
+  return { bytes: target, start: 0, end: HASH_BYTES + end - start };
 }
 
 /** The smallest hash of what is not before a separator. */

@@ -13,7 +13,7 @@
  * The separator of a child is at most its first key, and greater than the last key before it (or what a hashed key is
  * ordered by); that of the first child is never looked at, and lists have none.
  */
-import { type Bytes, copyInto, readU48 } from "../core/bytes.js";
+import { type Bytes, copyInto, readU48, writeU48 } from "../core/bytes.js";
 
 /** What the items of a tree are made of. */
 export interface Shape {
@@ -45,47 +45,55 @@ export class Cursor {
   /** Where the next item, or child, begins. */
   next = 0;
 
-  readItem(bytes: Bytes, at: number, shape: Shape): void {
-    this.next = at;
-    if (shape.hasKeys) {
-      const sizeBytes = this.#readSize(bytes);
-      this.keyStart = this.next;
-      this.next += sizeBytes;
-    } else {
-      this.keyStart = this.next;
-    }
-    this.keyEnd = this.next;
-    if (shape.hasValues) {
-      const sizeBytes = this.#readSize(bytes);
-      this.valueStart = this.next;
-      this.next += sizeBytes;
-    } else {
-      this.valueStart = this.next;
-    }
+  readItem(bytes: Bytes, at: number, { hasKeys, hasValues }: Shape): void {
+    this.keyStart = hasKeys ? behindSize(bytes, at) : at;
+    const valueAt = hasKeys ? behindSpan(bytes, at) : at;
+    this.keyEnd = valueAt;
+    this.valueStart = hasValues ? behindSize(bytes, valueAt) : valueAt;
+    this.next = hasValues ? behindSpan(bytes, valueAt) : valueAt;
     this.valueEnd = this.next;
   }
 
   readChild(bytes: Bytes, at: number): void {
-    this.next = at + CHILD_HEAD_BYTES;
-    const sizeBytes = this.#readSize(bytes);
-    this.keyStart = this.next;
-    this.next += sizeBytes;
+    this.keyStart = separatorAt(bytes, at);
+    this.next = behindChild(bytes, at);
     this.keyEnd = this.next;
   }
+}
 
-  #readSize(bytes: Bytes): number {
-    let byte = bytes[this.next];
-    this.next += 1;
-    if (byte < 0x80) return byte;
-    let size = byte & 0x7f;
-    for (let scale = 0x80; byte >= 0x80; scale *= 0x80) {
-      byte = bytes[this.next];
-      this.next += 1;
-      size += (byte & 0x7f) * scale;
-    }
-    return size;
+// --- Going through a node, without a cursor: a search passes up to a few hundred items ---
+
+/** Where the bytes begin whose size is at `at`. */
+export function behindSize(bytes: Bytes, at: number): number {
+  let next = at + 1;
+  while (bytes[next - 1] >= 0x80) next += 1;
+  return next;
+}
+
+/** Where they end. */
+export const behindSpan = (bytes: Bytes, at: number): number =>
+  bytes[at] < 0x80 ? at + 1 + bytes[at] : behindLongSpan(bytes, at);
+
+function behindLongSpan(bytes: Bytes, at: number): number {
+  let size = 0;
+  let next = at;
+  for (let scale = 1; ; scale *= 0x80) {
+    const byte = bytes[next];
+    next += 1;
+    size += (byte & 0x7f) * scale;
+    if (!(byte >= 0x80)) return next + size;
   }
 }
+
+export function behindItem(bytes: Bytes, at: number, shape: Shape): number {
+  const next = behindSpan(bytes, at);
+  return shape.hasKeys && shape.hasValues ? behindSpan(bytes, next) : next;
+}
+
+export const behindChild = (bytes: Bytes, at: number): number => behindSpan(bytes, at + CHILD_HEAD_BYTES);
+
+/** Where the separator of the child at `at` begins; it ends with the child. */
+export const separatorAt = (bytes: Bytes, at: number): number => behindSize(bytes, at + CHILD_HEAD_BYTES);
 
 /** How many levels are below it. */
 export const levelOf = ({ bytes, start }: NodeBytes): number => bytes[start];
@@ -99,15 +107,16 @@ export const isEmpty = ({ start, end }: NodeBytes): boolean => end - start === L
 export const pageAt = (bytes: Bytes, at: number): number => readU48(bytes, at);
 
 export function setPageAt(bytes: Bytes, at: number, page: number): void {
-  bytes.writeUIntLE(page, at, PAGE_BYTES);
+  writeU48(bytes, at, page);
 }
 
 /** How many items are below the child at `at`. */
 export const countAt = (bytes: Bytes, at: number): number =>
-  bytes[at + PAGE_BYTES] +
-  (bytes[at + PAGE_BYTES + 1] << 8) +
-  (bytes[at + PAGE_BYTES + 2] << 16) +
-  bytes[at + PAGE_BYTES + 3] * 2 ** 24;
+  (bytes[at + PAGE_BYTES] |
+    (bytes[at + PAGE_BYTES + 1] << 8) |
+    (bytes[at + PAGE_BYTES + 2] << 16) |
+    (bytes[at + PAGE_BYTES + 3] << 24)) >>>
+  0;
 
 export function setCountAt(bytes: Bytes, at: number, count: number): void {
   bytes.writeUInt32LE(count, at + PAGE_BYTES);
@@ -116,18 +125,10 @@ export function setCountAt(bytes: Bytes, at: number, count: number): void {
 /** Items of the node, and of all below it. */
 export function countOf(node: NodeBytes, shape: Shape): number {
   const { bytes, end } = node;
-  const cursor = new Cursor();
-  const isOfItems = isLeaf(node);
+  let at = node.start + LEVEL_BYTES;
   let count = 0;
-  for (let at = node.start + LEVEL_BYTES; at < end; at = cursor.next) {
-    if (isOfItems) {
-      cursor.readItem(bytes, at, shape);
-      count += 1;
-    } else {
-      cursor.readChild(bytes, at);
-      count += countAt(bytes, at);
-    }
-  }
+  if (isLeaf(node)) for (; at < end; at = behindItem(bytes, at, shape)) count += 1;
+  else for (; at < end; at = behindChild(bytes, at)) count += countAt(bytes, at);
   return count;
 }
 

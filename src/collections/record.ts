@@ -11,7 +11,7 @@
  * A *whole* collection is a record of one leaf with all of its items, however many: so it travels to another partition,
  * into a backup and to those who ask for a value. `buildRecord` makes a record of it, with pages.
  */
-import { allocOwnBytes, allocUnsafeBytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocOwnBytes, allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { CollectionType } from "../core/value-types.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
@@ -71,7 +71,7 @@ export function recordOf(roots: readonly NodeBytes[]): NodeBytes {
   let at = 1;
   for (const { bytes, start, end } of roots) {
     record.writeUInt32LE(end - start, at);
-    bytes.copy(record, at + SIZE_BYTES, start, end);
+    copyInto(record, at + SIZE_BYTES, bytes, start, end);
     at += SIZE_BYTES + end - start;
   }
   return spanOf(record);
@@ -152,7 +152,7 @@ export function* partsOf(
     if (full !== undefined) leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     const at = leaf.end;
     leaf.splice(at, at, end - start);
-    bytes.copy(leaf.bytes, at, start, end);
+    copyInto(leaf.bytes, at, bytes, start, end);
     if (full === undefined) continue;
     const count = countOf(full, shape);
     yield { leaf: full, after };

@@ -10,8 +10,12 @@
  */
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
 import { childFor, separatorBehind } from "./children.js";
-import { HASH_BYTES, HASHES, hashedKey, hashFrom, hashOf } from "./hashed-keys.js";
+import { briefHashedKey, HASH_BYTES, HASHES, hashFrom, hashOf } from "./hashed-keys.js";
 import {
+  behindChild,
+  behindItem,
+  behindSize,
+  behindSpan,
   Cursor,
   compareSpans,
   countAt,
@@ -68,9 +72,9 @@ export class Tree {
     return this.#size;
   }
 
-  /** What was found out about the items holds no longer. */
-  protected onChange(): void {
-    this.#size = undefined;
+  /** What was found out about the items holds no longer. `added`: how many more there are, if that is known. */
+  protected onChange(added?: number): void {
+    this.#size = added === undefined || this.#size === undefined ? undefined : this.#size + added;
   }
 
   /** A page that is searched. What `seek` and `scan` find lasts as long as it does. */
@@ -88,22 +92,27 @@ export class Tree {
     const { root, shape } = this;
     const seekIn = shape.isHashed ? seekAmong : seekInOrder;
     if (isLeaf(root)) return seekIn(root, shape, key, 0);
-    const { leaf, before } = this.#leafFor(shape.isHashed ? hashedKey(key) : key);
-    return seekIn(leaf, shape, key, before);
-  }
-
-  /** Where a key belongs, or what a hashed one is ordered by. */
-  #leafFor(key: Span): { leaf: NodeBytes; before: number; next: Span | undefined } {
-    let node = this.root;
+    const order = shape.isHashed ? briefHashedKey(key) : key;
+    let node = root;
     let before = 0;
-    let next: Span | undefined;
     while (!isLeaf(node)) {
-      const child = childFor(node, key);
+      const child = childFor(node, order);
       before += child.before;
-      next = separatorBehind(node, child.at) ?? next;
       node = this.nodeOf(pageAt(node.bytes, child.at));
     }
-    return { leaf: node, before, next };
+    return seekIn(node, shape, key, before);
+  }
+
+  /** Where that belongs which a key is ordered by, and what the leaf behind it begins at. */
+  #leafFor(order: Span): { leaf: NodeBytes; next: Span | undefined } {
+    let node = this.root;
+    let next: Span | undefined;
+    while (!isLeaf(node)) {
+      const { at } = childFor(node, order);
+      next = separatorBehind(node, at) ?? next;
+      node = this.nodeOf(pageAt(node.bytes, at));
+    }
+    return { leaf: node, next };
   }
 
   /**
@@ -137,7 +146,6 @@ export class Tree {
   leafAt(position: number): { leaf: NodeBytes; before: number } {
     let node = this.root;
     let before = 0;
-    const cursor = new Cursor();
     while (!isLeaf(node)) {
       const { bytes } = node;
       let at = node.start + LEVEL_BYTES;
@@ -145,8 +153,7 @@ export class Tree {
         const count = countAt(bytes, at);
         if (position < before + count) break;
         before += count;
-        cursor.readChild(bytes, at);
-        at = cursor.next;
+        at = behindChild(bytes, at);
       }
       const page = pageAt(bytes, at);
       node = levelOf(node) === 1 ? this.leafOf(page) : this.nodeOf(page);
@@ -171,12 +178,13 @@ export class Tree {
   }
 }
 
-const foundAt = (position: number, bytes: Bytes, { valueStart, valueEnd }: Cursor): Spot => ({
-  isFound: true,
-  position,
-  isAtLeafStart: false,
-  value: { bytes, start: valueStart, end: valueEnd },
-});
+/** `keyEnd`: of the item that was found. */
+function foundAt(position: number, bytes: Bytes, keyEnd: number, { hasValues }: Shape): Spot {
+  const value = hasValues
+    ? { bytes, start: behindSize(bytes, keyEnd), end: behindSpan(bytes, keyEnd) }
+    : NO_SPAN;
+  return { isFound: true, position, isAtLeafStart: false, value };
+}
 
 const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
   isFound: false,
@@ -187,26 +195,30 @@ const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
 
 /** In a leaf whose items are in the order of their keys. `before`: how many come before it. */
 function seekInOrder({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
-  const item = new Cursor();
+  const { hasValues } = shape;
   let position = before;
-  for (let at = start + LEVEL_BYTES; at < end; at = item.next) {
-    item.readItem(bytes, at, shape);
-    const order = compareSpans(bytes, item.keyStart, item.keyEnd, key.bytes, key.start, key.end);
-    if (order === 0) return foundAt(position, bytes, item);
+  for (let at = start + LEVEL_BYTES; at < end; position += 1) {
+    const keyEnd = behindSpan(bytes, at);
+    const order = compareSpans(bytes, behindSize(bytes, at), keyEnd, key.bytes, key.start, key.end);
+    if (order === 0) return foundAt(position, bytes, keyEnd, shape);
     if (order > 0) return missingAt(position, position === before);
-    position += 1;
+    at = hasValues ? behindSpan(bytes, keyEnd) : keyEnd;
   }
   return missingAt(position, false);
 }
 
 /** In a leaf whose items are in no order. A new one belongs behind them. */
 function seekAmong({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
-  const item = new Cursor();
+  const { hasValues } = shape;
+  // An empty key ends with its size.
+  const lastByte = key.end > key.start ? key.bytes[key.end - 1] : 0;
   let position = before;
-  for (let at = start + LEVEL_BYTES; at < end; at = item.next) {
-    item.readItem(bytes, at, shape);
-    if (isSameSpan(bytes, item.keyStart, item.keyEnd, key)) return foundAt(position, bytes, item);
-    position += 1;
+  for (let at = start + LEVEL_BYTES; at < end; position += 1) {
+    const keyEnd = behindSpan(bytes, at);
+    if (bytes[keyEnd - 1] === lastByte && isSameSpan(bytes, behindSize(bytes, at), keyEnd, key)) {
+      return foundAt(position, bytes, keyEnd, shape);
+    }
+    at = hasValues ? behindSpan(bytes, keyEnd) : keyEnd;
   }
   return missingAt(position, false);
 }
@@ -259,8 +271,7 @@ export class Walk extends Cursor {
     let at = leaf.start + LEVEL_BYTES;
     for (let passed = before; passed < position; passed += 1) {
       if (this.#direction === -1) this.#starts.push(at);
-      this.readItem(leaf.bytes, at, this.#tree.shape);
-      at = this.next;
+      at = behindItem(leaf.bytes, at, this.#tree.shape);
     }
     return at;
   }

@@ -172,3 +172,12 @@ export function readU48(bytes: Bytes, at: number): number {
   const high = bytes[at + 3] | (bytes[at + 4] << 8) | (bytes[at + 5] << 16);
   return high < 0x80 ? low | (high << 24) : high * 2 ** 24 + low;
 }
+
+/** As `readU48` reads it. `writeUIntLE` checks its arguments at several times the cost. */
+export function writeU48(bytes: Bytes, at: number, value: number): void {
+  const high = Math.floor(value / 2 ** 24);
+  for (let i = 0; i < 3; i += 1) {
+    bytes[at + i] = value >>> (8 * i);
+    bytes[at + 3 + i] = high >>> (8 * i);
+  }
+}

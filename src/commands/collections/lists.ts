@@ -1,6 +1,6 @@
 /** Lists. Source: Redis 7.0, `t_list.c`. */
 
-import { compareSpans, type Span } from "../../collections/node.js";
+import { isSameSpan, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -185,11 +185,8 @@ function trim(view: KeyValueView, args: Args): Reply {
 // --- By value ---
 
 /** Whether the current element is argument i. */
-function isArg({ bytes, valueStart, valueEnd }: Walk, args: Args, i: number): boolean {
-  const length = args.lengthBytes(i);
-  if (valueEnd - valueStart !== length) return false;
-  return compareSpans(bytes, valueStart, valueEnd, args.bytes, args.start(i), args.end(i)) === 0;
-}
+const isArg = ({ bytes, valueStart, valueEnd }: Walk, args: Args, i: number): boolean =>
+  isSameSpan(bytes, valueStart, valueEnd, spanArg(args, i));
 
 /** `LINSERT key BEFORE|AFTER pivot element` */
 function insertBeside(view: KeyValueView, args: Args): Reply {

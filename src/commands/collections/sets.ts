@@ -1,9 +1,10 @@
 /** Sets. Source: Redis 7.0, `t_set.c`. */
 
+import { MemberTable } from "../../collections/member-table.js";
 import { type Span, spanOf } from "../../collections/node.js";
 import { wholeOfKeys } from "../../collections/record.js";
 import type { Tree } from "../../collections/tree.js";
-import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { listOf } from "../../core/lists.js";
 import { syntaxError } from "../errors.js";
@@ -13,12 +14,12 @@ import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { counting, itemByItem } from "./item-by-item.js";
+import { isWorthTable, unionTable } from "./member-tables.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removeAt } from "./positions.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
-import { checkUnionSize } from "./union-size.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
 
@@ -140,28 +141,50 @@ function filterMembers(set: Tree, countMax: number, isIn: (member: Span) => bool
   return members;
 }
 
+/** Tells whether something is a member, about so many times. */
+function memberTest(set: Tree, times: number): (member: Span) => boolean {
+  if (!isWorthTable(set.size, times)) return (member) => hasMember(set, member);
+  const table = new MemberTable(set.size);
+  for (const member of membersOf(set)) table.add(member);
+  return (member) => table.find(member) >= 0;
+}
+
+/** The members of `first` that are in all others, or in none. Set by set, unless a few may be enough. */
+function sift(first: Tree, others: readonly Tree[], countMax: number, staysIfIn: boolean): Span[] {
+  if (countMax < first.size) {
+    const stays = (member: Span) => others.every((set) => hasMember(set, member) === staysIfIn);
+    return filterMembers(first, countMax, stays);
+  }
+  let members = filterMembers(first, countMax, () => true);
+  for (const set of others) {
+    const isIn = memberTest(set, members.length);
+    members = members.filter((member) => isIn(member) === staysIfIn);
+  }
+  return members;
+}
+
 const intersect: Combine = (sets, countMax) => {
   const present = sets.filter((set) => set !== undefined);
   if (present.length < sets.length) return [];
   const [smallest, ...others] = present.sort((a, b) => a.size - b.size);
-  return filterMembers(smallest, countMax, (member) => others.every((set) => hasMember(set, member)));
+  return sift(smallest, others, countMax, true);
 };
 
 const subtract: Combine = ([first, ...others], countMax) =>
   first === undefined
     ? []
-    : filterMembers(first, countMax, (member) => !others.some((set) => hasMember(set, member)));
+    : sift(
+        first,
+        others.filter((set) => set !== undefined),
+        countMax,
+        false,
+      );
 
-const unite: Combine = (sets, countMax) => {
+const unite: Combine = (sets) => {
   const present = sets.filter((set) => set !== undefined);
-  checkUnionSize(present);
-  const seen = new Set<Key>();
-  return present.flatMap((set) =>
-    filterMembers(set, countMax, ({ bytes, start, end }) => {
-      const { size } = seen;
-      return seen.add(bytes.latin1Slice(start, end)).size > size;
-    }),
-  );
+  const table = unionTable(present);
+  for (const set of present) for (const member of membersOf(set)) table.add(member);
+  return table.members;
 };
 
 const answer =

@@ -1,8 +1,9 @@
 /** Unions, intersections and differences of sorted sets, and of sets. Source: Redis 7.0, `t_zset.c`. */
-import { compareSpans, type Span, spanOf } from "../../collections/node.js";
+import { MemberTable } from "../../collections/member-table.js";
+import { compareSpans, type Span } from "../../collections/node.js";
 import type { SortedSet } from "../../collections/sorted-set.js";
 import type { Tree } from "../../collections/tree.js";
-import { type Key, latin1ToBytes } from "../../core/bytes.js";
+import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { parseDouble } from "../double-text.js";
 import { syntaxError } from "../errors.js";
@@ -11,10 +12,10 @@ import { isWord, keyReply, numberArg } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
+import { isWorthTable, unionTable } from "./member-tables.js";
 import { readSortedSet, readTree } from "./open.js";
 import { membersIn, type Scored } from "./sorted-set-ranges.js";
 import { memberReply, pairReply, popMembers, scoredReply, storeMembers } from "./sorted-sets.js";
-import { checkUnionSize } from "./union-size.js";
 
 type Operation = "union" | "intersection" | "difference";
 
@@ -125,42 +126,53 @@ const bySize = (sources: readonly Weighed[]): readonly Weighed[] =>
   sources.toSorted((a, b) => a.source.size - b.source.size);
 
 function union(sources: readonly Weighed[], aggregate: Aggregate): readonly Scored[] {
-  checkUnionSize(sources.map(({ source }) => source));
-  const scores = new Map<Key, number>();
+  const table = unionTable(sources.map(({ source }) => source));
+  const scores: number[] = [];
   for (const { source, weight } of bySize(sources)) {
     for (const { member, score } of source.members()) {
-      const name = member.bytes.latin1Slice(member.start, member.end);
-      const known = scores.get(name);
+      const i = table.add(member);
       const own = orZero(weight * score);
-      scores.set(name, known === undefined ? own : together(aggregate, known, own));
+      scores[i] = i === scores.length ? own : together(aggregate, scores[i], own);
     }
   }
-  return Array.from(scores, ([name, score]) => ({ member: spanOf(latin1ToBytes(name)), score }));
+  return table.members.map((member, i) => ({ member, score: scores[i] }));
 }
 
-/** `countMax`: so many are enough. */
-function intersection(
-  sources: readonly Weighed[],
-  aggregate: Aggregate,
-  countMax = Infinity,
-): readonly Scored[] {
+/** Tells the score of a member, about so many times. */
+function scoreFinder(source: Source, times: number): (member: Span) => number | undefined {
+  if (!isWorthTable(source.size, times)) return (member) => source.scoreOf(member);
+  const table = new MemberTable(source.size);
+  const members = source.members();
+  for (const { member } of members) table.add(member);
+  return (member) => {
+    const i = table.find(member);
+    return i < 0 ? undefined : members[i].score;
+  };
+}
+
+function intersection(sources: readonly Weighed[], aggregate: Aggregate): readonly Scored[] {
   const [smallest, ...others] = bySize(sources);
-  const shared: Scored[] = [];
-  for (const { member, score } of smallest.source.members()) {
-    if (shared.length === countMax) break;
-    let sum: number | undefined = orZero(smallest.weight * score);
-    for (const { source, weight } of others) {
-      const found = source.scoreOf(member);
-      sum = found === undefined ? undefined : together(aggregate, sum, orZero(weight * found));
-      if (sum === undefined) break;
-    }
-    if (sum !== undefined) shared.push({ member, score: sum });
+  let shared = smallest.source
+    .members()
+    .map(({ member, score }) => ({ member, score: orZero(smallest.weight * score) }));
+  for (const { source, weight } of others) {
+    const scoreOf = scoreFinder(source, shared.length);
+    shared = shared.filter((one) => {
+      const found = scoreOf(one.member);
+      if (found !== undefined) one.score = together(aggregate, one.score, orZero(weight * found));
+      return found !== undefined;
+    });
   }
   return shared;
 }
 
 function difference([first, ...others]: readonly Source[]): readonly Scored[] {
-  return first.members().filter(({ member }) => others.every((other) => other.scoreOf(member) === undefined));
+  let members = first.members();
+  for (const other of others) {
+    const scoreOf = scoreFinder(other, members.length);
+    members = members.filter(({ member }) => scoreOf(member) === undefined);
+  }
+  return members;
 }
 
 /** Of the sets that `numkeys`, at argument `at`, counts; in the order of a sorted set. */
@@ -201,7 +213,14 @@ function countShared(view: KeyValueView, args: Args): Reply {
     if (!isOption(args, i, "LIMIT")) throw syntaxError();
     countMax = countArg(args, i + 1, 0, "LIMIT can't be negative");
   }
-  return intersection(sources, "SUM", countMax || Infinity).length;
+  if (countMax === 0) return intersection(sources, "SUM").length;
+  const [smallest, ...others] = bySize(sources);
+  let shared = 0;
+  for (const { member } of smallest.source.members()) {
+    if (others.every(({ source }) => source.scoreOf(member) !== undefined)) shared += 1;
+    if (shared === countMax) break;
+  }
+  return shared;
 }
 
 // --- ZMPOP ---

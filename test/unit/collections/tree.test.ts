@@ -87,6 +87,38 @@ test("a tree with keys does what a sorted map does, whatever is put in, replaced
   }
 });
 
+test("keys of any length are found: the empty one, and those whose size takes several bytes", () => {
+  const keys = [0, 1, 127, 128, 250, 251, 16_384].flatMap((length) =>
+    ["\0", "k"].map((one) => one.repeat(length)),
+  );
+  for (const shape of [HASHED, ORDERED]) {
+    const kept = new Kept(shape);
+    for (const key of keys) kept.change((tree) => tree.put(span(key), span(`${key}!`)));
+    for (const key of keys) {
+      const { bytes, start, end } = kept.tree.seek(span(key)).value;
+      assert.equal(bytes.latin1Slice(start, end), `${key}!`);
+      assert.equal(kept.tree.seek(span(`x${key}`)).isFound, false);
+    }
+    assert.equal(kept.tree.size, keys.length - 1);
+  }
+});
+
+test("one edit adds thousands at the end of a list, and takes some away there in between", () => {
+  const kept = new Kept(LIST);
+  const model: string[] = [];
+  kept.change((tree) => {
+    for (let i = 1; i <= 20_000; i += 1) {
+      tree.insertAt(tree.size, { value: span(`${i}`.padEnd(40)) });
+      model.push(`${i}`.padEnd(40));
+      if (i % 1_000 > 0) continue;
+      tree.removeRange(tree.size - 300, tree.size);
+      model.length -= 300;
+    }
+  });
+  assert.deepEqual(kept.items(), model);
+  kept.check();
+});
+
 test("a list does what an array does, at its ends and within", () => {
   for (let seed = 1; seed <= 6; seed += 1) {
     const random = new SeededRandom(seed);

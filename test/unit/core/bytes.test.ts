@@ -1,7 +1,7 @@
 /** Copies of bytes, which take other ways by their size and by whether their memory is shared. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allocBytes, allocSharedBytes, copyBytes, copyInto } from "../../../src/core/bytes.js";
+import { allocBytes, allocSharedBytes, copyBytes, copyInto, writeU48 } from "../../../src/core/bytes.js";
 
 const SIZES = [0, 32, 33, 255, 256, 5_000];
 const TOTAL = 5_010;
@@ -26,5 +26,23 @@ test("a copy has the bytes asked for, and touches no others", () => {
         }
       }
     }
+  }
+});
+
+test("six bytes are written as Node.js writes them", () => {
+  for (const value of [
+    0,
+    1,
+    2 ** 24 - 1,
+    2 ** 24,
+    2 ** 31,
+    2 ** 32 + 5,
+    2 ** 47 + 0x1234_5678,
+    2 ** 48 - 1,
+  ]) {
+    const [ours, theirs] = [allocBytes(8), allocBytes(8)];
+    writeU48(ours, 1, value);
+    theirs.writeUIntLE(value, 1, 6);
+    assert.deepEqual(ours, theirs);
   }
 });

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { hashOf } from "../../../src/collections/hashed-keys.js";
+import { MemberTable } from "../../../src/collections/member-table.js";
+import { spanOf } from "../../../src/collections/node.js";
+import { latin1ToBytes } from "../../../src/core/bytes.js";
+
+const span = (text: string) => spanOf(latin1ToBytes(text));
+
+function hashOfText(text: string): number {
+  const { bytes, start, end } = span(text);
+  return hashOf(bytes, start, end) | 0;
+}
+
+/** The first half is added twice, and the second never. */
+function checkWith(names: readonly string[]): void {
+  const added = names.slice(0, names.length / 2);
+  const numbers = added.map((_, i) => i);
+  const table = new MemberTable(added.length);
+  for (let round = 0; round < 2; round += 1) {
+    assert.deepEqual(
+      added.map((name) => table.add(span(name))),
+      numbers,
+    );
+  }
+  assert.deepEqual(
+    names.map((name) => table.find(span(name))),
+    names.map((_, i) => (i < added.length ? i : -1)),
+  );
+  assert.deepEqual(
+    table.members.map(({ bytes }) => bytes.latin1Slice()),
+    added,
+  );
+}
+
+test("members are numbered as they come, each once", () => {
+  for (const count of [0, 2, 2_000])
+    checkWith(Array.from({ length: count }, (_, i) => (i === 0 ? "" : `m${i}`)));
+});
+
+test("so are members that were chosen to fall into one place", () => {
+  const names: string[] = [];
+  for (let i = 0; names.length < 400; i += 1) if (hashOfText(`m${i}`) % 512 === 0) names.push(`m${i}`);
+  checkWith(names);
+});
+
+test("two members with the same hash are two", () => {
+  const byHash = new Map<number, string>();
+  let name = "0";
+  for (let i = 1; !byHash.has(hashOfText(name)); i += 1) {
+    byHash.set(hashOfText(name), name);
+    name = `${i}`;
+  }
+  checkWith([byHash.get(hashOfText(name)) ?? assert.fail(), name]);
+});
