@@ -10,7 +10,7 @@
  * then, asks before it (`isSameKey`).
  */
 import { ByteWriter } from "../codec/byte-writer.js";
-import type { Bytes, Key } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, type Key } from "../core/bytes.js";
 import { PathList } from "../document/path-list.js";
 import { partitionOfSlot } from "../sharding/partitions.js";
 import { slotOfKey } from "../sharding/slots.js";
@@ -70,9 +70,9 @@ export const PARTITION_SHARE_MAX = 65_536;
 
 /** Gathers what one `TRANSACT` carries out. */
 export class Bundle {
-  readonly #watched = new ByteWriter(64);
+  readonly #watched = new ByteWriter(16, allocUnsafeBytes);
   #watchedCount = 0;
-  readonly #commands = new ByteWriter(256);
+  readonly #commands = new ByteWriter(256, allocUnsafeBytes);
   readonly #keys = new Set<Key>();
   #commandCount = 0;
   /** Of the commands that are not plain. */
@@ -125,13 +125,10 @@ export class Bundle {
 
   /** The words of the `TRANSACT`; keys are Latin-1. */
   get words(): readonly (Key | Bytes)[] {
-    const bundle = new ByteWriter(16 + this.#watched.length + this.#commands.length);
+    const bundle = new ByteWriter(16 + this.#watched.length + this.#commands.length, allocUnsafeBytes);
     bundle.varint(this.#watchedCount);
-    for (const part of [this.#watched, this.#commands]) {
-      const at = bundle.reserve(part.length);
-      part.bytes.copy(bundle.bytes, at, 0, part.length);
-    }
-    return [this.#name, bundle.toBytes(), ...this.#keys];
+    for (const { bytes, length } of [this.#watched, this.#commands]) bundle.raw(bytes, 0, length);
+    return [this.#name, bundle.bytes.subarray(0, bundle.length), ...this.#keys];
   }
 
   get #name(): string {

@@ -1,12 +1,13 @@
 /** Building blocks of table entries: every `CommandSpec` is made here, with all fields, so that all have one shape. */
 import { assert } from "../core/assert.js";
 import {
-  allocOwnBytes,
+  allocUnsafeBytes,
   type Bytes,
   concatBytes,
   copyInto,
   type Key,
   latin1ToBytes,
+  pooledCopy,
   utf8ToBytes,
   writeKey,
 } from "../core/bytes.js";
@@ -120,9 +121,9 @@ function withoutLast(args: Args): Args {
   return rest;
 }
 
-/** The command under another name (in Latin-1) and with one more argument, in memory of its own. */
+/** The command under another name (in Latin-1) and with one more argument: a copy. */
 function withArguments(args: Args, name: string, last: string): Args {
-  const own = copyArgs(args);
+  const own = copyArgs(args, pooledCopy);
   const longer = new Args(concatBytes([own.bytes, latin1ToBytes(last)]));
   for (let i = 0; i < own.count; i += 1) longer.push(own.start(i), own.end(i));
   longer.push(own.bytes.length, longer.bytes.length);
@@ -175,9 +176,9 @@ export function textArg(args: Args, i: number, what: string): string {
   return text;
 }
 
-/** The command with `text` (in Latin-1) as its argument `at`, in memory of its own. */
+/** The command with `text` (in Latin-1) as its argument `at`: a copy. */
 export function withArgument(args: Args, at: number, text: string): Args {
-  const changed = new Args(allocOwnBytes(args.bytesUsed - args.lengthBytes(at) + text.length));
+  const changed = new Args(allocUnsafeBytes(args.bytesUsed - args.lengthBytes(at) + text.length));
   let end = 0;
   for (let i = 0; i < args.count; i += 1) {
     const start = end;

@@ -1,5 +1,5 @@
 /** Reading and replacing whole values, and parts of them. Source: Redis 7.0, `t_string.c`. */
-import { allocOwnBytes, EMPTY_BYTES } from "../core/bytes.js";
+import { allocOwnBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { syntaxError } from "./errors.js";
 import { BOTH_FIND_NONE, MAY_BE_GONE, refusedEventually, refusedWith } from "./eventual.js";
@@ -187,8 +187,8 @@ function runAppend(view: KeyValueView, args: Args): Reply {
   const length = oldLength + args.lengthBytes(2);
   if (length > view.valueBytesMax) throw tooLong();
   const bytes = allocOwnBytes(length);
-  entry.bytes.copy(bytes, 0, entry.start, entry.end);
-  args.bytes.copy(bytes, oldLength, args.start(2), args.end(2));
+  copyInto(bytes, 0, entry.bytes, entry.start, entry.end);
+  copyInto(bytes, oldLength, args.bytes, args.start(2), args.end(2));
   view.set(key, "string", bytes, 0, length, entry.expiresAtMs);
   return length;
 }
@@ -235,9 +235,9 @@ function runSetRange(view: KeyValueView, args: Args): Reply {
   if (offset + partLength > view.valueBytesMax) throw tooLong();
   const length = Math.max(oldLength, offset + partLength);
   const bytes = allocOwnBytes(length);
-  entry?.bytes.copy(bytes, 0, entry.start, entry.end);
+  if (entry !== undefined) copyInto(bytes, 0, entry.bytes, entry.start, entry.end);
   if (offset > oldLength) bytes.fill(0, oldLength, offset);
-  args.bytes.copy(bytes, offset, args.start(3), args.end(3));
+  copyInto(bytes, offset, args.bytes, args.start(3), args.end(3));
   view.set(key, "string", bytes, 0, length, entry?.expiresAtMs ?? 0);
   return length;
 }

@@ -11,7 +11,7 @@
  * Integers are little-endian; the checksum covers everything after it. Records of one snapshot are in the
  * order of (table, key).
  */
-import { allocOwnBytes, type Bytes, type Key } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, type Key } from "../core/bytes.js";
 import { crc32c } from "../core/crc32c.js";
 import { MinikeyError } from "../core/errors.js";
 import type { StoredValue } from "../ports/storage-engine.js";
@@ -61,7 +61,7 @@ export class ChunkWriter {
     bytes[start + 2] = key.length >>> 8;
     bytes.writeUInt32LE(valueBytes, start + 3);
     bytes.latin1Write(key, keyStart, key.length);
-    value.bytes.copy(bytes, keyStart + key.length, value.start, value.end);
+    copyInto(bytes, keyStart + key.length, value.bytes, value.start, value.end);
     this.#length = end;
   }
 

@@ -2,7 +2,7 @@
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { LongList, type Reply, Slice, Status } from "../../commands/reply.js";
 import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
-import { copyBytes } from "../../core/bytes.js";
+import { allocUnsafeBytes, copyBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 /** What each item of a list takes in an encoded reply, beside its value: more is found room for. */
@@ -14,9 +14,16 @@ export function retainReply(reply: Reply): Reply {
     const copy = copyBytes(reply.bytes, reply.start, reply.end);
     return new Slice(copy, 0, copy.length);
   }
-  const isAlone = typeof reply !== "object" || reply === null || reply instanceof Status;
-  if (isAlone || reply instanceof LongList || reply instanceof MinikeyError) return reply;
-  const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES));
+  if (isAlone(reply) || (Array.isArray(reply) && reply.every(isAlone))) return reply;
+  const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
   return decodeOwnReply(writer.toBytes());
 }
+
+/** It refers to no memory that may change. */
+const isAlone = (reply: Reply): boolean =>
+  typeof reply !== "object" ||
+  reply === null ||
+  reply instanceof Status ||
+  reply instanceof LongList ||
+  reply instanceof MinikeyError;

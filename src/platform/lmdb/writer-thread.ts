@@ -5,7 +5,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { open } from "lmdb";
 import { assert } from "../../core/assert.js";
-import { allocOwnBytes, asBytes, type Bytes, copyBytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { allocOwnBytes, asBytes, type Bytes, copyBytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbStore, openStore } from "./binding.js";
@@ -106,7 +106,7 @@ class WriterThread {
   /** The same bytes in memory that is not shared, which the library asks for; valid until the next call. */
   #own(value: Bytes): Bytes {
     if (value.length > this.#scratch.length) return copyBytes(value);
-    value.copy(this.#scratch);
+    copyInto(this.#scratch, 0, value, 0, value.length);
     return this.#scratch.subarray(0, value.length);
   }
 }

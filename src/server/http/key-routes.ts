@@ -87,7 +87,7 @@ export class KeyRoutes {
       return value;
     }
     headers["content-type"] = JSON_TYPE;
-    return await renderValue(found, ttlSeconds);
+    return renderValue(found, ttlSeconds);
   };
 
   readonly put = async (exchange: Exchange): Promise<Answer["body"]> => {

@@ -17,13 +17,13 @@ export interface StoredValue {
 /** Bytes of text made into JSON before the event loop gets its turn: a millisecond or two of work. */
 const RENDER_SLICE_BYTES = 262_144;
 
+/** A promise where it may take several turns. */
+type Rendered = Uint8Array | string | Promise<Uint8Array>;
+
 /** `{"value": …,"version":n}`; of a collection with its type, which the value alone does not tell. */
-export async function renderValue(
-  { type, value, version }: StoredValue,
-  ttlSeconds: number | undefined,
-): Promise<Uint8Array | string> {
+export function renderValue({ type, value, version }: StoredValue, ttlSeconds: number | undefined): Rendered {
   const ttl = ttlSeconds === undefined ? "" : `,"ttl":${ttlSeconds}`;
-  return await renderMember("{", type, value, `,"version":${version}${ttl}}`);
+  return renderMember("{", type, value, `,"version":${version}${ttl}}`);
 }
 
 /** `{"path": …,"value": …}`: what is at a path of `QUERY`. */
@@ -36,17 +36,12 @@ export async function renderAtPath(
 }
 
 /** `"value": …` between `head` and `tail`; a document's text goes out as it is. */
-async function renderMember(
-  head: string,
-  type: ValueType,
-  value: Bytes,
-  tail: string,
-): Promise<Uint8Array | string> {
-  if (isCollection(type)) return await renderItems(`${head}"type":"${type}","value":`, type, value, tail);
+function renderMember(head: string, type: ValueType, value: Bytes, tail: string): Rendered {
+  if (isCollection(type)) return renderItems(`${head}"type":"${type}","value":`, type, value, tail);
   if (type === "json") return wrap(`${head}"value":`, [value], tail);
   if (!isUtf8(value)) return `${head}"value":"${toBase64(value)}","encoding":"base64"${tail}`;
   if (value.length > RENDER_SLICE_BYTES) {
-    return wrap(`${head}"value":"`, await escapeLong(value), `"${tail}`);
+    return escapeLong(value).then((parts) => wrap(`${head}"value":"`, parts, `"${tail}`));
   }
   return `${head}"value":${JSON.stringify(value.utf8Slice())}${tail}`;
 }

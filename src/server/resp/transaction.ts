@@ -9,7 +9,7 @@ import { wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
 import { outsideTransactions } from "../../commands/transact.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
-import type { Key } from "../../core/bytes.js";
+import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import { isEvaluation } from "./local/script-commands.js";
@@ -35,6 +35,8 @@ const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;
 const WATCHED_MAX = 65_536;
+/** A pooled copy keeps some kilobytes of others alive, for as long as the client takes to send EXEC. */
+const POOLED_COMMANDS_MAX = 16;
 
 const QUEUED = new Status("QUEUED");
 
@@ -98,7 +100,8 @@ export class ClientTransaction {
     const refusal = this.#refusalOf(spec, args);
     if (refusal !== undefined) return this.refuse(refusal);
     this.#queuedBytes += args.bytesUsed;
-    this.#commands?.push({ spec, args: copyArgs(args) });
+    const copyOf = this.queuedCount < POOLED_COMMANDS_MAX ? pooledCopy : copyBytes;
+    this.#commands?.push({ spec, args: copyArgs(args, copyOf) });
     return QUEUED;
   }
 

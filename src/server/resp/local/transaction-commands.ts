@@ -19,7 +19,7 @@ import {
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
 import type { Args } from "../../../commands/types.js";
-import type { Key } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";
 import { makeArgs } from "../../../node/partition/node-commands.js";
@@ -113,7 +113,7 @@ class ForwardedExec extends Forwarded {
 
   constructor(execution: Execution) {
     super();
-    this.args = makeArgs(execution.bundle.words);
+    this.args = makeArgs(execution.bundle.words, allocUnsafeBytes);
     this.#execution = execution;
   }
 
