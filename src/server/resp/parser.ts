@@ -128,7 +128,7 @@ export class RequestParser {
     else if (carried <= start - roomStart && this.#bulkLength + carried <= CARRY_KEPT_MAX) {
       const from = start - carried;
       this.#carry.copy(bytes, from, this.#carryStart, this.#carryEnd);
-      this.#moveArgs(from - this.#carryStart);
+      this.#moveArgs(this.#carryStart, from);
       this.#emptyCarry();
       this.#keepRest(bytes, this.#parse(bytes, from, end), end);
     } else {
@@ -144,7 +144,7 @@ export class RequestParser {
     this.#reserveCarry(end - start);
     bytes.copy(this.#carry, 0, start, end);
     this.#carryEnd = end - start;
-    this.#moveArgs(-start);
+    this.#moveArgs(start, 0);
   }
 
   #appendToCarry(bytes: Bytes, start: number, end: number): void {
@@ -163,7 +163,7 @@ export class RequestParser {
       this.#carry.copy(larger, 0, this.#carryStart, this.#carryEnd);
       this.#carry = larger;
     } else this.#carry.copy(this.#carry, 0, this.#carryStart, this.#carryEnd);
-    this.#moveArgs(-this.#carryStart);
+    this.#moveArgs(this.#carryStart, 0);
     this.#carryStart = 0;
     this.#carryEnd = carried;
   }
@@ -180,9 +180,10 @@ export class RequestParser {
     if (this.#carry.length > CARRY_KEPT_MAX) this.#carry = EMPTY_BYTES;
   }
 
-  #moveArgs(by: number): void {
+  /** No negation: −0 is a floating-point number, and V8 would keep the offsets of all later commands as such. */
+  #moveArgs(from: number, to: number): void {
     const { offsets, count } = this.#args;
-    for (let i = 0; i < 2 * count; i += 1) offsets[i] += by;
+    for (let i = 0; i < 2 * count; i += 1) offsets[i] += to - from;
   }
 
   // --- Commands ---

@@ -8,12 +8,16 @@ import { setFlagsFromString } from "node:v8";
 import { runInThisContext } from "node:vm";
 import { decodeMessage, encodeMessage } from "../../../src/codec/raft-message.js";
 import type { Message } from "../../../src/codec/raft-types.js";
-import { allocBytes, concatBytes, readU48 } from "../../../src/core/bytes.js";
+import type { Args } from "../../../src/commands/types.js";
+import { allocBytes, concatBytes, latin1ToBytes, readU48 } from "../../../src/core/bytes.js";
 import { logIndex, replicaId, term } from "../../../src/core/ids.js";
 import { systemClock } from "../../../src/platform/clock.js";
+import { ByteBudget } from "../../../src/server/resp/byte-budget.js";
+import { RequestParser } from "../../../src/server/resp/parser.js";
 
 setFlagsFromString("--allow-natives-syntax");
 const isSmall = runInThisContext("(value) => %IsSmi(value)") as (value: number) => boolean;
+const hasSmallOnes = runInThisContext("(list) => %HasSmiElements(list)") as (list: number[]) => boolean;
 const haveOneShape = runInThisContext("(a, b) => %HaveSameMap(a, b)") as (a: object, b: object) => boolean;
 
 test("six bytes are read exactly, and a small number as a small one", () => {
@@ -63,4 +67,22 @@ test("timers are set to whole milliseconds", (t) => {
   const set = t.mock.method(globalThis, "setTimeout");
   systemClock().after(12.75, () => undefined)();
   assert.equal(set.mock.calls[0]?.arguments[1], 12);
+});
+
+test("the arguments of a command that comes in pieces lie at small numbers", () => {
+  const offsets: number[] = [];
+  const handler = {
+    isKnown: true,
+    onCommand({ offsets: own }: Args) {
+      offsets.push(...own);
+      assert(hasSmallOnes(own));
+    },
+    onRefused: assert.fail,
+    onProtocolError: assert.fail,
+  };
+  const limits = { valueBytesMax: 1024, commandBytesMax: 1024, inputBudget: new ByteBudget(1024) };
+  const parser = new RequestParser(handler, limits);
+  for (const piece of ["*2\r\n$3\r\nGET\r\n$3\r\nk", "e", "y\r\n"])
+    parser.feed(latin1ToBytes(piece), 0, piece.length);
+  assert.deepEqual(offsets, [8, 11, 17, 20]);
 });
