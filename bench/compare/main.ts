@@ -16,6 +16,7 @@ import { measureLarge } from "./large.js";
 import { measureLongWrites } from "./long-writes.js";
 import { measureMegabytes } from "./megabytes.js";
 import { measureMset } from "./mset.js";
+import { measurePatterns } from "./patterns.js";
 import { planOf } from "./plan.js";
 import { measurePrefix } from "./prefix.js";
 import { measureProgram } from "./program.js";
@@ -27,6 +28,7 @@ const PARTS = [
   "etcd",
   "redis",
   "program",
+  "patterns",
   "release",
   "mset",
   "megabytes",
@@ -105,6 +107,7 @@ async function main(): Promise<void> {
   const plan = planOf(options.scale);
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
+  if (wants("patterns", withServer, "no redis-server")) rows.push(...(await measurePatterns(options)));
   const noRelease = options.only.includes("release") && skipWithoutRelease(FIRST_RELEASE);
   if (wants("release", noRelease === false, `${noRelease}`))
     rows.push(...(await measureBesideRelease(options)));

@@ -1,0 +1,126 @@
+/**
+ * What programs do with Redis beside `GET` and `SET`, each on one ioredis connection, in turns with redis-server that has each
+ * write on disk before it answers. There are no targets: it shows where a program would be slowed down most.
+ */
+import type { Redis } from "ioredis";
+import { listOf } from "../../src/core/lists.js";
+import { withCluster } from "../../test/support/cluster.js";
+import { measureRequests, openIoredis } from "./one-connection.js";
+import { DURABLE, RedisServer, VALUE_BYTES } from "./redis.js";
+import { Figures, perSecond, type Row } from "./report.js";
+
+const COMMAND = "npm run bench -- compare --only patterns";
+const SECONDS = 1;
+/** They let the nodes compile, and do not count. */
+const WARM_UP_ROUNDS = 2;
+const VALUE = "v".repeat(VALUE_BYTES);
+
+interface Pattern {
+  readonly what: string;
+  /** Default: as many as an ordinary program has. */
+  readonly atOnce?: number;
+  readonly prepare?: (client: Redis) => Promise<unknown>;
+  readonly request: (client: Redis) => Promise<unknown>;
+}
+
+const any = (count: number): number => Math.floor(Math.random() * count);
+const members = (count: number, from = 0): string[] => listOf(count, (i) => `member${from + i}`);
+const scored = (count: number): (string | number)[] => members(count).flatMap((name) => [any(1e6), name]);
+
+const PATTERNS: readonly Pattern[] = [
+  {
+    what: "`MULTI` of `INCR` and `EXPIRE` on one key",
+    request: (client) => {
+      const key = `limit:${any(10_000)}`;
+      return client.multi().incr(key).expire(key, 60).exec();
+    },
+  },
+  {
+    what: "`MULTI` of `HSET` on an object and `SADD` on its index",
+    request: (client) => {
+      const id = any(100_000);
+      return client.multi().hset(`user:${id}`, "name", VALUE).sadd("users", id).exec();
+    },
+  },
+  {
+    what: "`SET` of a new key, then `RENAME` to its place",
+    request: async (client) => {
+      const draft = `draft:${Math.random()}`;
+      await client.set(draft, VALUE);
+      await client.rename(draft, `page:${any(1_000)}`);
+    },
+  },
+  {
+    what: "`ZINCRBY` among 20,000 members",
+    prepare: (client) => client.zadd("board", ...scored(20_000)),
+    request: (client) => client.zincrby("board", any(100), `member${any(20_000)}`),
+  },
+  {
+    what: "`RPUSH` of 1,000 elements, 4 at once",
+    atOnce: 4,
+    request: (client) => client.rpush("list", ...members(1_000)),
+  },
+  {
+    what: "`SINTER` of two sets of 10,000, 4 at once",
+    atOnce: 4,
+    prepare: (client) =>
+      Promise.all([client.sadd("a", members(10_000)), client.sadd("b", members(10_000, 9_900))]),
+    request: (client) => client.sinter("a", "b"),
+  },
+  {
+    what: "`ZUNIONSTORE` of two sorted sets of 5,000, one at a time",
+    atOnce: 1,
+    prepare: (client) => Promise.all(["a", "b"].map((key) => client.zadd(key, ...scored(5_000)))),
+    request: (client) => client.zunionstore("both", 2, "a", "b"),
+  },
+];
+
+async function compare(
+  pattern: Pattern,
+  sides: Record<string, Redis>,
+  rounds: number,
+  seconds: number,
+): Promise<Row> {
+  const { what, atOnce, prepare, request } = pattern;
+  const figures = new Figures();
+  for (const client of Object.values(sides)) {
+    await client.flushall();
+    await prepare?.(client);
+  }
+  for (let round = -WARM_UP_ROUNDS; round < rounds; round += 1) {
+    for (const [name, client] of Object.entries(sides)) {
+      const measured = await measureRequests(() => request(client), seconds, atOnce);
+      if (round >= 0) figures.add(name, measured);
+    }
+  }
+  return {
+    what,
+    ours: perSecond(figures.of("minikey")),
+    theirs: `redis-server: ${perSecond(figures.of("redis"))}`,
+    ratio: figures.ratio("minikey", "redis"),
+    bound: "",
+    kept: true,
+    command: COMMAND,
+  };
+}
+
+export async function measurePatterns({ rounds, scale }: { rounds: number; scale: number }): Promise<Row[]> {
+  const rows: Row[] = [];
+  const server = await RedisServer.start(DURABLE);
+  try {
+    await withCluster({}, async (cluster) => {
+      const [minikey, redis] = [cluster.node("n1").respPort, server.port].map(
+        (port) => openIoredis(port).client,
+      );
+      try {
+        for (const pattern of PATTERNS)
+          rows.push(await compare(pattern, { minikey, redis }, rounds, SECONDS * scale));
+      } finally {
+        for (const client of [minikey, redis]) client.disconnect();
+      }
+    });
+  } finally {
+    await server.stop("SIGKILL");
+  }
+  return rows;
+}
