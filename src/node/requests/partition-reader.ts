@@ -44,8 +44,8 @@ export interface ReaderHost {
   replica(group: GroupId): GroupReplica | undefined;
   /** That which applies what this node writes to the group. */
   applyingReplica(group: GroupId): GroupReplica | undefined;
-  /** It gathers one more. Returns whether that may wait for the commands that are about to come. */
-  onRead(reader: PartitionReader, order: RequestContext["order"]): boolean;
+  /** It has gathered one more. */
+  onRead(reader: PartitionReader, context: RequestContext | undefined): void;
   wakeReaderAfter(reader: PartitionReader, delayMs: number): void;
   /** Asks another node to read. */
   sendReads(group: GroupId, request: number, guarantee: ReadGuarantee, commands: Bytes): Sending;
@@ -141,7 +141,7 @@ export class PartitionReader implements BatchPlaces {
       this.#gathering = batch;
     }
     batch.add(spec, args, sink, context, this.writes, behind);
-    if (!this.#host.onRead(this, order)) batch.isAmongOthers = false;
+    this.#host.onRead(this, context);
   }
 
   /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */

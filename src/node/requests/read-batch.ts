@@ -36,10 +36,9 @@ export class ReadBatch {
    * before, and the read needs no ReadIndex.
    */
   readonly isJoined: boolean[] = [];
-  /** All may wait for the commands that are about to come. */
-  isAmongOthers = true;
-  /** All are of connections that waited for a write when they came. */
+  /** All are of connections that waited for a write when they came; for a write, or for many reads. */
   #isBehindWrites = true;
+  #isAmongOthers = true;
   /** The writes of this node that had left when the first of these reads came. */
   #sentBefore = 0;
   /** The first that has not come to its place. */
@@ -83,6 +82,7 @@ export class ReadBatch {
     this.places.push(writes.given);
     this.behind.push(behind);
     if (context?.order?.hasOpenWrites !== true) this.#isBehindWrites = false;
+    if (context?.order?.isBusy !== true) this.#isAmongOthers = false;
     this.isJoined.push(behind > writes.sent);
     for (let i = 0; i < args.count; i += 1) {
       const at = this.bytes.length;
@@ -99,7 +99,7 @@ export class ReadBatch {
   /** `sent`: the writes of this node that have left. Stale reads never wait: a later one would be answered at once. */
   mayWaitFor(awaited: Awaited, sent: number): boolean {
     if (this.guarantee === "stale" || sent !== this.#sentBefore) return false;
-    return awaited === "company" ? this.isAmongOthers : this.#isBehindWrites;
+    return awaited === "company" ? this.#isAmongOthers : this.#isBehindWrites;
   }
 
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */

@@ -36,7 +36,7 @@ import { PausedWrites } from "./paused-writes.js";
 import { PeerRequestServer, type PeerRequestServerHost } from "./peer-request-server.js";
 import { Proposals, type ProposalsHost } from "./proposals.js";
 import { ReplyBudget } from "./reply-budget.js";
-import { type RoundCommand, Rounds } from "./rounds.js";
+import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
 
 /** What the requests need of their node. */
@@ -500,14 +500,14 @@ export class Requests implements WriterHost, ReaderHost {
     this.#rounds.hurry();
   }
 
-  onRead(reader: PartitionReader, order: ContextOrder | undefined): boolean {
+  onRead(reader: PartitionReader, context: RequestContext | undefined): void {
+    if (context?.order?.isBusy === true) this.#countInRound("read", context.order);
     this.#rounds.wakeReader(reader);
-    return order !== undefined && this.#countInRound(order.isBusy ? "read" : "single read", order);
   }
 
-  #countInRound(command: RoundCommand, order: ContextOrder | undefined): boolean {
+  #countInRound(access: "read" | "write", order: ContextOrder | undefined): void {
+    this.#rounds.count(access);
     if (order?.hasWaiting === true) this.#rounds.hurry();
-    return this.#rounds.count(command);
   }
 
   wakeReader(reader: TurnWork): void {

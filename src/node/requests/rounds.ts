@@ -13,8 +13,7 @@
  * which hold keys. Nothing waits longer than `WAIT_MS_MAX` for it: a partition that does not commit keeps up no other.
  *
  * Among many commands a round also waits for those that are about to come (gathering.ts), wherever it is led. So do the reads
- * of busy connections. A *single* read, of a connection that waits for little else, does so only where many commands are such,
- * as over HTTP: beside a few pipelines it would wait for their rounds, and save nothing.
+ * of busy connections; others neither wait nor count.
  */
 import type { GroupId, LogIndex } from "../../core/ids.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
@@ -27,8 +26,6 @@ export interface RoundsHost {
   replica(group: GroupId): GroupReplica | undefined;
   scheduleTurn(): void;
 }
-
-export type RoundCommand = "write" | "read" | "single read";
 
 interface Writer extends TurnWork {
   readonly group: GroupId;
@@ -48,9 +45,6 @@ const WRITES_MIN = 16;
 const WAIT_MS_MAX = 10;
 /** Commands usually under way, from which on a round waits for those that are about to come. */
 const COMMANDS_MIN = 32;
-/** Single reads go with rounds from this share on, of about so many of the latest commands. */
-const SINGLE_READS_SHARE_MIN = 1 / 4;
-const SHARE_COMMANDS = 256;
 
 export class Rounds {
   readonly #host: RoundsHost;
@@ -65,7 +59,6 @@ export class Rounds {
   /** Reads are among them, or were among those of the last round. */
   #hasReads = false;
   #hadReads = false;
-  #singleReadsShare = 0;
   #isAwaited = false;
   /** As counted last, and those that have come since. */
   #underWayMax = 0;
@@ -77,16 +70,12 @@ export class Rounds {
     this.#gathering = new Gathering(COMMANDS_MIN, host.clock, () => host.scheduleTurn());
   }
 
-  /** A command has come. Returns whether it goes with the next round. */
-  count(command: RoundCommand): boolean {
-    const isSingle = command === "single read";
-    this.#singleReadsShare += (Number(isSingle) - this.#singleReadsShare) / SHARE_COMMANDS;
-    if (isSingle && this.#singleReadsShare < SINGLE_READS_SHARE_MIN) return false;
+  /** A command has come that can go with the next round. */
+  count(access: "read" | "write"): void {
     this.#gathered += 1;
     this.#underWayMax += 1;
-    if (command !== "write") this.#hasReads = true;
+    if (access === "read") this.#hasReads = true;
     this.#host.scheduleTurn();
-    return true;
   }
 
   /** Commands wait for the next round, which would wait for them in vain. */

@@ -1,8 +1,7 @@
-/** Many commands under way on the node that leads, of one connection or of many: what they cost, and their order. */
+/** One connection with many commands under way, on the node that leads: what its commands cost, and their order. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
-import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { pass, startedCluster, until } from "../scenario.js";
 
 async function onLeader(distanceMs: number) {
@@ -41,19 +40,4 @@ test("a read that waits for a round does not see the write behind it, whenever t
     if (count % 10 === 0) await pass(cluster, 0.5);
   }
   assert.deepEqual(await allAnswers(), expected);
-});
-
-test("fifty clients with one read each share their confirmations, though they ask one after the other", async (t) => {
-  const { cluster, node } = await onLeader(1);
-  const [CLIENTS, TIMES] = [50, 200];
-  const confirmations = t.mock.method(GroupReplica.prototype, "awaitReadable").mock;
-  let answered = 0;
-  const next = (client: number): void =>
-    cluster.submissions.submit(node, ["GET", "k"], newContext(), () => {
-      answered += 1;
-      cluster.world.schedule(client / CLIENTS, () => next(client));
-    });
-  for (let client = 0; client < CLIENTS; client += 1) next(client);
-  await until(cluster, "enough are answered", () => answered >= CLIENTS * TIMES);
-  assert.ok(confirmations.callCount() < 3 * TIMES, `${confirmations.callCount()} confirmations`);
 });

@@ -67,9 +67,8 @@ export class ScriptedHost implements ReaderHost {
     return this.lost;
   }
 
-  /** As on a node where single reads are few. The tests flush by themselves. */
-  onRead(_reader: PartitionReader, order: RequestContext["order"]): boolean {
-    return order?.isBusy === true;
+  onRead(): void {
+    // The tests flush by themselves.
   }
 
   wakeReaderAfter(): void {

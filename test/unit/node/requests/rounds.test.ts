@@ -131,16 +131,3 @@ test("a write waits for no reads that cannot go with it, however many are under 
     assert.deepEqual(turn(1, 100), ["write"]);
   }
 });
-
-test("single reads go with rounds while they are a good part of the commands, and not beside a pipeline", () => {
-  const { rounds } = afterRound(1);
-  /** Of the last hundred single reads, with so many other commands behind each. */
-  const joining = (others: number) =>
-    Array.from({ length: 1_000 }, () => {
-      for (let i = 0; i < others; i += 1) rounds.count(i % 2 === 0 ? "read" : "write");
-      return rounds.count("single read");
-    })
-      .slice(-100)
-      .filter(Boolean).length;
-  assert.deepEqual([joining(16), joining(1), joining(16)], [0, 100, 0]);
-});
