@@ -98,7 +98,8 @@ export function checkLeaf(type: CollectionType, { bytes, start, end }: NodeBytes
   const cursor = new Cursor();
   for (let at = start + LEVEL_BYTES; at < end; at = cursor.next) {
     cursor.readItem(bytes, at, shape);
-    if (cursor.next > end) throw malformed;
+    // A size of hundreds of bytes reads as NaN.
+    if (!(cursor.next <= end)) throw malformed;
     if (type === "stream" && !isStreamItem(...partsOf(cursor, bytes))) throw malformed;
     if (type !== "zset") continue;
     const hasScore = cursor.keyEnd - cursor.keyStart >= SCORE_BYTES;

@@ -110,6 +110,7 @@ test("what is no list of items is refused before it is written", async () => {
     ["list", [1, 1, 97]],
     ["list", [0, 2, 97]],
     ["list", [0, 0xff, 0xff, 0xff]],
+    ["set", [0, ...Array.from({ length: 150 }, () => 0x80), 0]],
     ["hash", [0, 1, 97]],
     ["zset", [0, 1, 97]],
     ["zset", [0, 9, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 97]],
