@@ -9,7 +9,6 @@
 import {
   type GroupId,
   groupOf,
-  type LogIndex,
   META_GROUP,
   memberNumberOf,
   partitionId,
@@ -31,8 +30,8 @@ const CAUGHT_UP_ENTRIES = 10_000;
 export class Readiness {
   /** Groups whose replica here has caught up since the node was started. */
   readonly #known = new Set<GroupId>();
-  /** While it starts: what each had to apply when it was first seen with a backlog. */
-  readonly #replayEnds = new Map<GroupId, LogIndex>();
+  /** While it starts: what was committed in each when it was first seen close to its leader. */
+  readonly #replayEnds = new Map<GroupId, number>();
   #hasStarted = false;
 
   /** To be asked often also when nobody wants to know: it remembers what it has seen. */
@@ -50,11 +49,14 @@ export class Readiness {
     return this.#hasStarted && isFit;
   }
 
-  /** A few heavy entries can take seconds. Not those that come later: under load there are always some. */
-  #isReplaying({ groups }: StatusSource, { group: id }: Place): boolean {
+  /** A few heavy entries can take seconds, here or yet to come. Not later ones: under load there are always some. */
+  #isReplaying({ groups, view }: StatusSource, { group: id }: Place): boolean {
     const group = this.#hasStarted ? undefined : groups.get(id);
-    if (group?.hasBacklog !== true) return false;
-    const end = this.#replayEnds.get(id) ?? group.core.commit;
+    if (group === undefined) return false;
+    // One that has no vote may be sent nothing more.
+    const isVoter = group.core.configuration.voters.includes(group.replica);
+    const commit = Math.max(group.core.commit, isVoter ? (view.led(id)?.commit ?? 0) : 0);
+    const end = Math.min(this.#replayEnds.get(id) ?? commit, commit);
     this.#replayEnds.set(id, end);
     return group.machine.appliedIndex < end;
   }

@@ -4,11 +4,12 @@ import { test } from "node:test";
 import { differences } from "../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { Message } from "../../../../src/codec/raft-types.js";
 import { EditableTree } from "../../../../src/collections/editable-tree.js";
 import { allocOwnBytes } from "../../../../src/core/bytes.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
-import type { GroupReplica } from "../../../../src/node/replication/group-replica.js";
+import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { commandEntry } from "../partition/partition-fixture.js";
 import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../scenario.js";
@@ -119,6 +120,26 @@ test("a node that starts is not ready before it has applied its log, and one tha
   last.process!.turnGapMs = 20;
   await until(cluster, "it is ready", () => last.node?.status().ready === true);
   assert.equal(await ask(cluster, last, ["SCARD", A], { readLevel: "stale" }), 20_000);
+});
+
+test("nor before it has the few entries that it has missed, when these are slow to come", async (t) => {
+  const cluster = await busyCluster(0);
+  const [first, , last] = cluster.nodes;
+  cluster.crash(last);
+  await pass(cluster, 2_000);
+  assert.equal(await ask(cluster, first, ["SADD", A, ...members(2_000)]), 2_000);
+  await pass(cluster, 1_000);
+  const { step } = GroupReplica.prototype;
+  const slow = t.mock.method(GroupReplica.prototype, "step", function (this: GroupReplica, message: Message) {
+    const hasData = message.type === "snapshot" || (message.type === "append" && message.entries.length > 0);
+    if (!hasData) step.call(this, message);
+  });
+  cluster.startSoon(last);
+  await pass(cluster, 4_000);
+  assert.equal(last.node?.status().ready, false);
+  slow.mock.restore();
+  await until(cluster, "it is ready", () => last.node?.status().ready === true);
+  assert.equal(await ask(cluster, last, ["SCARD", A], { readLevel: "stale" }), 2_000);
 });
 
 test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => {
