@@ -61,7 +61,7 @@ export class EditNode implements NodeBytes {
     return starts;
   }
 
-  /** Where the item begins that is `count` behind the one at `from`; the end for that behind the last. */
+  /** The offset behind `count` items from offset `from` on. */
   offsetOf(count: number, shape: Shape, from = LEVEL_BYTES): number {
     let at = from;
     for (let i = 0; i < count; i += 1) at = behindItem(this.bytes, at, shape);

@@ -41,7 +41,7 @@ export const hashedKey = (key: Span): Span =>
 
 const scratch = allocOwnBytes(256);
 
-/** The same until the next call. */
+/** As `hashedKey`, valid until the next call. */
 export const briefHashedKey = (key: Span): Span =>
   HASH_BYTES + key.end - key.start <= scratch.length ? writeHashedKey(scratch, key) : hashedKey(key);
 

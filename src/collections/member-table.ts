@@ -5,22 +5,21 @@
 import { hashOf } from "./hashed-keys.js";
 import { isSameSpan, type Span } from "./node.js";
 
-/** A search that goes further has met members that were chosen for their hashes: the rest is found by name. */
+/** A longer one is found by name: V8 hashes a string faster. */
+export const SHORT_MEMBER_BYTES_MAX = 128;
+/** A search that goes further has met members that were chosen for their hashes: the rest is found by name, too. */
 const PROBES_MAX = 64;
 
 export class MemberTable {
   /** By number. */
-  readonly members: Span[] = [];
+  members: Span[] = [];
   /** Pairs of a hash and a number + 1; 0 is free. At most half are used. */
-  readonly #places: Int32Array;
-  readonly #mask: number;
-  readonly #crowdedOut = new Map<string, number>();
+  #places: Int32Array;
+  readonly #byName = new Map<string, number>();
 
-  /** `countMax`: no more are added. */
-  constructor(countMax: number) {
-    const places = 2 ** Math.ceil(Math.log2(2 * countMax + 1));
-    this.#places = new Int32Array(2 * places);
-    this.#mask = places - 1;
+  /** `count`: it grows when it gets more. */
+  constructor(count: number) {
+    this.#places = new Int32Array(4 * 2 ** Math.ceil(Math.log2(count + 1)));
   }
 
   /** The member's number; −1 when it is not there. */
@@ -30,15 +29,25 @@ export class MemberTable {
 
   /** The member's number: the next one when it is new. */
   add(member: Span): number {
+    if (4 * this.members.length === this.#places.length) this.#grow();
     return this.#search(member, true);
+  }
+
+  #grow(): void {
+    const { members } = this;
+    this.members = [];
+    this.#places = new Int32Array(2 * this.#places.length);
+    this.#byName.clear();
+    for (const member of members) this.#search(member, true);
   }
 
   #search(member: Span, adds: boolean): number {
     const { bytes, start, end } = member;
+    if (end - start > SHORT_MEMBER_BYTES_MAX) return this.#searchByName(member, adds);
     const places = this.#places;
     const hash = hashOf(bytes, start, end) | 0;
     for (let probe = 0; probe < PROBES_MAX; probe += 1) {
-      const at = 2 * ((hash + probe) & this.#mask);
+      const at = ((hash + probe) << 1) & (places.length - 1);
       const number = places[at + 1] - 1;
       if (number < 0 && !adds) return -1;
       if (number < 0) {
@@ -48,13 +57,12 @@ export class MemberTable {
       }
       if (places[at] === hash && isSameSpan(bytes, start, end, this.members[number])) return number;
     }
-    return this.#searchByName(bytes.latin1Slice(start, end), adds ? member : undefined);
+    return this.#searchByName(member, adds);
   }
 
-  #searchByName(name: string, added: Span | undefined): number {
-    if (added !== undefined && !this.#crowdedOut.has(name)) {
-      this.#crowdedOut.set(name, this.members.push(added) - 1);
-    }
-    return this.#crowdedOut.get(name) ?? -1;
+  #searchByName(member: Span, adds: boolean): number {
+    const name = member.bytes.latin1Slice(member.start, member.end);
+    if (adds && !this.#byName.has(name)) this.#byName.set(name, this.members.push(member) - 1);
+    return this.#byName.get(name) ?? -1;
   }
 }

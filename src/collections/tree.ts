@@ -103,7 +103,7 @@ export class Tree {
     return seekIn(node, shape, key, before);
   }
 
-  /** Where that belongs which a key is ordered by, and what the leaf behind it begins at. */
+  /** The leaf that a hashed key belongs to, and the separator of the next. */
   #leafFor(order: Span): { leaf: NodeBytes; next: Span | undefined } {
     let node = this.root;
     let next: Span | undefined;

@@ -14,7 +14,7 @@ import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { counting, itemByItem } from "./item-by-item.js";
-import { isWorthTable, unionTable } from "./member-tables.js";
+import { isWorthTable, unionTable } from "./members-in-memory.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removeAt } from "./positions.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
@@ -143,7 +143,7 @@ function filterMembers(set: Tree, countMax: number, isIn: (member: Span) => bool
 
 /** Tells whether something is a member, about so many times. */
 function memberTest(set: Tree, times: number): (member: Span) => boolean {
-  if (!isWorthTable(set.size, times)) return (member) => hasMember(set, member);
+  if (!isWorthTable(set, times)) return (member) => hasMember(set, member);
   const table = new MemberTable(set.size);
   for (const member of membersOf(set)) table.add(member);
   return (member) => table.find(member) >= 0;

@@ -12,7 +12,7 @@ import { isWord, keyReply, numberArg } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
-import { isWorthTable, unionTable } from "./member-tables.js";
+import { isWorthTable, unionTable } from "./members-in-memory.js";
 import { readSortedSet, readTree } from "./open.js";
 import { membersIn, type Scored } from "./sorted-set-ranges.js";
 import { memberReply, pairReply, popMembers, scoredReply, storeMembers } from "./sorted-sets.js";
@@ -21,6 +21,8 @@ type Operation = "union" | "intersection" | "difference";
 
 /** A sorted set, or a set, whose members all have score 1. */
 interface Source {
+  /** Of its members; undefined for a key that is not there. */
+  readonly tree: Tree | undefined;
   readonly size: number;
   scoreOf(member: Span): number | undefined;
   members(): readonly Scored[];
@@ -30,6 +32,7 @@ function sourceOf(view: KeyValueView, key: Key): Source {
   if (view.get(key)?.type === "set") return sourceOfSet(readTree(view, key, "set"));
   const set: SortedSet | undefined = readSortedSet(view, key);
   return {
+    tree: set?.order,
     size: set?.size ?? 0,
     scoreOf: (member) => set?.scoreOf(member),
     members: () => (set === undefined ? [] : membersIn(set, { from: 0, to: set.size })),
@@ -38,6 +41,7 @@ function sourceOf(view: KeyValueView, key: Key): Source {
 
 function sourceOfSet(set: Tree | undefined): Source {
   return {
+    tree: set,
     size: set?.size ?? 0,
     scoreOf: (member) => (set?.seek(member).isFound === true ? 1 : undefined),
     members() {
@@ -140,7 +144,8 @@ function union(sources: readonly Weighed[], aggregate: Aggregate): readonly Scor
 
 /** Tells the score of a member, about so many times. */
 function scoreFinder(source: Source, times: number): (member: Span) => number | undefined {
-  if (!isWorthTable(source.size, times)) return (member) => source.scoreOf(member);
+  if (source.tree === undefined || !isWorthTable(source.tree, times))
+    return (member) => source.scoreOf(member);
   const table = new MemberTable(source.size);
   const members = source.members();
   for (const { member } of members) table.add(member);
@@ -213,7 +218,11 @@ function countShared(view: KeyValueView, args: Args): Reply {
     if (!isOption(args, i, "LIMIT")) throw syntaxError();
     countMax = countArg(args, i + 1, 0, "LIMIT can't be negative");
   }
-  if (countMax === 0) return intersection(sources, "SUM").length;
+  return countMax === 0 ? intersection(sources, "SUM").length : countSharedUpTo(sources, countMax);
+}
+
+/** Member by member, as the first few may be enough. */
+function countSharedUpTo(sources: readonly Weighed[], countMax: number): number {
   const [smallest, ...others] = bySize(sources);
   let shared = 0;
   for (const { member } of smallest.source.members()) {

@@ -13,10 +13,10 @@ function hashOfText(text: string): number {
 }
 
 /** The first half is added twice, and the second never. */
-function checkWith(names: readonly string[]): void {
+function checkWith(names: readonly string[], expected = names.length / 2): void {
   const added = names.slice(0, names.length / 2);
   const numbers = added.map((_, i) => i);
-  const table = new MemberTable(added.length);
+  const table = new MemberTable(expected);
   for (let round = 0; round < 2; round += 1) {
     assert.deepEqual(
       added.map((name) => table.add(span(name))),
@@ -38,10 +38,18 @@ test("members are numbered as they come, each once", () => {
     checkWith(Array.from({ length: count }, (_, i) => (i === 0 ? "" : `m${i}`)));
 });
 
+test("so are more than were expected, short and long ones", () => {
+  checkWith(
+    Array.from({ length: 2_000 }, (_, i) => `${i}`.padEnd(i % 300)),
+    1,
+  );
+});
+
 test("so are members that were chosen to fall into one place", () => {
   const names: string[] = [];
   for (let i = 0; names.length < 400; i += 1) if (hashOfText(`m${i}`) % 512 === 0) names.push(`m${i}`);
   checkWith(names);
+  checkWith(names, 0);
 });
 
 test("two members with the same hash are two", () => {

@@ -79,4 +79,12 @@ for (const [type, letter] of [
     assert.deepEqual(counted("a", "a", "LIMIT", "5"), [5, 5]);
     assert.equal(counted("a", "b", "LIMIT", "1500")[0], 1_000);
   });
+
+  test(`${letter}INTERCARD puts no long members into a table`, (t) => {
+    const run = filled(type);
+    const long = Array.from({ length: 50 }, (_, i) => `${i}`.padEnd(600));
+    run(`${letter}ADD`, "long", ...long.flatMap((member) => (type === "set" ? [member] : ["1", member])));
+    const seeks = t.mock.method(Tree.prototype, "seek").mock;
+    assert.deepEqual([run(`${letter}INTERCARD`, "2", "few", "long"), seeks.callCount()], [0, 12]);
+  });
 }
