@@ -195,12 +195,16 @@ const tooLongReplies = (): MinikeyError =>
     `nothing is carried out: the replies would take more than ${REPLY_BYTES_MAX / 1024 / 1024} MiB`,
   );
 
-/** Throws `MinikeyError` for what `runAll` could not carry out. */
-function checkBundle(args: Args, lookup: OpcodeLookup): void {
+/** Each is valid during its visit. Throws `MinikeyError` for what `runAll` could not carry out. */
+export function visitBundle(
+  args: Args,
+  lookup: OpcodeLookup,
+  visit: (command: BundledCommand) => void,
+): void {
   const reader = bundleOf(args);
   readWatched(reader);
   const own = new Args(EMPTY_BYTES);
-  while (reader.remaining > 0) readCommand(reader, own, lookup);
+  while (reader.remaining > 0) visit(readCommand(reader, own, lookup));
 }
 
 /** The next one, into `args`. Throws `MinikeyError` when it could not be carried out. */
@@ -241,7 +245,7 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
     group: "transactions",
     summary: "Carry commands out as one",
     internal: true,
-    check: (args) => checkBundle(args, lookup),
+    check: (args) => visitBundle(args, lookup, () => {}),
     run: (view, args) =>
       view instanceof StagedView ? runAll(view, args, lookup) : runInPartition(view, args, lookup),
   });

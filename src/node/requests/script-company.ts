@@ -3,12 +3,12 @@
  * Such a command must answer there what it answers alone, and must not drag the others down.
  */
 import { hasPages } from "../../collections/record.js";
-import { decodeCommandFrom } from "../../commands/encoding.js";
+import type { BundledCommand } from "../../commands/bundle.js";
 import { keyIndexes } from "../../commands/plan.js";
 import { COMMANDS } from "../../commands/table.js";
-import { bundleOf, outsideTransactions, readWatched } from "../../commands/transact.js";
-import { Args, type CommandSpec, type Entry } from "../../commands/types.js";
-import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { outsideTransactions, visitBundle } from "../../commands/transact.js";
+import type { Args, CommandSpec, Entry } from "../../commands/types.js";
+import type { Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
@@ -26,6 +26,11 @@ export interface ScriptCompanyParts {
   readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
   readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits"> };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
+}
+
+interface Step {
+  readonly spec: CommandSpec;
+  readonly keys: readonly Key[];
 }
 
 /** Of the arguments, and of each value that is known here: a draft copies what it reads, and writes values whole. */
@@ -51,12 +56,13 @@ export class ScriptCompany {
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
-    const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
-    if (!steps.every(isSimple)) return false;
-    const keys = keyIndexes(spec, args).map((i) => args.key(i));
+    const keys = keysOf(spec, args);
     if (keys.length > KEYS_MAX) return false;
+    // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
+    const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
+    if (!steps.every((step) => isSimple(step.spec))) return false;
     this.#keepOutContended(keys, route);
-    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(steps, key, route));
+    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(specsAt(key, steps), key, route));
   }
 
   /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
@@ -66,7 +72,7 @@ export class ScriptCompany {
     const written = context.order?.lastWrites;
     if (written === undefined || spec.access === "read") return false;
     const route = router.current(asked);
-    const groups = keyIndexes(spec, args).map((i) => groupOfKey(args.key(i), route));
+    const groups = keysOf(spec, args).map((key) => groupOfKey(key, route));
     return groups.some((group) => written.has(group) && hasGivenUp(group));
   }
 
@@ -76,30 +82,33 @@ export class ScriptCompany {
     if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
   }
 
-  /** As far as this node knows. `steps`: what would else be carried out in the key's partition. */
-  #isEasy(steps: readonly CommandSpec[], key: Key, route: Route): boolean {
+  /** As far as this node knows. `specs`: what would else be carried out on the key in its partition. */
+  #isEasy(specs: readonly CommandSpec[], key: Key, route: Route): boolean {
     const { requests, coordinator } = this.#parts;
     const group = groupOfKey(key, route);
     if (!requests.isServed(group)) return false;
     const machine = requests.replica(group)?.machine;
     const isHeld = machine?.transactions.holderOf(key) !== undefined;
     if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
-    if (machine === undefined) return !steps.some(mayGoThroughCollection);
+    if (machine === undefined) return !specs.some(mayGoThroughCollection);
     const entry = machine.view.peek(key);
-    return entry === undefined || isCheap(steps, entry);
+    return entry === undefined || isCheap(specs, entry);
   }
 }
 
-/** The commands of an `EXEC`, each kind once; any other command itself. */
-function stepsOf(spec: CommandSpec, args: Args): readonly CommandSpec[] {
-  if (spec.name !== "TRANSACT") return [spec];
-  const reader = bundleOf(args);
-  readWatched(reader);
-  const own = new Args(EMPTY_BYTES);
-  const steps = new Set<CommandSpec>();
-  while (reader.remaining > 0) steps.add(COMMANDS.byOpcode(decodeCommandFrom(reader, own)) ?? spec);
-  return [...steps];
+const keysOf = (spec: CommandSpec, args: Args): Key[] => keyIndexes(spec, args).map((i) => args.key(i));
+
+/** The commands of an `EXEC`; any other command itself. */
+function stepsOf(spec: CommandSpec, args: Args): Step[] {
+  const steps: Step[] = [];
+  const add = (step: BundledCommand) => steps.push({ spec: step.spec, keys: keysOf(step.spec, step.args) });
+  if (spec.name === "TRANSACT") visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
+  else add({ spec, args });
+  return steps;
 }
+
+const specsAt = (key: Key, steps: readonly Step[]): CommandSpec[] =>
+  steps.filter(({ keys }) => keys.includes(key)).map(({ spec }) => spec);
 
 /** About the keys that it names, and it writes little more than it brings or moves. */
 function isSimple(spec: CommandSpec): boolean {
@@ -112,11 +121,12 @@ function isSimple(spec: CommandSpec): boolean {
 }
 
 /** A transaction reads a large collection page by page, wherever it stands. */
-function isCheap(steps: readonly CommandSpec[], entry: Entry): boolean {
+function isCheap(specs: readonly CommandSpec[], entry: Entry): boolean {
   if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
-  return !hasPages(entry) || steps.every(isFast);
+  return !hasPages(entry) || specs.every(isFast);
 }
 
+/** Not `DEL`, which is summed: most keys that are deleted are small. */
 const mayGoThroughCollection = (spec: CommandSpec): boolean =>
   spec.routing !== "sum" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
 

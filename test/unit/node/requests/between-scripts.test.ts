@@ -250,8 +250,22 @@ test("nor is one that a transaction of one partition would move, go through or u
   for (const commands of alone) await send([add(A), ...commands, add(A)]);
   assert.equal(scripted.callCount(), 0);
   await pass(cluster, 500);
-  const answers = await send([add(A), ["MULTI"], ["RPUSH", other, "x"], ["EXEC"], add(A)]);
-  assert.deepEqual([answers[3], scripted.callCount()], [[101], 1]);
+  const fastOnList = [["MULTI"], ["SET", C, "x"], ["RPUSH", other, "x"], ["EXEC"]];
+  const answers = await send([add(A), ...fastOnList, add(A)]);
+  assert.deepEqual([answers[4], scripted.callCount()], [["OK", 101], 1]);
+});
+
+test("a watched key that has changed ends a transaction that shares a commit, and no other", async (t) => {
+  const { send } = await connected();
+  const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  const increment = [add(A), ["MULTI"], ["INCR", C], ["EXEC"], add(A)];
+  await send([["SET", C, "0"]]);
+  await send([["WATCH", C]]);
+  assert.deepEqual((await send(increment)).slice(3), [[1], 2]);
+  await send([["WATCH", C]]);
+  await send([["INCR", C]]);
+  assert.deepEqual((await send(increment)).slice(3), [null, 4]);
+  assert.equal(scripted.callCount(), 2);
 });
 
 test("a read is answered while a replica is away, though the scripts around it wait for all", async () => {
