@@ -2,7 +2,7 @@
  * What programs do with Redis beside `GET` and `SET`, each on one ioredis connection, in turns with redis-server that has each
  * write on disk before it answers. There are no targets: it shows where a program would be slowed down most.
  */
-import type { Redis } from "ioredis";
+import type { ChainableCommander, Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
 import { withCluster } from "../../test/support/cluster.js";
 import { measureRequests, openIoredis } from "./one-connection.js";
@@ -27,19 +27,25 @@ const any = (count: number): number => Math.floor(Math.random() * count);
 const members = (count: number, from = 0): string[] => listOf(count, (i) => `member${from + i}`);
 const scored = (count: number): (string | number)[] => members(count).flatMap((name) => [any(1e6), name]);
 
+const ELEMENTS = members(1_000);
+
+async function exec(transaction: ChainableCommander): Promise<void> {
+  for (const [error] of (await transaction.exec()) ?? []) if (error !== null) throw error;
+}
+
 const PATTERNS: readonly Pattern[] = [
   {
     what: "`MULTI` of `INCR` and `EXPIRE` on one key",
     request: (client) => {
       const key = `limit:${any(10_000)}`;
-      return client.multi().incr(key).expire(key, 60).exec();
+      return exec(client.multi().incr(key).expire(key, 60));
     },
   },
   {
-    what: "`MULTI` of `HSET` on an object and `SADD` on its index",
+    what: "`MULTI` of `SET` on an object and `SADD` on its index",
     request: (client) => {
       const id = any(100_000);
-      return client.multi().hset(`user:${id}`, "name", VALUE).sadd("users", id).exec();
+      return exec(client.multi().set(`user:${id}`, VALUE).sadd("users", id));
     },
   },
   {
@@ -56,9 +62,12 @@ const PATTERNS: readonly Pattern[] = [
     request: (client) => client.zincrby("board", any(100), `member${any(20_000)}`),
   },
   {
-    what: "`RPUSH` of 1,000 elements, 4 at once",
+    what: "`RPUSH` of 1,000 elements, then `LTRIM` to 10,000, 4 at once",
     atOnce: 4,
-    request: (client) => client.rpush("list", ...members(1_000)),
+    request: async (client) => {
+      await client.rpush("list", ...ELEMENTS);
+      await client.ltrim("list", -10_000, -1);
+    },
   },
   {
     what: "`SINTER` of two sets of 10,000, 4 at once",
