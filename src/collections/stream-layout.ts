@@ -199,6 +199,9 @@ export function fieldsIn({ bytes, start, end }: Span): Span[] {
 
 export const isEntry = ({ bytes, start }: Span): boolean => bytes[start] === ENTRY;
 
+/** Whether more numbers come behind the one at that offset than groups and consumers could ever be made. */
+const leavesRoom = ({ bytes, start }: Span, offset: number): boolean => bytes[start + offset] < 0x80;
+
 /** Whether a stream can have such an item. */
 export function isStreamItem(key: Span, value: Span): boolean {
   const keyBytes = key.end - key.start;
@@ -206,11 +209,15 @@ export function isStreamItem(key: Span, value: Span): boolean {
   if (keyBytes === 0) return false;
   switch (key.bytes[key.start]) {
     case FACTS:
-      return keyBytes === KIND_BYTES && valueBytes === FACTS_BYTES;
+      return (
+        keyBytes === KIND_BYTES && valueBytes === FACTS_BYTES && leavesRoom(value, FACTS_BYTES - NUMBER_BYTES)
+      );
     case GROUP:
-      return valueBytes === GROUP_BYTES || valueBytes === GROUP_BYTES + UINT64_BYTES;
+      return (
+        (valueBytes === GROUP_BYTES || valueBytes === GROUP_BYTES + UINT64_BYTES) && leavesRoom(value, 0)
+      );
     case CONSUMER:
-      return keyBytes >= KIND_BYTES + NUMBER_BYTES && valueBytes === CONSUMER_BYTES;
+      return keyBytes >= KIND_BYTES + NUMBER_BYTES && valueBytes === CONSUMER_BYTES && leavesRoom(value, 0);
     case PENDING:
       return keyBytes === KIND_BYTES + NUMBER_BYTES + ID_BYTES && valueBytes === PENDING_BYTES;
     case OWNED: {

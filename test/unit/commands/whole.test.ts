@@ -120,6 +120,21 @@ test("what is no list of items is refused before it is written", async () => {
   assert.equal(await client.run("EXISTS", "k"), 0);
 });
 
+test("so is a stream that has used up the numbers of its groups and consumers", async () => {
+  const client = new Client();
+  await client.run("XGROUP", "CREATE", "k", "group", "0", "MKSTREAM");
+  await client.run("XGROUP", "CREATECONSUMER", "k", "group", "consumer");
+  const [{ items }] = await client.parts("k", 1_000);
+  const leaf = concatBytes([items]);
+  const [facts, group, consumer] = Array.from(itemsOf("stream", spanOf(leaf)), ({ value }) => ({ ...value }));
+  for (const at of [facts.end - 6, group.start, consumer.start]) {
+    const usedUp = Uint8Array.from(leaf).fill(0xff, at, at + 6);
+    await assert.rejects(client.fill("copy", "stream", [{ after: 0, items: usedUp }]), /these are no items/);
+  }
+  await client.fill("copy", "stream", [{ after: 0, items }]);
+  assert.equal(await client.run("XGROUP", "CREATECONSUMER", "copy", "group", "next"), 1);
+});
+
 test("KV.ITEMS with STRICT tells no value that has more than the bytes asked for", async () => {
   const client = new Client();
   await client.run("SET", "text", "x".repeat(100));
