@@ -7,6 +7,8 @@ import { isSameSpan, type Span } from "./node.js";
 
 /** A longer one is found by name: V8 hashes a string faster. */
 export const SHORT_MEMBER_BYTES_MAX = 128;
+/** V8 hashes a longer string by its length alone. */
+const NAME_BYTES_MAX = 16_383;
 /** A search that goes further has met members that were chosen for their hashes: the rest is found by name, too. */
 const PROBES_MAX = 64;
 
@@ -43,7 +45,9 @@ export class MemberTable {
 
   #search(member: Span, adds: boolean): number {
     const { bytes, start, end } = member;
-    if (end - start > SHORT_MEMBER_BYTES_MAX) return this.#searchByName(member, adds);
+    const sizeBytes = end - start;
+    if (sizeBytes > SHORT_MEMBER_BYTES_MAX && sizeBytes <= NAME_BYTES_MAX)
+      return this.#searchByName(member, adds);
     const places = this.#places;
     const hash = hashOf(bytes, start, end) | 0;
     for (let probe = 0; probe < PROBES_MAX; probe += 1) {

@@ -61,3 +61,14 @@ test("two members with the same hash are two", () => {
   }
   checkWith([byHash.get(hashOfText(name)) ?? assert.fail(), name]);
 });
+
+test("no strings are made of very long members, which V8 would not tell apart by their hashes", (t) => {
+  const members = Array.from({ length: 20 }, (_, i) => span(`${i}`.padStart(16_384)));
+  const names = members.map(({ bytes }) => t.mock.method(bytes, "latin1Slice").mock);
+  const table = new MemberTable(1);
+  assert.deepEqual(
+    [...members, ...members].map((member) => table.add(member)),
+    [...members.keys(), ...members.keys()],
+  );
+  assert.ok(names.every((name) => name.callCount() === 0));
+});
