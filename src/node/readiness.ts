@@ -53,9 +53,12 @@ export class Readiness {
   #isReplaying({ groups, view }: StatusSource, { group: id }: Place): boolean {
     const group = this.#hasStarted ? undefined : groups.get(id);
     if (group === undefined) return false;
-    // One that has no vote may be sent nothing more.
-    const isVoter = group.core.configuration.voters.includes(group.replica);
-    const commit = Math.max(group.core.commit, isVoter ? (view.led(id)?.commit ?? 0) : 0);
+    const { core, replica } = group;
+    const led = view.led(id);
+    // One that has no vote, or has lost it while it was away, may be sent nothing more.
+    const isVoter = core.configuration.voters.includes(replica) && led?.voters.includes(replica) !== false;
+    if (isVoter && !core.hasCommitOfTerm) return true;
+    const commit = Math.max(core.commit, isVoter ? (led?.commit ?? 0) : 0);
     const end = Math.min(this.#replayEnds.get(id) ?? commit, commit);
     this.#replayEnds.set(id, end);
     return group.machine.appliedIndex < end;

@@ -85,6 +85,11 @@ export class Raft implements RaftCore {
     return this.#replica.configuration;
   }
 
+  get hasCommitOfTerm(): boolean {
+    const { commit, log, term } = this.#replica;
+    return log.termAt(commit) === term;
+  }
+
   get canServe(): boolean {
     const { isTermCommitted, members, options, role, ticks } = this.#replica;
     return (

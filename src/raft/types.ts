@@ -136,6 +136,8 @@ export interface RaftCore {
   readonly commit: LogIndex;
   readonly lastIndex: LogIndex;
   readonly configuration: Configuration;
+  /** An entry of the present term is known to be committed: `commit` is behind all that earlier leaders have committed. */
+  readonly hasCommitOfTerm: boolean;
   /** True on a leader that has committed an entry of its own term and hears from a majority. */
   readonly canServe: boolean;
   /** `isTold`: the host has told the members what `quietHeartbeats` says, and this tick sends no heartbeat. */

@@ -1,6 +1,6 @@
 /** A partition that has more to apply than a turn has time for: its clients wait, and all else goes on. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { differences } from "../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
@@ -12,7 +12,7 @@ import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { commandEntry } from "../partition/partition-fixture.js";
-import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, mostInOneTurn, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 const [A, B, C] = keysApart(3, 3);
 /** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
@@ -36,6 +36,15 @@ function pipeline(cluster: SimCluster, node: number, commands: readonly (readonl
     cluster.submissions.submit(cluster.nodes[node], words, context, (reply) => replies.push(reply));
   }
   return replies;
+}
+
+/** The replicas of `A` hear from their leader, but get neither entries nor snapshots. */
+function withholdData(t: TestContext) {
+  const { step } = GroupReplica.prototype;
+  return t.mock.method(GroupReplica.prototype, "step", function (this: GroupReplica, message: Message) {
+    const hasData = message.type === "snapshot" || (message.type === "append" && message.entries.length > 0);
+    if (!hasData || this.id !== partitionOfKey(A, 3)) step.call(this, message);
+  });
 }
 
 test("heavy commands, and many of middling weight, are applied a little in each turn", async (t) => {
@@ -129,17 +138,25 @@ test("nor before it has the few entries that it has missed, when these are slow 
   await pass(cluster, 2_000);
   assert.equal(await ask(cluster, first, ["SADD", A, ...members(2_000)]), 2_000);
   await pass(cluster, 1_000);
-  const { step } = GroupReplica.prototype;
-  const slow = t.mock.method(GroupReplica.prototype, "step", function (this: GroupReplica, message: Message) {
-    const hasData = message.type === "snapshot" || (message.type === "append" && message.entries.length > 0);
-    if (!hasData) step.call(this, message);
-  });
+  const slow = withholdData(t);
   cluster.startSoon(last);
   await pass(cluster, 4_000);
   assert.equal(last.node?.status().ready, false);
   slow.mock.restore();
   await until(cluster, "it is ready", () => last.node?.status().ready === true);
   assert.equal(await ask(cluster, last, ["SCARD", A], { readLevel: "stale" }), 2_000);
+});
+
+test("nor before a new leader has committed an entry, which tells what earlier ones have", async (t) => {
+  const cluster = await busyCluster(0);
+  for (const node of cluster.nodes) cluster.crash(node);
+  const slow = withholdData(t);
+  for (const node of cluster.nodes) cluster.startSoon(node);
+  const isReady = ({ node }: SimCluster["nodes"][number]) => node?.status().ready === true;
+  await pass(cluster, 4_000);
+  assert.deepEqual(cluster.nodes.map(isReady), [false, false, false]);
+  slow.mock.restore();
+  await until(cluster, "all are ready", () => cluster.nodes.every(isReady));
 });
 
 test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => {
