@@ -40,7 +40,7 @@ function pipeline(cluster: SimCluster, node: number, commands: readonly (readonl
 
 /** The replicas of `A` hear from their leader, but get neither entries nor snapshots. */
 function withholdData(t: TestContext) {
-  const { step } = GroupReplica.prototype;
+  const step = Reflect.get(GroupReplica.prototype, "step");
   return t.mock.method(GroupReplica.prototype, "step", function (this: GroupReplica, message: Message) {
     const hasData = message.type === "snapshot" || (message.type === "append" && message.entries.length > 0);
     if (!hasData || this.id !== partitionOfKey(A, 3)) step.call(this, message);
