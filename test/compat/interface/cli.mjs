@@ -304,8 +304,13 @@ export async function workload({ prints, write }) {
   await prints(`${common} -e -l`, { json: { modes: [all[0], all[2]] } });
   await prints(`${common} -s --keyspace cli-work`, { json: { modes: [summary("sequential", "cli-work")] } });
   await prints(
-    "workload --clients clients --wait-ms 10 -v",
+    "workload --clients clients --wait-ms 10 -v -l",
     /Client 0 Node \d - PUT a 1 -> [^]*Client 1 Node 3 - GET c -> Result 3 --> Expected 3\n/,
+  );
+  // Without a mode the keyspace is eventual, and no time is promised in which a node has a write.
+  await prints(
+    "workload --clients clients --wait-ms 10 -v",
+    /Client 0 Node \d - PUT a 1 -> [^]*Client 1 Node 3 - GET c -> Result (3 --> Expected 3|null --> Expected 3 \(stale\))\n/,
   );
   await prints("workload --clients missing", "", 1);
   await prints("workload", "", 2);
