@@ -27,8 +27,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "round-blind-to-earlier-scripts",
     mistake: "A script of a round sees a key as it was read, not as the script before it has left it.",
     file: "src/commands/draft.ts",
-    text: "if (this.#written.has(key)) return this.#written.get(key);",
-    replacement: "if (this.#written.has(key) && !this.#read.has(key)) return this.#written.get(key);",
+    text: "return this.#written.has(key) ? this.#written.get(key)",
+    replacement: "return this.#written.has(key) && !this.#read.has(key) ? this.#written.get(key)",
     attack: QUEUES,
   },
   {

@@ -91,7 +91,7 @@ const TRANSACTIONS: readonly Mutant[] = [
     name: "locks-forgotten-on-restart",
     mistake: "What was prepared is restored from a checkpoint, but not the locks that go with it.",
     file: "src/node/partition/transactions.ts",
-    text: "this.prepare({ id, participants, locked, writes });",
+    text: "this.prepare({ id, participants, locked, writes, guarded });",
     replacement: "this.#prepared.set(id, { id, participants, locked, writes });",
     attack: MANY,
   },

@@ -18,6 +18,7 @@ import { encodeCommand } from "./encoding.js";
 import { lookupsOf } from "./look.js";
 import { keyIndexes, planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
+import { listsKeys } from "./scan.js";
 import type { Args, CommandSpec } from "./types.js";
 
 /** A key as `WATCH` found it. */
@@ -117,7 +118,7 @@ export class Bundle {
   /** A command that was checked, and has its form. */
   add(spec: CommandSpec, args: Args): void {
     for (const key of keysOf(spec, args)) this.#keys.add(key);
-    this.#isStaged ||= spec.isStaged;
+    this.#isStaged ||= spec.isStaged || listsKeys(spec);
     this.#commandCount += 1;
     if (!PLAIN_GROUPS.has(spec.group)) this.#otherWork += args.count;
     encodeCommand(this.#commands, spec.opcode, args);

@@ -90,6 +90,10 @@ export class Draft implements StagingBase {
     return this.#written.has(key);
   }
 
+  get writtenKeys(): Iterable<Key> {
+    return this.#written.keys();
+  }
+
   /** About what all writes take: what has been replaced does not count, but for the pages of a deleted collection. */
   get writtenBytes(): number {
     return this.#total.sizeBytes;
@@ -112,7 +116,11 @@ export class Draft implements StagingBase {
   // --- As staged views see it ---
 
   get(key: Key): Entry | undefined {
-    if (this.#written.has(key)) return this.#written.get(key);
+    return this.#written.has(key) ? this.#written.get(key) : this.original(key);
+  }
+
+  /** As the source has it, whatever has been written here. */
+  original(key: Key): Entry | undefined {
     if (!this.#read.has(key)) this.#read.set(key, this.#source.entry(key));
     return this.#read.get(key);
   }

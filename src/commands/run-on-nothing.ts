@@ -4,11 +4,15 @@ import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { PathList } from "../document/path-list.js";
 import type { Limits } from "./check.js";
+import { Draft } from "./draft.js";
 import { fanOut } from "./fan-out.js";
+import { KeyListings, type ListingSource } from "./key-listings.js";
 import { planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
 import { ScanCursors } from "./scan-cursor.js";
+import type { Scripts } from "./script-runner.js";
+import { StagedView } from "./staged-view.js";
 import { COMMANDS } from "./table.js";
 import type { Args, Collections, CommandSpec, KeyValueView } from "./types.js";
 
@@ -57,9 +61,13 @@ export function runOnNothing(
   args: Args,
   nowMs: number,
   limits: Limits,
+  scripts?: Scripts,
 ): Reply | undefined {
+  // Taken for a write: to find out would take one turn for all of it.
+  if (spec.slices !== undefined) return undefined;
   const view = new EmptyView(nowMs, limits);
   try {
+    if (spec.isStaged) return runStaged(spec, args, view, scripts);
     if (spec.routing === "query") return answerQuery(spec, args);
     return spec.routing === "all" ? driveAll(spec, args, view) : runCommand(spec, view, args);
   } catch (error) {
@@ -67,6 +75,23 @@ export function runOnNothing(
     if (error instanceof MinikeyError) return error;
     throw error;
   }
+}
+
+const NO_KEYS: ListingSource = {
+  keys: () => [],
+  page: () => ({ cursor: 0, keys: [] }),
+  count: () => 0,
+  hasRead: () => true,
+};
+
+function runStaged(spec: CommandSpec, args: Args, empty: EmptyView, scripts?: Scripts): Reply | undefined {
+  const { nowMs, valueBytesMax } = empty;
+  const draft = new Draft({ entry: empty.get, page: refuseToWrite });
+  const listings = new KeyListings(NO_KEYS, draft);
+  const view = new StagedView({ nowMs, valueBytesMax, scripts, listings }, draft);
+  const reply = view.run((own) => runCommand(spec, own, args));
+  view.apply();
+  return draft.hasWrites ? undefined : reply;
 }
 
 function answerQuery(spec: CommandSpec, args: Args): Reply {

@@ -44,6 +44,10 @@ export function parseCursor(text: string): number {
   return cursor;
 }
 
+/** Of the commands about all keys, those that transactions and scripts may have. */
+export const listsKeys = ({ routing, name }: CommandSpec): boolean =>
+  (routing === "all" || routing === "all-sum") && (name === "KEYS" || name === "SCAN" || name === "DBSIZE");
+
 export function checkFlush(args: Args): void {
   if (args.count === 1) return;
   if (args.count > 2 || !(isWord(args, 1, "SYNC") || isWord(args, 1, "ASYNC"))) throw syntaxError();

@@ -15,12 +15,20 @@ import { MinikeyError } from "../core/errors.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
 import { wholeEntry } from "./collections/whole-entry.js";
 import type { Reply } from "./reply.js";
-import type { Collections, Entry, KeyValueView } from "./types.js";
+import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "./types.js";
 
 /** What a staged view reads from, and writes to in the end. */
 export type StagingBase = Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections">;
 
-export type StagingTerms = Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts">;
+export interface StagingTerms extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts"> {
+  /** Absent above a partition, which does not know the keys of the others. */
+  readonly listings?: Listings;
+}
+
+/** Answers the commands that list keys (key-listings.ts). */
+export interface Listings {
+  answer(view: StagedView, spec: CommandSpec, args: Args): Reply;
+}
 
 /**
  * What may be held back, in values: it waits in memory, and goes into the log in one piece. As much as one command may
@@ -47,6 +55,7 @@ export class StagedView implements KeyValueView {
   readonly scripts: KeyValueView["scripts"];
   events: KeyValueView["events"] = undefined;
   readonly #base: StagingBase;
+  readonly #listings: Listings | undefined;
   #collections: Collections | undefined;
   /** By the pages that they are above. */
   #pages: Map<Pages, StagedPages> | undefined;
@@ -61,6 +70,7 @@ export class StagedView implements KeyValueView {
     this.scripts = terms.scripts;
     this.valueBytesMax = terms.valueBytesMax;
     this.#base = base;
+    this.#listings = terms.listings;
   }
 
   /** The reply to `command`, which is carried out here. */
@@ -86,6 +96,10 @@ export class StagedView implements KeyValueView {
   /** All that were read or written. */
   get touchedKeys(): Key[] {
     return [...this.#entries.keys()];
+  }
+
+  hasTouched(key: Key): boolean {
+    return this.#entries.has(key);
   }
 
   /** About what is held back. */
@@ -145,6 +159,11 @@ export class StagedView implements KeyValueView {
     const refusal = tooMuchToWrite(this.#written.sizeBytes, this.valueBytesMax);
     if (refusal !== undefined) this.giveUp(refusal);
     this.#entries.set(key, entry);
+  }
+
+  /** The reply to `KEYS`, `SCAN` or `DBSIZE`. */
+  list(spec: CommandSpec, args: Args): Reply {
+    return this.#listings === undefined ? aboutAllKeys() : this.#listings.answer(this, spec, args);
   }
 
   // --- Collections ---

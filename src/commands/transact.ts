@@ -23,6 +23,7 @@ import { lookAmong } from "./look-all.js";
 import type { Reply } from "./reply.js";
 import { valueBytesOf } from "./reply-encoding.js";
 import { runCommand } from "./run.js";
+import { listsKeys } from "./scan.js";
 import { command, ONE_KEY } from "./spec.js";
 import { StagedView } from "./staged-view.js";
 import {
@@ -35,7 +36,9 @@ import {
 } from "./types.js";
 
 /** Why such a command has no place among others that are carried out as one; undefined when it has. */
-export function outsideTransactions({ name, routing, group }: CommandSpec): string | undefined {
+export function outsideTransactions(spec: CommandSpec): string | undefined {
+  const { name, routing, group } = spec;
+  if (listsKeys(spec)) return undefined;
   if (group === "transactions") return "transactions are not nested";
   if (routing === "all" || routing === "all-sum")
     return "it is about all keys of the keyspace, not certain ones";
@@ -63,6 +66,7 @@ export const bundleOf = (args: Args): ByteReader =>
 
 /** A command among others, on a view that all of them have. */
 export function runInTransaction(spec: CommandSpec, view: KeyValueView, args: Args): Reply {
+  if (listsKeys(spec) && view instanceof StagedView) return view.list(spec, args);
   if (spec.query === undefined) return runCommand(spec, view, args);
   try {
     const { plan, list, paths } = planLookups(spec, args);
@@ -210,16 +214,13 @@ export function visitBundle(
 /** The next one, into `args`. Throws `MinikeyError` when it could not be carried out. */
 function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): BundledCommand {
   const spec = lookup(decodeCommandFrom(reader, args));
-  if (
-    spec === undefined ||
-    (spec.run ?? spec.query) === undefined ||
-    outsideTransactions(spec) !== undefined
-  ) {
-    throw reader.error("a command that has no place in it");
-  }
+  if (spec === undefined || !hasPlace(spec)) throw reader.error("a command that has no place in it");
   checkPassedOn(spec, args);
   return { spec, args };
 }
+
+const hasPlace = (spec: CommandSpec): boolean =>
+  listsKeys(spec) || ((spec.run ?? spec.query) !== undefined && outsideTransactions(spec) === undefined);
 
 function runVersion(view: KeyValueView, args: Args): Reply {
   const key = args.key(1);

@@ -155,7 +155,12 @@ export interface PreparePart {
   readonly wantsValues: boolean;
   /** A transaction that holds the keys for this one, which takes them over. Nodes before version 7 of the log do not know it. */
   readonly holder?: TransactionId | undefined;
+  /** The prefix of the keys that nobody else is to write. From version 7 of the log on, too. */
+  readonly guarded?: Key | undefined;
 }
+
+/** In the place of a holder's id, when a guarded prefix follows. */
+const NO_HOLDER = "";
 
 function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
   writer.varint(part.participants.length);
@@ -168,7 +173,8 @@ function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
   writer.varint(part.writes.length);
   for (const write of part.writes) encodeWrite(write, writer);
   writer.u8(part.wantsValues ? 1 : 0);
-  if (part.holder !== undefined) writer.latin1(part.holder);
+  if ((part.holder ?? part.guarded) !== undefined) writer.latin1(part.holder ?? NO_HOLDER);
+  if (part.guarded !== undefined) writer.latin1(part.guarded);
 }
 
 /** `TXN.PREPARE id part`, or `TXN.APPLY`; valid as long as nothing else is written to `writer`. */
@@ -199,8 +205,9 @@ function decodePreparePart(bytes: Bytes): PreparePart {
   const checks = reader.list(() => ({ key: reader.latin1(), version: reader.varint() - 1 }));
   const writes = reader.list(decodeWrite);
   const wantsValues = reader.u8() === 1;
-  const holder = reader.remaining > 0 ? reader.latin1() : undefined;
-  return { participants, checks, writes, wantsValues, holder };
+  const id = reader.remaining > 0 ? reader.latin1() : NO_HOLDER;
+  const guarded = reader.remaining > 0 ? reader.latin1() : undefined;
+  return { participants, checks, writes, wantsValues, holder: id === NO_HOLDER ? undefined : id, guarded };
 }
 
 /**
@@ -233,24 +240,26 @@ export const TXN_PREPARE: NodeCommandSpec = {
     if (fence !== undefined) return ["FENCED", fence];
     if (transactions.isFull) return "FULL";
     const part = decodePreparePart(copyBytes(args.bytes, args.start(2), args.end(2)));
-    const { holder } = part;
+    const { participants, writes, holder, guarded } = part;
     // Somebody has ended it, and the keys may have changed since.
     if (holder !== undefined && transactions.prepared(holder) === undefined) return "CONFLICT";
     const obstacle = obstacleTo(part, state);
     if (obstacle !== undefined) return obstacle;
     const locked = part.checks.map((check) => check.key);
     if (holder !== undefined) transactions.abort(holder);
-    transactions.prepare({ id, participants: part.participants, locked, writes: part.writes });
+    transactions.prepare({ id, participants, locked, writes, guarded });
     if (!part.wantsValues) return "PREPARED";
     return ["PREPARED", ...locked.map((key) => entryReply(view.get(key)))];
   },
 };
 
 function obstacleTo(
-  { checks, holder }: PreparePart,
+  { checks, writes, holder, guarded }: PreparePart,
   { transactions, view }: PartitionState,
 ): Vote | undefined {
   if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
+  if (writes.some(({ key }) => (transactions.guardOf(key) ?? holder) !== holder)) return "LOCKED";
+  if (guarded !== undefined && !transactions.mayGuard(guarded, holder)) return "LOCKED";
   for (const { key, version } of checks) {
     if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
   }

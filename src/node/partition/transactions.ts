@@ -7,6 +7,9 @@
  * A coordinator that dies leaves locks behind: any partition's leader then asks all others for their votes
  * (a partition that never voted votes no, for good) and finishes the transaction.
  *
+ * A transaction that lists keys also *guards* their prefix, in all partitions: others may read such keys, and write none
+ * (docs/adr/0042).
+ *
  * This is one partition's share of that: locks, kept writes, votes. Replicated state. What it remembers, and how
  * long, so that no late message can have a transaction done here and undone there, without trust in any clock:
  *
@@ -31,6 +34,8 @@ export type TransactionId = string;
 export interface LockingCommand {
   readonly keys: KeyPositions;
   readonly keysInside?: CommandSpec["keysInside"];
+  /** Absent for a node's own commands, which write. */
+  readonly access?: CommandSpec["access"];
   /** Runs whatever transactions hold. */
   readonly ignoresLocks?: boolean;
 }
@@ -41,7 +46,12 @@ export interface Prepared {
   readonly participants: readonly GroupId[];
   readonly locked: readonly Key[];
   readonly writes: readonly StagedWrite[];
+  /** Nobody else writes a key that begins so. */
+  readonly guarded?: Key | undefined;
 }
+
+/** No key is empty. Among the stored keys of a transaction this one says that the prefix follows which it guards. */
+const GUARD_MARK: Key = "";
 
 /** Who holds the keys of a partition that is closed by a split. No coordinator's transaction is called so. */
 const SPLIT: TransactionId = "split";
@@ -69,6 +79,8 @@ export class Transactions {
   /** The partition is closed by a split (split.ts): every key counts as held. */
   isClosed = false;
   readonly #locks = new Map<Key, TransactionId>();
+  /** No prefix begins with another. */
+  readonly #guards = new Map<TransactionId, Key>();
   readonly #prepared = new Map<TransactionId, Prepared>();
   /** Committed here, and perhaps not known to all participants. */
   readonly #committed = new Map<TransactionId, readonly GroupId[]>();
@@ -76,11 +88,29 @@ export class Transactions {
   readonly #fences = new Map<string, number>();
 
   get isIdle(): boolean {
-    return this.#locks.size === 0 && !this.isClosed;
+    return this.#locks.size === 0 && this.#guards.size === 0 && !this.isClosed;
   }
 
   holderOf(key: Key): TransactionId | undefined {
     return this.isClosed ? SPLIT : this.#locks.get(key);
+  }
+
+  /** Who keeps others from writing the key. */
+  guardOf(key: Key): TransactionId | undefined {
+    if (this.#guards.size === 0) return undefined;
+    for (const [id, prefix] of this.#guards) if (key.startsWith(prefix)) return id;
+    return undefined;
+  }
+
+  /** Whether the key is held or guarded. */
+  refusesWrites(key: Key): boolean {
+    return (this.holderOf(key) ?? this.guardOf(key)) !== undefined;
+  }
+
+  /** Whether nobody but `holder` guards a key with that prefix. */
+  mayGuard(prefix: Key, holder: TransactionId | undefined): boolean {
+    const overlaps = (other: Key) => other.startsWith(prefix) || prefix.startsWith(other);
+    return !this.isClosed && [...this.#guards].every(([id, other]) => id === holder || !overlaps(other));
   }
 
   /** Prepared, or committed and not confirmed by all participants. */
@@ -93,18 +123,26 @@ export class Transactions {
     return this.#prepared.size > 0;
   }
 
-  /** True when the command must not run now, because a transaction holds a key that it names. */
+  /** True when the command must not run now, because a transaction holds a key that it names, or guards one that it writes. */
   blocks(spec: LockingCommand, args: Args): boolean {
     if (this.isIdle || spec.ignoresLocks === true) return false;
     if (this.isClosed) return true;
+    const isRead = spec.access === "read";
     // A command over all keys of the partition.
-    if (spec.keys.first === 0) return true;
-    for (const position of keyArguments(spec.keys, args)) {
-      if (this.#locks.has(args.key(position))) return true;
-    }
+    if (spec.keys.first === 0) return !isRead || this.#holdsUpListings;
+    const isHeld = (key: Key) => this.#locks.has(key) || (!isRead && this.guardOf(key) !== undefined);
+    for (const position of keyArguments(spec.keys, args)) if (isHeld(args.key(position))) return true;
     const inside = spec.keysInside?.(args) ?? [];
     for (let i = 0; i < inside.length; i += 2) {
-      if (this.#locks.has(args.bytes.latin1Slice(inside[i], inside[i + 1]))) return true;
+      if (isHeld(args.bytes.latin1Slice(inside[i], inside[i + 1]))) return true;
+    }
+    return false;
+  }
+
+  /** Not for a guard's sake that writes nothing: its own listings would wait for it. */
+  get #holdsUpListings(): boolean {
+    for (const { locked, writes, guarded } of this.#prepared.values()) {
+      if (guarded === undefined ? locked.length > 0 : writes.length > 0) return true;
     }
     return false;
   }
@@ -113,6 +151,7 @@ export class Transactions {
   prepare(transaction: Prepared): void {
     this.#prepared.set(transaction.id, transaction);
     for (const key of transaction.locked) this.#locks.set(key, transaction.id);
+    if (transaction.guarded !== undefined) this.#guards.set(transaction.id, transaction.guarded);
   }
 
   prepared(id: TransactionId): Prepared | undefined {
@@ -155,6 +194,7 @@ export class Transactions {
     const transaction = this.#prepared.get(id);
     if (transaction === undefined) return undefined;
     this.#prepared.delete(id);
+    this.#guards.delete(id);
     if (this.#prepared.size === 0) this.#locks.clear();
     else for (const key of transaction.locked) this.#locks.delete(key);
     return transaction;
@@ -186,8 +226,10 @@ export class Transactions {
       writer.latin1(transaction.id);
       writer.varint(transaction.participants.length);
       for (const group of transaction.participants) writer.varint(group);
-      writer.varint(transaction.locked.length);
-      for (const key of transaction.locked) writer.latin1(key);
+      const { locked, guarded } = transaction;
+      const keys = guarded === undefined ? locked : [...locked, GUARD_MARK, guarded];
+      writer.varint(keys.length);
+      for (const key of keys) writer.latin1(key);
       writer.varint(transaction.writes.length);
       for (const write of transaction.writes) encodeWrite(write, writer);
     }
@@ -206,6 +248,7 @@ export class Transactions {
 
   decode(reader: ByteReader): void {
     this.#locks.clear();
+    this.#guards.clear();
     this.#prepared.clear();
     this.#committed.clear();
     this.#fences.clear();
@@ -213,8 +256,9 @@ export class Transactions {
       const id = reader.latin1();
       const participants = reader.list(() => groupId(reader.varint()));
       const locked = reader.list(() => reader.latin1());
+      const guarded = locked.at(-2) === GUARD_MARK ? locked.splice(-2)[1] : undefined;
       const writes = reader.list(() => decodeWrite(reader, copyBytes));
-      this.prepare({ id, participants, locked, writes });
+      this.prepare({ id, participants, locked, writes, guarded });
     }
     for (let left = reader.varint(); left > 0; left -= 1) {
       const id = reader.latin1();

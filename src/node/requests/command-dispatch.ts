@@ -70,6 +70,7 @@ export class CommandDispatch {
     this.#unused = new UnusedNumbers({
       clock: parts.clock,
       rules: parts.rules,
+      scripts: parts.requests.scripts,
       keyspaceByNumber: (number) => this.#router.keyspaceByNumber(number),
       catchUp: async () => await parts.reconciler.editor.catchUp(),
       create: async (number) => await parts.keyspaces.createOnDemand(number),

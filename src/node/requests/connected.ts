@@ -1,5 +1,5 @@
-/** Transactions that have a key or a connection in common, directly or through others (union-find). */
-import type { Claim, QueuedTransaction } from "./queued-transaction.js";
+/** Transactions that have a claim in common, directly or through others (union-find). */
+import { type Claim, LISTING, type QueuedTransaction } from "./queued-transaction.js";
 
 /** Each chain keeps the order of the transactions, and the chains are in that of their first ones. */
 export function connected<T extends QueuedTransaction>(members: readonly T[]): (readonly T[])[] {
@@ -16,8 +16,9 @@ export function connected<T extends QueuedTransaction>(members: readonly T[]): (
     if (other === undefined) firstWith.set(claim, i);
     else parents[rootOf(i)] = rootOf(other);
   };
-  members.forEach(({ sender, keys }, i) => {
+  members.forEach(({ sender, keys, listed }, i) => {
     link(sender, i);
+    if (listed !== undefined) link(LISTING, i);
     for (const key of keys) link(key, i);
   });
   return groupedBy(members, (_, i) => rootOf(i));

@@ -10,7 +10,7 @@ import { type FanOut, type FanOutStep, fanOut } from "../../commands/fan-out.js"
 import { planQuery, type Share, splitByPartition } from "../../commands/plan.js";
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
-import { ScanCursors } from "../../commands/scan-cursor.js";
+import { cursorOffset, ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, AskedPaths, CommandSpec, QueryPlan, Resolved } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
@@ -19,7 +19,9 @@ import { MinikeyError } from "../../core/errors.js";
 import { isCollection } from "../../core/value-types.js";
 import { singleCandidate } from "../../document/path-candidates.js";
 import type { Random } from "../../ports/random.js";
+import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
+import { makeArgs } from "../partition/node-commands.js";
 import { retainReply } from "../partition/retain-reply.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
@@ -32,6 +34,7 @@ import {
   CommandTransaction,
   type CommandTransactionHost,
 } from "./command-transaction.js";
+import type { KeyLister } from "./fetched-listings.js";
 import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
 
 import { MOVED } from "./moved-commands.js";
@@ -45,7 +48,7 @@ export interface CoordinatorParts extends TransactionRunnerParts {
   readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
 
-export class Coordinator {
+export class Coordinator implements KeyLister {
   readonly #requests: Requests;
   readonly #random: Random;
   readonly #cursors: ScanCursors;
@@ -60,7 +63,7 @@ export class Coordinator {
     this.#requests = requests;
     this.#random = parts.random;
     this.#cursors = new ScanCursors();
-    this.transactions = new TransactionRunner(parts);
+    this.transactions = new TransactionRunner(parts, this);
     this.#reads = new SnapshotReads({
       requests,
       clock,
@@ -105,6 +108,19 @@ export class Coordinator {
   transact(asked: AskedTransaction): void {
     this.#inSteps += 1;
     this.transactions.run(new CommandTransaction(this.#transactionHost, asked));
+  }
+
+  async list(words: readonly Key[], route: Route): Promise<Reply> {
+    const spec = COMMANDS.byName(words[0]);
+    assert(spec !== undefined, "% is in the table", words[0]);
+    return await new Promise((resolve) => {
+      this.run(spec, makeArgs(words), { ...route, guarantee: "linearizable" }, resolve);
+    });
+  }
+
+  cursorBehind(key: Key, { keyspace, partitionOf }: Route): number {
+    const cursor = this.#cursors.give(partitionOf(slotOfKey(key)), keyspace.partitions, key);
+    return cursorOffset(keyspace.former?.length ?? 0) + cursor;
   }
 
   /** Nothing else of its connection is under way. */

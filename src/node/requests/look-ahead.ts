@@ -13,6 +13,7 @@ import type { Entry } from "../../commands/types.js";
 import { AssertionFailure } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { isCollection } from "../../core/value-types.js";
+import { NotListed } from "./fetched-listings.js";
 import type { Transaction } from "./queued-transaction.js";
 
 /** Read for a transaction that may not want them after all. */
@@ -77,7 +78,7 @@ function missingKeys(
   try {
     view.run(run);
   } catch (error) {
-    if (!(error instanceof NotAtHand)) throw error;
+    if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
   }
   return [...missing];
 }

@@ -50,11 +50,16 @@ export type Sender = object;
 /** What two transactions cannot have at the same time, unless they are in one round. */
 export type Claim = Key | Sender;
 
+/** Of all that list keys: their guards would be in each other's way. */
+export const LISTING: Claim = {};
+
 export interface QueuedTransaction {
   readonly transaction: Transaction;
   readonly sender: Sender;
   /** Those that it is known to want, each once. */
   keys: readonly Key[];
+  /** What all keys begin with that it is known to list; undefined while it has listed none. */
+  listed: Key | undefined;
   mode: ReadMode;
   /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */
   isDear: boolean;
@@ -71,20 +76,29 @@ export const claimedOf = (keys: readonly Key[]): readonly Key[] =>
 /** Whether one of its claims is among these. */
 export function hasClaimIn(
   claims: Pick<ReadonlySet<Claim>, "has" | "size">,
-  { sender, keys }: QueuedTransaction,
+  { sender, keys, listed }: QueuedTransaction,
 ): boolean {
   if (claims.size === 0) return false;
   for (const key of claimedOf(keys)) if (claims.has(key)) return true;
-  return claims.has(sender);
+  return claims.has(sender) || (listed !== undefined && claims.has(LISTING));
 }
 
-export function addClaims(claims: Set<Claim>, { sender, keys }: QueuedTransaction): void {
+export function addClaims(claims: Set<Claim>, { sender, keys, listed }: QueuedTransaction): void {
   claims.add(sender);
+  if (listed !== undefined) claims.add(LISTING);
   for (const key of claimedOf(keys)) claims.add(key);
 }
 
 export const distinct = (keys: readonly Key[]): readonly Key[] =>
   keys.length < 2 ? keys : [...new Set(keys)];
+
+/** What both begin with. Undefined stands for no keys at all. */
+export function commonPrefix(a: Key | undefined, b: Key | undefined): Key | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length += 1;
+  return a.slice(0, length);
+}
 
 export function keysOfAll(members: readonly Pick<QueuedTransaction, "keys">[]): readonly Key[] {
   if (members.length === 1) return members[0].keys;

@@ -488,11 +488,11 @@ export class Requests implements WriterHost, ReaderHost {
     return spec !== undefined && transactions.blocks(spec, args);
   }
 
-  /** Whether a transaction holds one of the keys, as far as the replica here knows. */
+  /** Whether a transaction holds or guards one of the keys, as far as the replica here knows. */
   isHeldHere(group: GroupId, keys: readonly { readonly key: Key }[]): boolean {
     const transactions = this.#host.replica(group)?.machine.transactions;
     if (transactions === undefined || transactions.isIdle) return false;
-    return keys.some(({ key }) => transactions.holderOf(key) !== undefined);
+    return keys.some(({ key }) => transactions.refusesWrites(key));
   }
 
   /** A command waits for others of its connection. */

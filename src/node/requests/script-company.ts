@@ -88,7 +88,7 @@ export class ScriptCompany {
     const group = groupOfKey(key, route);
     if (!requests.isServed(group)) return false;
     const machine = requests.replica(group)?.machine;
-    const isHeld = machine?.transactions.holderOf(key) !== undefined;
+    const isHeld = machine?.transactions.refusesWrites(key) === true;
     if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
     if (machine === undefined) return !specs.some(mayGoThroughCollection);
     const entry = machine.view.peek(key);

@@ -35,7 +35,7 @@ import { EndingKeys } from "./ending-keys.js";
 import { gatherAll } from "./gather.js";
 import type { Requests } from "./requests.js";
 import type { Entries } from "./snapshot-reads.js";
-import { groupsOf, keysOf, lockingParts, type Part } from "./transaction-parts.js";
+import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
 import { within } from "./within.js";
 
 /** One try to commit. */
@@ -57,6 +57,15 @@ export interface Hold {
   readonly id: TransactionId;
   readonly parts: readonly Part[];
   readonly entries: Entries;
+  /** The prefix that all partitions guard for it; a commit must then have a part in each. */
+  readonly guarded: Key | undefined;
+}
+
+/** What a prepare says beside its parts. */
+interface Terms {
+  readonly wantsValues: boolean;
+  readonly hold?: Hold | undefined;
+  readonly guarded: Key | undefined;
 }
 
 /** One try to commit, under its id. */
@@ -150,14 +159,16 @@ export class TransactionCommits {
     this.#send(TXN_ABORT, id, parts);
   }
 
-  /** Locks the keys, until they are released. Rejects with `MinikeyError`, and has then locked none. */
-  async hold(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Hold> {
+  /** Locks the keys, and guards the prefix, until they are released. Rejects with `MinikeyError`, and has then locked none. */
+  async hold(keys: readonly Key[], asked: Route, deadlineMs: number, guarded?: Key): Promise<Hold> {
     for (;;) {
       const id = this.#newId();
-      const parts = lockingParts(keys, this.#requests.currentRoute(route));
-      const answers = await this.#prepare(id, parts, true);
+      const route = this.#requests.currentRoute(asked);
+      const locking = lockingParts(keys, route);
+      const parts = guarded === undefined ? locking : inAllPartitions(locking, route);
+      const answers = await this.#prepare(id, parts, { wantsValues: true, guarded });
       if (answers.every((answer) => voteOf(answer) === "PREPARED")) {
-        return { id, parts, entries: entriesOf(parts, answers) };
+        return { id, parts, entries: entriesOf(parts, answers), guarded };
       }
       this.#send(TXN_ABORT, id, parts);
       const refusal = this.#refusalIn(answers);
@@ -260,7 +271,7 @@ export class TransactionCommits {
 
   async #tryOnce(attempt: Attempt): Promise<CommitOutcome> {
     const { id, parts, hold } = attempt;
-    const answers = await this.#prepare(id, parts, false, hold);
+    const answers = await this.#prepare(id, parts, { wantsValues: false, hold, guarded: hold?.guarded });
     const votes = answers.map(voteOf);
     if (votes.every((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);
     const refusal = this.#refusalIn(answers);
@@ -345,19 +356,15 @@ export class TransactionCommits {
     return undefined;
   }
 
-  async #prepare(
-    id: TransactionId,
-    parts: readonly Part[],
-    wantsValues: boolean,
-    hold?: Hold,
-  ): Promise<Reply[]> {
+  async #prepare(id: TransactionId, parts: readonly Part[], terms: Terms): Promise<Reply[]> {
+    const { wantsValues, hold, guarded } = terms;
     const participants = groupsOf(parts);
     this.#forgetWith(participants);
     return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
       const holder =
         hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;
       const { checks, writes } = parts[i];
-      return prepareArgs(id, { participants, checks, writes, wantsValues, holder }, this.#writer);
+      return prepareArgs(id, { participants, checks, writes, wantsValues, holder, guarded }, this.#writer);
     });
   }
 

@@ -2,7 +2,8 @@
 import { ANY_VERSION, type Draft, type StagedWrite } from "../../commands/draft.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
-import type { Route } from "../cluster/router.js";
+import { listOf } from "../../core/lists.js";
+import { groupIn, type Route } from "../cluster/router.js";
 import { groupOfKey } from "./local-reads.js";
 
 export interface Part {
@@ -25,6 +26,15 @@ export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route, held?: 
 /** Of a transaction that only locks its keys. */
 export const lockingParts = (keys: Iterable<Key>, route: Route): Part[] =>
   cutUp(keys, route, (key, { checks }) => checks.push({ key, version: ANY_VERSION }));
+
+/** With one for each other partition of the keyspace, too. */
+export function inAllPartitions(parts: readonly Part[], { keyspace }: Route): readonly Part[] {
+  const all = listOf(
+    keyspace.partitions,
+    (i): Part => ({ group: groupIn(keyspace, i), checks: [], writes: [] }),
+  );
+  return joinParts([all, parts]);
+}
 
 function cutUp(keys: Iterable<Key>, route: Route, add: (key: Key, part: Part) => void): Part[] {
   const parts = new Map<GroupId, Part>();

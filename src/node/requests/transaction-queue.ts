@@ -108,6 +108,7 @@ export class TransactionQueue implements TurnWork {
       transaction,
       sender: place.sender,
       keys: distinct(transaction.keys),
+      listed: undefined,
       mode: "local",
       isDear: false,
       reply: null,

@@ -6,31 +6,29 @@
  */
 
 import { ANY_VERSION, NotAtHand } from "../../commands/draft.js";
+import { StagedView } from "../../commands/staged-view.js";
 import type { Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
-import type { Clock } from "../../ports/clock.js";
 import { connected, groupedBy } from "./connected.js";
 import { runLong } from "./long-transaction.js";
 import {
   addClaims,
   type Claim,
+  commonPrefix,
   hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
   type ReadMode,
 } from "./queued-transaction.js";
-import type { Requests } from "./requests.js";
 import { type Hold, type TransactionCommits, unknownOutcome } from "./transaction-commits.js";
-import { joinParts, type Part } from "./transaction-parts.js";
-import { TransactionStage } from "./transaction-stage.js";
+import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
+import { type StageHost, TransactionStage } from "./transaction-stage.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
-export interface RoundHost {
-  readonly requests: Requests;
+export interface RoundHost extends StageHost {
   readonly commits: TransactionCommits;
-  readonly clock: Clock;
 }
 
 /**
@@ -69,7 +67,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const { requests, clock } = host;
     this.#host = host;
     this.#members = members;
-    this.#stage = new TransactionStage(requests, clock, members);
+    this.#stage = new TransactionStage(host, members);
     this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
   }
 
@@ -97,8 +95,8 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   #tryLocally(member: T, isBusy: (key: Key) => boolean): boolean {
     const view = this.#stage.run(member);
-    if (view instanceof NotAtHand) {
-      if (!isBusy(view.key)) member.mode = "read";
+    if (!(view instanceof StagedView)) {
+      if (!(view instanceof NotAtHand && isBusy(view.key))) member.mode = "read";
       return false;
     }
     for (const key of member.keys) if (isBusy(key)) return false;
@@ -121,16 +119,25 @@ export class TransactionRound<T extends QueuedTransaction> {
     const [first] = this.#members;
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
-    const hold = mode === "locked" ? await commits.hold(keys, source.route, this.#deadlineMs) : undefined;
-    if (hold !== undefined) this.#stage.hold(keys);
+    const hold = await this.#hold(mode === "locked" ? keys : []);
     try {
-      source.add(keys, hold?.entries ?? (await first.transaction.readTogether(keys)));
+      const held = mode === "locked" ? hold?.entries : undefined;
+      source.add(keys, held ?? (await first.transaction.readTogether(keys)));
       const { slices } = first.transaction;
       const outcome = await (slices === undefined ? this.#runInOrder() : this.#runLong(first, slices()));
       return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
       if (hold !== undefined) commits.release(hold);
     }
+  }
+
+  /** Locks the keys, and guards all that the members are known to list. Undefined when there is neither. */
+  async #hold(keys: readonly Key[]): Promise<Hold | undefined> {
+    const guarded = this.#members.map(({ listed }) => listed).reduce(commonPrefix);
+    if (keys.length === 0 && guarded === undefined) return undefined;
+    const hold = await this.#host.commits.hold(keys, this.#stage.source.route, this.#deadlineMs, guarded);
+    this.#stage.hold(keys, guarded);
+    return hold;
   }
 
   /** Undefined when something has changed that was read. */
@@ -159,11 +166,19 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   /** `first`: the keys that were read at one moment. */
   async #end({ ran, parts }: Outcome<T>, first: readonly Key[], hold: Hold | undefined): Promise<Verdict> {
+    if (hold?.guarded !== undefined) return await this.#commitGuarded(ran, parts, hold);
     if (hasWrites(parts)) return await this.#commit(ran, parts, hold);
     const together = new Set(first);
     if (keysOfAll(ran).every((key) => together.has(key))) return { done: ran.length };
     // A read would wait for the locks.
     return hold === undefined ? await this.#confirm(ran) : await this.#commit(ran, parts, hold);
+  }
+
+  /** Every partition votes, also when nothing is written: each says that its guard has lasted. */
+  async #commitGuarded(members: readonly T[], parts: readonly Part[], hold: Hold): Promise<Verdict> {
+    const { listings, source, isSplit } = this.#stage;
+    if (isSplit || listings.isContradictedBy(keysOfAll(members))) return "conflict";
+    return await this.#commit(members, inAllPartitions(parts, source.route), hold);
   }
 
   // --- Either way ---

@@ -15,6 +15,7 @@ import type { Route } from "../cluster/router.js";
 import type { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latches } from "../latches/latches.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
+import type { KeyLister } from "./fetched-listings.js";
 import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
@@ -52,15 +53,17 @@ export class TransactionRunner {
   readonly #clock: Clock;
   readonly #shared: SharedTransactions;
   readonly #latches: Latches;
+  readonly #lister: KeyLister;
   /** By the keyspace's number. */
   readonly #queues = new Map<number, TransactionQueue>();
 
-  constructor({ requests, clock, random, self, latches }: TransactionRunnerParts) {
+  constructor({ requests, clock, random, self, latches }: TransactionRunnerParts, lister: KeyLister) {
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
     this.#latches = latches;
+    this.#lister = lister;
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
@@ -103,6 +106,7 @@ export class TransactionRunner {
       requests: this.#requests,
       clock: this.#clock,
       latches: this.#latches,
+      lister: this.#lister,
       commits,
     });
     this.#queues.set(numberOf(keyspace), queue);

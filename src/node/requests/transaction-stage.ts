@@ -1,46 +1,68 @@
 /** Where the transactions of a round run, one after the other: a draft, and the fetching of what is not at hand for it. */
 import { Draft, NotAtHand } from "../../commands/draft.js";
+import { KeyListings } from "../../commands/key-listings.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
 import type { KeyValueView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
+import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { lookAhead } from "./look-ahead.js";
-import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
+import {
+  commonPrefix,
+  distinct,
+  keysOfAll,
+  type QueuedTransaction,
+  type Transaction,
+} from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
 import { within } from "./within.js";
 
-/** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes its keys and its reply. */
+/** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys">;
   keys: readonly Key[];
+  listed: Key | undefined;
   reply: Reply;
+}
+
+export type Missing = NotAtHand | NotListed;
+
+export interface StageHost {
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly lister: KeyLister;
 }
 
 /** A round has the event loop for so long at a time. */
 const TURN_MS = 10;
 /** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
 const LOCKED_READ_MS = 200;
+/** From when a prefix is guarded until its keys are listed. Writes of such keys wait meanwhile, and must not run out of time. */
+const LISTING_MS = 1_500;
 
 export class TransactionStage {
   readonly source: TransactionSource;
   readonly draft: Draft;
+  readonly listings: KeyListings;
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
   #held: ReadonlySet<Key> | undefined = undefined;
+  #guard: { readonly prefix: Key; readonly listedByMs: number } | undefined = undefined;
   #sizeBytes = 0;
   #workMs = 0;
   #turnEndMs = TURN_MS;
   #hasFetched = false;
 
   /** `members`: at least one, all of one keyspace and level. */
-  constructor(requests: Requests, clock: Clock, members: readonly QueuedTransaction[]) {
+  constructor({ requests, clock, lister }: StageHost, members: readonly QueuedTransaction[]) {
     const { valueBytesMax, scripts } = requests;
     const nowMs = requests.nowMs();
     this.#requests = requests;
@@ -48,12 +70,14 @@ export class TransactionStage {
     this.#members = members;
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
-    this.#terms = { nowMs, valueBytesMax, scripts };
+    this.listings = new KeyListings(new FetchedListings(lister, this.source), this.draft);
+    this.#terms = { nowMs, valueBytesMax, scripts, listings: this.listings };
   }
 
-  /** These keys are locked for the round. */
-  hold(keys: readonly Key[]): void {
+  /** These keys are locked for the round, and that prefix is guarded. */
+  hold(keys: readonly Key[], prefix: Key | undefined): void {
     this.#held = new Set(keys);
+    if (prefix !== undefined) this.#guard = { prefix, listedByMs: this.#clock.monotonicMs() + LISTING_MS };
   }
 
   get isHolding(): boolean {
@@ -92,7 +116,7 @@ export class TransactionStage {
   // --- With what is at hand ---
 
   /** Nothing but the step has changed until the view is applied. */
-  run(step: Step): StagedView | NotAtHand {
+  run(step: Step): StagedView | Missing {
     const view = new StagedView(this.#terms, this.draft);
     const startMs = this.#clock.monotonicMs();
     try {
@@ -100,8 +124,8 @@ export class TransactionStage {
       step.keys = view.touchedKeys;
       return view;
     } catch (error) {
-      if (!(error instanceof NotAtHand)) throw error;
-      step.keys = distinct([...step.keys, ...view.touchedKeys, error.key]);
+      if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
+      noteWanted(step, view, error);
       return error;
     } finally {
       this.#workMs += this.#clock.monotonicMs() - startMs;
@@ -114,25 +138,38 @@ export class TransactionStage {
   }
 
   /** Undefined when it has run, and is applied; else what it lacks. */
-  try(step: Step): NotAtHand | undefined {
+  try(step: Step): Missing | undefined {
     const view = this.run(step);
-    if (view instanceof NotAtHand) return view;
+    if (!(view instanceof StagedView)) return view;
     this.apply(step, view);
     return undefined;
   }
 
   // --- With what is not ---
 
-  /** Until it has run. False when something has changed that was read, or the time is over. Rejects with `MinikeyError`. */
-  async tryFetching(step: Step, first: NotAtHand, deadlineMs: number): Promise<boolean> {
+  /**
+   * Until it has run. False when something has changed that was read, it lists keys that are not guarded, or the time is over.
+   * Rejects with `MinikeyError`.
+   */
+  async tryFetching(step: Step, first: Missing, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
-    for (let missing: NotAtHand | undefined = first; missing !== undefined; missing = this.try(step)) {
-      const { key, page } = missing;
-      const isFetched =
-        page === undefined ? await this.#fetch(step, key, fetches++) : await this.source.fetchPage(key, page);
+    for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
+      let isFetched: boolean;
+      if (missing instanceof NotListed) isFetched = await this.#list(missing);
+      else if (missing.page === undefined) isFetched = await this.#fetch(step, missing.key, fetches++);
+      else isFetched = await this.source.fetchPage(missing.key, missing.page);
       this.source.noteWait();
       if (!isFetched || this.isSplit || this.#clock.monotonicMs() > deadlineMs) return false;
     }
+    return true;
+  }
+
+  async #list({ prefix, obtain }: NotListed): Promise<boolean> {
+    const guard = this.#guard;
+    if (guard === undefined || !prefix.startsWith(guard.prefix)) return false;
+    const limitMs = Math.max(0, guard.listedByMs - this.#clock.monotonicMs());
+    const listing = obtain().then(() => true);
+    if ((await within(this.#clock, limitMs, listing)) === undefined) throw notListedInTime();
     return true;
   }
 
@@ -152,3 +189,16 @@ export class TransactionStage {
     return entries !== undefined;
   }
 }
+
+function noteWanted(step: Step, view: StagedView, missing: Missing): void {
+  const keys = [...step.keys, ...view.touchedKeys];
+  if (missing instanceof NotAtHand) keys.push(missing.key);
+  else step.listed = commonPrefix(step.listed, missing.prefix);
+  step.keys = distinct(keys);
+}
+
+const notListedInTime = (): MinikeyError =>
+  new MinikeyError(
+    "OVERLOADED",
+    `nothing is carried out: listing its keys takes more than ${LISTING_MS / 1_000} s, for which writes would wait`,
+  );

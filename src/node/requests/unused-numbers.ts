@@ -9,6 +9,7 @@
 import type { AdmissionRules } from "../../commands/check.js";
 import type { Reply } from "../../commands/reply.js";
 import { runOnNothing } from "../../commands/run-on-nothing.js";
+import type { Scripts } from "../../commands/script-runner.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -32,6 +33,7 @@ export interface CommandWithoutKeyspace {
 export interface UnusedNumbersParts {
   readonly clock: Clock;
   readonly rules: Required<AdmissionRules>;
+  readonly scripts?: Scripts | undefined;
   keyspaceByNumber(number: number): Keyspace | undefined;
   /** Resolves once this node follows the newest map. */
   catchUp(): Promise<void>;
@@ -110,8 +112,8 @@ export class UnusedNumbers {
   }
 
   #answerOf({ spec, args }: CommandWithoutKeyspace): Reply | undefined {
-    const { rules } = this.#parts;
-    if (spec.opcode !== ONCE.opcode) return runOnNothing(spec, args, rules.nowMs(), rules);
+    const { rules, scripts } = this.#parts;
+    if (spec.opcode !== ONCE.opcode) return runOnNothing(spec, args, rules.nowMs(), rules, scripts);
     const inner = innerArgs(args);
     const innerSpec = COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0));
     return innerSpec && runOnNothing(innerSpec, inner, rules.nowMs(), rules);

@@ -1,0 +1,100 @@
+/**
+ * `KEYS`, `SCAN` and `DBSIZE` inside a transaction: what the partitions list, with what the transaction has changed so far.
+ * That nobody else makes or deletes such keys meanwhile is the source's affair (docs/adr/0042).
+ */
+import type { Key } from "../core/bytes.js";
+import type { Draft } from "./draft.js";
+import { Glob } from "./glob.js";
+import type { Reply } from "./reply.js";
+import { parseScan, type ScanRequest } from "./scan.js";
+import { keyReply } from "./spec.js";
+import type { Listings, StagedView } from "./staged-view.js";
+import type { Args, CommandSpec, Entry } from "./types.js";
+
+export interface ScanPage {
+  /** 0 behind the last page. */
+  readonly cursor: number;
+  readonly keys: readonly Key[];
+}
+
+/** The keyspace without the draft. Each may throw when its answer is not at hand, and else gives the same each time. */
+export interface ListingSource {
+  keys(pattern: Key): readonly Key[];
+  page(request: ScanRequest): ScanPage;
+  count(): number;
+  /** Whether the key's entry has been read, or that there is none. */
+  hasRead(key: Key): boolean;
+}
+
+type Filter = (entry: Entry | undefined) => boolean;
+
+const isThere: Filter = (entry) => entry !== undefined;
+
+export class KeyListings implements Listings {
+  readonly #source: ListingSource;
+  readonly #draft: Draft;
+  /** Shown without a look at their entries. */
+  #trusted: Set<Key> | undefined;
+
+  constructor(source: ListingSource, draft: Draft) {
+    this.#source = source;
+    this.#draft = draft;
+  }
+
+  answer(view: StagedView, { name }: CommandSpec, args: Args): Reply {
+    if (name === "KEYS") return this.#keys(view, args.key(1));
+    return name === "SCAN" ? this.#scan(view, parseScan(args)) : this.#count(view);
+  }
+
+  /** Whether one of these was shown, and then found absent: it has expired in between, or the replica here lags. */
+  isContradictedBy(keys: readonly Key[]): boolean {
+    const trusted = this.#trusted;
+    return trusted !== undefined && keys.some((key) => trusted.has(key) && this.#draft.versionOf(key) === 0);
+  }
+
+  #keys(view: StagedView, pattern: Key): Reply {
+    const left = this.#leftOf(view, this.#source.keys(pattern), isThere);
+    const made = this.#made(view, pattern, isThere);
+    return (made.length === 0 ? left : [...new Set([...left, ...made])]).map(keyReply);
+  }
+
+  /** Keys that the transaction has made come with the last page. */
+  #scan(view: StagedView, request: ScanRequest): Reply {
+    const type = request.type.toLowerCase();
+    const fits: Filter = type === "" ? isThere : (entry) => entry?.type === type;
+    const { cursor, keys } = this.#source.page(request);
+    const made = cursor === 0 ? this.#made(view, request.pattern, fits) : [];
+    return [`${cursor}`, [...this.#leftOf(view, keys, fits), ...made].map(keyReply)];
+  }
+
+  #count(view: StagedView): number {
+    let count = this.#source.count();
+    for (const key of this.#touched(view)) {
+      count += Number(view.has(key)) - Number(isThere(this.#draft.original(key)));
+    }
+    return count;
+  }
+
+  /** Those of the listed keys that still fit. Only entries that are at hand anyway are looked at. */
+  #leftOf(view: StagedView, listed: readonly Key[], fits: Filter): Key[] {
+    const trusted = (this.#trusted ??= new Set());
+    return listed.filter((key) => {
+      const isAtHand = view.hasTouched(key) || this.#draft.isWritten(key) || this.#source.hasRead(key);
+      if (!isAtHand) trusted.add(key);
+      return !isAtHand || fits(view.get(key));
+    });
+  }
+
+  /** Keys that fit now, and did not before. */
+  #made(view: StagedView, pattern: Key, fits: Filter): Key[] {
+    const glob = new Glob(pattern);
+    return [...this.#touched(view)].filter(
+      (key) => glob.matches(key) && fits(view.get(key)) && !fits(this.#draft.original(key)),
+    );
+  }
+
+  /** All that may differ from the source's. */
+  #touched(view: StagedView): ReadonlySet<Key> {
+    return new Set([...this.#draft.writtenKeys, ...view.touchedKeys]);
+  }
+}
