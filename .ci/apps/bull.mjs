@@ -1,4 +1,4 @@
-/** bull: jobs, a priority, a delay, a retry, a repeating job, progress and completion. */
+/** bull: jobs, a priority, a delay, a retry, a repeating job, progress, completion, and removal by a pattern. */
 import assert from "node:assert/strict";
 import Queue from "bull";
 import { addressOf, fail, name, until } from "../../dist/test/apps/support/program.js";
@@ -39,5 +39,10 @@ await until("a repeating job runs", () => order.includes("tick"));
 await queue.pause(true);
 for (const { key } of await queue.getRepeatableJobs()) await queue.removeRepeatableByKey(key);
 assert.equal((await queue.getJobCounts()).failed, 0);
+await queue.add({}, { jobId: "old-1", delay: 60_000 });
+await queue.add({}, { jobId: "new-1", delay: 60_000 });
+await queue.removeJobs("old-*");
+assert.equal(await queue.getJob("old-1"), null);
+assert.notEqual(await queue.getJob("new-1"), null);
 await queue.obliterate({ force: true });
 await queue.close();

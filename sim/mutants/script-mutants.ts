@@ -4,8 +4,42 @@ import type { Attack, Mutant } from "./mutant.js";
 const QUEUES: Attack = { scenario: "scripts", seedsMax: 100 };
 /** Plain commands on keys that scripts have not declared. */
 const ORDER: Attack = { scenario: "scripts", options: { workloads: ["script-order"] }, seedsMax: 100 };
+const LISTINGS: Attack = { scenario: "listings", seedsMax: 200 };
 
 export const SCRIPT_MUTANTS: readonly Mutant[] = [
+  {
+    name: "write-passes-guard",
+    mistake: "A plain command makes a key while a transaction that has listed such keys is under way.",
+    file: "src/node/partition/transactions.ts",
+    text: "(!isRead && this.guardOf(key) !== undefined)",
+    replacement: '(!isRead && this.guardOf(key) === "")',
+    attack: LISTINGS,
+  },
+  {
+    name: "transaction-passes-guard",
+    mistake: "A transaction makes a key while another that has listed such keys is under way.",
+    file: "src/node/partition/node-commands.ts",
+    text: "writes.some(({ key }) => (transactions.guardOf(key) ?? holder) !== holder)",
+    replacement: 'writes.some(({ key }) => transactions.guardOf(key) === "")',
+    attack: LISTINGS,
+  },
+  {
+    name: "guard-unconfirmed",
+    mistake:
+      "A transaction that has listed keys does not ask the partitions that it does not write whether its guard has lasted.",
+    file: "src/node/requests/transaction-round.ts",
+    text: "if (hold?.guarded !== undefined) return",
+    replacement: 'if (hold?.guarded === "") return',
+    attack: LISTINGS,
+  },
+  {
+    name: "listing-passes-prepared",
+    mistake: "Keys are listed without those of a transaction that is committed, and not carried out yet.",
+    file: "src/node/partition/transactions.ts",
+    text: "return !isRead || this.#holdsUpListings;",
+    replacement: "return !isRead || (this.#guards.size === 0 && this.#holdsUpListings);",
+    attack: LISTINGS,
+  },
   {
     name: "read-only-script-unconfirmed",
     mistake:

@@ -159,6 +159,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "the same while the keyspace gets more partitions",
     options: { ...SPLITS, workloads: ["scripts", "splits"] },
   },
+  listings: {
+    about: "scripts and transactions that list keys, while others make and delete these, under all faults",
+    options: { partitions: 4, durationMs: 4_000, workloads: ["listings"], clients: "nodes" },
+  },
+  "listings-moves": {
+    about: "the same on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, partitions: 4, durationMs: 6_000, workloads: ["listings"], clients: "nodes" },
+  },
+  "listings-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, workloads: ["listings", "splits"], clients: "nodes" },
+  },
   collections: {
     about: "hashes, lists, sets and sorted sets, small and with pages, under all faults",
     options: { durationMs: 4_000, workloads: TYPES },

@@ -19,6 +19,7 @@ import { Formulas } from "./formulas.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Levels } from "./levels.js";
 import { LibraryMethods } from "./library.js";
+import { Listings } from "./listings.js";
 import { Messages } from "./messages.js";
 import { Pipelines } from "./pipelines.js";
 import { Publications } from "./publications.js";
@@ -80,6 +81,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "splits", isSpecial: true, make: () => new Splits("strong") },
   { name: "backups", isSpecial: true, make: () => new Backups() },
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
+  { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
   { name: "messages", isSpecial: true, make: () => new Messages() },
   { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },

@@ -19,6 +19,7 @@ const LIVES = [
   ["collections-huge", 4],
   ["streams", 2],
   ["scripts-splits", 2],
+  ["listings-splits", 2],
   ["blocked-splits", 2],
 ] as const;
 

@@ -135,9 +135,19 @@ export class TransactionRound<T extends QueuedTransaction> {
   async #hold(keys: readonly Key[]): Promise<Hold | undefined> {
     const guarded = this.#members.map(({ listed }) => listed).reduce(commonPrefix);
     if (keys.length === 0 && guarded === undefined) return undefined;
+    if (guarded !== undefined) await this.#untilAllAnswer();
     const hold = await this.#host.commits.hold(keys, this.#stage.source.route, this.#deadlineMs, guarded);
     this.#stage.hold(keys, guarded);
     return hold;
+  }
+
+  /** While a guard waits for one partition, writes would wait for it in all others. Rejects with `MinikeyError`. */
+  async #untilAllAnswer(): Promise<void> {
+    const { commits, lister } = this.#host;
+    const { route } = this.#stage.source;
+    if (commits.isReady(inAllPartitions([], route))) return;
+    const reply = await lister.list(["DBSIZE"], route);
+    if (reply instanceof MinikeyError) throw reply;
   }
 
   /** Undefined when something has changed that was read. */

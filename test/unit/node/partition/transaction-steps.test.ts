@@ -24,14 +24,18 @@ interface PartSpec {
   readonly checks: Readonly<Record<string, number>>;
   readonly writes?: readonly StagedWrite[];
   readonly wantsValues?: boolean;
+  readonly holder?: string;
+  readonly guarded?: string;
 }
 
-function partOf({ checks, writes = [], wantsValues = false }: PartSpec): Bytes {
+function partOf({ checks, writes = [], wantsValues = false, holder, guarded }: PartSpec): Bytes {
   return encodePreparePart({
     participants: PARTICIPANTS,
     checks: Object.entries(checks).map(([key, version]) => ({ key, version })),
     writes,
     wantsValues,
+    holder,
+    guarded,
   });
 }
 
@@ -218,6 +222,44 @@ test("what is not confirmed is never forgotten: past a bound, new transactions a
   assert(restored.transactions.isFull && restored.transactions.isCommitted("n1.1.0"));
   partition.do("TXN.FORGET", "n1.1.7");
   assert.equal(partition.prepare("n1.1.more", { checks: { more: -1 } }), "PREPARED");
+});
+
+test("a guard refuses writes under its prefix and guards that overlap, until its transaction ends", async () => {
+  const partition = await Partition.with();
+  const write = (key: string) => ({ checks: { [key]: -1 }, writes: [put(key, "1")] });
+  assert.equal(partition.prepare("guard", { checks: {}, guarded: "a:" }), "PREPARED");
+  const guards = ["", "a:1", "b:"].map((guarded) =>
+    partition.prepare(`of ${guarded}`, { checks: {}, guarded }),
+  );
+  assert.deepEqual(guards, ["LOCKED", "LOCKED", "PREPARED"]);
+  assert.equal(partition.prepare("other", write("a:1")), "LOCKED");
+  assert.equal(partition.do("TXN.APPLY", "", partOf(write("a:1"))), "LOCKED");
+  const lines = ["SET a:2 1", "FLUSHPART", "GET a:2", "DBSIZE", "SET a 1"];
+  const blocked = () => lines.filter((line) => partition.isBlocked(...line.split(" ")));
+  assert.deepEqual(blocked(), ["SET a:2 1", "FLUSHPART"]);
+
+  assert.equal(partition.prepare("own", { ...write("a:1"), holder: "guard", guarded: "a:" }), "PREPARED");
+  assert.deepEqual(blocked(), ["SET a:2 1", "FLUSHPART", "DBSIZE"]);
+  partition.do("TXN.COMMIT", "own");
+  partition.do("TXN.ABORT", "of b:");
+  assert.deepEqual(blocked(), []);
+});
+
+for (const guarded of ["", "a:"]) {
+  test(`a guard of the prefix "${guarded}" is a part of the state`, async () => {
+    const partition = await Partition.with();
+    partition.prepare("guard", { checks: { held: -1 }, guarded });
+    const restored = machineOn(await newStore());
+    restored.restore(partition.machine.capture());
+    assert.deepEqual(restored.transactions.prepared("guard")?.locked, ["held"]);
+    assert.equal(restored.transactions.guardOf("a:1"), "guard");
+  });
+}
+
+test("a partition that a split has closed guards nothing", async () => {
+  const partition = await Partition.with();
+  partition.machine.transactions.isClosed = true;
+  assert.equal(partition.prepare("guard", { checks: {}, guarded: "a:" }), "LOCKED");
 });
 
 test("an abort does not undo what is committed", async () => {

@@ -71,7 +71,7 @@ describe("MULTI", () => {
       "*3\r\n-ERR value is not an integer or out of range\r\n-ERR syntax error\r\n+OK\r\n",
     );
     assert.equal(replies[6], "$1\r\n1\r\n");
-    for (const line of ["KEYS *", "DBSIZE", "SELECT 1", "DUMP a", "KV.GET a", "SAVE", "NOSUCH", "GET"]) {
+    for (const line of ["RANDOMKEY", "FLUSHDB", "SELECT 1", "DUMP a", "KV.GET a", "SAVE", "NOSUCH", "GET"]) {
       const [, refusal, queued, aborted, value] = await repliesTo("MULTI", line, "SET a 1", "EXEC", "GET a");
       assert.match(refusal, /^-ERR /, line);
       assert.deepEqual([queued, aborted, value], [QUEUED, ABORTED, "$-1\r\n"], line);

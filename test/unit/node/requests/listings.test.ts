@@ -1,0 +1,247 @@
+/** `KEYS`, `SCAN` and `DBSIZE` inside scripts and transactions: what they show, and whom their guards hold up. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import type { SimCluster, SimClusterOptions, SimNode } from "../../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import type { Reply } from "../../../../src/commands/reply.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
+import { Coordinator } from "../../../../src/node/requests/coordinator.js";
+import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
+
+type Words = readonly string[];
+
+const PARTITIONS = 4;
+const list = Reflect.get(Coordinator.prototype, "list");
+
+const multi = (...commands: readonly Words[]) => transactionWords(commands, NOTHING_WATCHED);
+const sorted = (keys: unknown): string[] => (keys as string[]).toSorted();
+const named = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+
+/** With these keys, and a connection to its first node. */
+async function filled(keys: Words, options: Partial<SimClusterOptions> = {}) {
+  await loadLua();
+  const cluster = await startedCluster({ partitions: PARTITIONS, ...options });
+  const [sim] = cluster.nodes;
+  assert.equal(await ask(cluster, sim, ["MSET", ...keys.flatMap((key) => [key, "1"])]), "OK");
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(sim);
+  const send = (...words: Words) => outcomeOf(cluster, words[0], connection.send(words, 60_000));
+  return { cluster, sim, send };
+}
+
+/** The answer, once it is there. */
+function begin(cluster: SimCluster, sim: SimNode, words: Words): { answer?: unknown } {
+  const asked: { answer?: unknown } = {};
+  cluster.submissions.submit(sim, words, newContext(), (answer) => {
+    asked.answer = answer;
+  });
+  return asked;
+}
+
+for (const [where, options] of [
+  ["all partitions", {}],
+  ["a third of the partitions", { nodes: 3, replicas: 1 }],
+] as const) {
+  test(`a listing shows what its transaction has written before it, on a node with ${where}`, async () => {
+    const { cluster, sim } = await filled(["a:1", "a:2", "a:3", "b:1"], options);
+    const changes = [
+      ["DEL", "a:1"],
+      ["SET", "a:2", "again"],
+      ["SET", "a:4", "new"],
+      ["SET", "b:2", "new"],
+      ["DEL", "a:3"],
+      ["HSET", "a:3", "field", "1"],
+    ];
+    const looks = [
+      ["KEYS", "a:*"],
+      ["SCAN", "0", "MATCH", "a:*", "COUNT", "100"],
+      ["SCAN", "0", "COUNT", "100", "TYPE", "hash"],
+      ["SCAN", "0", "COUNT", "100", "TYPE", "string"],
+      ["DBSIZE"],
+    ];
+    const replies = (await ask(cluster, sim, multi(...looks, ...changes, ...looks))) as unknown[][];
+    const shown = ([keys, page, hashes, strings, count]: unknown[][]) => [
+      ...[keys, page[1], hashes[1], strings[1]].map((some) => sorted(some).join(" ")),
+      count,
+    ];
+    assert.deepEqual(shown(replies), ["a:1 a:2 a:3", "a:1 a:2 a:3", "", "a:1 a:2 a:3 b:1", 4]);
+    assert.deepEqual(shown(replies.slice(-5)), ["a:2 a:3 a:4", "a:2 a:3 a:4", "a:3", "a:2 a:4 b:1 b:2", 5]);
+  });
+}
+
+test("so it does in a long transaction, of the slices before", async () => {
+  const { cluster, sim } = await filled(["k0", "other"]);
+  const writes = named("k", 1_000).map((key) => ["SET", key, "1"]);
+  const words = multi(["DEL", "other"], ...writes, ["DBSIZE"], ["KEYS", "k99*"]);
+  assert.equal(words[0], "TRANSACT.LONG");
+  const [count, keys] = ((await ask(cluster, sim, words)) as unknown[]).slice(-2);
+  assert.deepEqual([count, sorted(keys)], [1_000, ["k99", ...named("k99", 10)]]);
+});
+
+const SCAN_ALL = `local cursor, keys, longest = '0', 0, 0
+repeat
+  local page = redis.call('SCAN', cursor, 'MATCH', 'k*')
+  cursor, keys, longest = page[1], keys + #page[2], math.max(longest, #page[2])
+until cursor == '0'
+return {keys, longest}`;
+
+test("a script that scans thousands of keys ten at a time fetches them in a few steps", async (t) => {
+  const { send } = await filled([...named("k", 3_000), "other"]);
+  const lists = t.mock.method(Coordinator.prototype, "list").mock;
+  assert.deepEqual(await send("EVAL", SCAN_ALL, "0"), [3_000, 10]);
+  assert.equal(lists.callCount(), 4);
+});
+
+test("a plain SCAN goes on from where a script has stopped", async () => {
+  const keys = named("k", 100);
+  const { send } = await filled(keys);
+  const threePages = `local cursor, keys = '0', {}
+    for _ = 1, 3 do
+      local page = redis.call('SCAN', cursor)
+      cursor = page[1]
+      for _, key in ipairs(page[2]) do keys[#keys + 1] = key end
+    end
+    return {cursor, keys}`;
+  const [cursor, first] = (await send("EVAL", threePages, "0")) as [string, string[]];
+  const [end, rest] = (await send("SCAN", cursor, "COUNT", "1000")) as [string, string[]];
+  assert.deepEqual([first.length, end, sorted([...first, ...rest])], [30, "0", sorted(keys)]);
+});
+
+test("a script lists by patterns that it finds on its way, whatever their prefixes", async () => {
+  const { send } = await filled(["user:1:a", "user:2:a", "session:1"]);
+  const script = `local count = 0
+    for _, pattern in ipairs(ARGV) do count = count + #redis.call('KEYS', pattern) end
+    return count`;
+  assert.equal(await send("EVAL", script, "0", "user:1:*", "user:2:*", "session:*", "*:a"), 5);
+});
+
+test("while keys are listed, writes under the prefix wait, and reads of them and other writes do not", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  let goOn: (() => void) | undefined;
+  t.mock.method(
+    Coordinator.prototype,
+    "list",
+    async function (this: Coordinator, ...asked: Parameters<typeof list>) {
+      const reply = await list.apply(this, asked);
+      return await new Promise<Reply>((resolve) => {
+        goOn = () => resolve(reply);
+      });
+    },
+  );
+  const listing = begin(cluster, sim, multi(["KEYS", "a:*"]));
+  await until(cluster, "the keys are listed", () => goOn !== undefined);
+  const other = cluster.nodes[1];
+  const waiting = [
+    ["SET", "a:2", "1"],
+    ["DEL", "a:1"],
+    ["MSET", ...keysApart(PARTITIONS, 2, "a:x").flatMap((key) => [key, "1"])],
+  ].map((words) => begin(cluster, other, words));
+  await pass(cluster, 50);
+  const passing = [
+    ["GET", "a:1"],
+    ["SET", "b:1", "1"],
+    ["KEYS", "a:*"],
+  ].map((words) => begin(cluster, cluster.nodes[2], words));
+  await pass(cluster, 300);
+  assert.deepEqual(
+    [waiting, passing.map(({ answer }) => answer)],
+    [
+      [{}, {}, {}],
+      ["1", "OK", ["a:1"]],
+    ],
+  );
+  goOn?.();
+  await until(cluster, "all are answered", () => waiting.every((one) => "answer" in one));
+  assert.deepEqual(
+    [listing, ...waiting].map(({ answer }) => answer),
+    [[["a:1"]], "OK", 1, "OK"],
+  );
+});
+
+test("scripts that come together and count keys before they add one share a guard, and admit no one too many", async (t) => {
+  const { cluster, sim } = await filled(["other"]);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const admit = "return #redis.call('KEYS', 'seat:*') < 5 and redis.call('INCR', ARGV[1]) or 0";
+  const asked = named("seat:", 40).map((seat) => connections.open(sim).send(["EVAL", admit, "0", seat]));
+  const answers = (await outcomeOf(cluster, "all are answered", Promise.all(asked))) as number[];
+  assert.deepEqual(answers.toSorted(), [...Array(35).fill(0), ...Array(5).fill(1)]);
+  assert.ok(holds.callCount() <= 5, `${holds.callCount()} guards`);
+});
+
+test("a key that expires between its listing and the script's look at it is not shown", async (t) => {
+  const { cluster, sim, send } = await filled(["a:1", "a:2"]);
+  await ask(cluster, sim, ["PEXPIRE", "a:2", "300"]);
+  const slowOnce = async function (this: Coordinator, ...asked: Parameters<typeof list>) {
+    const reply = await list.apply(this, asked);
+    await new Promise<void>((resolve) => {
+      cluster.world.schedule(900, resolve);
+    });
+    return reply;
+  };
+  t.mock.method(Coordinator.prototype, "list", slowOnce, { times: 1 });
+  const sum = `local sum = 0
+    for _, key in ipairs(redis.call('KEYS', 'a:*')) do sum = sum + redis.call('GET', key) end
+    return sum`;
+  assert.equal(await send("EVAL", sum, "0"), 1);
+});
+
+test("a script that lists keys ends, too, while others write another of its keys all the time", async (t) => {
+  const { cluster, send } = await filled(["a:1", "a:2"], { distanceMs: 2 });
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  let isOver = false;
+  const count = () => {
+    if (isOver) return;
+    begin(cluster, cluster.nodes[1], ["INCR", "busy"]);
+    cluster.world.schedule(1, count);
+  };
+  count();
+  const script = "redis.call('INCR', 'busy') return redis.call('DEL', unpack(redis.call('KEYS', 'a:*')))";
+  assert.equal(await send("EVAL", script, "0"), 2);
+  isOver = true;
+  assert.ok(holds.calls.at(-1)?.arguments[0].includes("busy"), "it has locked its keys in the end");
+});
+
+test("a listing that takes too long is refused, and the writes that have waited for it succeed", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const lists = t.mock.method(Coordinator.prototype, "list", () => new Promise(() => undefined)).mock;
+  const listing = begin(cluster, sim, multi(["DEL", "a:1"], ["KEYS", "*"]));
+  await until(cluster, "the keys are being listed", () => lists.callCount() > 0);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["INCR", "a:1"]), 2);
+  assert.ok(listing.answer instanceof MinikeyError);
+  assert.match(listing.answer.message, /nothing is carried out: listing its keys takes more than 1.5 s/);
+});
+
+test("while a partition cannot be reached nothing is guarded: the others take writes", async (t) => {
+  const { cluster, sim } = await filled(["a"], { nodes: 3, replicas: 1 });
+  cluster.crash(cluster.nodes[2]);
+  await pass(cluster, 100);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  assert.match(String(await ask(cluster, sim, multi(["DBSIZE"]))), /no majority/);
+  assert.equal(holds.callCount(), 0);
+});
+
+test("the guard of a node that dies is ended by the others", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const lists = t.mock.method(Coordinator.prototype, "list", () => new Promise(() => undefined)).mock;
+  begin(cluster, sim, multi(["KEYS", "*"]));
+  await until(cluster, "the keys are being listed", () => lists.callCount() > 0);
+  cluster.crash(sim);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["INCR", "a:1"]), 2);
+});
+
+test("scripts run in a database that is still empty, and only one that writes makes a keyspace of it", async () => {
+  const { send } = await filled(["in-default"]);
+  const keyspaces = async () => ((await send("KEYSPACE", "LIST")) as unknown[]).length;
+  assert.equal(await send("SELECT", "3"), "OK");
+  const look = "return {redis.call('EXISTS', 'in-default'), redis.call('DBSIZE'), redis.call('KEYS', '*')}";
+  assert.deepEqual([await send("EVAL", look, "0"), await keyspaces()], [[0, 0, []], 1]);
+  assert.deepEqual([await send("EVAL", "return redis.call('INCR', 'n')", "0"), await keyspaces()], [1, 2]);
+  assert.deepEqual(await send("EVAL", look, "0"), [0, 1, ["n"]]);
+});
