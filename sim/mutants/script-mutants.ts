@@ -36,8 +36,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "listing-passes-prepared",
     mistake: "Keys are listed without those of a transaction that is committed, and not carried out yet.",
     file: "src/node/partition/transactions.ts",
-    text: "return !isRead || this.#holdsUpListings;",
-    replacement: "return !isRead || (this.#guards.size === 0 && this.#holdsUpListings);",
+    text: "return !isRead || this.awaitedByListings.length > 0;",
+    replacement: "return !isRead || (this.#guards.size === 0 && this.awaitedByListings.length > 0);",
     attack: LISTINGS,
   },
   {

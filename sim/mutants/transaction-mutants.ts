@@ -117,7 +117,7 @@ const TRANSACTIONS: readonly Mutant[] = [
     mistake:
       "A read shows a locked key as it was before the transaction, which may be carried out elsewhere.",
     file: "src/node/requests/partition-reader.ts",
-    text: "if (machine.transactions.blocks(spec, this.#args)) return false;",
+    text: "if (batch.isBlocked(i, this.#args, machine.transactions)) return false;",
     replacement: "if (machine.transactions.blocks(spec, this.#args) && batch.isPurged) return false;",
     attack: MANY,
   },

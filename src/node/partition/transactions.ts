@@ -78,6 +78,8 @@ export function coordinatorOf(id: TransactionId): Coordinator {
 export class Transactions {
   /** The partition is closed by a split (split.ts): every key counts as held. */
   isClosed = false;
+  /** Transactions that have let go of their keys, since this process began. */
+  releases = 0;
   readonly #locks = new Map<Key, TransactionId>();
   /** No prefix begins with another. */
   readonly #guards = new Map<TransactionId, Key>();
@@ -129,7 +131,7 @@ export class Transactions {
     if (this.isClosed) return true;
     const isRead = spec.access === "read";
     // A command over all keys of the partition.
-    if (spec.keys.first === 0) return !isRead || this.#holdsUpListings;
+    if (spec.keys.first === 0) return !isRead || this.awaitedByListings.length > 0;
     const isHeld = (key: Key) => this.#locks.has(key) || (!isRead && this.guardOf(key) !== undefined);
     for (const position of keyArguments(spec.keys, args)) if (isHeld(args.key(position))) return true;
     const inside = spec.keysInside?.(args) ?? [];
@@ -139,12 +141,11 @@ export class Transactions {
     return false;
   }
 
-  /** Not for a guard's sake that writes nothing: its own listings would wait for it. */
-  get #holdsUpListings(): boolean {
-    for (const { locked, writes, guarded } of this.#prepared.values()) {
-      if (guarded === undefined ? locked.length > 0 : writes.length > 0) return true;
-    }
-    return false;
+  /** For whom a read of all keys waits. Not for a guard that writes nothing: its own listings would wait for it. */
+  get awaitedByListings(): readonly TransactionId[] {
+    const holdsUp = ({ locked, writes, guarded }: Prepared) =>
+      (guarded === undefined ? locked : writes).length > 0;
+    return [...this.#prepared.values()].filter(holdsUp).map(({ id }) => id);
   }
 
   /** Votes yes: holds the keys until the end. The caller has checked that all of them are free. */
@@ -195,6 +196,7 @@ export class Transactions {
     if (transaction === undefined) return undefined;
     this.#prepared.delete(id);
     this.#guards.delete(id);
+    this.releases += 1;
     if (this.#prepared.size === 0) this.#locks.clear();
     else for (const key of transaction.locked) this.#locks.delete(key);
     return transaction;

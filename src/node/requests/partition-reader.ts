@@ -13,7 +13,7 @@
  */
 
 import type { Reply } from "../../commands/reply.js";
-import { type Args, Args as ArgsClass, type CommandSpec, copyArgs } from "../../commands/types.js";
+import { type Args, Args as ArgsClass, type CommandSpec } from "../../commands/types.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
@@ -26,7 +26,7 @@ import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js
 import type { GroupReplica } from "../replication/group-replica.js";
 import { ForwardedReads } from "./forwarded-reads.js";
 import { KeptReplies } from "./kept-replies.js";
-import { MOVED, type MovedCommand, placeOfRead } from "./moved-commands.js";
+import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReplyBudget } from "./reply-budget.js";
@@ -57,6 +57,8 @@ export interface ReaderHost {
 }
 
 const RETRY_MS = 10;
+/** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
+const PROMPT_TRIES_MAX = 32;
 /** A confirmation that takes longer is asked for again. */
 const ASK_AGAIN_MS = 400;
 /** Reads gathered and under way at most. */
@@ -75,6 +77,8 @@ export class PartitionReader implements BatchPlaces {
   #mayOvertake = false;
   /** Read at their place, where a transaction held their key: before any later write of this node is applied. */
   #held: { readonly batch: ReadBatch; readonly i: number }[] = [];
+  /** The partition's, when reads were last tried for it. */
+  #releases = 0;
   readonly #args = new ArgsClass(EMPTY_BYTES);
   /** Of keys that are about to be read. */
   readonly #spans: number[] = [];
@@ -219,11 +223,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** All reads that came before that write of this node. */
   #readBefore(write: number): void {
-    if (this.#held.length > 0) {
-      const held = this.#held;
-      this.#held = [];
-      for (const { batch, i } of held) this.#readNow(batch, i);
-    }
+    if (this.#held.length > 0) for (const { batch, i } of this.#held.splice(0)) this.#readNow(batch, i);
     for (const batch of this.#asked) {
       if (this.#mayOvertake) this.#readOvertaken(batch, write);
       while (batch.next < batch.places.length && batch.places[batch.next] < write) {
@@ -273,6 +273,20 @@ export class PartitionReader implements BatchPlaces {
     if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
     else this.#putOff(batch, i);
+  }
+
+  /**
+   * An entry is applied here. If it has ended a transaction, the reads that have met a lock are tried now: on a busy key the
+   * next one is prepared before they could ask again.
+   */
+  onApplied(replica: GroupReplica): void {
+    const { releases } = replica.machine.transactions;
+    if (releases === this.#releases) return;
+    this.#releases = releases;
+    for (const batch of this.#asked.filter(({ lockedTimes }) => lockedTimes > 0)) {
+      const isWaiting = batch.isConfirmed && batch.isDue && batch.refusal === "locked";
+      if (isWaiting && batch.lockedTimes <= PROMPT_TRIES_MAX) this.#runUpTo(batch, replica);
+    }
   }
 
   // --- Reads put off ---
@@ -383,27 +397,12 @@ export class PartitionReader implements BatchPlaces {
    * `firstLeft`: the first write that was not.
    */
   hasLeft(firstLeft: number): boolean {
-    return this.#asked.every((batch) =>
-      batch.sinks.every(
-        (sink, i) =>
-          sink === undefined || batch.places[i] >= firstLeft - 1 || !batch.isOvertaken(i, this.group),
-      ),
-    );
+    return this.#asked.every((batch) => batch.hasLeftBefore(firstLeft, this.group));
   }
 
   /** What is not answered: it is this reader's no more. */
   takeRest(): MovedCommand[] {
-    const rest: MovedCommand[] = [];
-    for (const batch of this.#batches) {
-      for (let i = 0; i < batch.sinks.length; i += 1) {
-        const { guarantee } = batch;
-        const place = placeOfRead(batch.places[i]);
-        batch.load(i, this.#args);
-        const read = batch.take(i);
-        if (read === undefined) continue;
-        rest.push({ ...read, place, opcode: batch.specs[i].opcode, args: copyArgs(this.#args), guarantee });
-      }
-    }
+    const rest = this.#batches.flatMap((batch) => batch.takeRest(this.#args));
     this.#open -= rest.length;
     this.#gathering = undefined;
     this.#asked = [];
@@ -531,7 +530,7 @@ export class PartitionReader implements BatchPlaces {
   #tryRead(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): boolean {
     batch.load(i, this.#args);
     const spec = batch.specs[i];
-    if (machine.transactions.blocks(spec, this.#args)) return false;
+    if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
     if (machine.hasOverdue(spec, this.#args, nowMs)) {
       this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs));
       return false;

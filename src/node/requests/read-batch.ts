@@ -1,15 +1,17 @@
 /** The reads that one partition is asked for in one turn. Arguments lie one after the other in one buffer. */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { encodeCommand } from "../../commands/encoding.js";
-import type { Args, CommandSpec } from "../../commands/types.js";
+import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { allocUnsafeBytes, type Bytes, type Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
+import type { TransactionId, Transactions } from "../partition/transactions.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import type { Refusal } from "../protocol/refusal.js";
 import type { ForwardedReads } from "./forwarded-reads.js";
+import { type MovedCommand, placeOfRead } from "./moved-commands.js";
 import type { Awaited } from "./turn-work.js";
 import type { WritePlaces } from "./write-places.js";
 
@@ -64,6 +66,8 @@ export class ReadBatch {
   /** Keys that are being purged, and whether one has been since the last try. */
   purging: Set<Key> | undefined;
   isPurged = false;
+  /** Those that were prepared when a read of all keys was first held up. */
+  #awaited: readonly TransactionId[] | undefined;
 
   constructor(guarantee: ReadGuarantee, deadlineMs: number) {
     this.guarantee = guarantee;
@@ -116,6 +120,36 @@ export class ReadBatch {
   /** Each read has its place beside a write of its connection that has yet to leave, and is carried out there. */
   goesWithWrites(group: GroupId): boolean {
     return this.isJoined.every((isJoined, i) => isJoined || this.isOvertaken(i, group));
+  }
+
+  /**
+   * Whether a transaction is in the way of read i, which is confirmed, and in `args`. One of all keys waits for none that is
+   * prepared later, and so committed after the read came: a busy partition is never without one.
+   */
+  isBlocked(i: number, args: Args, transactions: Transactions): boolean {
+    const spec = this.specs[i];
+    if (!transactions.blocks(spec, args)) return false;
+    if ((spec.routing !== "all" && spec.routing !== "all-sum") || transactions.isClosed) return true;
+    this.#awaited ??= transactions.awaitedByListings;
+    return this.#awaited.some((id) => transactions.prepared(id) !== undefined);
+  }
+
+  /** Whether each read is carried out that has its place before that write, and a later one of its connection. */
+  hasLeftBefore(write: number, group: GroupId): boolean {
+    return this.sinks.every(
+      (sink, i) => sink === undefined || this.places[i] >= write - 1 || !this.isOvertaken(i, group),
+    );
+  }
+
+  /** Those that are not answered, for other partitions. `args` is scratch space. */
+  takeRest(args: Args): MovedCommand[] {
+    const { guarantee } = this;
+    return this.specs.flatMap(({ opcode }, i) => {
+      const read = this.take(i);
+      if (read === undefined) return [];
+      this.load(i, args);
+      return { ...read, place: placeOfRead(this.places[i]), opcode, args: copyArgs(args), guarantee };
+    });
   }
 
   /** Points `args` at command i. */

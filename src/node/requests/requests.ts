@@ -359,6 +359,7 @@ export class Requests implements WriterHost, ReaderHost {
   // --- What a group reports ---
 
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void {
+    this.#readers.get(group.id)?.onApplied(group);
     this.#writers.get(group.id)?.onApplied();
     this.#rounds.onApplied();
     const hasReplies = batch.status === "applied" || batch.status === "blocked";

@@ -1,0 +1,60 @@
+/** Reads that meet the locks of transactions which follow each other without a pause. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import { ask, keysApart, pass, startedCluster } from "../scenario.js";
+
+const PARTITIONS = 2;
+const READS = 40;
+
+/** One transaction after the other on these keys, for as long as the cluster runs. */
+function keepWriting(cluster: SimCluster, sim: SimNode, keys: readonly string[]): void {
+  const words = transactionWords(
+    keys.map((key) => ["INCR", key]),
+    NOTHING_WATCHED,
+  );
+  const next = () => cluster.submissions.submit(sim, words, newContext(), next);
+  next();
+}
+
+/** By how many transactions the counter has gone on during a read, at most. */
+async function mostOvertaking(
+  cluster: SimCluster,
+  counter: string,
+  words: readonly string[],
+): Promise<number> {
+  const sim = cluster.nodes[2];
+  const count = async () => Number(await ask(cluster, sim, ["GET", counter], { readLevel: "stale" }));
+  let most = 0;
+  for (let i = 0; i < READS; i += 1) {
+    await pass(cluster, 1 + (i % 7));
+    const before = await count();
+    const answer = await ask(cluster, sim, words);
+    assert.ok(!(answer instanceof Error), String(answer));
+    most = Math.max(most, (await count()) - before);
+  }
+  return most;
+}
+
+test("a read of a key that transactions write one after the other is carried out between two of them", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, distanceMs: 0.2 });
+  const keys = keysApart(PARTITIONS, 2);
+  keepWriting(cluster, cluster.nodes[0], keys);
+  const most = await mostOvertaking(cluster, keys[0], ["GET", keys[0]]);
+  assert.ok(most <= 2, `${most} transactions`);
+});
+
+for (const words of [["DBSIZE"], ["KEYS", "*"]]) {
+  test(`${words[0]} waits for no transaction that begins after it, though partitions are never without one`, async () => {
+    const cluster = await startedCluster({ partitions: PARTITIONS, distanceMs: 2 });
+    const pairs = Array.from({ length: 9 }, (_, i) => keysApart(PARTITIONS, 2, `pair${i}-`));
+    for (const [i, keys] of pairs.entries()) {
+      keepWriting(cluster, cluster.nodes[i % 3], keys);
+      await pass(cluster, 1);
+    }
+    const most = await mostOvertaking(cluster, pairs[0][0], words);
+    assert.ok(most <= 3, `${most} transactions`);
+  });
+}
