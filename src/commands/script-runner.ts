@@ -3,7 +3,7 @@
  * is staged by the node that was asked (staged-view.ts), so that a script runs there alone, and what it writes is made
  * everywhere as of any transaction.
  */
-import type { Bytes } from "../core/bytes.js";
+import type { Bytes, Key } from "../core/bytes.js";
 import type { MinikeyError } from "../core/errors.js";
 import type { Reply } from "./reply.js";
 import type { Args, CommandSpec, KeyValueView } from "./types.js";
@@ -23,6 +23,8 @@ export interface ScriptRun {
   readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
+  /** How many clients listen now. */
+  readonly receiverCount: (kind: Publication["kind"], channel: Key) => number;
 }
 
 /** A node's scripts. */

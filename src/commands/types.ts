@@ -363,6 +363,8 @@ export interface Waiting {
   readonly isAsked?: (args: Args) => boolean;
   /** What has to come. */
   readonly type: CollectionType;
+  /** The wait ends, with the command's error, when a key gets another type. */
+  readonly mindsType?: boolean;
   /** To one of these arguments, which are keys. */
   readonly keysIn: (args: Args) => readonly number[];
   /**

@@ -95,8 +95,7 @@ export class ScriptTry implements RunOptions {
     if (kind !== undefined) {
       check?.(args);
       (this.#run.publications ??= []).push({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
-      // Who will get it is known when it is sent.
-      return 0;
+      return this.#run.asked.receiverCount(kind, args.key(1));
     }
     const { nowMs } = this.#view;
     if (name === "TIME") return [String(Math.floor(nowMs / 1000)), String(Math.floor(nowMs % 1000) * 1000)];

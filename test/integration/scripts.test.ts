@@ -201,13 +201,15 @@ describe("scripts", () => {
     await redis.quit();
   });
 
-  it("publish what they say when it is done", async () => {
+  it("publish what they say when it is done, and are told how many listen", async () => {
     const [subscriber, redis] = [new Redis(server.port), new Redis(server.port)];
     const heard = new Promise((resolve) => {
       subscriber.on("message", (channel, message) => resolve([channel, message]));
     });
     await subscriber.subscribe("news");
-    await redis.eval("redis.call('PUBLISH', 'news', ARGV[1])", 0, "hello");
+    await subscriber.psubscribe("n*");
+    const publish = "return {redis.call('PUBLISH', 'news', ARGV[1]), redis.call('PUBLISH', 'other', 1)}";
+    assert.deepEqual(await redis.eval(publish, 0, "hello"), [2, 0]);
     assert.deepEqual(await heard, ["news", "hello"]);
     await Promise.all([subscriber.quit(), redis.quit()]);
   });

@@ -251,6 +251,7 @@ function blockAt(args: Args): number {
 
 const waitsWith = (command: "XREAD" | "XREADGROUP"): Waiting => ({
   type: "stream",
+  mindsType: command === "XREADGROUP",
   isAsked: (args) => blockAt(args) !== 0,
   timeoutMs: (args) => timeoutArg(args, blockAt(args)),
   keysIn(args) {

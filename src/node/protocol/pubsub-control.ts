@@ -45,6 +45,8 @@ export interface PubSubControl {
    * far as this node knows.
    */
   publish(message: PublishedMessage): number;
+  /** How many would get a message now, as `publish` counts. */
+  receiverCount(kind: ChannelKind, channel: Key): number;
   /** Topics that any client of the cluster listens to. */
   topics(kind: TopicKind): Iterable<Key>;
   topicCount(kind: TopicKind): number;

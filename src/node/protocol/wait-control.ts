@@ -6,6 +6,8 @@ import type { RequestContext } from "./database.js";
 export interface WaitedFor {
   /** What has to come. */
   readonly type: ValueType;
+  /** Of streams: it is called, too, when a key gets another type. */
+  readonly mindsType?: boolean | undefined;
   /** To any of these keys of the context's keyspace. */
   readonly keys: readonly Key[];
 }

@@ -16,7 +16,13 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
 import type { Transport } from "../../ports/transport.js";
-import type { PublishedMessage, PubSubControl, Subscriber, TopicKind } from "../protocol/pubsub-control.js";
+import type {
+  ChannelKind,
+  PublishedMessage,
+  PubSubControl,
+  Subscriber,
+  TopicKind,
+} from "../protocol/pubsub-control.js";
 import { Announcement } from "./announcement.js";
 import { decodePubSub, encodeMessage, type TopicsFrame } from "./frames.js";
 import { PeerLink } from "./peer-link.js";
@@ -92,6 +98,15 @@ export class PubSub implements PubSubControl {
       frame ??= encodeMessage(message);
       if (!link.send(frame)) this.#onDropped(link);
     }
+    return receivers;
+  }
+
+  receiverCount(kind: ChannelKind, channel: Key): number {
+    let receivers = 0;
+    this.#table.reach(kind, channel, ({ subscribers, elsewhere }) => {
+      receivers += subscribers.size;
+      for (const count of elsewhere.values()) receivers += count;
+    });
     return receivers;
   }
 

@@ -24,6 +24,7 @@ const KINDS = ["wait", "again", "end", "count", "turn", "elsewhere", "anew"] as 
 
 /** Added to the type. */
 const IS_NEW = 0x80;
+const MINDS_TYPE = 0x40;
 
 export interface WaitNews {
   readonly kind: "wait";
@@ -32,6 +33,8 @@ export interface WaitNews {
   readonly type: ValueType;
   /** It has asked just now: when the key holds another type, it is to find that out. */
   readonly isNew: boolean;
+  /** It is to find that out at any time. */
+  readonly mindsType: boolean;
   readonly sinceMs: number;
   readonly key: Key;
 }
@@ -49,7 +52,7 @@ function encodeOne(writer: ByteWriter, news: WaitingNews): void {
   writer.u48(news.number);
   if (news.kind !== "wait") return;
   writer.u32(news.group);
-  writer.u8(typeNumber(news.type) | (news.isNew ? IS_NEW : 0));
+  writer.u8(typeNumber(news.type) | (news.isNew ? IS_NEW : 0) | (news.mindsType ? MINDS_TYPE : 0));
   writer.u48(news.sinceMs);
   writer.latin1(news.key);
 }
@@ -69,11 +72,11 @@ function decodeOne(reader: ByteReader): WaitingNews {
   const number = reader.u48();
   if (kind !== "wait") return { kind, number };
   const group = groupId(reader.u32());
-  const typeAndNew = reader.u8();
-  const type = typeOfNumber(typeAndNew & ~IS_NEW);
+  const flagged = reader.u8();
+  const type = typeOfNumber(flagged & ~(IS_NEW | MINDS_TYPE));
   if (type === undefined) throw reader.error("an unknown type");
-  const isNew = (typeAndNew & IS_NEW) !== 0;
-  return { kind, number, group, type, isNew, sinceMs: reader.u48(), key: reader.latin1() };
+  const [isNew, mindsType] = [(flagged & IS_NEW) !== 0, (flagged & MINDS_TYPE) !== 0];
+  return { kind, number, group, type, isNew, mindsType, sinceMs: reader.u48(), key: reader.latin1() };
 }
 
 /** As a body. */

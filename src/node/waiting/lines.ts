@@ -32,6 +32,7 @@ interface Place extends Waiter {
   readonly group: GroupLines;
   readonly key: Key;
   readonly type: ValueType;
+  readonly mindsType: boolean;
 }
 
 /** By type, as `BLPOP` and `BZPOPMIN` may wait for the same key. */
@@ -109,21 +110,21 @@ export class Lines {
     return this.#places.get(node)?.size ?? 0;
   }
 
-  add(node: NodeId, { number, group: id, type, isNew, sinceMs, key }: WaitNews): void {
+  add(node: NodeId, { number, group: id, type, isNew, mindsType, sinceMs, key }: WaitNews): void {
     this.remove(node, number);
     const group = this.#groupOf(id);
     if (group === undefined) {
       this.#host.sendAway({ node, number, sinceMs });
       return;
     }
-    const place: Place = { node, number, sinceMs, group, key, type };
+    const place: Place = { node, number, sinceMs, group, key, type, mindsType };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));
     places.set(number, place);
     group.lineOf(place).add(place);
     const holds = group.view.get(key)?.type;
     // What a stream has may be old to whoever waits for it, and one that is gone may be missed: only trying tells.
-    if (type === "stream" && (isNew || (holds ?? type) === type)) this.#host.call(place);
+    if (type === "stream" && (isNew || mindsType || (holds ?? type) === type)) this.#host.call(place);
     else if (holds === type) this.#callFor(group, key);
     else if (holds !== undefined && isNew) this.#host.call(place);
   }
@@ -192,10 +193,12 @@ export class Lines {
   /** Those who wait for a stream: what is written there is for all of them, or for one whom only the stream knows. */
   #callReaders({ keys, view }: GroupLines, key: Key): void {
     const line = keys.get(key)?.get("stream");
-    // Consumers of a stream that is gone are told so.
-    const type = view.get(key)?.type ?? "stream";
-    if (line === undefined || type !== "stream") return;
-    for (const waiter of line.callAll(this.#host.monotonicMs())) this.#host.call(waiter);
+    if (line === undefined) return;
+    const mindsType = ({ node, number }: Waiter) => this.#places.get(node)?.get(number)?.mindsType === true;
+    // Consumers are told that their stream is gone, or is something else by now. Other readers wait on.
+    const isOther = (view.get(key)?.type ?? "stream") !== "stream";
+    const called = isOther ? line.all.filter(mindsType) : line.callAll(this.#host.monotonicMs());
+    for (const waiter of called) this.#host.call(waiter);
   }
 
   #callFor({ id, view, keys }: GroupLines, key: Key): void {

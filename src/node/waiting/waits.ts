@@ -59,6 +59,7 @@ interface Place {
   readonly number: number;
   readonly key: Key;
   readonly type: ValueType;
+  readonly mindsType: boolean;
   readonly sinceMs: number;
   readonly context: WaitContext;
   readonly onTurn: (key: Key) => void;
@@ -107,7 +108,8 @@ export class Waits implements WaitControl {
 
   // --- Clients of this node ---
 
-  wait(context: RequestContext, { type, keys }: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
+  wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
+    const { type, mindsType = false, keys } = waitedFor;
     const { keyspace, unusedNumber } = context;
     const where: WaitContext = { keyspace, unusedNumber };
     if (keys.some((key) => this.#host.groupOf(where, key) === undefined)) return undefined;
@@ -120,6 +122,7 @@ export class Waits implements WaitControl {
         number: this.#lastNumber,
         key,
         type,
+        mindsType,
         sinceMs,
         context: where,
         onTurn,
@@ -163,11 +166,11 @@ export class Waits implements WaitControl {
   }
 
   #introduce(place: Place, to: NodeId): void {
-    const { number, key, type, sinceMs, isNew, group } = place;
+    const { number, key, type, mindsType, sinceMs, isNew, group } = place;
     if (group === undefined) return;
     place.isNew = false;
     place.isCalled = false;
-    this.#tell(to, { kind: "wait", number, group: group.id, type, isNew, sinceMs, key });
+    this.#tell(to, { kind: "wait", number, group: group.id, type, isNew, mindsType, sinceMs, key });
   }
 
   #leave(place: Place): void {

@@ -144,9 +144,8 @@ export class BlockedCommand {
       );
       return;
     }
-    this.#wait = this.#host.database.waits.wait(context, { type: waits.type, keys: this.#keys }, (key) =>
-      this.#onTurn(key),
-    );
+    const waitedFor = { type: waits.type, mindsType: waits.mindsType, keys: this.#keys };
+    this.#wait = this.#host.database.waits.wait(context, waitedFor, (key) => this.#onTurn(key));
     // The data says why.
     if (this.#wait === undefined) this.#ask(this.#args);
     else this.#awaitTimeout(timeoutMs, timeoutMs < SETTLED_MS);

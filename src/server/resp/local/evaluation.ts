@@ -1,10 +1,10 @@
 /** One `EVAL`, or one of its kin, from when it is read until it is answered. Source: Redis 7.2, `eval.c`. */
 import type { Reply } from "../../../commands/reply.js";
-import type { ScriptRun, Scripts } from "../../../commands/script-runner.js";
+import type { Publication, ScriptRun, Scripts } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
-import { allocUnsafeBytes, copyInto, writeKey } from "../../../core/bytes.js";
+import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import { Forwarded, type LocalServices } from "./services.js";
@@ -51,6 +51,10 @@ export class Evaluation extends Forwarded implements ScriptRun {
 
   refusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
+  }
+
+  receiverCount(kind: Publication["kind"], channel: Key): number {
+    return this.#services.database.pubsub.receiverCount(kind, channel);
   }
 
   finish(reply: Reply): Reply {

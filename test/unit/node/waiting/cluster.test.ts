@@ -121,7 +121,7 @@ test("while leaders die each element goes to one client, and nobody is forgotten
   assert.deepEqual(taken.toSorted(), pushed.toSorted());
 });
 
-test("a consumer is told when its stream is deleted, and a reader waits on", async () => {
+test("a consumer is told when its stream is deleted or overwritten, and a reader waits on", async () => {
   for (const removal of [["DEL s"], ["FLUSHDB"], ["SET s x", "DEL s"]]) {
     const cluster = await startedCluster();
     const [first, second, third] = cluster.nodes;
@@ -134,7 +134,8 @@ test("a consumer is told when its stream is deleted, and a reader waits on", asy
       await ask(cluster, first, command.split(" "));
       await pass(cluster, 500);
     }
-    assert.match(String(consumed[0]), /No such key 's' or consumer group 'g'/, removal[0]);
+    const refusal = removal.length > 1 ? /wrong kind of value/ : /No such key 's' or consumer group 'g'/;
+    assert.match(String(consumed[0]), refusal, removal[0]);
     assert.deepEqual(read, []);
     await ask(cluster, first, ["XADD", "s", "1-1", "a", "b"]);
     await until(cluster, "the reader gets it", () => read.length === 1);
