@@ -24,15 +24,6 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     attack: LISTINGS,
   },
   {
-    name: "guard-unconfirmed",
-    mistake:
-      "A transaction that has listed keys does not ask the partitions that it does not write whether its guard has lasted.",
-    file: "src/node/requests/transaction-round.ts",
-    text: "if (hold?.guarded !== undefined) return",
-    replacement: 'if (hold?.guarded === "") return',
-    attack: LISTINGS,
-  },
-  {
     name: "listing-passes-prepared",
     mistake: "Keys are listed without those of a transaction that is committed, and not carried out yet.",
     file: "src/node/partition/transactions.ts",

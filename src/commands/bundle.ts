@@ -50,11 +50,15 @@ export interface BundledCommand {
 export const TURN_WORK = 2_048;
 /** Of a script, beside its arguments. */
 const SCRIPT_WORK = 32;
+/** Of a command that lists keys: it goes through all that the transaction has touched, and so ends a slice. */
+const LISTING_WORK = 128;
 /** So few are as one command, however many arguments they have. */
 const FEW_COMMANDS = 16;
 
-export const workOf = ({ spec, args }: BundledCommand): number =>
-  args.count + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+export function workOf({ spec, args }: BundledCommand): number {
+  if (listsKeys(spec)) return LISTING_WORK;
+  return args.count + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+}
 
 /** Whether these are too much for one turn (docs/adr/0039). */
 export function areLong(commands: readonly BundledCommand[]): boolean {

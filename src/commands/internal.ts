@@ -38,6 +38,10 @@ function runScanPart(view: KeyValueView, args: Args): Reply {
   return [keys, optionalKeyReply(tombstones.spentAt), examined];
 }
 
+/** What all keys begin with that a command about all keys of a partition looks at. */
+export const listedPrefixOf = ({ name }: CommandSpec, args: Args): Key =>
+  name === "SCANPART" ? new Glob(args.key(3)).prefix : "";
+
 function runScanFind(view: KeyValueView, args: Args): Reply {
   const hash = numberArg(args, 1);
   const count = numberArg(args, 3);

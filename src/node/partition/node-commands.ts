@@ -155,11 +155,11 @@ export interface PreparePart {
   readonly wantsValues: boolean;
   /** A transaction that holds the keys for this one, which takes them over. Nodes before version 7 of the log do not know it. */
   readonly holder?: TransactionId | undefined;
-  /** The prefix of the keys that nobody else is to write. From version 7 of the log on, too. */
-  readonly guarded?: Key | undefined;
+  /** The prefixes of the keys that nobody else is to write. From version 7 of the log on, too. */
+  readonly guarded?: readonly Key[] | undefined;
 }
 
-/** In the place of a holder's id, when a guarded prefix follows. */
+/** In the place of a holder's id, when guarded prefixes follow. */
 const NO_HOLDER = "";
 
 function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
@@ -174,7 +174,9 @@ function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
   for (const write of part.writes) encodeWrite(write, writer);
   writer.u8(part.wantsValues ? 1 : 0);
   if ((part.holder ?? part.guarded) !== undefined) writer.latin1(part.holder ?? NO_HOLDER);
-  if (part.guarded !== undefined) writer.latin1(part.guarded);
+  if (part.guarded === undefined) return;
+  writer.varint(part.guarded.length);
+  for (const prefix of part.guarded) writer.latin1(prefix);
 }
 
 /** `TXN.PREPARE id part`, or `TXN.APPLY`; valid as long as nothing else is written to `writer`. */
@@ -206,7 +208,7 @@ function decodePreparePart(bytes: Bytes): PreparePart {
   const writes = reader.list(decodeWrite);
   const wantsValues = reader.u8() === 1;
   const id = reader.remaining > 0 ? reader.latin1() : NO_HOLDER;
-  const guarded = reader.remaining > 0 ? reader.latin1() : undefined;
+  const guarded = reader.remaining > 0 ? reader.list(() => reader.latin1()) : undefined;
   return { participants, checks, writes, wantsValues, holder: id === NO_HOLDER ? undefined : id, guarded };
 }
 
@@ -259,7 +261,7 @@ function obstacleTo(
 ): Vote | undefined {
   if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
   if (writes.some(({ key }) => (transactions.guardOf(key) ?? holder) !== holder)) return "LOCKED";
-  if (guarded !== undefined && !transactions.mayGuard(guarded, holder)) return "LOCKED";
+  if (guarded?.some((prefix) => !transactions.mayGuard(prefix, holder)) === true) return "LOCKED";
   for (const { key, version } of checks) {
     if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
   }

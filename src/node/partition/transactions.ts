@@ -7,7 +7,7 @@
  * A coordinator that dies leaves locks behind: any partition's leader then asks all others for their votes
  * (a partition that never voted votes no, for good) and finishes the transaction.
  *
- * A transaction that lists keys also *guards* their prefix, in all partitions: others may read such keys, and write none
+ * A transaction that lists keys also *guards* their prefixes, in all partitions: others may read such keys, and write none
  * (docs/adr/0042).
  *
  * This is one partition's share of that: locks, kept writes, votes. Replicated state. What it remembers, and how
@@ -46,11 +46,11 @@ export interface Prepared {
   readonly participants: readonly GroupId[];
   readonly locked: readonly Key[];
   readonly writes: readonly StagedWrite[];
-  /** Nobody else writes a key that begins so. */
-  readonly guarded?: Key | undefined;
+  /** Nobody else writes a key that begins with one of these. */
+  readonly guarded?: readonly Key[] | undefined;
 }
 
-/** No key is empty. Among the stored keys of a transaction this one says that the prefix follows which it guards. */
+/** No key is empty. Among the stored keys of a transaction this one says that the prefixes follow which it guards. */
 const GUARD_MARK: Key = "";
 
 /** Who holds the keys of a partition that is closed by a split. No coordinator's transaction is called so. */
@@ -81,8 +81,8 @@ export class Transactions {
   /** Transactions that have let go of their keys, since this process began. */
   releases = 0;
   readonly #locks = new Map<Key, TransactionId>();
-  /** No prefix begins with another. */
-  readonly #guards = new Map<TransactionId, Key>();
+  /** No key is guarded twice. */
+  readonly #guards = new Map<TransactionId, readonly Key[]>();
   readonly #prepared = new Map<TransactionId, Prepared>();
   /** Committed here, and perhaps not known to all participants. */
   readonly #committed = new Map<TransactionId, readonly GroupId[]>();
@@ -100,7 +100,7 @@ export class Transactions {
   /** Who keeps others from writing the key. */
   guardOf(key: Key): TransactionId | undefined {
     if (this.#guards.size === 0) return undefined;
-    for (const [id, prefix] of this.#guards) if (key.startsWith(prefix)) return id;
+    for (const [id, prefixes] of this.#guards) if (prefixes.some((one) => key.startsWith(one))) return id;
     return undefined;
   }
 
@@ -112,7 +112,9 @@ export class Transactions {
   /** Whether nobody but `holder` guards a key with that prefix. */
   mayGuard(prefix: Key, holder: TransactionId | undefined): boolean {
     const overlaps = (other: Key) => other.startsWith(prefix) || prefix.startsWith(other);
-    return !this.isClosed && [...this.#guards].every(([id, other]) => id === holder || !overlaps(other));
+    return (
+      !this.isClosed && [...this.#guards].every(([id, others]) => id === holder || !others.some(overlaps))
+    );
   }
 
   /** Prepared, or committed and not confirmed by all participants. */
@@ -146,6 +148,11 @@ export class Transactions {
     const holdsUp = ({ locked, writes, guarded }: Prepared) =>
       (guarded === undefined ? locked : writes).length > 0;
     return [...this.#prepared.values()].filter(holdsUp).map(({ id }) => id);
+  }
+
+  /** Whether that transaction is prepared, and holds a key that begins so. */
+  holdsUnder(id: TransactionId, prefix: Key): boolean {
+    return this.#prepared.get(id)?.locked.some((key) => key.startsWith(prefix)) === true;
   }
 
   /** Votes yes: holds the keys until the end. The caller has checked that all of them are free. */
@@ -229,7 +236,7 @@ export class Transactions {
       writer.varint(transaction.participants.length);
       for (const group of transaction.participants) writer.varint(group);
       const { locked, guarded } = transaction;
-      const keys = guarded === undefined ? locked : [...locked, GUARD_MARK, guarded];
+      const keys = guarded === undefined ? locked : [...locked, GUARD_MARK, ...guarded];
       writer.varint(keys.length);
       for (const key of keys) writer.latin1(key);
       writer.varint(transaction.writes.length);
@@ -258,7 +265,8 @@ export class Transactions {
       const id = reader.latin1();
       const participants = reader.list(() => groupId(reader.varint()));
       const locked = reader.list(() => reader.latin1());
-      const guarded = locked.at(-2) === GUARD_MARK ? locked.splice(-2)[1] : undefined;
+      const markAt = locked.indexOf(GUARD_MARK);
+      const guarded = markAt === -1 ? undefined : locked.splice(markAt).slice(1);
       const writes = reader.list(() => decodeWrite(reader, copyBytes));
       this.prepare({ id, participants, locked, writes, guarded });
     }

@@ -18,7 +18,7 @@ export function connected<T extends QueuedTransaction>(members: readonly T[]): (
   };
   members.forEach(({ sender, keys, listed }, i) => {
     link(sender, i);
-    if (listed !== undefined) link(LISTING, i);
+    if (listed.length > 0) link(LISTING, i);
     for (const key of keys) link(key, i);
   });
   return groupedBy(members, (_, i) => rootOf(i));

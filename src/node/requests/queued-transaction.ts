@@ -6,6 +6,7 @@ import type { Key } from "../../core/bytes.js";
 import type { Route } from "../cluster/router.js";
 import { type ReplySink } from "../protocol/database.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
+import type { Prefixes } from "./guards.js";
 import type { Entries, KnownEntries } from "./snapshot-reads.js";
 
 /** Who has asked for a transaction. */
@@ -50,7 +51,7 @@ export type Sender = object;
 /** What two transactions cannot have at the same time, unless they are in one round. */
 export type Claim = Key | Sender;
 
-/** Of all that list keys: their guards would be in each other's way. */
+/** Of all that list keys: they share a round, and its guard. */
 export const LISTING: Claim = {};
 
 export interface QueuedTransaction {
@@ -58,8 +59,8 @@ export interface QueuedTransaction {
   readonly sender: Sender;
   /** Those that it is known to want, each once. */
   keys: readonly Key[];
-  /** What all keys begin with that it is known to list; undefined while it has listed none. */
-  listed: Key | undefined;
+  /** Of the keys that it is known to list. */
+  listed: Prefixes;
   mode: ReadMode;
   /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */
   isDear: boolean;
@@ -80,25 +81,17 @@ export function hasClaimIn(
 ): boolean {
   if (claims.size === 0) return false;
   for (const key of claimedOf(keys)) if (claims.has(key)) return true;
-  return claims.has(sender) || (listed !== undefined && claims.has(LISTING));
+  return claims.has(sender) || (listed.length > 0 && claims.has(LISTING));
 }
 
 export function addClaims(claims: Set<Claim>, { sender, keys, listed }: QueuedTransaction): void {
   claims.add(sender);
-  if (listed !== undefined) claims.add(LISTING);
+  if (listed.length > 0) claims.add(LISTING);
   for (const key of claimedOf(keys)) claims.add(key);
 }
 
 export const distinct = (keys: readonly Key[]): readonly Key[] =>
   keys.length < 2 ? keys : [...new Set(keys)];
-
-/** What both begin with. Undefined stands for no keys at all. */
-export function commonPrefix(a: Key | undefined, b: Key | undefined): Key | undefined {
-  if (a === undefined || b === undefined) return a ?? b;
-  let length = 0;
-  while (length < a.length && a[length] === b[length]) length += 1;
-  return a.slice(0, length);
-}
 
 export function keysOfAll(members: readonly Pick<QueuedTransaction, "keys">[]): readonly Key[] {
   if (members.length === 1) return members[0].keys;

@@ -1,6 +1,7 @@
 /** The reads that one partition is asked for in one turn. Arguments lie one after the other in one buffer. */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { encodeCommand } from "../../commands/encoding.js";
+import { listedPrefixOf } from "../../commands/internal.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { allocUnsafeBytes, type Bytes, type Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
@@ -124,14 +125,15 @@ export class ReadBatch {
 
   /**
    * Whether a transaction is in the way of read i, which is confirmed, and in `args`. One of all keys waits for none that is
-   * prepared later, and so committed after the read came: a busy partition is never without one.
+   * prepared later, and so committed after the read came: a busy partition is never without one. So each key counts by itself.
    */
   isBlocked(i: number, args: Args, transactions: Transactions): boolean {
     const spec = this.specs[i];
     if (!transactions.blocks(spec, args)) return false;
     if ((spec.routing !== "all" && spec.routing !== "all-sum") || transactions.isClosed) return true;
     this.#awaited ??= transactions.awaitedByListings;
-    return this.#awaited.some((id) => transactions.prepared(id) !== undefined);
+    const prefix = listedPrefixOf(spec, args);
+    return this.#awaited.some((id) => transactions.holdsUnder(id, prefix));
   }
 
   /** Whether each read is carried out that has its place before that write, and a later one of its connection. */

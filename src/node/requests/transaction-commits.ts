@@ -33,6 +33,7 @@ import { coordinatorOf, newTransactionId, type TransactionId } from "../partitio
 import { refusalError } from "../protocol/refusal.js";
 import { EndingKeys } from "./ending-keys.js";
 import { gatherAll } from "./gather.js";
+import type { Prefixes } from "./guards.js";
 import type { Requests } from "./requests.js";
 import type { Entries } from "./snapshot-reads.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
@@ -57,15 +58,15 @@ export interface Hold {
   readonly id: TransactionId;
   readonly parts: readonly Part[];
   readonly entries: Entries;
-  /** The prefix that all partitions guard for it; a commit must then have a part in each. */
-  readonly guarded: Key | undefined;
+  /** What all partitions guard for it; a commit must then have a part in each. */
+  readonly guarded: Prefixes | undefined;
 }
 
 /** What a prepare says beside its parts. */
 interface Terms {
   readonly wantsValues: boolean;
   readonly hold?: Hold | undefined;
-  readonly guarded: Key | undefined;
+  readonly guarded: Prefixes | undefined;
 }
 
 /** One try to commit, under its id. */
@@ -159,8 +160,8 @@ export class TransactionCommits {
     this.#send(TXN_ABORT, id, parts);
   }
 
-  /** Locks the keys, and guards the prefix, until they are released. Rejects with `MinikeyError`, and has then locked none. */
-  async hold(keys: readonly Key[], asked: Route, deadlineMs: number, guarded?: Key): Promise<Hold> {
+  /** Locks the keys, and guards the prefixes, until they are released. Rejects with `MinikeyError`, and has then locked none. */
+  async hold(keys: readonly Key[], asked: Route, deadlineMs: number, guarded?: Prefixes): Promise<Hold> {
     for (;;) {
       const id = this.#newId();
       const route = this.#requests.currentRoute(asked);

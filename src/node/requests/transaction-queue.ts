@@ -15,10 +15,11 @@
 import type { Reply } from "../../commands/reply.js";
 import { MinikeyError } from "../../core/errors.js";
 import { ContendedKeys } from "../latches/contended-keys.js";
-import type { Latch, Latches } from "../latches/latches.js";
+import type { Latch } from "../latches/latches.js";
 import { asReply } from "../protocol/refusal.js";
 import { connected, groupedBy } from "./connected.js";
 import { Gathering } from "./gathering.js";
+import { NO_PREFIXES } from "./guards.js";
 import {
   addClaims,
   type Claim,
@@ -33,10 +34,6 @@ import {
 } from "./queued-transaction.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 import type { TurnWork } from "./turn-work.js";
-
-export interface QueueHost extends RoundHost {
-  readonly latches: Pick<Latches, "acquire">;
-}
 
 interface Queued extends QueuedTransaction {
   isRunning: boolean;
@@ -82,7 +79,7 @@ const WAITED_TIMEOUTS = 4;
 export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
-  readonly #host: QueueHost;
+  readonly #host: RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
   /** By how many rounds each is had. */
@@ -91,7 +88,7 @@ export class TransactionQueue implements TurnWork {
   readonly #moved = new Set<Claim>();
   readonly #clients: Gathering;
 
-  constructor(host: QueueHost) {
+  constructor(host: RoundHost) {
     this.#host = host;
     this.contended = new ContendedKeys(host.clock);
     this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
@@ -108,7 +105,7 @@ export class TransactionQueue implements TurnWork {
       transaction,
       sender: place.sender,
       keys: distinct(transaction.keys),
-      listed: undefined,
+      listed: NO_PREFIXES,
       mode: "local",
       isDear: false,
       reply: null,

@@ -12,11 +12,11 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
 import { connected, groupedBy } from "./connected.js";
+import { awaitGuardTurn, type GuardHost, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
 import {
   addClaims,
   type Claim,
-  commonPrefix,
   hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
@@ -27,7 +27,7 @@ import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
 import { type StageHost, TransactionStage } from "./transaction-stage.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
-export interface RoundHost extends StageHost {
+export interface RoundHost extends StageHost, GuardHost {
   readonly commits: TransactionCommits;
 }
 
@@ -60,7 +60,7 @@ export class TransactionRound<T extends QueuedTransaction> {
   readonly #host: RoundHost;
   readonly #members: readonly T[];
   readonly #stage: TransactionStage;
-  readonly #deadlineMs: number;
+  #deadlineMs: number;
 
   /** `members`: in their order, at least one, all of one keyspace and level. A long one is alone. */
   constructor(host: RoundHost, members: readonly T[]) {
@@ -114,30 +114,39 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   /** All members are one chain. Rejects with `MinikeyError`. */
   async runChain(mode: ReadMode): Promise<Verdict> {
-    const { commits } = this.#host;
-    const { source } = this.#stage;
-    const [first] = this.#members;
+    const { commits, clock, requests } = this.#host;
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
-    const hold = await this.#hold(mode === "locked" ? keys : []);
+    const guarded = this.#members.reduce((all, { listed }) => joinPrefixes(all, listed), NO_PREFIXES);
+    if (guarded.length === 0) return await this.#runOn(keys, mode, guarded);
+    await this.#untilAllAnswer();
+    const endTurn = await awaitGuardTurn(this.#host, this.#stage.source.route);
+    this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
+    return await this.#runOn(keys, mode, guarded).finally(endTurn);
+  }
+
+  /** `keys`: those to read first. */
+  async #runOn(keys: readonly Key[], mode: ReadMode, guarded: Prefixes): Promise<Verdict> {
+    const stage = this.#stage;
+    const [first] = this.#members;
+    const hold = await this.#hold(mode === "locked" ? keys : [], guarded);
     try {
       const held = mode === "locked" ? hold?.entries : undefined;
-      source.add(keys, held ?? (await first.transaction.readTogether(keys)));
+      stage.source.add(keys, held ?? (await stage.inTime(first.transaction.readTogether(keys))));
       const { slices } = first.transaction;
       const outcome = await (slices === undefined ? this.#runInOrder() : this.#runLong(first, slices()));
       return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
-      if (hold !== undefined) commits.release(hold);
+      if (hold !== undefined) this.#host.commits.release(hold);
     }
   }
 
-  /** Locks the keys, and guards all that the members are known to list. Undefined when there is neither. */
-  async #hold(keys: readonly Key[]): Promise<Hold | undefined> {
-    const guarded = this.#members.map(({ listed }) => listed).reduce(commonPrefix);
+  /** Undefined when there is nothing to lock or to guard. */
+  async #hold(keys: readonly Key[], prefixes: Prefixes): Promise<Hold | undefined> {
+    const guarded = prefixes.length > 0 ? prefixes : undefined;
     if (keys.length === 0 && guarded === undefined) return undefined;
-    if (guarded !== undefined) await this.#untilAllAnswer();
     const hold = await this.#host.commits.hold(keys, this.#stage.source.route, this.#deadlineMs, guarded);
-    this.#stage.hold(keys, guarded);
+    this.#stage.hold(keys, prefixes);
     return hold;
   }
 

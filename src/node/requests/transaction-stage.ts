@@ -10,14 +10,9 @@ import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
+import { covers, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { lookAhead } from "./look-ahead.js";
-import {
-  commonPrefix,
-  distinct,
-  keysOfAll,
-  type QueuedTransaction,
-  type Transaction,
-} from "./queued-transaction.js";
+import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
@@ -27,7 +22,7 @@ import { within } from "./within.js";
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys">;
   keys: readonly Key[];
-  listed: Key | undefined;
+  listed: Prefixes;
   reply: Reply;
 }
 
@@ -43,8 +38,8 @@ export interface StageHost {
 const TURN_MS = 10;
 /** While keys are locked others are waited for no longer: whoever has those may be waiting for these. */
 const LOCKED_READ_MS = 200;
-/** From when a prefix is guarded until its keys are listed. Writes of such keys wait meanwhile, and must not run out of time. */
-const LISTING_MS = 1_500;
+/** From when keys are guarded until the round has run. Their writes wait meanwhile, and must not run out of time. */
+const GUARD_MS = 1_800;
 
 export class TransactionStage {
   readonly source: TransactionSource;
@@ -55,7 +50,8 @@ export class TransactionStage {
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
   #held: ReadonlySet<Key> | undefined = undefined;
-  #guard: { readonly prefix: Key; readonly listedByMs: number } | undefined = undefined;
+  #guarded = NO_PREFIXES;
+  #guardEndMs = 0;
   #sizeBytes = 0;
   #workMs = 0;
   #turnEndMs = TURN_MS;
@@ -74,10 +70,20 @@ export class TransactionStage {
     this.#terms = { nowMs, valueBytesMax, scripts, listings: this.listings };
   }
 
-  /** These keys are locked for the round, and that prefix is guarded. */
-  hold(keys: readonly Key[], prefix: Key | undefined): void {
+  /** These keys are locked for the round, and these prefixes guarded. */
+  hold(keys: readonly Key[], guarded: Prefixes): void {
     this.#held = new Set(keys);
-    if (prefix !== undefined) this.#guard = { prefix, listedByMs: this.#clock.monotonicMs() + LISTING_MS };
+    this.#guarded = guarded;
+    this.#guardEndMs = this.#clock.monotonicMs() + GUARD_MS;
+  }
+
+  /** What `work` gives. Rejects with `MinikeyError` when the round guards keys, and has done so for too long by then. */
+  async inTime<T>(work: Promise<T>): Promise<T> {
+    if (this.#guarded.length === 0) return await work;
+    const leftMs = Math.max(0, this.#guardEndMs - this.#clock.monotonicMs());
+    const done = await within(this.#clock, leftMs, Promise.all([work]));
+    if (done === undefined || leftMs === 0) throw guardedTooLong();
+    return done[0];
   }
 
   get isHolding(): boolean {
@@ -98,7 +104,7 @@ export class TransactionStage {
   }
 
   async nextTurn(): Promise<void> {
-    await pause(this.#clock, 0);
+    await this.inTime(pause(this.#clock, 0));
     this.source.noteWait();
     this.#turnEndMs = this.#workMs + TURN_MS;
   }
@@ -154,22 +160,21 @@ export class TransactionStage {
   async tryFetching(step: Step, first: Missing, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
     for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
-      let isFetched: boolean;
-      if (missing instanceof NotListed) isFetched = await this.#list(missing);
-      else if (missing.page === undefined) isFetched = await this.#fetch(step, missing.key, fetches++);
-      else isFetched = await this.source.fetchPage(missing.key, missing.page);
+      const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
+      if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
       this.source.noteWait();
       if (!isFetched || this.isSplit || this.#clock.monotonicMs() > deadlineMs) return false;
     }
     return true;
   }
 
-  async #list({ prefix, obtain }: NotListed): Promise<boolean> {
-    const guard = this.#guard;
-    if (guard === undefined || !prefix.startsWith(guard.prefix)) return false;
-    const limitMs = Math.max(0, guard.listedByMs - this.#clock.monotonicMs());
-    const listing = obtain().then(() => true);
-    if ((await within(this.#clock, limitMs, listing)) === undefined) throw notListedInTime();
+  async #obtain(step: Step, missing: Missing, fetches: number): Promise<boolean> {
+    if (missing instanceof NotAtHand) {
+      const { key, page } = missing;
+      return await (page === undefined ? this.#fetch(step, key, fetches) : this.source.fetchPage(key, page));
+    }
+    if (!covers(this.#guarded, missing.prefix)) return false;
+    await missing.obtain();
     return true;
   }
 
@@ -193,12 +198,12 @@ export class TransactionStage {
 function noteWanted(step: Step, view: StagedView, missing: Missing): void {
   const keys = [...step.keys, ...view.touchedKeys];
   if (missing instanceof NotAtHand) keys.push(missing.key);
-  else step.listed = commonPrefix(step.listed, missing.prefix);
+  else step.listed = joinPrefixes(step.listed, [missing.prefix]);
   step.keys = distinct(keys);
 }
 
-const notListedInTime = (): MinikeyError =>
+const guardedTooLong = (): MinikeyError =>
   new MinikeyError(
     "OVERLOADED",
-    `nothing is carried out: listing its keys takes more than ${LISTING_MS / 1_000} s, for which writes would wait`,
+    `nothing is carried out: it lists keys and takes more than ${GUARD_MS / 1_000} s, for which their writes would wait`,
   );

@@ -50,7 +50,7 @@ export class UnusedNumbers {
   }
 
   submit(number: number, command: CommandWithoutKeyspace): void {
-    const reply = command.isStale ? this.#answerOf(command) : undefined;
+    const reply = command.isStale && !command.spec.isStaged ? this.#answerOf(command) : undefined;
     const line = this.#lines.get(number);
     if (reply !== undefined) command.answer(reply);
     else if (line !== undefined) line.push(command);
@@ -106,7 +106,10 @@ export class UnusedNumbers {
     for (let left = count; left > 0; left -= 1) {
       const reply = this.#answerOf(line[0]);
       if (reply === undefined) return false;
+      const { spec } = line[0];
       line.shift()?.answer(reply);
+      // A script may have taken long: the others are for the next round.
+      if (spec.isStaged) break;
     }
     return true;
   }

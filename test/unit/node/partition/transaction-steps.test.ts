@@ -25,7 +25,7 @@ interface PartSpec {
   readonly writes?: readonly StagedWrite[];
   readonly wantsValues?: boolean;
   readonly holder?: string;
-  readonly guarded?: string;
+  readonly guarded?: readonly string[];
 }
 
 function partOf({ checks, writes = [], wantsValues = false, holder, guarded }: PartSpec): Bytes {
@@ -227,9 +227,9 @@ test("what is not confirmed is never forgotten: past a bound, new transactions a
 test("a guard refuses writes under its prefix and guards that overlap, until its transaction ends", async () => {
   const partition = await Partition.with();
   const write = (key: string) => ({ checks: { [key]: -1 }, writes: [put(key, "1")] });
-  assert.equal(partition.prepare("guard", { checks: {}, guarded: "a:" }), "PREPARED");
+  assert.equal(partition.prepare("guard", { checks: {}, guarded: ["z:", "a:"] }), "PREPARED");
   const guards = ["", "a:1", "b:"].map((guarded) =>
-    partition.prepare(`of ${guarded}`, { checks: {}, guarded }),
+    partition.prepare(`of ${guarded}`, { checks: {}, guarded: [guarded] }),
   );
   assert.deepEqual(guards, ["LOCKED", "LOCKED", "PREPARED"]);
   assert.equal(partition.prepare("other", write("a:1")), "LOCKED");
@@ -238,15 +238,18 @@ test("a guard refuses writes under its prefix and guards that overlap, until its
   const blocked = () => lines.filter((line) => partition.isBlocked(...line.split(" ")));
   assert.deepEqual(blocked(), ["SET a:2 1", "FLUSHPART"]);
 
-  assert.equal(partition.prepare("own", { ...write("a:1"), holder: "guard", guarded: "a:" }), "PREPARED");
+  assert.equal(
+    partition.prepare("own", { ...write("a:1"), holder: "guard", guarded: ["z:", "a:"] }),
+    "PREPARED",
+  );
   assert.deepEqual(blocked(), ["SET a:2 1", "FLUSHPART", "DBSIZE"]);
   partition.do("TXN.COMMIT", "own");
   partition.do("TXN.ABORT", "of b:");
   assert.deepEqual(blocked(), []);
 });
 
-for (const guarded of ["", "a:"]) {
-  test(`a guard of the prefix "${guarded}" is a part of the state`, async () => {
+for (const guarded of [[""], ["z:", "a:"]]) {
+  test(`a guard of ${JSON.stringify(guarded)} is a part of the state`, async () => {
     const partition = await Partition.with();
     partition.prepare("guard", { checks: { held: -1 }, guarded });
     const restored = machineOn(await newStore());
@@ -259,7 +262,7 @@ for (const guarded of ["", "a:"]) {
 test("a partition that a split has closed guards nothing", async () => {
   const partition = await Partition.with();
   partition.machine.transactions.isClosed = true;
-  assert.equal(partition.prepare("guard", { checks: {}, guarded: "a:" }), "LOCKED");
+  assert.equal(partition.prepare("guard", { checks: {}, guarded: ["z:", "a:"] }), "LOCKED");
 });
 
 test("an abort does not undo what is committed", async () => {

@@ -7,9 +7,12 @@ import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Reply } from "../../../../src/commands/reply.js";
+import { COMMANDS } from "../../../../src/commands/table.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { Coordinator } from "../../../../src/node/requests/coordinator.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 type Words = readonly string[];
@@ -33,6 +36,11 @@ async function filled(keys: Words, options: Partial<SimClusterOptions> = {}) {
   const send = (...words: Words) => outcomeOf(cluster, words[0], connection.send(words, 60_000));
   return { cluster, sim, send };
 }
+
+const after = (cluster: SimCluster, delayMs: number) =>
+  new Promise<void>((resolve) => {
+    cluster.world.schedule(delayMs, resolve);
+  });
 
 /** The answer, once it is there. */
 function begin(cluster: SimCluster, sim: SimNode, words: Words): { answer?: unknown } {
@@ -180,9 +188,7 @@ test("a key that expires between its listing and the script's look at it is not 
   await ask(cluster, sim, ["PEXPIRE", "a:2", "300"]);
   const slowOnce = async function (this: Coordinator, ...asked: Parameters<typeof list>) {
     const reply = await list.apply(this, asked);
-    await new Promise<void>((resolve) => {
-      cluster.world.schedule(900, resolve);
-    });
+    await after(cluster, 900);
     return reply;
   };
   t.mock.method(Coordinator.prototype, "list", slowOnce, { times: 1 });
@@ -215,7 +221,84 @@ test("a listing that takes too long is refused, and the writes that have waited 
   await until(cluster, "the keys are being listed", () => lists.callCount() > 0);
   assert.equal(await ask(cluster, cluster.nodes[1], ["INCR", "a:1"]), 2);
   assert.ok(listing.answer instanceof MinikeyError);
-  assert.match(listing.answer.message, /nothing is carried out: listing its keys takes more than 1.5 s/);
+  assert.match(listing.answer.message, /nothing is carried out: it lists keys and takes more than 1.8 s/);
+});
+
+test("so is a long transaction that has listed keys at its start, and goes on for too long", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const nextTurn = Reflect.get(TransactionStage.prototype, "nextTurn");
+  t.mock.method(TransactionStage.prototype, "nextTurn", async function (this: TransactionStage) {
+    await after(cluster, 400);
+    await nextTurn.call(this);
+  });
+  const writes = named("k", 5_000).map((key) => ["SET", key, "1"]);
+  assert.match(String(await ask(cluster, sim, multi(["DBSIZE"], ...writes))), /takes more than 1.8 s/);
+  assert.equal(await ask(cluster, sim, ["DBSIZE"]), 1);
+});
+
+test("a long transaction lists keys once in a slice", () => {
+  const words = multi(...Array.from({ length: 20 }, () => ["DBSIZE"]));
+  const slices = COMMANDS.byName(words[0])?.slices?.(makeArgs(words));
+  let count = 0;
+  while (slices?.next([]).done === false) count += 1;
+  assert.equal(count, 21, "and one for the watched keys");
+});
+
+test("a transaction whose guard has been ended by others runs again, though it writes nothing", async (t) => {
+  const { cluster, sim, send } = await filled(["a:1"]);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const overtaken = async function (this: Coordinator, ...asked: Parameters<typeof list>) {
+    const reply = await list.apply(this, asked);
+    const hold = await holds.calls[0].result;
+    assert.ok(hold !== undefined);
+    this.transactions.commits.release(hold);
+    begin(cluster, sim, ["MSET", "a:2", "1", "note", "a:2 is there"]);
+    await after(cluster, 200);
+    return reply;
+  };
+  t.mock.method(Coordinator.prototype, "list", overtaken, { times: 1 });
+  const look = "return {#redis.call('KEYS', 'a:*'), redis.call('GET', 'note')}";
+  assert.deepEqual(await send("EVAL", look, "0"), [2, "a:2 is there"]);
+});
+
+test("writes are carried out between guards, however often clients of all nodes list their keys", async () => {
+  const { cluster } = await filled(["a:1"], { distanceMs: 2 });
+  const words = multi(["KEYS", "a:*"]);
+  for (const sim of [...cluster.nodes, ...cluster.nodes]) {
+    const next = () => cluster.submissions.submit(sim, words, newContext(), next);
+    next();
+    await pass(cluster, 5);
+  }
+  for (const sim of [...cluster.nodes, ...cluster.nodes]) {
+    const sinceMs = cluster.world.nowMs;
+    assert.equal(await ask(cluster, sim, ["SET", "a:2", "1"]), "OK");
+    assert.ok(cluster.world.nowMs - sinceMs < 100, `${cluster.world.nowMs - sinceMs} ms`);
+  }
+});
+
+test("transactions that share a guard do not widen it, unless they have very many prefixes or long ones", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const guardOf = async (patterns: Words) => {
+    const asked = patterns.map((pattern) => begin(cluster, sim, multi(["KEYS", pattern])));
+    await until(cluster, "all are answered", () => asked.every((one) => "answer" in one));
+    return holds.calls.at(-1)?.arguments[3];
+  };
+  assert.deepEqual(await guardOf(["a:1*", "b:*", "a:*", "a:2*"]), ["b:", "a:"]);
+  assert.deepEqual(await guardOf(named("user:", 100).map((start) => `${start}:*`)), ["user:"]);
+  assert.deepEqual(await guardOf(["k".repeat(100_000)]), ["k".repeat(128)]);
+});
+
+test("a listing does not wait for a transaction that has no key with its prefix", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const lists = t.mock.method(Coordinator.prototype, "list").mock;
+  await ask(cluster, sim, multi(["DBSIZE"]));
+  const [call] = lists.calls;
+  assert.ok(call.this instanceof Coordinator);
+  const holding = call.this.transactions.commits.hold(["other"], call.arguments[1], Number.POSITIVE_INFINITY);
+  await outcomeOf(cluster, "the key is locked", holding);
+  assert.deepEqual(await ask(cluster, sim, multi(["KEYS", "a:*"])), [["a:1"]]);
+  assert.match(String(await ask(cluster, sim, ["KEYS", "o*"])), /held/);
 });
 
 test("while a partition cannot be reached nothing is guarded: the others take writes", async (t) => {
