@@ -11,6 +11,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { Coordinator } from "../../../../src/node/requests/coordinator.js";
+import { groupOfKey } from "../../../../src/node/requests/local-reads.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
@@ -251,7 +252,10 @@ test("a transaction whose guard has been ended by others runs again, though it w
     const reply = await list.apply(this, asked);
     const hold = await holds.calls[0].result;
     assert.ok(hold !== undefined);
-    this.transactions.commits.release(hold);
+    // Not in the note's partition, which would vote against it.
+    const noted = groupOfKey("note", asked[1]);
+    assert.notEqual(groupOfKey("a:2", asked[1]), noted);
+    this.transactions.commits.release({ ...hold, parts: hold.parts.filter(({ group }) => group !== noted) });
     begin(cluster, sim, ["MSET", "a:2", "1", "note", "a:2 is there"]);
     await after(cluster, 200);
     return reply;
