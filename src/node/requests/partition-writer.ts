@@ -102,6 +102,8 @@ export class PartitionWriter {
   #blockedInARow = 0;
   /** The replica here shows the lock that is in the way. */
   #isLockSeen = false;
+  /** It has been seen to go, since a write last met one. */
+  #hasLockGone = false;
   /** Counts the times that what was sent before may have been lost: a new leader, a new connection to it. */
   #epoch = 0;
   /** The leader has refused a batch for want of room, and has taken none since: one is tried, not all again. */
@@ -199,6 +201,7 @@ export class PartitionWriter {
     const wasSeen = this.#isLockSeen;
     this.#isLockSeen = this.#host.isHeld(this.group, this.#cut[0].data);
     if (!wasSeen || this.#isLockSeen) return;
+    this.#hasLockGone = true;
     this.#notBeforeMs = 0;
     this.#host.wakeWriter(this);
   }
@@ -472,15 +475,22 @@ export class PartitionWriter {
     const rest = restOf(batch, answered);
     this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
     this.#goOnAnew([rest, ...later]);
-    this.#blockedInARow = answered > 0 ? 1 : this.#blockedInARow + 1;
-    this.#isLockSeen = this.#host.isHeld(this.group, rest.data);
-    const isUnseen = this.#blockedInARow === 1 && !this.#isLockSeen;
-    const pauseMs = isUnseen
-      ? UNSEEN_PAUSE_MS
-      : Math.min(BLOCKED_PAUSE_MS * 2 ** (this.#blockedInARow - 1), BLOCKED_PAUSE_MS_MAX);
+    const pauseMs = this.#onLockMet(rest, answered > 0 ? 0 : this.#blockedInARow);
     this.#notBeforeMs = this.#host.monotonicMs() + pauseMs;
     this.#host.wakeWriterAfter(this, pauseMs);
     for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError("locked"));
+  }
+
+  /** Returns the pause. `before`: times in a row that the batch's first command has met a lock. */
+  #onLockMet({ data }: Batch, before: number): number {
+    const isOvertaken = before > 0 && this.#hasLockGone;
+    this.#hasLockGone = false;
+    this.#blockedInARow = isOvertaken ? 1 : before + 1;
+    this.#isLockSeen = this.#host.isHeld(this.group, data);
+    // The next transaction was faster, and would be again when its end is seen here. Sent now, the write comes right behind that.
+    if (isOvertaken) return 0;
+    if (before === 0 && !this.#isLockSeen) return UNSEEN_PAUSE_MS;
+    return Math.min(BLOCKED_PAUSE_MS * 2 ** before, BLOCKED_PAUSE_MS_MAX);
   }
 
   /**

@@ -137,6 +137,28 @@ test("what waits for a transaction's lock goes on as soon as the replica here sh
   assert.deepEqual(host.last.keys, ["a"]);
 });
 
+test("a write that the next transaction has overtaken is sent again at once, and then waits for that one's end", () => {
+  const host = new ScriptedHost();
+  const isSentAgain = (): boolean => {
+    const sentBefore = host.sent.length;
+    host.at(1);
+    return host.sent.length > sentBefore;
+  };
+  const meetLock = () => {
+    host.isLocked = true;
+    host.result(host.last, "blocked", 0);
+  };
+  host.send("a");
+  meetLock();
+  host.isLocked = false;
+  host.writer.onApplied();
+  assert.ok(isSentAgain());
+  meetLock();
+  assert.ok(isSentAgain());
+  meetLock();
+  assert.ok(!isSentAgain());
+});
+
 test("without a leader for long, what none can have taken is refused at once, and the rest at its deadline", () => {
   const host = new ScriptedHost();
   const uncertain = host.send("a");
