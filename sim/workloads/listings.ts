@@ -71,7 +71,7 @@ function commandsOf(call: Call): readonly (readonly string[])[] {
       return [["SET", NOTE, call.text]];
     case "admit":
       return [["EVAL", ADMIT, "0", call.seat]];
-    default:
+    case "clear":
       return [["EVAL", CLEAR, "0"]];
   }
 }
@@ -99,7 +99,7 @@ function execute(call: Call, room: Room): string | number {
       room.note = textOf(seats);
       if (seats.size < SEATS_MAX) seats.add(call.seat);
       return seats.size;
-    default: {
+    case "clear": {
       const count = seats.size;
       room.note = textOf(seats);
       seats.clear();

@@ -1,5 +1,6 @@
 /** Scripts, as redis-server answers them and as programs send them. */
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { after, before, describe, it } from "node:test";
 import { Redis } from "ioredis";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
@@ -198,6 +199,16 @@ describe("scripts", () => {
     const redis = new Redis(server.port);
     await assert.rejects(redis.eval("redis.call('SET', 'half', 1) while true do end", 0), /ran for longer/);
     assert.equal(await redis.exists("half"), 0);
+    await redis.quit();
+  });
+
+  it("are loaded and run in one transaction", async () => {
+    const redis = new Redis(server.port);
+    const source = "return 'loaded in MULTI'";
+    const name = createHash("sha1").update(source).digest("hex");
+    const commands = redis.multi().script("EXISTS", name).script("LOAD", source).evalsha(name, 0);
+    const replies = (await commands.exec())?.map(([error, reply]) => error ?? reply);
+    assert.deepEqual(replies, [[0], name, "loaded in MULTI"]);
     await redis.quit();
   });
 

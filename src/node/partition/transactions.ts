@@ -75,6 +75,10 @@ export function coordinatorOf(id: TransactionId): Coordinator {
   return match === null ? { name: id, generation: 0 } : { name: match[1], generation: Number(match[2]) };
 }
 
+/** Not a guard that writes nothing: its own listings would wait for it. */
+const holdsUpListings = ({ locked, writes, guarded }: Prepared): boolean =>
+  (guarded === undefined ? locked : writes).length > 0;
+
 export class Transactions {
   /** The partition is closed by a split (split.ts): every key counts as held. */
   isClosed = false;
@@ -143,11 +147,9 @@ export class Transactions {
     return false;
   }
 
-  /** For whom a read of all keys waits. Not for a guard that writes nothing: its own listings would wait for it. */
+  /** For whom a read of all keys waits. */
   get awaitedByListings(): readonly TransactionId[] {
-    const holdsUp = ({ locked, writes, guarded }: Prepared) =>
-      (guarded === undefined ? locked : writes).length > 0;
-    return [...this.#prepared.values()].filter(holdsUp).map(({ id }) => id);
+    return [...this.#prepared.values()].filter(holdsUpListings).map(({ id }) => id);
   }
 
   /** Whether that transaction is prepared, and holds a key that begins so. */

@@ -81,9 +81,10 @@ export class TransactionStage {
   async inTime<T>(work: Promise<T>): Promise<T> {
     if (this.#guarded.length === 0) return await work;
     const leftMs = Math.max(0, this.#guardEndMs - this.#clock.monotonicMs());
-    const done = await within(this.#clock, leftMs, Promise.all([work]));
+    const working = work.then((result) => ({ result }));
+    const done = await within(this.#clock, leftMs, working);
     if (done === undefined || leftMs === 0) throw guardedTooLong();
-    return done[0];
+    return done.result;
   }
 
   get isHolding(): boolean {

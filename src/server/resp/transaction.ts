@@ -7,6 +7,7 @@ import type { KeyVersion } from "../../commands/bundle.js";
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
+import { isWord } from "../../commands/spec.js";
 import { outsideTransactions } from "../../commands/transact.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
@@ -43,13 +44,14 @@ const QUEUED = new Status("QUEUED");
 /** Carried out at once, also after MULTI. */
 const AT_ONCE: ReadonlySet<string> = new Set(["MULTI", "EXEC", "DISCARD", "WATCH", "QUIT", "RESET"]);
 
-/** Commands of the node or the connection that are answered at once, and so can be when EXEC is. */
+/** Commands of the node or the connection that can be answered when EXEC is. */
 const ANSWERED_IN_EXEC: ReadonlySet<string> = new Set([
   ...[
     "CLIENT",
     "COMMAND",
     "CONFIG",
     "ECHO",
+    "INFO",
     "LASTSAVE",
     "LOLWUT",
     "PING",
@@ -110,7 +112,7 @@ export class ClientTransaction {
     if (spec.flags.includes("no_multi")) {
       return new MinikeyError("BAD_REQUEST", "Command not allowed inside a transaction");
     }
-    const why = whyOutside(spec);
+    const why = whyOutside(spec, args);
     if (why !== undefined) return unsupported(`${spec.name} inside MULTI`, why);
     if ((this.#commands?.length ?? 0) >= COMMANDS_MAX) return tooMuch(`${COMMANDS_MAX} commands`);
     if (this.#queuedBytes + args.bytesUsed > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
@@ -181,8 +183,9 @@ export class ClientTransaction {
   }
 }
 
-function whyOutside(spec: CommandSpec): string | undefined {
+function whyOutside(spec: CommandSpec, args: Args): string | undefined {
   if (spec.routing !== "local") return outsideTransactions(spec);
+  if (spec.name === "SCRIPT") return isWord(args, 1, "FLUSH") ? "its scripts run at one moment" : undefined;
   if (ANSWERED_IN_EXEC.has(spec.name) || isEvaluation(spec)) return undefined;
   return "it is carried out by steps of its own, or changes the connection";
 }

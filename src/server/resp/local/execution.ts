@@ -10,6 +10,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
 import { Evaluation } from "./evaluation.js";
+import { infoReply } from "./info-command.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
 import type { Client, LocalServices } from "./services.js";
 
@@ -26,6 +27,9 @@ export const isForData = ({ spec }: QueuedCommand): boolean => spec.routing !== 
 
 export const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
 
+/** It takes steps of its own, before the others are carried out. */
+export const isInfo = ({ spec }: QueuedCommand): boolean => spec.name === "INFO";
+
 export class Execution {
   readonly bundle: Bundle;
   readonly isLong: boolean;
@@ -35,6 +39,7 @@ export class Execution {
   readonly #runLocal: RunLocal;
   readonly #rules: AdmissionRules;
   readonly #answers: Answer[] = [];
+  #infos: Map<QueuedCommand, Reply> | undefined;
   #bundled = 0;
 
   constructor(services: LocalServices, client: Client, runLocal: RunLocal, isLong: boolean) {
@@ -52,6 +57,11 @@ export class Execution {
       nowMs: () => (nowMs ??= services.database.nowMs()),
       seed: () => 1 + Math.floor(Math.random() * (2 ** 32 - 1)),
     };
+  }
+
+  /** Of each `INFO`, before it is added. */
+  async prepareInfo(queued: QueuedCommand): Promise<void> {
+    (this.#infos ??= new Map()).set(queued, await infoReply(this.#services, queued.args));
   }
 
   /** What cannot be carried out gets its error here, and the others go on: so does Redis. */
@@ -74,6 +84,10 @@ export class Execution {
       const evaluation = new Evaluation(scriptsOf(services), services, this.#asker, queued);
       return this.#bundle(SCRIPT_RUN, evaluation.args, evaluation);
     }
+    // Later commands may run the script that is loaded.
+    const early =
+      spec.name === "SCRIPT" ? this.#runLocal(services, client, queued) : this.#infos?.get(queued);
+    if (early !== undefined) return { make: () => early };
     if (spec.routing === "local") {
       return { make: () => this.#runLocal(services, client, queued), publishes: publishes(queued) };
     }

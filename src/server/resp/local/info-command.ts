@@ -207,7 +207,9 @@ const EVENTUAL_TITLE = "Eventual";
 const KEYSPACE_TITLE = "Keyspace";
 
 /** `INFO [section …]` */
-export const infoCommand: LocalHandler = (services, _client, args) => {
+export const infoCommand: LocalHandler = (services, _client, args) => infoReply(services, args);
+
+export function infoReply(services: LocalServices, args: Args): Reply | Promise<Reply> {
   const wanted = new Set<string>();
   for (let i = 1; i < args.count; i += 1) wanted.add(args.text(i).toLowerCase());
   const all = wanted.size === 0 || ["all", "default", "everything"].some((word) => wanted.has(word));
@@ -222,7 +224,7 @@ export const infoCommand: LocalHandler = (services, _client, args) => {
   return keyspaceLines(services, status).then(
     (lines) => new VerbatimReply([...sections, sectionText(KEYSPACE_TITLE, lines)].join("\r\n")),
   );
-};
+}
 
 function sectionText(title: string, lines: readonly Line[]): string {
   return [`# ${title}`, ...lines.map(([name, value]) => `${name}:${value}`), ""].join("\r\n");

@@ -3,7 +3,7 @@
  * command (`commands/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait when it is long, or a watched key was not there. A version tells whether a key has changed, and such a key has none. So
+ * wait when it is long, has an `INFO`, or a watched key was not there. A version tells whether a key has changed, and such a key has none. So
  * it is asked first whether it has been absent all the time: what the client has read of it since WATCH then holds, and in the
  * transaction it must still be absent.
  */
@@ -30,7 +30,7 @@ import { PARTITIONS_MAX } from "../../../sharding/partitions.js";
 import { InTurn } from "../in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { Execution, isForData, publishes, type RunLocal } from "./execution.js";
+import { Execution, isForData, isInfo, publishes, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
 import { Forwarded, type LocalHandler, type LocalServices } from "./services.js";
 
@@ -98,9 +98,9 @@ const exec =
     const execution = new Execution(services, client, runLocal, isLong);
     const { bundle } = execution;
     for (const [key, version] of watched) bundle.expect(key, version);
-    if (isLong || absentOf(transaction).length > 0 || awaitsScripts(services, transaction)) {
-      return execInSteps(services, context, transaction, execution);
-    }
+    const waits =
+      absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || commands.some(isInfo);
+    if (isLong || waits) return execInSteps(services, context, transaction, execution);
     for (const command of commands) execution.add(command);
     if (forData.length < commands.length) return execInTurn(services, context, execution);
     return bundle.isEmpty ? execution.finish([]) : new ForwardedExec(execution);
@@ -149,9 +149,13 @@ async function execInSteps(
   execution: Execution,
 ): Promise<Reply> {
   if (awaitsScripts(services, transaction)) await services.database.scripts?.prepare();
+  const { commands } = transaction;
+  for (const command of commands.filter(isInfo)) {
+    await execution.prepareInfo(command);
+    await pause(services.clock, 0);
+  }
   const absent = absentOf(transaction);
   if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
-  const { commands } = transaction;
   const { bundle, isLong } = execution;
   await addInTurns(services.clock, commands, execution);
   // What it tells others is to come behind all earlier writes of the connection.
@@ -184,7 +188,7 @@ async function addInTurns(
   }
 }
 
-const isScript = ({ spec }: QueuedCommand): boolean => isEvaluation(spec);
+const isScript = ({ spec }: QueuedCommand): boolean => isEvaluation(spec) || spec.name === "SCRIPT";
 
 /** Whether another keyspace has come in the place of that of the watched keys. */
 function isReplaced({ database }: LocalServices, { watchedIn }: Transaction): boolean {

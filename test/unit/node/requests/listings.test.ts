@@ -180,7 +180,7 @@ test("scripts that come together and count keys before they add one share a guar
   const admit = "return #redis.call('KEYS', 'seat:*') < 5 and redis.call('INCR', ARGV[1]) or 0";
   const asked = named("seat:", 40).map((seat) => connections.open(sim).send(["EVAL", admit, "0", seat]));
   const answers = (await outcomeOf(cluster, "all are answered", Promise.all(asked))) as number[];
-  assert.deepEqual(answers.toSorted(), [...Array(35).fill(0), ...Array(5).fill(1)]);
+  assert.equal(sorted(answers.map(String)).join(""), "11111".padStart(40, "0"));
   assert.ok(holds.callCount() <= 5, `${holds.callCount()} guards`);
 });
 

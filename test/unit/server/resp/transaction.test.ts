@@ -71,7 +71,17 @@ describe("MULTI", () => {
       "*3\r\n-ERR value is not an integer or out of range\r\n-ERR syntax error\r\n+OK\r\n",
     );
     assert.equal(replies[6], "$1\r\n1\r\n");
-    for (const line of ["RANDOMKEY", "FLUSHDB", "SELECT 1", "DUMP a", "KV.GET a", "SAVE", "NOSUCH", "GET"]) {
+    for (const line of [
+      "RANDOMKEY",
+      "FLUSHDB",
+      "SELECT 1",
+      "DUMP a",
+      "KV.GET a",
+      "SAVE",
+      "SCRIPT FLUSH",
+      "NOSUCH",
+      "GET",
+    ]) {
       const [, refusal, queued, aborted, value] = await repliesTo("MULTI", line, "SET a 1", "EXEC", "GET a");
       assert.match(refusal, /^-ERR /, line);
       assert.deepEqual([queued, aborted, value], [QUEUED, ABORTED, "$-1\r\n"], line);
@@ -82,6 +92,11 @@ describe("MULTI", () => {
     const replies = await repliesTo("MULTI", "PING", "GET a", "ECHO x", "UNWATCH", "EXEC", "MULTI", "EXEC");
     assert.equal(replies[5], "*4\r\n+PONG\r\n$-1\r\n$1\r\nx\r\n+OK\r\n");
     assert.equal(replies[7], "*0\r\n");
+  });
+
+  it("takes INFO, which tells how things were before", async () => {
+    const replies = await repliesTo("FLUSHDB", "SET a 1", "MULTI", "SET b 1", "INFO keyspace", "EXEC");
+    assert.match(replies[5], /^\*2\r\n\+OK\r\n\$\d+\r\n# Keyspace\r\ndb0:keys=1,/);
   });
 
   it("publishes when the data has changed", async () => {
