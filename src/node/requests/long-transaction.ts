@@ -9,7 +9,6 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
 import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
-import { joinPrefixes, NO_PREFIXES } from "./guards.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { joinParts, type Part } from "./transaction-parts.js";
@@ -45,12 +44,12 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
-    const step: Step = { transaction: { run, findsKeys }, keys: [], listed: NO_PREFIXES, reply: null };
+    const step: Step = { transaction: { run, findsKeys }, keys: [], listed: member.listed, reply: null };
     const missing = stage.try(step);
     const hasRun = missing === undefined || (await stage.tryFetching(step, missing, deadlineMs));
     if (clock.monotonicMs() > deadlineMs) throw tooSlow(limitMs, stage.isHolding);
     for (const key of step.keys) touched.add(key);
-    member.listed = joinPrefixes(member.listed, step.listed);
+    member.listed = step.listed;
     if (!hasRun) {
       member.keys = distinct([...member.keys, ...touched]);
       return undefined;

@@ -284,8 +284,7 @@ export class PartitionReader implements BatchPlaces {
     if (releases === this.#releases) return;
     this.#releases = releases;
     for (const batch of this.#asked.filter(({ lockedTimes }) => lockedTimes > 0)) {
-      const isWaiting = batch.isConfirmed && batch.isDue && batch.refusal === "locked";
-      if (isWaiting && batch.lockedTimes <= PROMPT_TRIES_MAX) this.#runUpTo(batch, replica);
+      if (batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX) this.#runUpTo(batch, replica);
     }
   }
 

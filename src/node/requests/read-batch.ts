@@ -107,6 +107,12 @@ export class ReadBatch {
     return awaited === "company" ? this.#isAmongOthers : this.#isBehindWrites;
   }
 
+  /** It has had its ReadIndex, which holds for the batches before it, too. A stale one counts as confirmed without any. */
+  get awaitsOnlyLocks(): boolean {
+    const hasReadIndex = this.isConfirmed && this.guarantee !== "stale";
+    return hasReadIndex && this.isDue && this.open > 0 && this.refusal === "locked";
+  }
+
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */
   isOvertaken(i: number, group: GroupId): boolean {
     return (this.contexts[i]?.order?.lastWrite(group) ?? 0) > this.places[i];

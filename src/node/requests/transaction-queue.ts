@@ -15,7 +15,7 @@
 import type { Reply } from "../../commands/reply.js";
 import { MinikeyError } from "../../core/errors.js";
 import { ContendedKeys } from "../latches/contended-keys.js";
-import type { Latch } from "../latches/latches.js";
+import type { Latch, Latches } from "../latches/latches.js";
 import { asReply } from "../protocol/refusal.js";
 import { connected, groupedBy } from "./connected.js";
 import { Gathering } from "./gathering.js";
@@ -34,6 +34,10 @@ import {
 } from "./queued-transaction.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 import type { TurnWork } from "./turn-work.js";
+
+export interface QueueHost extends RoundHost {
+  readonly latches: Pick<Latches, "acquire">;
+}
 
 interface Queued extends QueuedTransaction {
   isRunning: boolean;
@@ -79,7 +83,7 @@ const WAITED_TIMEOUTS = 4;
 export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
-  readonly #host: RoundHost;
+  readonly #host: QueueHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
   /** By how many rounds each is had. */
@@ -88,7 +92,7 @@ export class TransactionQueue implements TurnWork {
   readonly #moved = new Set<Claim>();
   readonly #clients: Gathering;
 
-  constructor(host: RoundHost) {
+  constructor(host: QueueHost) {
     this.#host = host;
     this.contended = new ContendedKeys(host.clock);
     this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());

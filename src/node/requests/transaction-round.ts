@@ -12,7 +12,7 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
 import { connected, groupedBy } from "./connected.js";
-import { awaitGuardTurn, type GuardHost, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
+import { type GuardTurns, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
 import {
   addClaims,
@@ -27,7 +27,8 @@ import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
 import { type StageHost, TransactionStage } from "./transaction-stage.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
-export interface RoundHost extends StageHost, GuardHost {
+export interface RoundHost extends StageHost {
+  readonly guardTurns: GuardTurns;
   readonly commits: TransactionCommits;
 }
 
@@ -114,13 +115,13 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   /** All members are one chain. Rejects with `MinikeyError`. */
   async runChain(mode: ReadMode): Promise<Verdict> {
-    const { commits, clock, requests } = this.#host;
+    const { commits, clock, requests, guardTurns } = this.#host;
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
     await commits.untilFree(keys, this.#deadlineMs);
     const guarded = this.#members.reduce((all, { listed }) => joinPrefixes(all, listed), NO_PREFIXES);
     if (guarded.length === 0) return await this.#runOn(keys, mode, guarded);
     await this.#untilAllAnswer();
-    const endTurn = await awaitGuardTurn(this.#host, this.#stage.source.route);
+    const endTurn = await guardTurns.begin(this.#stage.source.route);
     this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
     return await this.#runOn(keys, mode, guarded).finally(endTurn);
   }

@@ -16,6 +16,7 @@ import type { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latches } from "../latches/latches.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import type { KeyLister } from "./fetched-listings.js";
+import { GuardTurns } from "./guards.js";
 import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
@@ -107,6 +108,7 @@ export class TransactionRunner {
       clock: this.#clock,
       latches: this.#latches,
       lister: this.#lister,
+      guardTurns: new GuardTurns(this.#clock, this.#latches),
       commits,
     });
     this.#queues.set(numberOf(keyspace), queue);

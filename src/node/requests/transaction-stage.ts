@@ -10,7 +10,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
-import { covers, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
+import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
@@ -199,7 +199,7 @@ export class TransactionStage {
 function noteWanted(step: Step, view: StagedView, missing: Missing): void {
   const keys = [...step.keys, ...view.touchedKeys];
   if (missing instanceof NotAtHand) keys.push(missing.key);
-  else step.listed = joinPrefixes(step.listed, [missing.prefix]);
+  else step.listed = widened(step.listed, missing.prefix);
   step.keys = distinct(keys);
 }
 

@@ -35,6 +35,8 @@ export interface Transaction {
 const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;
+/** Of `INFO` and `SCRIPT`, which may take milliseconds each, and are carried out before the others. */
+const EARLY_MAX = 1_024;
 const WATCHED_MAX = 65_536;
 /** A pooled copy keeps some kilobytes of others alive, for as long as the client takes to send EXEC. */
 const POOLED_COMMANDS_MAX = 16;
@@ -67,6 +69,7 @@ export class ClientTransaction {
   /** Undefined outside MULTI. */
   #commands: QueuedCommand[] | undefined;
   #queuedBytes = 0;
+  #earlyCount = 0;
   /** A command was refused: nothing will be carried out. */
   #isSpoilt = false;
   #watched = new Map<Key, KeyVersion>();
@@ -102,6 +105,7 @@ export class ClientTransaction {
     const refusal = this.#refusalOf(spec, args);
     if (refusal !== undefined) return this.refuse(refusal);
     this.#queuedBytes += args.bytesUsed;
+    if (isEarly(spec)) this.#earlyCount += 1;
     const copyOf = this.queuedCount < POOLED_COMMANDS_MAX ? pooledCopy : copyBytes;
     this.#commands?.push({ spec, args: copyArgs(args, copyOf) });
     return QUEUED;
@@ -116,6 +120,7 @@ export class ClientTransaction {
     if (why !== undefined) return unsupported(`${spec.name} inside MULTI`, why);
     if ((this.#commands?.length ?? 0) >= COMMANDS_MAX) return tooMuch(`${COMMANDS_MAX} commands`);
     if (this.#queuedBytes + args.bytesUsed > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
+    if (isEarly(spec) && this.#earlyCount >= EARLY_MAX) return tooMuch(`${EARLY_MAX} of INFO and SCRIPT`);
     return undefined;
   }
 
@@ -151,6 +156,7 @@ export class ClientTransaction {
   reset(): void {
     this.#commands = undefined;
     this.#queuedBytes = 0;
+    this.#earlyCount = 0;
     this.#isSpoilt = false;
     this.unwatch();
   }
@@ -182,6 +188,8 @@ export class ClientTransaction {
     this.#watchedIn = new Set();
   }
 }
+
+const isEarly = ({ name }: CommandSpec): boolean => name === "INFO" || name === "SCRIPT";
 
 function whyOutside(spec: CommandSpec, args: Args): string | undefined {
   if (spec.routing !== "local") return outsideTransactions(spec);

@@ -3,9 +3,10 @@
  * command (`commands/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait when it is long, has an `INFO`, or a watched key was not there. A version tells whether a key has changed, and such a key has none. So
- * it is asked first whether it has been absent all the time: what the client has read of it since WATCH then holds, and in the
- * transaction it must still be absent.
+ * wait when it is long, has an `INFO`, or a watched key was not there.
+ *
+ * A version tells whether a key has changed, and one that is not there has none. So it is asked first whether it has been
+ * absent all the time: what the client has read of it since WATCH then holds, and in the transaction it must still be absent.
  */
 
 import {

@@ -280,6 +280,36 @@ test("writes are carried out between guards, however often clients of all nodes 
   }
 });
 
+test("so they are behind a guard that outlasts its latch", async (t) => {
+  const { cluster, sim } = await filled(["a:1"], { distanceMs: 2 });
+  const slowly = async function (this: Coordinator, ...asked: Parameters<typeof list>) {
+    await after(cluster, 1_100);
+    return await list.apply(this, asked);
+  };
+  t.mock.method(Coordinator.prototype, "list", slowly);
+  const next = () => cluster.submissions.submit(sim, multi(["KEYS", "a:*"]), newContext(), next);
+  next();
+  for (const writer of cluster.nodes) {
+    await pass(cluster, 600);
+    const sinceMs = cluster.world.nowMs;
+    assert.equal(await ask(cluster, writer, ["SET", "a:2", "1"]), "OK");
+    assert.ok(cluster.world.nowMs - sinceMs < 1_300, `${cluster.world.nowMs - sinceMs} ms`);
+  }
+});
+
+for (const count of [10, 200]) {
+  test(`a transaction with ${count} patterns soon guards what they have in common`, async (t) => {
+    const { cluster, sim } = await filled(["user:7:name"]);
+    const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+    const listings = named("user:", count).map((start) => ["KEYS", `${start}:*`]);
+    assert.deepEqual(((await ask(cluster, sim, multi(...listings))) as unknown[]).flat(), ["user:7:name"]);
+    assert.deepEqual(
+      holds.calls.map((call) => call.arguments[3]),
+      [["user:0:"], ["user:0:", "user:1:"], ["user:"]],
+    );
+  });
+}
+
 test("transactions that share a guard do not widen it, unless they have very many prefixes or long ones", async (t) => {
   const { cluster, sim } = await filled(["a:1"]);
   const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;

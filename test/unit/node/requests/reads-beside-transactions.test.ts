@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
-import { ask, keysApart, pass, startedCluster } from "../scenario.js";
+import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster } from "../scenario.js";
 
 const PARTITIONS = 2;
 const READS = 40;
@@ -58,3 +59,37 @@ for (const words of [["DBSIZE"], ["KEYS", "*"]]) {
     assert.ok(most <= 3, `${most} transactions`);
   });
 }
+
+test("a stale read that is tried when its lock has gone confirms no linearizable one before it", async (t) => {
+  const cluster = await startedCluster({ partitions: 1, distanceMs: 1 });
+  const leads = ({ id, node }: SimNode) =>
+    node?.status().partitions.some((it) => it.keyspace === 0 && it.leader === id);
+  const [follower, other] = cluster.nodes.filter((sim) => leads(sim) !== true);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  await ask(cluster, other, transactionWords([["SET", "x", "old"], ["DBSIZE"]], NOTHING_WATCHED));
+  await pass(cluster, 50);
+  const [{ this: commits, arguments: held }] = holds.calls;
+  assert.ok(commits instanceof TransactionCommits);
+  const holding = commits.hold(["locked"], held[1], Number.POSITIVE_INFINITY);
+  await outcomeOf(cluster, "the key is locked", holding);
+  await ask(cluster, follower, ["SET", "session", "open"]);
+
+  // The follower does not hear of a write of its own, of the lock's end, and of a write that is answered.
+  const senders = cluster.nodes.filter((sim) => sim !== follower);
+  const heals = senders.map(({ id }) => cluster.world.network.stall(id, follower.id));
+  const stale = newContext({ readLevel: "stale" });
+  const answers = new Map<string, unknown>();
+  const submit = async (words: readonly string[], context: typeof stale) => {
+    cluster.submissions.submit(follower, words, context, (answer) => answers.set(words[1], answer));
+    await pass(cluster, 15);
+  };
+  await submit(["SET", "own", "1"], stale);
+  commits.release(await holding);
+  await pass(cluster, 15);
+  assert.equal(await ask(cluster, other, ["SET", "x", "new"]), "OK");
+  await submit(["GET", "x"], newContext());
+  await submit(["GET", "locked"], stale);
+  for (const heal of heals) heal();
+  await pass(cluster, 500);
+  assert.equal(answers.get("x"), "new");
+});

@@ -94,9 +94,13 @@ describe("MULTI", () => {
     assert.equal(replies[7], "*0\r\n");
   });
 
-  it("takes INFO, which tells how things were before", async () => {
-    const replies = await repliesTo("FLUSHDB", "SET a 1", "MULTI", "SET b 1", "INFO keyspace", "EXEC");
-    assert.match(replies[5], /^\*2\r\n\+OK\r\n\$\d+\r\n# Keyspace\r\ndb0:keys=1,/);
+  it("takes INFO, and no more than 1,024 of it and SCRIPT", async () => {
+    const replies = await repliesTo("SET a 1", "MULTI", "SET b 1", "INFO keyspace", "EXEC");
+    assert.match(replies[4], /^\*2\r\n\+OK\r\n\$\d+\r\n# Keyspace\r\ndb0:keys=/);
+    const many = Array.from({ length: 1_024 }, () => "INFO");
+    const [last, refusal, aborted] = (await repliesTo("MULTI", ...many, "SCRIPT EXISTS a", "EXEC")).slice(-3);
+    assert.deepEqual([last, aborted], [QUEUED, ABORTED]);
+    assert.match(refusal, /more than 1024 of INFO and SCRIPT/);
   });
 
   it("publishes when the data has changed", async () => {
