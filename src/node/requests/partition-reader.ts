@@ -283,9 +283,11 @@ export class PartitionReader implements BatchPlaces {
     const { releases } = replica.machine.transactions;
     if (releases === this.#releases) return;
     this.#releases = releases;
-    for (const batch of this.#asked.filter(({ lockedTimes }) => lockedTimes > 0)) {
-      if (batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX) this.#runUpTo(batch, replica);
-    }
+    const last = this.#asked.findLast(
+      (batch) => batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX,
+    );
+    // A purge may not be applied here before its own ReadIndex has come.
+    if (last !== undefined && !this.#asked.some(({ isPurged }) => isPurged)) this.#runUpTo(last, replica);
   }
 
   // --- Reads put off ---

@@ -40,6 +40,7 @@ const TURN_MS = 10;
 const LOCKED_READ_MS = 200;
 /** From when keys are guarded until the round has run. Their writes wait meanwhile, and must not run out of time. */
 const GUARD_MS = 1_800;
+const SPLIT_LOOK_MS = 20;
 
 export class TransactionStage {
   readonly source: TransactionSource;
@@ -77,14 +78,19 @@ export class TransactionStage {
     this.#guardEndMs = this.#clock.monotonicMs() + GUARD_MS;
   }
 
-  /** What `work` gives. Rejects with `MinikeyError` when the round guards keys, and has done so for too long by then. */
+  /**
+   * What `work` gives. A round that guards keys does not wait for it beyond its time, nor for the partitions of a split, which
+   * wait for its guard: it rejects with `MinikeyError` then.
+   */
   async inTime<T>(work: Promise<T>): Promise<T> {
     if (this.#guarded.length === 0) return await work;
-    const leftMs = Math.max(0, this.#guardEndMs - this.#clock.monotonicMs());
     const working = work.then((result) => ({ result }));
-    const done = await within(this.#clock, leftMs, working);
-    if (done === undefined || leftMs === 0) throw guardedTooLong();
-    return done.result;
+    for (;;) {
+      const done = await within(this.#clock, SPLIT_LOOK_MS, working);
+      if (this.#clock.monotonicMs() >= this.#guardEndMs) throw guardedTooLong();
+      if (done !== undefined) return done.result;
+      if (this.isSplit) throw new MinikeyError("CONFLICT", "the keyspace was split meanwhile");
+    }
   }
 
   get isHolding(): boolean {

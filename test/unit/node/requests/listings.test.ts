@@ -335,6 +335,24 @@ test("a listing does not wait for a transaction that has no key with its prefix"
   assert.match(String(await ask(cluster, sim, ["KEYS", "o*"])), /held/);
 });
 
+test("a split and a guard do not wait for each other", async (t) => {
+  const { cluster, sim, send } = await filled(["a:1"]);
+  const isSplit = () =>
+    cluster.nodes.every(({ node }) => node?.status().keyspaces[0].partitions === 2 * PARTITIONS);
+  const late = async function (this: Coordinator, ...asked: Parameters<typeof list>) {
+    while (!isSplit()) await after(cluster, 5);
+    return await list.apply(this, asked);
+  };
+  const lists = t.mock.method(Coordinator.prototype, "list", late, { times: 1 }).mock;
+  const listing = begin(cluster, sim, multi(["KEYS", "a:*"]));
+  await until(cluster, "the keys are guarded", () => lists.callCount() > 0);
+  const sinceMs = cluster.world.nowMs;
+  assert.equal(await send("KEYSPACE", "SPLIT", "default", "PARTITIONS", `${2 * PARTITIONS}`), "OK");
+  await until(cluster, "it is answered", () => "answer" in listing);
+  assert.deepEqual(listing.answer, [["a:1"]]);
+  assert.ok(cluster.world.nowMs - sinceMs < 1_500, `${cluster.world.nowMs - sinceMs} ms`);
+});
+
 test("while a partition cannot be reached nothing is guarded: the others take writes", async (t) => {
   const { cluster, sim } = await filled(["a"], { nodes: 3, replicas: 1 });
   cluster.crash(cluster.nodes[2]);
