@@ -9,7 +9,7 @@
  *  │ 1 u8 │ number u48 │  has found nothing: waits on    └─────────────┘  │ 5 u8 │ number u48 │  the partition is not here
  *  │ 2 u8 │ number u48 │  waits no more                                   ├──────┼────────────┘
  *  ├──────┼────────────┤                                                  │ 6 u8 │               tell me anew who waits
- *  │ 3 u8 │ count u48  │  so many wait; 0 before all are told anew        └──────┘
+ *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     └──────┘
  *  └──────┴────────────┘
  * ```
  */
@@ -20,7 +20,7 @@ import type { Bytes, Key } from "../../core/bytes.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
 
-const KINDS = ["wait", "again", "end", "count", "turn", "elsewhere", "anew"] as const;
+const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew"] as const;
 
 /** Added to the type. */
 const IS_NEW = 0x80;
@@ -42,9 +42,18 @@ export interface WaitNews {
 export type WaitingNews =
   | WaitNews
   | { readonly kind: "again" | "end" | "turn" | "elsewhere"; readonly number: number }
-  /** `number`: how many. */
-  | { readonly kind: "count"; readonly number: number }
+  /** `number`: as `digestOf` gives it. */
+  | { readonly kind: "digest"; readonly number: number }
   | { readonly kind: "anew" };
+
+const DIGESTS = 2 ** 48 - 1;
+
+/** Of the numbers of those who wait, in any order; 0 for none. A count would be the same when one has gone and another has come. */
+export function digestOf(numbers: Iterable<number>): number {
+  let digest = 0;
+  for (const number of numbers) digest = 1 + ((digest + number) % DIGESTS);
+  return digest;
+}
 
 function encodeOne(writer: ByteWriter, news: WaitingNews): void {
   writer.u8(KINDS.indexOf(news.kind));

@@ -10,7 +10,7 @@ import type { Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
-import type { WaitNews } from "./frames.js";
+import { digestOf, type WaitNews } from "./frames.js";
 import { Line, type Waiter } from "./line.js";
 import { streamProgress } from "./stream-progress.js";
 
@@ -105,9 +105,9 @@ export class Lines {
     this.#host = host;
   }
 
-  /** Clients of that node that wait here, each as often as for different keys. */
-  count(node: NodeId): number {
-    return this.#places.get(node)?.size ?? 0;
+  /** Of that node's clients that wait here. */
+  digestOf(node: NodeId): number {
+    return digestOf(this.#places.get(node)?.keys() ?? []);
   }
 
   add(node: NodeId, { number, group: id, type, isNew, mindsType, sinceMs, key }: WaitNews): void {

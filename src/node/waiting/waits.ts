@@ -11,7 +11,7 @@
  *     │ BLPOP jobs, as a write ────────────────────▶ │
  *     │ end 7 ─────────────────────────────────────▶ │ the next one, if there is more
  * ```
- * Nobody is forgotten: where another leads, where a connection was lost, or where a node knows of fewer than it should, it is
+ * Nobody is forgotten: where another leads, where a connection was lost, or where a node knows of others than it should, it is
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
  */
 import type { Bytes, Key } from "../../core/bytes.js";
@@ -23,7 +23,7 @@ import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { RequestContext } from "../protocol/database.js";
 import { encodeWaitingFrame } from "../protocol/peer-frames.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
-import { decodeWaitingNews, encodeWaitingNews, type WaitingNews } from "./frames.js";
+import { decodeWaitingNews, digestOf, encodeWaitingNews, type WaitingNews } from "./frames.js";
 import { Lines } from "./lines.js";
 
 /** The connection takes nothing for now: Raft has filled it. */
@@ -211,7 +211,7 @@ export class Waits implements WaitControl {
     return node === this.#host.self || this.#host.transport.isUp(node);
   }
 
-  /** From time to time. Costs as much as there are partitions that somebody waits for. */
+  /** From time to time. But for its review, it costs as much as there are partitions that somebody waits for. */
   run(): void {
     const epoch = this.#host.epoch();
     if (epoch !== this.#epoch || this.#isUnsettled) {
@@ -224,7 +224,7 @@ export class Waits implements WaitControl {
     if (nowMs - this.#reviewedMs < REVIEW_MS) return;
     this.#reviewedMs = nowMs;
     this.#lines.run();
-    this.#tellCounts();
+    this.#tellDigests();
   }
 
   /** Another may lead a partition now. */
@@ -234,12 +234,11 @@ export class Waits implements WaitControl {
     this.#flushSoon();
   }
 
-  #tellCounts(): void {
+  #tellDigests(): void {
     for (const node of this.#counted) {
-      let number = 0;
-      for (const group of this.#partitions.values()) if (group.toldTo === node) number += group.places.size;
-      this.#tell(node, { kind: "count", number });
-      if (number === 0) this.#counted.delete(node);
+      const told = [...this.#places.values()].filter(({ group }) => group?.toldTo === node);
+      this.#tell(node, { kind: "digest", number: digestOf(told.map(({ number }) => number)) });
+      if (told.length === 0) this.#counted.delete(node);
     }
   }
 
@@ -273,9 +272,9 @@ export class Waits implements WaitControl {
       case "end":
         this.#lines.remove(from, news.number);
         break;
-      case "count":
+      case "digest":
         if (news.number === 0) this.#lines.forget(from);
-        else if (news.number !== this.#lines.count(from)) this.#tell(from, { kind: "anew" });
+        else if (news.number !== this.#lines.digestOf(from)) this.#tell(from, { kind: "anew" });
         break;
       case "turn":
         this.#onTurn(news.number);
@@ -302,7 +301,7 @@ export class Waits implements WaitControl {
   }
 
   #tellAnew(to: NodeId): void {
-    this.#tell(to, { kind: "count", number: 0 });
+    this.#tell(to, { kind: "digest", number: 0 });
     for (const group of this.#partitions.values()) {
       if (group.toldTo === to) for (const place of group.places) this.#introduce(place, to);
     }

@@ -10,6 +10,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { memberNumberOf } from "../../../../src/core/ids.js";
 import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
+import { Waits } from "../../../../src/node/waiting/waits.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";
 import { ask, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
@@ -119,6 +120,26 @@ test("while leaders die each element goes to one client, and nobody is forgotten
   await until(cluster, "the last ones are taken", () => taken.length >= pushed.length);
   await pass(cluster, 2_000);
   assert.deepEqual(taken.toSorted(), pushed.toSorted());
+});
+
+test("a client is served though its leader has heard neither of it, nor that the one before it has gone", async (t) => {
+  const cluster = await startedCluster();
+  // Another leader would be told anew.
+  await pass(cluster, 5_000);
+  const leader = leaderOf(cluster, "jobs");
+  const sim = cluster.nodes.find((it) => it !== leader)!;
+  const gone = wait(sim, ["BLPOP", "jobs", "0"], () => assert.fail("it has gone"));
+  await pass(cluster, 100);
+  const lost = t.mock.method(Waits.prototype, "onFrame", () => undefined).mock;
+  gone.abandon();
+  const answers: unknown[] = [];
+  wait(sim, ["BLPOP", "jobs", "0"], (answer) => answers.push(answer));
+  await pass(cluster, 100);
+  assert.ok(lost.callCount() > 0);
+  lost.restore();
+  await ask(cluster, leader, ["RPUSH", "jobs", "1"]);
+  await until(cluster, "it is served", () => answers.length > 0, 3_000);
+  assert.deepEqual(answers, [["jobs", "1"]]);
 });
 
 test("a consumer is told when its stream is deleted or overwritten, and a reader waits on", async () => {
