@@ -1,6 +1,6 @@
 /**
  * How long another client's `PING` waits, on the node that is asked and on the others, while much is written at once: by one
- * `MULTI` of many commands, or by commands of many items; beside redis-server. The figures are the medians of the rounds.
+ * `MULTI` of many commands, by commands of many items, or by a command on large collections; beside redis-server. The figures are the medians of the rounds.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { withCluster } from "../../test/support/cluster.js";
@@ -13,12 +13,17 @@ import { median, type Row } from "./report.js";
 /** Replicas make the writes of several partitions after the answer. */
 const AFTERWARDS_MS = 500;
 
+/** For the replicas to store what was made before a round. */
+const SETTLING_MS = 2_000;
+
 const SHORT_REPLIES: Framing = { headEnd: "\r\n", bodyBytes: () => 0, isGood: (head) => !head.includes("-") };
 
 interface Load {
   readonly name: string;
   /** One for each reply. */
   readonly requests: readonly string[];
+  /** Sent before each round, and not measured; absent: all keys go. */
+  readonly before?: readonly string[];
 }
 
 const scored = (i: number): string[] => [`${(i * 7_919) % 1_000}`, `member:${i}`];
@@ -38,6 +43,42 @@ function pipeline(commands: number, members: number): Load {
   return { name: `${commands} × \`ZADD\` of ${members} members`, requests };
 }
 
+const FILLED_A_COMMAND = 5_000;
+
+/** Two sorted sets of one partition, of that size. Each shares half of its members with the other. */
+function filling(size: number): string[] {
+  return [0, 1].flatMap((which) => {
+    const requests: string[] = [];
+    for (let from = 0; from < size; from += FILLED_A_COMMAND) {
+      const length = Math.min(FILLED_A_COMMAND, size - from);
+      const ids = Array.from({ length }, (_, i) => from + i + which * Math.floor(size / 2));
+      requests.push(
+        encodeRequest(["ZADD", `{a}z${which}`, ...ids.flatMap((id) => [`${id}`, `m${id}`])]).toString(),
+      );
+    }
+    return requests;
+  });
+}
+
+function onLargeCollections(size: number): Load[] {
+  const load = (name: string, command: string, before = "DEL {a}to to", moreLines = 0): Load => ({
+    name: `${name}, of ${size} members`,
+    requests: [`${command}\r\n`, ...Array.from({ length: moreLines }, () => "")],
+    before: [`${before}\r\n`],
+  });
+  return [
+    load("`ZUNIONSTORE` of two in one partition", "ZUNIONSTORE {a}to 2 {a}z0 {a}z1"),
+    load("`ZINTERSTORE` into another partition", "ZINTERSTORE to 2 {a}z0 {a}z1"),
+    load("`ZINTERCARD`", "ZINTERCARD 2 {a}z0 {a}z1"),
+    load("`ZREMRANGEBYRANK` of half", `ZREMRANGEBYRANK {a}to 0 ${size >> 1}`, "COPY {a}z0 {a}to REPLACE"),
+    load("`COPY` in one partition", "COPY {a}z0 {a}to"),
+    load("`RENAME` into another partition", "RENAME {a}to to", "COPY {a}z0 {a}to REPLACE"),
+    load("`ZRANGE` of all, with scores", "ZRANGE {a}z0 0 -1 WITHSCORES", undefined, 4 * size),
+  ];
+}
+
+const largeSize = (scale: number): number => Math.ceil(1_000_000 * scale);
+
 /** By their names behind `--only`. */
 const LOADS = {
   transactions(scale: number): Load[] {
@@ -54,6 +95,7 @@ const LOADS = {
       [100, 1_000],
       [1_000, 100],
     ].map(([commands, members]) => pipeline(commands, Math.ceil(members * scale))),
+  combining: (scale: number): Load[] => onLargeCollections(largeSize(scale)),
 };
 
 interface Outcome {
@@ -64,15 +106,17 @@ interface Outcome {
 
 const longest = (delaysMs: readonly number[]): number => delaysMs.reduce((a, b) => Math.max(a, b), 0);
 
+async function send(port: number, requests: readonly string[]): Promise<void> {
+  const [failure] = await pipelineLarge(port, SHORT_REPLIES, requests);
+  if (failure !== undefined) throw new Error(failure);
+}
+
 /** `ports`: that of the node that is asked first. */
-async function runOnce(ports: readonly number[], { requests }: Load): Promise<Outcome> {
-  const send = async (some: readonly string[]): Promise<void> => {
-    const [failure] = await pipelineLarge(ports[0], SHORT_REPLIES, some);
-    if (failure !== undefined) throw new Error(failure);
-  };
-  await send(["FLUSHDB\r\n"]);
+async function runOnce(ports: readonly number[], { requests, before }: Load): Promise<Outcome> {
+  await send(ports[0], before ?? ["FLUSHDB\r\n"]);
+  if (before !== undefined) await sleep(SETTLING_MS);
   const { tookMs, delaysMs } = await whilePinged(ports, async () => {
-    await send(requests);
+    await send(ports[0], requests);
     await sleep(AFTERWARDS_MS);
   });
   const [asked, ...others] = delaysMs.map(longest);
@@ -102,6 +146,8 @@ export async function measureLongWrites(
   try {
     await withCluster({}, async (cluster) => {
       const ports = cluster.nodes.map(({ respPort }) => respPort);
+      if (only === "combining")
+        for (const port of [ports[0], server.port]) await send(port, filling(largeSize(scale)));
       for (const load of LOADS[only](scale)) {
         const ours = await measure(ports, load, rounds);
         const theirs = await measure([server.port], load, rounds);

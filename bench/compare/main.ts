@@ -34,6 +34,7 @@ const PARTS = [
   "megabytes",
   "transactions",
   "bulk",
+  "combining",
   "eventual",
   "large",
   "prefix",
@@ -113,7 +114,7 @@ async function main(): Promise<void> {
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
-  for (const only of ["transactions", "bulk"] as const)
+  for (const only of ["transactions", "bulk", "combining"] as const)
     if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))

@@ -14,7 +14,7 @@ import type { SimCluster, SimNode } from "./cluster.js";
 export function plain(reply: Reply): unknown {
   if (reply instanceof Slice) return reply.bytes.latin1Slice(reply.start, reply.end);
   if (reply instanceof Status) return reply.text;
-  if (reply instanceof LongList) return reply.toArray().map(plain);
+  if (reply instanceof LongList) return plain(reply.whole());
   return Array.isArray(reply) ? (reply as readonly Reply[]).map(plain) : reply;
 }
 

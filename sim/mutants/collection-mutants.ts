@@ -22,9 +22,33 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     mistake:
       "The pages of a command that was precomputed do not count as made: their numbers are given again.",
     file: "src/node/partition/precomputation.ts",
-    text: "this.#below.made = this.#made;",
+    text: "this.#below.adoptAhead(this.#made, this.#aheadBytes);",
     replacement: "",
     attack: SETS,
+  },
+  {
+    name: "adopted-pages-removed",
+    mistake: "Pages that were stored ahead count as left over when their entry is applied.",
+    file: "src/node/partition/store-pages.ts",
+    text: 'if (this.#ahead === "left over") this.#removeAhead();\n    this.#ahead = "none";\n    this.made',
+    replacement: "this.#removeAhead();\n    this.made",
+    attack: SETS,
+  },
+  {
+    name: "heavy-run-not-applied",
+    mistake: "A transaction that is carried out in steps is answered without its writes.",
+    file: "src/node/requests/transaction-stage.ts",
+    text: "    step.keys = view.touchedKeys;\n    this.apply(step, view);\n",
+    replacement: "    step.keys = view.touchedKeys;\n",
+    attack: SORTED_SETS,
+  },
+  {
+    name: "copy-shares-inner-pages",
+    mistake: "A copy of a collection has new pages at its top, and the original's below them.",
+    file: "src/collections/record.ts",
+    text: "    if (!isLeaf(child)) yield* copyingChildren(child, source, target);\n",
+    replacement: "",
+    attack: SORTED_SETS,
   },
   {
     name: "read-before-backlog",
@@ -63,8 +87,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     mistake:
       "Members that are removed by their ranks go from the order, and the last of them stays in the index.",
     file: "src/collections/sorted-set.ts",
-    text: "while (walk.position + 1 < to && walk.advance())",
-    replacement: "while (walk.position + 2 < to && walk.advance())",
+    text: "if (walk.position + 1 >= to || !walk.advance())",
+    replacement: "if (walk.position + 2 >= to || !walk.advance())",
     attack: SORTED_SETS,
   },
   {

@@ -184,5 +184,5 @@ function toWire(reply: Reply): WireReply {
   ) {
     return reply;
   }
-  return (reply instanceof LongList ? reply.toArray() : reply).map(toWire);
+  return reply instanceof LongList ? toWire(reply.whole()) : reply.map(toWire);
 }

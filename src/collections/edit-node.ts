@@ -12,9 +12,9 @@ export class EditNode implements NodeBytes {
   #lastChild: number | undefined = undefined;
 
   /** With a copy of `bytes[start, end)` behind the level. */
-  constructor(level: number, bytes: Bytes, start: number, end: number) {
+  constructor(level: number, bytes: Bytes, start: number, end: number, slackBytes = SLACK_BYTES) {
     this.end = LEVEL_BYTES + end - start;
-    this.bytes = allocUnsafeBytes(this.end + SLACK_BYTES);
+    this.bytes = allocUnsafeBytes(this.end + slackBytes);
     this.bytes[0] = level;
     copyInto(this.bytes, LEVEL_BYTES, bytes, start, end);
   }

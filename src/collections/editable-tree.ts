@@ -8,8 +8,9 @@
  * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
  */
 import { copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { atOnce, repeat, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
-import { hashedKey, sortedItems, sortLeaf } from "./hashed-keys.js";
+import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
 import {
   behindChild,
   behindItem,
@@ -198,22 +199,31 @@ export class EditableTree extends Tree {
 
   /** Adds items as they lie in leaves, behind all others in the order of the tree. */
   append(items: Span): void {
+    atOnce(this.appending(items));
+  }
+
+  /** As `append`. */
+  *appending(items: Span): Work {
     const { shape } = this;
+    const inOrder = shape.isHashed ? yield* sortingItems(items, shape) : itemsIn(items, shape);
     let leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     let separator: Span | undefined;
     let last = NO_SPAN;
-    for (const item of shape.isHashed ? sortedItems(items, shape) : itemsIn(items, shape)) {
-      const { bytes, start, end } = item;
+    yield* repeat(() => {
+      const next = inOrder.next();
+      if (next.done === true) return false;
+      const { bytes, start, end } = next.value;
       if (leaf.end > LEVEL_BYTES && leaf.end + end - start > APPENDED_BYTES_MAX) {
         this.#appendLeaf(leaf, separator);
-        separator = this.#separatorOf(last, item);
-        leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
+        separator = this.#separatorOf(last, next.value);
+        leaf = new EditNode(0, EMPTY_BYTES, 0, 0, APPENDED_BYTES_MAX);
       }
       const at = leaf.end;
       leaf.splice(at, at, end - start);
       copyInto(leaf.bytes, at, bytes, start, end);
-      last = item;
-    }
+      last = next.value;
+      return true;
+    });
     if (leaf.end > LEVEL_BYTES) this.#appendLeaf(leaf, separator);
     this.onChange();
   }

@@ -5,9 +5,11 @@
  * A leaf has its items in the order in which they came, until it is split.
  */
 import { allocOwnBytes, allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
-import { listOf } from "../core/lists.js";
+import { float64s, uint32s } from "../core/columns.js";
+import { sortedPlaces } from "../core/merge-sort.js";
+import { atOnce, countUpTo, repeat, type Work } from "../core/work.js";
 import type { EditNode } from "./edit-node.js";
-import { Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span } from "./node.js";
+import { behindItem, Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span } from "./node.js";
 
 export const HASH_BYTES = 6;
 /** All hashes are below it. */
@@ -75,31 +77,37 @@ export function sortLeaf(leaf: EditNode, shape: Shape): void {
   sorted.copy(bytes, LEVEL_BYTES, LEVEL_BYTES, end);
 }
 
-/** Where the items lie that are in a row, in the order of the tree. There may be millions: none is an object for long. */
-export function* sortedItems({ bytes, start, end }: Span, shape: Shape): IterableIterator<Span> {
-  const starts: number[] = [];
-  const hashes: number[] = [];
+/** Where the items lie that are in a row, in the order of the tree. */
+export const sortedItems = (items: Span, shape: Shape): IterableIterator<Span> =>
+  atOnce(sortingItems(items, shape));
+
+/** As `sortedItems`. There may be millions: none is an object for long. */
+export function* sortingItems({ bytes, start, end }: Span, shape: Shape): Work<IterableIterator<Span>> {
+  let count = 0;
+  let at = start;
+  yield* repeat(() => {
+    if (at >= end) return false;
+    at = behindItem(bytes, at, shape);
+    count += 1;
+    return true;
+  });
+  const starts = uint32s(count + 1);
+  const hashes = float64s(count);
   const [item, other] = [new Cursor(), new Cursor()];
-  for (let at = start; at < end; at = item.next) {
-    item.readItem(bytes, at, shape);
-    starts.push(at);
-    hashes.push(hashOf(bytes, item.keyStart, item.keyEnd));
-  }
-  const compareKeys = (a: number, b: number): number => {
+  starts[0] = start;
+  yield* countUpTo(count, (i) => {
+    item.readItem(bytes, starts[i], shape);
+    starts[i + 1] = item.next;
+    hashes[i] = hashOf(bytes, item.keyStart, item.keyEnd);
+  });
+  const places = yield* sortedPlaces(hashes, (a, b) => {
     item.readItem(bytes, starts[a], shape);
     other.readItem(bytes, starts[b], shape);
     return compareSpans(bytes, item.keyStart, item.keyEnd, bytes, other.keyStart, other.keyEnd);
-  };
-  const order = nearlyInOrder(hashes).sort((a, b) => hashes[a] - hashes[b] || compareKeys(a, b));
-  starts.push(end);
-  for (const i of order) yield { bytes, start: starts[i], end: starts[i + 1] };
+  });
+  return itemsAt(places, bytes, starts);
 }
 
-/** The places of the hashes, by the highest bits of these: each place takes the lowest, and numbers are sorted natively. */
-function nearlyInOrder(hashes: readonly number[]): number[] {
-  const places = 2 ** Math.ceil(Math.log2(hashes.length + 1));
-  const numbers = new Float64Array(hashes.length);
-  for (let i = 0; i < hashes.length; i += 1) numbers[i] = Math.floor(hashes[i] / places) * places + i;
-  numbers.sort();
-  return listOf(hashes.length, (i) => numbers[i] - Math.floor(numbers[i] / places) * places);
+function* itemsAt(places: Uint32Array, bytes: Bytes, starts: Uint32Array): IterableIterator<Span> {
+  for (const i of places) yield { bytes, start: starts[i], end: starts[i + 1] };
 }

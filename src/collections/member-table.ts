@@ -1,9 +1,12 @@
 /**
- * Members of collections in memory, for unions and intersections: a hash table with open addressing, without a string or an
- * object for each. Members are numbered in the order in which they came, and stay where they lie.
+ * Members in memory that are found by their names, for unions and intersections: a hash table with open addressing. They are
+ * numbered in the order in which they came.
  */
+import { assert } from "../core/assert.js";
+import { countUpTo, type Work } from "../core/work.js";
 import { hashOf } from "./hashed-keys.js";
-import { isSameSpan, type Span } from "./node.js";
+import { Members } from "./members.js";
+import type { Span } from "./node.js";
 
 /** A longer one is found by name: V8 hashes a string faster. */
 export const SHORT_MEMBER_BYTES_MAX = 128;
@@ -11,62 +14,66 @@ export const SHORT_MEMBER_BYTES_MAX = 128;
 const NAME_BYTES_MAX = 16_383;
 /** A search that goes further has met members that were chosen for their hashes: the rest is found by name, too. */
 const PROBES_MAX = 64;
+const NONE = -1;
 
 export class MemberTable {
-  /** By number. */
-  members: Span[] = [];
+  readonly members: Members;
   /** Pairs of a hash and a number + 1; 0 is free. At most half are used. */
-  #places: Int32Array;
+  #places = new Int32Array(0);
   readonly #byName = new Map<string, number>();
 
-  /** `count`: it grows when it gets more. */
-  constructor(count: number) {
-    this.#places = new Int32Array(4 * 2 ** Math.ceil(Math.log2(count + 1)));
+  /** `expected`: about how many it gets. */
+  constructor(expected: number) {
+    this.members = new Members(expected);
+  }
+
+  /** Makes room for so many more. */
+  *reserve(count: number): Work {
+    const { names, length } = this.members;
+    if (4 * (length + count) < this.#places.length) return;
+    this.#places = new Int32Array(4 * 2 ** Math.ceil(Math.log2(length + count + 1)));
+    this.#byName.clear();
+    yield* countUpTo(length, (i) => this.#search(names.at(i), i));
   }
 
   /** The member's number; −1 when it is not there. */
   find(member: Span): number {
-    return this.#search(member, false);
+    return this.#search(member, NONE);
   }
 
-  /** The member's number: the next one when it is new. */
-  add(member: Span): number {
-    if (4 * this.members.length === this.#places.length) this.#grow();
-    return this.#search(member, true);
+  /** The member's number. One that is new gets the next, and the score. */
+  add(member: Span, score: number): number {
+    const next = this.members.length;
+    assert(4 * next < this.#places.length, "there is room for member %", next);
+    const number = this.#search(member, next);
+    return number === next ? this.members.add(member, score) : number;
   }
 
-  #grow(): void {
-    const { members } = this;
-    this.members = [];
-    this.#places = new Int32Array(2 * this.#places.length);
-    this.#byName.clear();
-    for (const member of members) this.#search(member, true);
-  }
-
-  #search(member: Span, adds: boolean): number {
+  /** `own`: the number that it gets when it is not there. */
+  #search(member: Span, own: number): number {
     const { bytes, start, end } = member;
     const sizeBytes = end - start;
     if (sizeBytes > SHORT_MEMBER_BYTES_MAX && sizeBytes <= NAME_BYTES_MAX)
-      return this.#searchByName(member, adds);
+      return this.#searchByName(member, own);
     const places = this.#places;
     const hash = hashOf(bytes, start, end) | 0;
     for (let probe = 0; probe < PROBES_MAX; probe += 1) {
       const at = ((hash + probe) << 1) & (places.length - 1);
       const number = places[at + 1] - 1;
-      if (number < 0 && !adds) return -1;
-      if (number < 0) {
+      if (number === NONE) {
+        if (own === NONE) return NONE;
         places[at] = hash;
-        places[at + 1] = this.members.push(member);
-        return places[at + 1] - 1;
+        places[at + 1] = own + 1;
+        return own;
       }
-      if (places[at] === hash && isSameSpan(bytes, start, end, this.members[number])) return number;
+      if (places[at] === hash && this.members.names.isAt(number, member)) return number;
     }
-    return this.#searchByName(member, adds);
+    return this.#searchByName(member, own);
   }
 
-  #searchByName(member: Span, adds: boolean): number {
+  #searchByName(member: Span, own: number): number {
     const name = member.bytes.latin1Slice(member.start, member.end);
-    if (adds && !this.#byName.has(name)) this.#byName.set(name, this.members.push(member) - 1);
-    return this.#byName.get(name) ?? -1;
+    if (own !== NONE && !this.#byName.has(name)) this.#byName.set(name, own);
+    return this.#byName.get(name) ?? NONE;
   }
 }

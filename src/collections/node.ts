@@ -13,7 +13,7 @@
  * The separator of a child is at most its first key, and greater than the last key before it (or what a hashed key is
  * ordered by); that of the first child is never looked at, and lists have none.
  */
-import { type Bytes, copyInto, readU48, writeU48 } from "../core/bytes.js";
+import { type Bytes, copyInto, pooledCopy, readU48, writeU48 } from "../core/bytes.js";
 
 /** What the items of a tree are made of. */
 export interface Shape {
@@ -140,6 +140,9 @@ export interface Span {
 }
 
 export const spanOf = (bytes: Bytes): Span => ({ bytes, start: 0, end: bytes.length });
+
+/** For what an engine gives, which lasts until the turn ends. */
+export const copyOfSpan = ({ bytes, start, end }: Span): Span => spanOf(pooledCopy(bytes, start, end));
 
 /** Below 0 when `a[aStart, aEnd)` comes before `b[bStart, bEnd)` in byte order, 0 when they are the same. */
 export function compareSpans(

@@ -11,12 +11,15 @@
  * A *whole* collection is a record of one leaf with all of its items, however many: so it travels to another partition,
  * into a backup and to those who ask for a value. `buildRecord` makes a record of it, with pages.
  */
-import { allocOwnBytes, allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { CollectionType } from "../core/value-types.js";
+import { atOnce, countUpTo, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
+  behindChild,
   Cursor,
+  copyOfSpan,
   countOf,
   isEmpty,
   isLeaf,
@@ -26,6 +29,7 @@ import {
   pageAt,
   type Shape,
   type Span,
+  setPageAt,
   spanOf,
   writeItem,
 } from "./node.js";
@@ -78,22 +82,26 @@ export function recordOf(roots: readonly NodeBytes[]): NodeBytes {
 }
 
 /** The record of a collection with these items, as leaves have them. `record`: of one that they are added to, at its end. */
-export function buildRecord(
+export const buildRecord = (type: CollectionType, items: Span, pages: Pages, record?: NodeBytes): NodeBytes =>
+  atOnce(buildingRecord(type, items, pages, record));
+
+/** As `buildRecord`. The pages are written in its last step. */
+export function* buildingRecord(
   type: CollectionType,
   items: Span,
   pages: Pages,
   record: NodeBytes = EMPTY_ROOT,
-): NodeBytes {
+): Work<NodeBytes> {
   // A small hash keeps the order of its fields.
   const isSmall = isEmpty(record) && LEVEL_BYTES + items.end - items.start <= PAGE_BYTES_MAX;
   if (isSmall) return new EditNode(0, items.bytes, items.start, items.end);
   if (type === "zset") {
     const set = new EditableSortedSet(rootsOf(record), pages);
-    set.append(items);
+    yield* set.appending(items);
     return recordOf(set.finish());
   }
   const tree = new EditableTree(SHAPES[type], record, pages);
-  tree.append(items);
+  yield* tree.appending(items);
   return tree.finish();
 }
 
@@ -104,15 +112,36 @@ export const itemsOfWhole = ({ bytes, start, end }: NodeBytes): Span => ({
   end,
 });
 
-/** A whole collection of items that are keys alone: a set's members, or a sorted set's with their scores. */
-export function wholeOfKeys(keys: readonly Span[]): NodeBytes {
-  const shape = SHAPES.set;
-  const sizeBytes = keys.reduce((sum, key) => sum + itemBytes(shape, key, NO_VALUE), LEVEL_BYTES);
-  const bytes = allocOwnBytes(sizeBytes);
-  bytes[0] = 0;
-  let at = LEVEL_BYTES;
-  for (const key of keys) at = writeItem(bytes, at, shape, key, NO_VALUE);
-  return spanOf(bytes);
+/** So many items that are keys alone: a set's members, or a sorted set's with their scores. */
+export function* itemsOfKeys(count: number, keyAt: (i: number) => Span): Work<Span> {
+  const leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
+  yield* countUpTo(count, (i) => {
+    const key = keyAt(i);
+    const at = leaf.end;
+    leaf.splice(at, at, itemBytes(SHAPES.set, key, NO_VALUE));
+    writeItem(leaf.bytes, at, SHAPES.set, key, NO_VALUE);
+  });
+  return itemsOfWhole(leaf);
+}
+
+/** The record of the same collection in new pages of `target`. No item is looked at. */
+export function* copyingRecord(record: NodeBytes, source: Pages, target: Pages): Work<NodeBytes> {
+  const copy = copyOfSpan(record);
+  for (const root of rootsOf(copy)) if (!isLeaf(root)) yield* copyingChildren(root, source, target);
+  return copy;
+}
+
+/** `node` leads to the copies afterwards. */
+function* copyingChildren(node: NodeBytes, source: Pages, target: Pages): Work {
+  const { bytes, start, end } = node;
+  for (let at = start + LEVEL_BYTES; at < end; at = behindChild(bytes, at)) {
+    const child = copyOfSpan(source.peek(pageAt(bytes, at)));
+    if (!isLeaf(child)) yield* copyingChildren(child, source, target);
+    const page = target.newPage();
+    target.write(page, child);
+    setPageAt(bytes, at, page);
+  }
+  yield;
 }
 
 /** The tree that holds the items in order. */

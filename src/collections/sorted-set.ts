@@ -5,6 +5,7 @@
  * which is a leaf, a member is looked for from the start. A larger one has a second tree, from members to scores.
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
@@ -148,30 +149,37 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
   }
 
   /** Removes the members from position `from` to before `to`. */
-  removeRange(from: number, to: number): void {
-    if (this.members !== undefined) this.#removeFromIndex(this.members, from, to);
+  *removingRange(from: number, to: number): Work {
+    if (this.members !== undefined) yield* this.#removingFromIndex(this.members, from, to);
     this.order.removeRange(from, to);
     this.#fitIndex();
   }
 
-  #removeFromIndex(members: EditableTree, from: number, to: number): void {
+  *#removingFromIndex(members: EditableTree, from: number, to: number): Work {
     const count = to - from;
     const areMany = count >= MANY_MEMBERS && this.size - count <= STAYING_MAX * count;
-    const staying = areMany ? indexItems(this.order, { from, to }, STAYING_BYTES_MAX * count) : undefined;
+    const staying = areMany
+      ? yield* indexItems(this.order, { from, to }, STAYING_BYTES_MAX * count)
+      : undefined;
     if (staying !== undefined) {
       members.removeRange(0, members.size);
-      members.append(staying);
+      yield* members.appending(staying);
       return;
     }
     const walk = this.order.walk(from);
-    while (walk.position + 1 < to && walk.advance()) members.remove(memberAt(walk));
+    yield* repeat(() => {
+      if (walk.position + 1 >= to || !walk.advance()) return false;
+      members.remove(memberAt(walk));
+      return true;
+    }, TREE_ITEMS_A_STEP);
   }
 
   /** Adds members as they lie in the leaves of the tree in order; behind all others. */
-  append(items: Span): void {
-    const { size } = this;
-    this.order.append(items);
-    this.#index(size);
+  *appending(items: Span): Work {
+    const { size, members } = this;
+    yield* this.order.appending(items);
+    if (members !== undefined) yield* this.#indexing(members, size);
+    else if (!isLeaf(this.order.root)) yield* this.#makingIndex();
     this.#fitIndex();
   }
 
@@ -183,10 +191,8 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
 
   #fitIndex(): void {
     const { root } = this.order;
-    if (this.members === undefined && !isLeaf(root)) {
-      this.members = new EditableTree(MEMBERS_SHAPE, EMPTY_ROOT, this.#pages);
-      this.#index(0);
-    } else if (this.members !== undefined && isLeaf(root) && root.end - root.start < SMALL_BYTES) {
+    if (this.members === undefined && !isLeaf(root)) atOnce(this.#makingIndex());
+    else if (this.members !== undefined && isLeaf(root) && root.end - root.start < SMALL_BYTES) {
       this.members.removeRange(0, this.members.size);
       // It may have pages to let go of. A newer one, made and given up since, has none.
       this.#unused ??= this.members;
@@ -194,13 +200,24 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
     }
   }
 
-  #index(from: number): void {
-    const { members } = this;
-    if (members === undefined) return;
-    const all = from === 0 && this.size >= MANY_MEMBERS ? indexItems(this.order) : undefined;
+  #makingIndex(): Work {
+    this.members = new EditableTree(MEMBERS_SHAPE, EMPTY_ROOT, this.#pages);
+    return this.#indexing(this.members, 0);
+  }
+
+  /** Adds the members from that position on. */
+  *#indexing(members: EditableTree, from: number): Work {
+    const all = from === 0 && this.size >= MANY_MEMBERS ? yield* indexItems(this.order) : undefined;
+    if (all !== undefined) {
+      yield* members.appending(all);
+      return;
+    }
     const walk = this.order.walk(from);
-    if (all !== undefined) members.append(all);
-    else while (walk.advance()) members.put(memberAt(walk), scoreAt(walk));
+    yield* repeat(() => {
+      if (!walk.advance()) return false;
+      members.put(memberAt(walk), scoreAt(walk));
+      return true;
+    }, TREE_ITEMS_A_STEP);
   }
 }
 
@@ -217,24 +234,29 @@ const memberAt = ({ bytes, keyStart, keyEnd }: Walk): Span => ({
 });
 
 /** The items of the second tree, but for the members at some positions. Undefined when they take more than `bytesMax`. */
-function indexItems(
+function* indexItems(
   order: Tree,
   { from, to } = { from: 0, to: 0 },
   bytesMax = INDEX_BYTES_MAX,
-): Span | undefined {
+): Work<Span | undefined> {
   const leaf = EditNode.copyOf(EMPTY_ROOT);
+  let isTooLarge = false;
   for (const [start, end] of [
     [0, from],
     [to, order.size],
   ]) {
     const walk = order.walk(start);
-    while (walk.position + 1 < end && walk.advance()) {
+    yield* repeat(() => {
+      if (walk.position + 1 >= end || !walk.advance()) return false;
       const [member, score] = [memberAt(walk), scoreAt(walk)];
       const at = leaf.end;
-      if (at > Math.min(bytesMax, INDEX_BYTES_MAX)) return undefined;
+      isTooLarge = at > Math.min(bytesMax, INDEX_BYTES_MAX);
+      if (isTooLarge) return false;
       leaf.splice(at, at, itemBytes(MEMBERS_SHAPE, member, score));
       writeItem(leaf.bytes, at, MEMBERS_SHAPE, member, score);
-    }
+      return true;
+    });
+    if (isTooLarge) return undefined;
   }
   return { bytes: leaf.bytes, start: LEVEL_BYTES, end: leaf.end };
 }

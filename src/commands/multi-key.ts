@@ -4,15 +4,17 @@
  * Source: Redis 7.0, `t_string.c` (`mgetCommand`, `msetGenericCommand`) and `db.c` (`renameGenericCommand`,
  * `copyCommand`).
  */
+import { copyingRecord, hasPages } from "../collections/record.js";
 import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { isCollection } from "../core/value-types.js";
-import { wholeEntry } from "./collections/whole-entry.js";
+import { collectionsOf, replaceCollection } from "./collections/open.js";
 import { noSuchKey, syntaxError, wrongArity } from "./errors.js";
 import { BOTH_FIND_NONE, NOT_BOTH_KEYS, refusedEventually } from "./eventual.js";
 import { OK, type Reply } from "./reply.js";
 import { ALL_KEYS, command, integerArg, isWord, KEY_VALUE_PAIRS, TWO_KEYS, valueReply } from "./spec.js";
-import type { Args, CommandSpec, KeyValueView } from "./types.js";
+import { ITEM_WEIGHT, itemCountAt, stepwise } from "./stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "./types.js";
 
 function runGetAll(view: KeyValueView, args: Args): Reply {
   const replies: Reply[] = [];
@@ -84,13 +86,26 @@ function checkCopy(args: Args): void {
   }
 }
 
-function runCopy(view: KeyValueView, args: Args): Reply {
+const weighCopy: Weigh = (view, args) => ITEM_WEIGHT.passed * itemCountAt(view, args.key(1));
+
+function* copy(view: LastingView, args: Args): Steps {
   const [from, to] = [args.key(1), args.key(2)];
   const replace = parseCopyReplaces(args);
-  const entry = wholeEntry(view, from, view.get(from));
-  if (entry === undefined || (!replace && view.has(to))) return 0;
-  view.set(to, entry.type, entry.bytes, entry.start, entry.end, entry.expiresAtMs);
-  return 1;
+  const entry = view.get(from);
+  if (entry === undefined || (!replace && view.get(to) !== undefined)) return () => 0;
+  const { type, bytes, start, end, expiresAtMs } = entry;
+  if (!isCollection(type) || !hasPages(entry)) {
+    return (target) => {
+      target.set(to, type, bytes, start, end, expiresAtMs);
+      return 1;
+    };
+  }
+  const collections = collectionsOf(view);
+  const record = yield* copyingRecord(entry, collections.pagesOf(from), collections.pagesOf(to));
+  return (target) => {
+    replaceCollection(target, to, type, record, expiresAtMs);
+    return 1;
+  };
 }
 
 // --- Table ---
@@ -185,6 +200,6 @@ export const MULTI_KEY_COMMANDS: readonly CommandSpec[] = [
     group: "generic",
     summary: "Copy a key",
     check: checkCopy,
-    run: runCopy,
+    ...stepwise(weighCopy, copy),
   }),
 ];

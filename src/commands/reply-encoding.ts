@@ -109,7 +109,8 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
     writer.u8(TAG.BY_PROTOCOL);
     encodeReply(writer, reply.resp2);
     encodeReply(writer, reply.resp3);
-  } else encodeList(writer, TAG.ARRAY, reply instanceof LongList ? reply.toArray() : reply);
+  } else if (reply instanceof LongList) encodeReply(writer, reply.whole());
+  else encodeList(writer, TAG.ARRAY, reply);
 }
 
 function encodeInteger(writer: ByteWriter, value: number): void {

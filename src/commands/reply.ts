@@ -4,6 +4,7 @@
  */
 import type { Bytes } from "../core/bytes.js";
 import type { MinikeyError } from "../core/errors.js";
+import { listOf } from "../core/lists.js";
 
 /** A RESP simple string such as `OK`. Compared by identity: use the constants. */
 export class Status {
@@ -28,6 +29,9 @@ export class Slice {
   }
 }
 
+/** What items in a row are in RESP3. Those of a `map` and of `pairs` go two by two. In RESP2 all are a list. */
+export type ListForm = "list" | "set" | "map" | "pairs";
+
 /**
  * A list that is too long to be sent in one turn of the event loop. What its items refer to stays as it is, so that
  * sending it may take as long as the client does.
@@ -37,16 +41,30 @@ export class LongList {
   /** Of the values in it. */
   readonly valueBytes: number;
   readonly itemAt: (i: number) => Reply;
-  constructor(length: number, valueBytes: number, itemAt: (i: number) => Reply) {
+  readonly form: ListForm;
+  constructor(length: number, valueBytes: number, itemAt: (i: number) => Reply, form: ListForm = "list") {
     this.length = length;
     this.valueBytes = valueBytes;
     this.itemAt = itemAt;
+    this.form = form;
   }
 
-  /** All items at once. */
+  /** All items at once, in a row. */
   toArray(): Reply[] {
-    return Array.from({ length: this.length }, (_, i) => this.itemAt(i));
+    return listOf(this.length, this.itemAt);
   }
+
+  /** The same reply, with all items at once. */
+  whole(): Reply {
+    return inForm(this.toArray(), this.form);
+  }
+}
+
+export function inForm(items: readonly Reply[], form: ListForm): Reply {
+  if (form === "list") return items;
+  if (form === "set") return new SetReply(items);
+  const pairs = listOf(items.length / 2, (i) => [items[2 * i], items[2 * i + 1]] as const);
+  return form === "map" ? new MapReply(pairs) : new ProtocolReply(items, pairs);
 }
 
 /** A RESP3 map; RESP2 sends it as a flat array. */

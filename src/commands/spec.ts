@@ -35,6 +35,7 @@ type Optional =
   | "prepare"
   | "run"
   | "steps"
+  | "weigh"
   | "query"
   | "waits";
 
@@ -66,6 +67,7 @@ export function command(fields: CommandFields): CommandSpec {
     prepare: fields.prepare,
     run: fields.run,
     steps: fields.steps,
+    weigh: fields.weigh,
     query: fields.query,
     waits: fields.waits,
   };

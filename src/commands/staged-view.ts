@@ -8,12 +8,12 @@
  */
 import type { Pages } from "../collections/editable-tree.js";
 import { isEmpty, type NodeBytes } from "../collections/node.js";
-import { buildRecord, hasPages, itemsOfWhole } from "../collections/record.js";
+import { buildRecord, copyingRecord, hasPages, itemsOfWhole } from "../collections/record.js";
 import { assert } from "../core/assert.js";
 import type { Bytes, Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
-import { wholeEntry } from "./collections/whole-entry.js";
+import { atOnce, type Work } from "../core/work.js";
 import type { Reply } from "./reply.js";
 import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "./types.js";
 
@@ -78,12 +78,25 @@ export class StagedView implements KeyValueView {
     try {
       return command(this);
     } catch (error) {
-      if (!(error instanceof GivenUp)) throw error;
-      this.#pages = undefined;
-      this.#steps.length = 0;
-      this.#written.sizeBytes = 0;
-      return error.reply;
+      return this.#replyTo(error);
     }
+  }
+
+  /** The same, of a command in steps. */
+  *running(steps: Work<Reply>): Work<Reply> {
+    try {
+      return yield* steps;
+    } catch (error) {
+      return this.#replyTo(error);
+    }
+  }
+
+  #replyTo(error: unknown): Reply {
+    if (!(error instanceof GivenUp)) throw error;
+    this.#pages = undefined;
+    this.#steps.length = 0;
+    this.#written.sizeBytes = 0;
+    return error.reply;
   }
 
   /** Ends what runs here, wherever it is: that is the reply, and nothing is written. */
@@ -105,6 +118,11 @@ export class StagedView implements KeyValueView {
   /** About what is held back. */
   get writtenBytes(): number {
     return this.#written.sizeBytes;
+  }
+
+  /** The part of `apply` that nobody sees: no key leads to these pages yet. Nothing runs on the view afterwards. */
+  passPagesOn(): void {
+    this.#pages?.forEach((pages) => pages.passOn());
   }
 
   /** Makes the writes in what is below, which has not changed meanwhile. */
@@ -156,9 +174,13 @@ export class StagedView implements KeyValueView {
 
   #write(key: Key, entry: Entry): void {
     this.#written.sizeBytes += entry.end - entry.start;
+    this.#checkSize();
+    this.#entries.set(key, entry);
+  }
+
+  #checkSize(): void {
     const refusal = tooMuchToWrite(this.#written.sizeBytes, this.valueBytesMax);
     if (refusal !== undefined) this.giveUp(refusal);
-    this.#entries.set(key, entry);
   }
 
   /** The reply to `KEYS`, `SCAN` or `DBSIZE`. */
@@ -203,9 +225,12 @@ export class StagedView implements KeyValueView {
     const entry = this.get(from);
     if (entry === undefined) return;
     if (isCollection(entry.type) && hasPages(entry) && this.#pagesOf(from) !== this.#pagesOf(to)) {
-      const { type, bytes, start, end, expiresAtMs } = wholeEntry(this, from, entry);
+      const record = atOnce(copyingRecord(entry, this.#pagesOf(from), this.#pagesOf(to)), () =>
+        this.#checkSize(),
+      );
       this.delete(from);
-      this.set(to, type, bytes, start, end, expiresAtMs);
+      this.delete(to);
+      this.#putRecord(to, entry.type, record, entry.expiresAtMs);
       return;
     }
     this.#entries.set(from, undefined);
@@ -276,8 +301,13 @@ class StagedPages implements Pages {
     this.#droppedTrees.push(page);
   }
 
-  apply(): void {
+  passOn(): void {
     for (const [page, node] of this.#written) this.#below.write(page, node);
+    this.#written.clear();
+  }
+
+  apply(): void {
+    this.passOn();
     for (const page of this.#dropped) this.#below.drop(page);
     for (const page of this.#droppedTrees) this.#below.dropTree(page);
   }

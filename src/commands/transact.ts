@@ -22,7 +22,7 @@ import { lookupsOf, resolveAll } from "./look.js";
 import { lookAmong } from "./look-all.js";
 import type { Reply } from "./reply.js";
 import { valueBytesOf } from "./reply-encoding.js";
-import { runCommand } from "./run.js";
+import { runCommand, runInSteps } from "./run.js";
 import { listsKeys } from "./scan.js";
 import { command, ONE_KEY } from "./spec.js";
 import { StagedView } from "./staged-view.js";
@@ -165,32 +165,19 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
     const own = new Args(EMPTY_BYTES);
     const spec = lookup(decodeCommandFrom(reader, own));
     if (spec === undefined) throw reader.error("unknown command");
-    const reply = yield* runInSteps(spec, staged, own);
+    const reply =
+      spec.steps === undefined ? runInTransaction(spec, staged, own) : yield* runInSteps(spec, staged, own);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
     if (replyBytes > REPLY_BYTES_MAX) throw tooLongReplies();
     replies.push(reply);
     yield;
   }
+  staged.passPagesOn();
   return ({ events }) => {
     staged.apply();
     if (staged.events !== undefined) events?.append(staged.events);
     return replies;
   };
-}
-
-/** As `runInTransaction`. */
-function* runInSteps(
-  spec: CommandSpec,
-  view: StagedView,
-  args: Args,
-): Generator<undefined, Reply, undefined> {
-  if (spec.steps === undefined) return runInTransaction(spec, view, args);
-  try {
-    return runCommand(spec, view, args, yield* spec.steps(view, args));
-  } catch (error) {
-    if (error instanceof MinikeyError) return error;
-    throw error;
-  }
 }
 
 const tooLongReplies = (): MinikeyError =>

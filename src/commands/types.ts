@@ -7,6 +7,7 @@ import type { NodeBytes } from "../collections/node.js";
 import { type Bytes, copyBytes, type Key } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
 import type { CollectionType, ValueType } from "../core/value-types.js";
+import type { Work } from "../core/work.js";
 import type { Found } from "../document/found.js";
 import type { PathCandidates } from "../document/path-candidates.js";
 import type { PathList } from "../document/path-list.js";
@@ -124,10 +125,15 @@ export type LastingView = Pick<
 >;
 
 /**
- * The work of a command, which may pause at each step and writes nothing. It ends with what makes the writes: together they
- * do to the byte what the command's `run` does.
+ * The work of a command, which may pause at each step and changes no key. It ends with what makes the writes: together they
+ * do to the byte what the command's `run` does. It may write new pages once nothing can go wrong any more.
  */
-export type Steps = Generator<undefined, Run, undefined>;
+export type Steps = Work<Run>;
+
+export type WeighedView = Pick<KeyValueView, "get" | "collections">;
+
+/** What the data adds to a command's weight (weight.ts), about. Without a view: at most. May throw `MinikeyError`. */
+export type Weigh = (view: WeighedView | undefined, args: Args) => number;
 
 /** What commands on collections need beside the keys. */
 export interface Collections {
@@ -346,8 +352,10 @@ export interface CommandSpec {
    * `MinikeyError`; then it has changed nothing. For `local` and `all`: absent.
    */
   readonly run: Run | undefined;
-  /** Of a write that may have any number of items: the same in steps, for a replica to take between other things. */
+  /** Of one that may go through any number of items: the same in steps, for a node to take between other things. */
   readonly steps: ((view: LastingView, args: Args) => Steps) | undefined;
+  /** Where those items are not its arguments. */
+  readonly weigh: Weigh | undefined;
   /**
    * For `query`: adds the paths that the command looks at, and tells what to answer. Called after `check`, which it
    * may rely on. When it throws, some paths may have been added.

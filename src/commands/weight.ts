@@ -1,41 +1,58 @@
 /**
- * What a command costs, as far as that can be told without the data: its *weight*, counted in arguments. A thousand take a
- * replica some 5 ms (docs/adr/0041).
+ * What a command costs: its *weight*, counted in arguments, or in what takes as long. A thousand take a replica some 5 ms
+ * (docs/adr/0041).
  */
+import { EMPTY_BYTES } from "../core/bytes.js";
+import { MinikeyError } from "../core/errors.js";
+import { decodeCommandFrom } from "./encoding.js";
 import { COMMANDS } from "./table.js";
 import { bundleOf, readWatched } from "./transact.js";
-import type { Args, CommandSpec } from "./types.js";
+import { Args, type CommandSpec, type WeighedView } from "./types.js";
 
 /** Of one entry of a log. A heavier write is alone in its entry, and is carried out in steps if it has any. */
 export const BATCH_WEIGHT_MAX = 1_024;
+/** Of what the node that was asked carries out at once: a transaction, or a read. */
+export const TURN_WEIGHT_MAX = 4_096;
 /** Of the commands that one connection has under way: others wait behind them for some tenths of a second. */
 export const CONNECTION_WEIGHT_MAX = 16_384;
 
-/** What is added for a write that goes through a whole list, and for one that makes a whole collection. */
+/** What is guessed for a write that goes through a whole list, and for one that makes a whole collection. */
 const SEARCH_WEIGHT = 64;
 const STORE_WEIGHT = 256;
 
-function extraWeightOf(spec: CommandSpec | undefined): number {
-  if (spec?.needs !== "collections") return 0;
-  if (spec.routing === "transaction") return spec.name.endsWith("STORE") ? STORE_WEIGHT : 0;
-  return spec.name === "LREM" || spec.name === "LINSERT" ? SEARCH_WEIGHT : 0;
+const isBundle = ({ group, access }: CommandSpec): boolean => group === "transactions" && access === "write";
+
+/** As far as it can be told without the data. A transaction is counted up to `CONNECTION_WEIGHT_MAX`. */
+export function guessWeight(spec: CommandSpec | undefined, args: Args): number {
+  if (spec === undefined) return args.count;
+  if (isBundle(spec)) return weightOfBundle(args, guessWeight);
+  if (spec.needs !== "collections") return args.count;
+  if (spec.routing === "transaction") return args.count + (spec.name.endsWith("STORE") ? STORE_WEIGHT : 0);
+  return args.count + (spec.name === "LREM" || spec.name === "LINSERT" ? SEARCH_WEIGHT : 0);
 }
 
-/** `spec`: undefined for a node's own command. A transaction is counted up to `CONNECTION_WEIGHT_MAX`. */
-export function weightOf(spec: CommandSpec | undefined, args: Args): number {
-  const isBundle = spec?.group === "transactions" && spec.access === "write";
-  return isBundle ? weightOfBundle(args) : args.count + extraWeightOf(spec);
+/** Whether the data matters to its weight, or may. */
+export const goesByData = (spec: CommandSpec): boolean => spec.weigh !== undefined || isBundle(spec);
+
+/** On that data; without a view, at most. A transaction is counted as by `guessWeight`. */
+export function weightOn(view: WeighedView | undefined, spec: CommandSpec | undefined, args: Args): number {
+  if (spec === undefined || !goesByData(spec)) return args.count;
+  if (spec.weigh === undefined) return weightOfBundle(args, (inner, own) => weightOn(view, inner, own));
+  try {
+    return args.count + spec.weigh(view, args);
+  } catch (error) {
+    // The command comes to the same error, and does nothing.
+    if (error instanceof MinikeyError) return args.count;
+    throw error;
+  }
 }
 
-function weightOfBundle(args: Args): number {
+function weightOfBundle(args: Args, weightOf: (spec: CommandSpec | undefined, args: Args) => number): number {
   const reader = bundleOf(args);
+  const own = new Args(EMPTY_BYTES);
   let weight = readWatched(reader).length;
-  while (reader.remaining > 0) {
-    const spec = COMMANDS.byOpcode(reader.varint());
-    const count = reader.varint();
-    weight += 1 + count + extraWeightOf(spec);
-    if (weight >= CONNECTION_WEIGHT_MAX) break;
-    for (let i = 0; i < count; i += 1) reader.skip(reader.varint());
+  while (reader.remaining > 0 && weight < CONNECTION_WEIGHT_MAX) {
+    weight += weightOf(COMMANDS.byOpcode(decodeCommandFrom(reader, own)), own);
   }
   return weight;
 }

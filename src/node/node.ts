@@ -267,6 +267,7 @@ export class MinikeyNode implements Database {
       requests: this.#requests,
       latches,
       notifications: publisher,
+      turnMs: options.turnMs,
     });
     const homes = new Homes(this.#self, options.homeRules, this.#startedMs);
     this.#dispatch = new CommandDispatch({

@@ -49,9 +49,9 @@ const sha1Hex = (bytes: Bytes): string => hash("sha1", bytes);
 
 /**
  * Carries out a command that a script asks for. An error is a reply, which the script may catch; what is thrown ends the
- * script, and goes through to who runs it.
+ * script, and goes through to who runs it. `onStep`: to be called between the steps of a command; it may throw.
  */
-export type ScriptCall = (args: Args) => Reply;
+export type ScriptCall = (args: Args, onStep: () => void) => Reply;
 
 /** Whom a script asks. */
 interface Callee {
@@ -143,8 +143,8 @@ export class LuaEngine {
     if (lua.lua_pcall(stack.state, 0, 2, 0) !== 0) throw new MinikeyError("INTERNAL", stack.latin1At(-1));
     this.#handler = lua.luaL_ref(stack.state, REGISTRY);
     this.#shown = lua.luaL_ref(stack.state, REGISTRY);
-    stack.onWork = () => this.#look();
-    const look = addFunction(lua, () => this.#look(), 2, 0);
+    stack.onWork = this.#look;
+    const look = addFunction(lua, this.#look, 2, 0);
     lua.lua_sethook(stack.state, look, MASK_COUNT, INSTRUCTIONS_A_LOOK);
   }
 
@@ -292,10 +292,10 @@ export class LuaEngine {
     return new MinikeyError("SCRIPT_ERROR", `${text} script: ${name}${line}`.replaceAll(/[\r\n]/g, " "));
   }
 
-  #look(): undefined {
+  readonly #look = (): undefined => {
     if (performance.now() > this.#untilMs) stopScript();
     return undefined;
-  }
+  };
 
   // --- What scripts ask for ---
 
@@ -382,10 +382,10 @@ export class LuaEngine {
 
   #carryOut(args: Args): Reply {
     try {
-      return this.#running.call(args);
+      return this.#running.call(args, this.#look);
     } catch (error) {
-      // Too deep within the script, and no fault of the command.
-      throw error instanceof RangeError ? error : new Thrown(error);
+      // Too deep within the script, or too late, and no fault of the command.
+      throw error instanceof RangeError || error instanceof ScriptStopped ? error : new Thrown(error);
     }
   }
 

@@ -63,7 +63,7 @@ function pushOther(stack: LuaStack, reply: Reply, protocol: Protocol): void {
   else if (reply instanceof MinikeyError) pushError(stack, reply.toRespText());
   else if (reply instanceof ProtocolReply) {
     pushReply(stack, protocol === 3 ? reply.resp3 : reply.resp2, protocol);
-  } else if (reply instanceof LongList) pushArray(stack, reply.toArray(), protocol);
+  } else if (reply instanceof LongList) pushReply(stack, reply.whole(), protocol);
   else if (protocol === 2) pushFlat(stack, reply);
   else if (reply instanceof MapReply) pushField(stack, "map", () => pushEntries(stack, reply.entries));
   else if (reply instanceof SetReply) {

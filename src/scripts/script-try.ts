@@ -4,6 +4,7 @@ import { type Span, spanOf } from "../collections/node.js";
 import { type AdmissionRules, checkCommand, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import { PONG, type Reply, Slice } from "../commands/reply.js";
+import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
 import { COMMANDS, specOf } from "../commands/table.js";
@@ -12,6 +13,7 @@ import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { listOf } from "../core/lists.js";
+import { atOnce } from "../core/work.js";
 import type { RunOptions } from "./engine.js";
 
 /** A script from when it is begun until it is answered. */
@@ -57,9 +59,9 @@ export class ScriptTry implements RunOptions {
   }
 
   /** Errors are replies. */
-  call(args: Args): Reply {
+  call(args: Args, onStep: () => void): Reply {
     try {
-      return this.#carryOut(args);
+      return this.#carryOut(args, onStep);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
       return error.code === "WRONG_ARITY" ? wrongArity() : error;
@@ -73,7 +75,7 @@ export class ScriptTry implements RunOptions {
     return this.#run.asked.refusal(spec, args) === undefined;
   }
 
-  #carryOut(args: Args): Reply {
+  #carryOut(args: Args, onStep: () => void): Reply {
     const spec = specOf(args);
     if (spec === undefined || spec.internal) {
       return new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
@@ -87,7 +89,9 @@ export class ScriptTry implements RunOptions {
       return new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
     }
     const admitted = checkCommand(spec, args, this.#rules);
-    return runInTransaction(admitted === args ? spec : (specOf(admitted) ?? spec), this.#view, admitted);
+    const own = admitted === args ? spec : (specOf(admitted) ?? spec);
+    if (own.weigh === undefined) return runInTransaction(own, this.#view, admitted);
+    return atOnce(runInSteps(own, this.#view, admitted), onStep);
   }
 
   #answerLocally({ name, check }: CommandSpec, args: Args): Reply {

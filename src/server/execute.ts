@@ -69,7 +69,7 @@ function copyReply(reply: Reply): Reply {
   if (reply === null || typeof reply !== "object") return reply;
   if (reply instanceof Slice) return copySlice(reply);
   if (Array.isArray(reply)) return (reply as readonly Reply[]).map((item) => copyReply(item));
-  if (reply instanceof LongList) return reply.toArray();
+  if (reply instanceof LongList) return reply.whole();
   if (reply instanceof MapReply) {
     return new MapReply(reply.entries.map(([key, value]) => [copyReply(key), copyReply(value)] as const));
   }

@@ -39,7 +39,7 @@ export function plain(reply: Reply): Plain {
   if (reply instanceof DoubleReply) return reply.value;
   if (reply instanceof VerbatimReply) return reply.text;
   if (reply instanceof ProtocolReply) return plain(reply.resp2);
-  if (reply instanceof LongList) return reply.toArray().map(plain);
+  if (reply instanceof LongList) return plain(reply.whole());
   if (typeof reply === "object" && reply !== null) return reply.map(plain);
   return reply;
 }

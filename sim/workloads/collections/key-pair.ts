@@ -35,10 +35,26 @@ const ITEM_WIDTHS: Readonly<Record<string, number | undefined>> = {
   ZADD: 2,
   ZREM: 1,
 };
+/** Of commands that may name their last source twice: the argument that counts the sources, 0 where none does. */
+const SOURCES_COUNTED_AT: Readonly<Record<string, number | undefined>> = {
+  SDIFFSTORE: 0,
+  SUNIONSTORE: 0,
+  SINTERCARD: 1,
+  ZUNIONSTORE: 2,
+};
+/** With a hundred members each, these are too much for one turn. */
+const MORE_SOURCES = 100;
 const HEAVY_EVERY = 8;
 const HEAVY_PADDING_MAX = 30;
+const SOURCES_PADDING_MAX = 450;
 /** These read, whatever the type. */
 const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
+
+function withMoreSources(call: Call, countAt: number): Call {
+  const end = countAt === 0 ? call.length : countAt + 1 + Number(call[countAt]);
+  const longer = call.toSpliced(end, 0, ...Array.from({ length: MORE_SOURCES }, () => call[end - 1]));
+  return countAt === 0 ? longer : longer.with(countAt, `${Number(call[countAt]) + MORE_SOURCES}`);
+}
 
 export class KeyPair {
   readonly #load: Load;
@@ -106,8 +122,12 @@ export class KeyPair {
     }
   }
 
-  /** Some commands name their last item again and again. That changes nothing, but replicas carry them out in steps. */
+  /** Some commands name their last item, or source, again and again. That changes nothing, but they are carried out in steps. */
   #weighted(call: Call): Call {
+    const countAt = SOURCES_COUNTED_AT[call[0]];
+    if (countAt !== undefined && this.#size.paddingBytes <= SOURCES_PADDING_MAX) {
+      return this.#load.world.random.chance(0.5) ? withMoreSources(call, countAt) : call;
+    }
     const width = ITEM_WIDTHS[call[0]];
     if (width === undefined || this.#padding.length > HEAVY_PADDING_MAX) return call;
     this.#repeatable += 1;

@@ -168,7 +168,9 @@ const SETS: Rules = {
       ["SMOVE", key, other, name()],
       ["SMOVE", key, other, name()],
       ["SMISMEMBER", key, name(), name(), name()],
-      random.chance(0.2) ? ["SDIFFSTORE", key, key, other] : ["SINTERCARD", "2", key, other],
+      random.chance(0.4)
+        ? [random.pick(["SDIFFSTORE", "SUNIONSTORE"]), key, key, other]
+        : ["SINTERCARD", "2", key, other],
     ];
   },
   commands: {
@@ -189,6 +191,10 @@ const SETS: Rules = {
       remove(items, names(itemsOf(other)));
       return items.length;
     },
+    SUNIONSTORE(items, [, other], itemsOf) {
+      put(items, itemsOf(other));
+      return items.length;
+    },
     SINTERCARD: (_, [key, other], itemsOf) => remove([...itemsOf(key)], names(itemsOf(other))),
   },
 };
@@ -204,8 +210,9 @@ const SORTED_SETS: Rules = {
     ...times(count, () => [`${random.below(40)}`, name()]),
   ],
   choices: (choice) => {
-    const { key, name, random } = choice;
+    const { key, other, name, random } = choice;
     return [
+      ["ZUNIONSTORE", key, "2", key, other, "AGGREGATE", "MAX"],
       ["ZREM", key, ...times(2 * some(choice), () => [name()])],
       ["ZINCRBY", key, `${random.below(21) - 10}`, name()],
       ["ZPOPMIN", key, `${some(choice)}`],
@@ -218,6 +225,11 @@ const SORTED_SETS: Rules = {
   commands: {
     ZADD: (items, args) => put(items, pairs(args, 1), byScore),
     ZREM: remove,
+    ZUNIONSTORE(items, [, , other], itemsOf) {
+      const higher = itemsOf(other).filter(([name, score = 0]) => score >= (valueIn(items, name) ?? score));
+      put(items, higher, byScore);
+      return items.length;
+    },
     ZINCRBY: (items, [by, name]) => increase(items, name, by, byScore),
     ZPOPMIN: (items, [count]) => items.splice(0, Number(count)),
     ZREMRANGEBYRANK: (items, args) => remove(items, names(between(items, args))),

@@ -9,16 +9,17 @@ import { MinikeyError } from "../../core/errors.js";
 import { formatDouble, parseDouble } from "../double-text.js";
 import { keyArguments } from "../key-positions.js";
 import { DoubleReply, NO_LIST, type Reply, Slice } from "../reply.js";
-import { keyReply, TWO_KEYS } from "../spec.js";
+import { TWO_KEYS } from "../spec.js";
 import type { Args, CommandSpec, KeyPositions, Waiting } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countedKeys, keyCountArg } from "./count-args.js";
+import { pairReply } from "./item-replies.js";
 import { type End, endArg, move, parseMultiPop, popFromFirst, runMultiPop } from "./lists.js";
 import {
   parseMultiPop as parseMultiPopOfSet,
+  popFromFirst as popFromFirstSet,
   runMultiPop as runMultiPopOfSet,
-} from "./sorted-set-algebra.js";
-import { pairReply, popMembers } from "./sorted-sets.js";
+} from "./sorted-set-removal.js";
 
 const TIMEOUT_MS_MAX = 2 ** 63;
 
@@ -121,11 +122,8 @@ function setPop(name: string, opcode: number, isHighest: boolean): CommandSpec {
     flags: "write blocking fast",
     summary: `Remove and return the member with the ${which} score from one or more sorted sets, or block until one is available`,
     run(view, args) {
-      for (let i = 1; i < args.count - 1; i += 1) {
-        const [popped] = popMembers(view, args.key(i), 1, isHighest);
-        if (popped !== undefined) return [keyReply(args.key(i)), ...pairReply(popped)];
-      }
-      return NO_LIST;
+      const found = popFromFirstSet(view, args, [1, args.count - 2], { isHighest, count: 1 });
+      return found === undefined ? NO_LIST : [found[0], ...pairReply(found[1], 0)];
     },
     waits: {
       ...LAST_IS_TIMEOUT,

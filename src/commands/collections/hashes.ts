@@ -9,11 +9,12 @@ import { addInt64, parseInt64 } from "../../core/int64.js";
 import { listOf } from "../../core/lists.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
-import { MapReply, OK, ProtocolReply, type Reply, Slice } from "../reply.js";
+import { OK, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { integerArg, isWord, seedOf } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { counting, itemByItem } from "./item-by-item.js";
+import { allOf, type ItemRow, rowReply } from "./item-replies.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
@@ -28,16 +29,12 @@ function valueOf(hash: Tree | undefined, field: Span): Span | undefined {
   return spot?.isFound === true ? spot.value : undefined;
 }
 
-/** Fields and values in turns. */
-function itemsOf(hash: Tree | undefined): readonly (readonly [Slice, Slice])[] {
-  const items: (readonly [Slice, Slice])[] = [];
-  const walk = hash?.walk(0);
-  while (walk?.advance() === true) {
-    const { bytes, keyStart, keyEnd, valueStart, valueEnd } = walk;
-    items.push([new Slice(bytes, keyStart, keyEnd), new Slice(bytes, valueStart, valueEnd)]);
-  }
-  return items;
-}
+const all =
+  (shown: ItemRow["shown"]) =>
+  (view: KeyValueView, args: Args): Reply => {
+    const hash = read(view, args);
+    return rowReply(hash, allOf(hash, shown), shown === "both" ? "map" : "list");
+  };
 
 // --- Writing ---
 
@@ -290,7 +287,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the fields and values in a hash",
-    run: (view, args) => new MapReply(itemsOf(read(view, args))),
+    run: all("both"),
   }),
   hash({
     name: "HKEYS",
@@ -300,7 +297,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the fields in a hash",
-    run: (view, args) => itemsOf(read(view, args)).map(([field]) => field),
+    run: all("keys"),
   }),
   hash({
     name: "HVALS",
@@ -310,7 +307,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the values in a hash",
-    run: (view, args) => itemsOf(read(view, args)).map(([, value]) => value),
+    run: all("values"),
   }),
   hash({
     name: "HSCAN",

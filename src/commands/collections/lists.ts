@@ -4,34 +4,28 @@ import { isSameSpan, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
-import { listOf } from "../../core/lists.js";
+import { repeat, type Work } from "../../core/work.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
+import { valueBytesOf } from "../reply-encoding.js";
 import { isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import { ITEM_WEIGHT, itemCountAt, saving, stepwise } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { itemByItem } from "./item-by-item.js";
+import { type ItemRow, rowReply, slicesOf } from "./item-replies.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
-import { checkRangeArgs, positionOf, rangeArgs, removeAt } from "./positions.js";
-import { checkItemCount, checkReplySize } from "./reply-size.js";
+import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
+import { checkItemCount, checkReplyBytes, checkReplySize } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
 const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
 
-const edit = (view: KeyValueView, args: Args, i = 1): TreeEdit => new TreeEdit(view, args.key(i), "list");
+const edit = (view: LastingView, args: Args, i = 1): TreeEdit => new TreeEdit(view, args.key(i), "list");
 
 const elementOf = ({ bytes, valueStart, valueEnd }: Walk): Slice => new Slice(bytes, valueStart, valueEnd);
-
-/** So many elements from `position` on, forwards or backwards. */
-function elements(list: Tree, position: number, count: number, direction: 1 | -1 = 1): Slice[] {
-  const walk = list.walk(position, direction);
-  return listOf(count, () => {
-    assert(walk.advance(), "a list has as many elements as it says");
-    return elementOf(walk);
-  });
-}
 
 // --- At the ends ---
 
@@ -60,16 +54,34 @@ const push = (end: End, onlyIfThere: boolean) =>
     };
   });
 
+/** Up to `count` elements, the outermost first. */
+function atEnd(list: Tree, end: End, count: number): ItemRow {
+  const taken = Math.min(count, list.size);
+  checkItemCount(taken);
+  const isLeft = end === "LEFT";
+  return { from: isLeft ? 0 : list.size - 1, count: taken, direction: isLeft ? 1 : -1, shown: "values" };
+}
+
+function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
+  if (end === "LEFT") tree.removeRange(0, count);
+  else tree.removeRange(tree.size - count, tree.size);
+}
+
 /** Takes up to `count` elements away, the outermost first. */
-function popFrom({ before, tree }: TreeEdit, end: End, count: number): Slice[] {
-  assert(before !== undefined, "there is a list to pop from");
-  const { size } = before;
-  const popped = Math.min(count, size);
-  checkItemCount(popped);
-  const taken = end === "LEFT" ? elements(before, 0, popped) : elements(before, size - 1, popped, -1);
+function popFrom(list: TreeEdit, end: End, count: number): Slice[] {
+  assert(list.before !== undefined, "there is a list to pop from");
+  const taken = slicesOf(list.before, atEnd(list.before, end, count));
   checkReplySize(taken);
-  if (end === "LEFT") tree.removeRange(0, popped);
-  else tree.removeRange(size - popped, size);
+  removeAtEnd(list, end, taken.length);
+  return taken;
+}
+
+/** The same as a reply, which may be a long one. */
+function popMany(list: TreeEdit, before: Tree, end: End, count: number): Reply {
+  const row = atEnd(before, end, count);
+  const taken = rowReply(before, row);
+  checkReplyBytes(row.count, valueBytesOf(taken));
+  removeAtEnd(list, end, row.count);
   return taken;
 }
 
@@ -89,9 +101,9 @@ const pop =
     if (list.before === undefined) return hasCount ? NO_LIST : null;
     const count = hasCount ? countArg(args, 2) : 1;
     if (count === 0) return [];
-    const popped = popFrom(list, end, count);
+    const popped = hasCount ? popMany(list, list.before, end, count) : popFrom(list, end, 1)[0];
     list.save();
-    return hasCount ? popped : popped[0];
+    return popped;
   };
 
 /** `LMPOP numkeys key [key …] LEFT|RIGHT [COUNT count]`; `countAt`: the argument that is the number of keys. */
@@ -167,7 +179,7 @@ function range(view: KeyValueView, args: Args): Reply {
   const list = read(view, args);
   if (list === undefined) return [];
   const { from, to } = rangeArgs(args, 2, list.size);
-  return elements(list, from, to - from);
+  return rowReply(list, { from, count: to - from, direction: 1, shown: "values" });
 }
 
 function trim(view: KeyValueView, args: Args): Reply {
@@ -188,35 +200,41 @@ function trim(view: KeyValueView, args: Args): Reply {
 const isArg = ({ bytes, valueStart, valueEnd }: Walk, args: Args, i: number): boolean =>
   isSameSpan(bytes, valueStart, valueEnd, spanArg(args, i));
 
+const weighSearch: Weigh = (view, args) => ITEM_WEIGHT.passed * itemCountAt(view, args.key(1));
+
+/** Where argument 3 is in the list, as the walk finds it: so many positions at most. */
+function* finding(walk: Walk, args: Args, countMax: number): Work<number[]> {
+  const positions: number[] = [];
+  yield* repeat(() => {
+    if (positions.length === countMax || !walk.advance()) return false;
+    if (isArg(walk, args, 3)) positions.push(walk.position);
+    return true;
+  });
+  return positions;
+}
+
 /** `LINSERT key BEFORE|AFTER pivot element` */
-function insertBeside(view: KeyValueView, args: Args): Reply {
+function* insertBeside(view: LastingView, args: Args): Steps {
   const list = edit(view, args);
-  if (list.before === undefined) return 0;
-  const walk = list.before.walk(0);
-  while (walk.advance()) {
-    if (!isArg(walk, args, 3)) continue;
-    const position = isWord(args, 2, "BEFORE") ? walk.position : walk.position + 1;
-    list.tree.insertAt(position, { value: spanArg(args, 4) });
-    list.save();
-    return list.before.size + 1;
-  }
-  return -1;
+  const { before, tree } = list;
+  if (before === undefined) return () => 0;
+  const pivot = (yield* finding(before.walk(0), args, 1)).at(0);
+  if (pivot === undefined) return () => -1;
+  tree.insertAt(isWord(args, 2, "BEFORE") ? pivot : pivot + 1, { value: spanArg(args, 4) });
+  return saving(list, before.size + 1);
 }
 
 /** `LREM key count element`: so many from the first on, from the last on when that is negative, or all for 0. */
-function removeElements(view: KeyValueView, args: Args): Reply {
+function* removeElements(view: LastingView, args: Args): Steps {
   const count = numberArg(args, 2);
   const list = edit(view, args);
-  if (list.before === undefined) return 0;
-  const direction = count < 0 ? -1 : 1;
-  const most = Math.abs(count) || Number.POSITIVE_INFINITY;
-  const positions: number[] = [];
-  const walk = list.before.walk(direction === 1 ? 0 : list.before.size - 1, direction);
-  while (positions.length < most && walk.advance()) if (isArg(walk, args, 3)) positions.push(walk.position);
-  if (positions.length === 0) return 0;
-  removeAt(list.tree, direction === 1 ? positions : positions.toReversed());
-  list.save();
-  return positions.length;
+  const { before, tree } = list;
+  if (before === undefined) return () => 0;
+  const walk = count < 0 ? before.walk(before.size - 1, -1) : before.walk(0);
+  const positions = yield* finding(walk, args, Math.abs(count) || Number.POSITIVE_INFINITY);
+  if (positions.length === 0) return () => 0;
+  yield* removingAt(tree, count < 0 ? positions.toReversed() : positions);
+  return saving(list, positions.length);
 }
 
 interface PositionOptions {
@@ -414,7 +432,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       if (!isWord(args, 2, "BEFORE") && !isWord(args, 2, "AFTER")) throw syntaxError();
     },
-    run: insertBeside,
+    ...stepwise(weighSearch, insertBeside),
   }),
   list({
     name: "LREM",
@@ -426,7 +444,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       numberArg(args, 2);
     },
-    run: removeElements,
+    ...stepwise(weighSearch, removeElements),
   }),
   list({
     name: "LPOS",

@@ -32,22 +32,30 @@ function entryOf(view: Source, key: Key, type: CollectionType): Entry | undefine
   return entry;
 }
 
-function collectionsOf({ collections }: Source): Collections {
+export function collectionsOf({ collections }: Source): Collections {
   assert(collections !== undefined, "a keyspace without collections refuses their commands");
   return collections;
 }
 
-/** A hash, list or set to read; undefined when the key is not there. */
-export function readTree(
+/** In the place of whatever the key holds. The record's pages are new, and the key's. */
+export function replaceCollection(
   view: KeyValueView,
   key: Key,
-  type: Exclude<CollectionType, "zset">,
-): Tree | undefined {
+  type: CollectionType,
+  record: NodeBytes,
+  expiresAtMs: number,
+): void {
+  view.delete(key);
+  collectionsOf(view).put(key, type, record, expiresAtMs);
+}
+
+/** A hash, list or set to read; undefined when the key is not there. */
+export function readTree(view: Source, key: Key, type: Exclude<CollectionType, "zset">): Tree | undefined {
   const entry = entryOf(view, key, type);
   return entry && itemTree(type, entry, collectionsOf(view).pagesOf(key));
 }
 
-export function readSortedSet(view: KeyValueView, key: Key): SortedSet | undefined {
+export function readSortedSet(view: Source, key: Key): SortedSet | undefined {
   const entry = entryOf(view, key, "zset");
   return entry && SortedSet.read(rootsOf(entry), collectionsOf(view).pagesOf(key));
 }

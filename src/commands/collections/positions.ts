@@ -1,5 +1,6 @@
 /** Positions of items, as commands name them: from 0, or from the end where they are negative. */
 import type { EditableTree } from "../../collections/editable-tree.js";
+import { repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { numberArg } from "../spec.js";
 import type { Args } from "../types.js";
 
@@ -25,11 +26,14 @@ export function checkRangeArgs(args: Args, i: number): void {
 export const positionOf = (index: number, size: number): number => (index < 0 ? size + index : index);
 
 /** Removes the items at these positions, which are in order. */
-export function removeAt(tree: EditableTree, positions: readonly number[]): void {
-  for (let end = positions.length; end > 0; ) {
+export function removingAt(tree: EditableTree, positions: readonly number[]): Work {
+  let end = positions.length;
+  return repeat(() => {
+    if (end === 0) return false;
     const last = positions[end - 1];
     do end -= 1;
     while (end > 0 && positions[end - 1] === positions[end] - 1);
     tree.removeRange(positions[end], last + 1);
-  }
+    return true;
+  }, TREE_ITEMS_A_STEP);
 }

@@ -1,5 +1,6 @@
 /** Items chosen at random, the same ones wherever the seed is the same. Source: Redis 7.0, `hrandfieldWithCountCommand`. */
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 import { nextRandom } from "../random-key.js";
 import { numberArg } from "../spec.js";
 import type { Args } from "../types.js";
@@ -25,14 +26,39 @@ export function choosePositions(size: number, count: number, seed: number): read
   if (size === 0) return [];
   if (count < 0) return Array.from({ length: -count }, () => below(size));
   checkItemCount(Math.min(count, size));
-  if (count >= size) return Array.from({ length: size }, (_, i) => i);
+  if (count >= size) return listOf(size, (i) => i);
   // Floyd's: each step adds one that is not there.
-  const chosen = new Set<number>();
+  const chosen = count * DENSE_FROM < size ? new Set<number>() : new DensePositions(size);
   for (let last = size - count; last < size; last += 1) {
     const position = below(last + 1);
     chosen.add(chosen.has(position) ? last : position);
   }
-  return [...chosen].sort((a, b) => a - b);
+  return chosen instanceof Set ? [...chosen].sort((a, b) => a - b) : chosen.inOrder();
+}
+
+/** A mark for each position: cheaper than a `Set` where one in so many is chosen. */
+const DENSE_FROM = 64;
+
+class DensePositions {
+  readonly #marks: Uint8Array;
+
+  constructor(size: number) {
+    this.#marks = new Uint8Array(size);
+  }
+
+  has(position: number): boolean {
+    return this.#marks[position] === 1;
+  }
+
+  add(position: number): void {
+    this.#marks[position] = 1;
+  }
+
+  inOrder(): number[] {
+    const positions: number[] = [];
+    for (let at = this.#marks.indexOf(1); at >= 0; at = this.#marks.indexOf(1, at + 1)) positions.push(at);
+    return positions;
+  }
 }
 
 /** An item that is chosen again is not read again: each reading may copy its page. */

@@ -1,41 +1,38 @@
 /** Sets. Source: Redis 7.0, `t_set.c`. */
 
-import { MemberTable } from "../../collections/member-table.js";
+import { bySize, countShared, difference, intersection, Source, union } from "../../collections/algebra.js";
+import { ByteStrings } from "../../collections/byte-strings.js";
+import type { Members } from "../../collections/members.js";
 import { type Span, spanOf } from "../../collections/node.js";
-import { wholeOfKeys } from "../../collections/record.js";
 import type { Tree } from "../../collections/tree.js";
+import { assert } from "../../core/assert.js";
 import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { listOf } from "../../core/lists.js";
+import { atOnce, countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import { saving, stepwise, weightOfTaking } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import { combinedWeight, type KeyArgs, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { counting, itemByItem } from "./item-by-item.js";
-import { isWorthTable, unionTable } from "./members-in-memory.js";
+import { allOf, rowReply, stringsReply } from "./item-replies.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
-import { removeAt } from "./positions.js";
-import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
-import { checkReplySize } from "./reply-size.js";
+import { removingAt } from "./positions.js";
+import { choosePositions, randomCountArg } from "./random-items.js";
+import { checkReplyBytes } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
+/** Walking over so many members costs no more than a search from the root. */
+const NEAR = 64;
 
-const readAt = (view: KeyValueView, args: Args, i: number): Tree | undefined =>
-  readTree(view, args.key(i), "set");
-
-const read = (view: KeyValueView, args: Args): Tree | undefined => readAt(view, args, 1);
+const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
 
 const hasMember = (set: Tree | undefined, member: Span): boolean => set?.seek(member).isFound === true;
-
-function* membersOf(set: Tree, from = 0): IterableIterator<Span> {
-  const walk = set.walk(from);
-  while (walk.advance()) yield { bytes: walk.bytes, start: walk.keyStart, end: walk.keyEnd };
-}
-
-const membersReply = (members: Iterable<Span>): SetReply => new SetReply(Array.from(members, spanReply));
 
 // --- One set ---
 
@@ -83,131 +80,79 @@ const checkRandom =
     if (args.count === 3) parseCount(args, 2);
   };
 
-function membersAt(set: Tree, positions: readonly number[]): Slice[] {
-  const members = itemsAt(positions, (position) => {
-    const [member] = membersOf(set, position);
-    return spanReply(member);
-  });
-  checkReplySize(members);
+/** Positions that are near each other, and in order, are found by one walk. Throws `VALUE_TOO_LARGE`. */
+function* membersAt(set: Tree, positions: readonly number[]): Work<ByteStrings> {
+  const members = new ByteStrings(positions.length);
+  let walk = set.walk(positions[0]);
+  const take = (i: number): void => {
+    const ahead = positions[i] - walk.position;
+    if (ahead < 0 || ahead > NEAR) walk = set.walk(positions[i]);
+    while (walk.position < positions[i]) assert(walk.advance(), "there is a member at %", positions[i]);
+    members.push(walk.bytes, walk.keyStart, walk.keyEnd);
+    checkReplyBytes(members.length, members.sizeBytes);
+  };
+  yield* countUpTo(positions.length, take, TREE_ITEMS_A_STEP);
   return members;
 }
 
-function pop(view: KeyValueView, seededArgs: Args): Reply {
+const weighPop: Weigh = (view, seededArgs) => {
+  const { rest: args } = seedOf(seededArgs);
+  return weightOfTaking(view, args, args.count === 3 ? countArg(args, 2) : 1);
+};
+
+function* pop(view: LastingView, seededArgs: Args): Steps {
   const { seed, rest: args } = seedOf(seededArgs);
   const hasCount = args.count === 3;
   const edit = new TreeEdit(view, args.key(1), "set");
   const { before, tree } = edit;
-  if (before === undefined) return hasCount ? new SetReply([]) : null;
-  const positions = choosePositions(before.size, hasCount ? countArg(args, 2) : 1, seed);
-  const popped = membersAt(before, positions);
-  removeAt(tree, positions);
-  if (positions.length > 0) edit.save();
-  return hasCount ? new SetReply(popped) : popped[0];
+  const positions = choosePositions(before?.size ?? 0, hasCount ? countArg(args, 2) : 1, seed);
+  if (before === undefined || positions.length === 0) return () => (hasCount ? new SetReply([]) : null);
+  const popped = yield* membersAt(before, positions);
+  yield* removingAt(tree, positions);
+  return saving(edit, hasCount ? stringsReply(popped, "set") : spanReply(popped.at(0)));
 }
 
 function choose(view: KeyValueView, seededArgs: Args): Reply {
   const { seed, rest: args } = seedOf(seededArgs);
   const hasCount = args.count === 3;
   const set = read(view, args);
-  if (set === undefined) return hasCount ? [] : null;
-  const chosen = membersAt(set, choosePositions(set.size, hasCount ? randomCountArg(args, 2) : 1, seed));
-  return hasCount ? chosen : chosen[0];
+  const positions = choosePositions(set?.size ?? 0, hasCount ? randomCountArg(args, 2) : 1, seed);
+  if (set === undefined || positions.length === 0) return hasCount ? [] : null;
+  const chosen = atOnce(membersAt(set, positions));
+  return hasCount ? stringsReply(chosen) : spanReply(chosen.at(0));
 }
 
 // --- Several sets ---
 
-/** The members that sets have together, `countMax` at most where there may be a limit. Undefined: a key that is not there. */
-type Combine = (sets: readonly (Tree | undefined)[], countMax: number) => Span[];
+/** Throws when one of them is no set. */
+const sourcesAt = (view: LastingView, args: Args, { first, count }: KeyArgs): readonly Source[] =>
+  listOf(count, (i) => new Source(readTree(view, args.key(first + i), "set")));
 
-/** Of the sets at arguments `first` to `last`; throws when one of them is something else. */
-function combined(
-  view: KeyValueView,
-  args: Args,
-  [first, last]: readonly [number, number],
-  combine: Combine,
-  countMax = Number.POSITIVE_INFINITY,
-): Span[] {
-  const sets = listOf(last - first + 1, (i) => readAt(view, args, first + i));
-  return combine(sets, countMax);
-}
-
-function filterMembers(set: Tree, countMax: number, isIn: (member: Span) => boolean): Span[] {
-  const members: Span[] = [];
-  const walk = set.walk(0);
-  while (members.length < countMax && walk.advance()) {
-    const member = { bytes: walk.bytes, start: walk.keyStart, end: walk.keyEnd };
-    if (isIn(member)) members.push(member);
-  }
-  return members;
-}
-
-/** Tells whether something is a member, about so many times. */
-function memberTest(set: Tree, times: number): (member: Span) => boolean {
-  if (!isWorthTable(set, times)) return (member) => hasMember(set, member);
-  const table = new MemberTable(set.size);
-  for (const member of membersOf(set)) table.add(member);
-  return (member) => table.find(member) >= 0;
-}
-
-/** The members of `first` that are in all others, or in none. Set by set, unless a few may be enough. */
-function sift(first: Tree, others: readonly Tree[], countMax: number, staysIfIn: boolean): Span[] {
-  if (countMax < first.size) {
-    const stays = (member: Span) => others.every((set) => hasMember(set, member) === staysIfIn);
-    return filterMembers(first, countMax, stays);
-  }
-  let members = filterMembers(first, countMax, () => true);
-  for (const set of others) {
-    const isIn = memberTest(set, members.length);
-    members = members.filter((member) => isIn(member) === staysIfIn);
-  }
-  return members;
-}
-
-const intersect: Combine = (sets, countMax) => {
-  const present = sets.filter((set) => set !== undefined);
-  if (present.length < sets.length) return [];
-  const [smallest, ...others] = present.sort((a, b) => a.size - b.size);
-  return sift(smallest, others, countMax, true);
+const COMBINING: Readonly<Record<Operation, (sources: readonly Source[]) => Work<Members>>> = {
+  union,
+  intersection: (sources) => intersection(bySize(sources)),
+  difference,
 };
 
-const subtract: Combine = ([first, ...others], countMax) =>
-  first === undefined
-    ? []
-    : sift(
-        first,
-        others.filter((set) => set !== undefined),
-        countMax,
-        false,
-      );
-
-const unite: Combine = (sets) => {
-  const present = sets.filter((set) => set !== undefined);
-  const table = unionTable(present);
-  for (const set of present) for (const member of membersOf(set)) table.add(member);
-  return table.members;
-};
-
-const answer =
-  (combine: Combine) =>
-  (view: KeyValueView, args: Args): Reply =>
-    membersReply(combined(view, args, [1, args.count - 1], combine));
-
-/** `SUNIONSTORE destination key [key …]`: in the place of whatever the destination holds. */
-const store =
-  (combine: Combine) =>
-  (view: KeyValueView, args: Args): Reply => {
-    const members = combined(view, args, [2, args.count - 1], combine);
-    const target = args.key(1);
-    if (members.length === 0) view.delete(target);
-    else {
-      const { bytes, start, end } = wholeOfKeys(members);
-      view.set(target, "set", bytes, start, end, 0);
-    }
-    return members.length;
-  };
+/** `SUNION key [key …]`, or `SUNIONSTORE destination key [key …]`. */
+function combining(
+  operation: Operation,
+  result: "shown" | "stored",
+): Pick<CommandSpec, "run" | "steps" | "weigh"> {
+  const first = result === "shown" ? 1 : 2;
+  const keysOf = (args: Args): KeyArgs => ({ first, count: args.count - first });
+  return stepwise(
+    (view, args) => combinedWeight(view, args, keysOf(args), operation),
+    function* (view, args) {
+      const members = yield* COMBINING[operation](sourcesAt(view, args, keysOf(args)));
+      if (result === "shown") return () => stringsReply(members.names, "set");
+      return yield* storeMembers(view, args.key(1), "set", members);
+    },
+  );
+}
 
 /** `SINTERCARD numkeys key [key …] [LIMIT limit]`; a limit of 0 is none. */
-function parseCardinality(args: Args): { readonly lastKey: number; readonly limit: number } {
+function parseCardinality(args: Args): { readonly keys: KeyArgs; readonly limit: number } {
   const lastKey = 1 + keyCountArg(args, 1);
   if (lastKey >= args.count) {
     throw new MinikeyError("BAD_REQUEST", "Number of keys can't be greater than number of args");
@@ -217,13 +162,17 @@ function parseCardinality(args: Args): { readonly lastKey: number; readonly limi
     if (!isOption(args, i, "LIMIT")) throw syntaxError();
     limit = countArg(args, i + 1, 0, "LIMIT can't be negative");
   }
-  return { lastKey, limit: limit || Number.POSITIVE_INFINITY };
+  return { keys: { first: 2, count: lastKey - 1 }, limit: limit || Number.POSITIVE_INFINITY };
 }
 
-function countShared(view: KeyValueView, args: Args): Reply {
-  const { lastKey, limit } = parseCardinality(args);
-  return combined(view, args, [2, lastKey], intersect, limit).length;
-}
+const CARDINALITY = stepwise(
+  (view, args) => combinedWeight(view, args, parseCardinality(args).keys, "intersection"),
+  function* (view, args) {
+    const { keys, limit } = parseCardinality(args);
+    const count = yield* countShared(sourcesAt(view, args, keys), limit);
+    return () => count;
+  },
+);
 
 // --- Table ---
 
@@ -283,7 +232,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     ...ANY_OUTPUT,
     summary: "Remove and return one or multiple random members from a set",
     check: checkRandom(countArg),
-    run: pop,
+    ...stepwise(weighPop, pop),
   }),
   set({
     name: "SISMEMBER",
@@ -322,7 +271,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     summary: "Get all the members in a set",
     run: (view, args) => {
       const members = read(view, args);
-      return membersReply(members === undefined ? [] : membersOf(members));
+      return rowReply(members, allOf(members, "keys"), "set");
     },
   }),
   set({
@@ -355,7 +304,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     name: "SINTER",
     opcode: 370,
     summary: "Intersect multiple sets",
-    run: answer(intersect),
+    ...combining("intersection", "shown"),
   }),
   set({
     name: "SINTERCARD",
@@ -368,7 +317,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       parseCardinality(args);
     },
-    run: countShared,
+    ...CARDINALITY,
   }),
   set({
     ...STORE,
@@ -376,22 +325,34 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     opcode: 372,
     keyAccess: ["RW update", "RO access"],
     summary: "Intersect multiple sets and store the resulting set in a key",
-    run: store(intersect),
+    ...combining("intersection", "stored"),
   }),
-  set({ ...COMBINE, name: "SUNION", opcode: 373, summary: "Add multiple sets", run: answer(unite) }),
+  set({
+    ...COMBINE,
+    name: "SUNION",
+    opcode: 373,
+    summary: "Add multiple sets",
+    ...combining("union", "shown"),
+  }),
   set({
     ...STORE,
     name: "SUNIONSTORE",
     opcode: 374,
     summary: "Add multiple sets and store the resulting set in a key",
-    run: store(unite),
+    ...combining("union", "stored"),
   }),
-  set({ ...COMBINE, name: "SDIFF", opcode: 375, summary: "Subtract multiple sets", run: answer(subtract) }),
+  set({
+    ...COMBINE,
+    name: "SDIFF",
+    opcode: 375,
+    summary: "Subtract multiple sets",
+    ...combining("difference", "shown"),
+  }),
   set({
     ...STORE,
     name: "SDIFFSTORE",
     opcode: 376,
     summary: "Subtract multiple sets and store the resulting set in a key",
-    run: store(subtract),
+    ...combining("difference", "stored"),
   }),
 ];

@@ -2,14 +2,20 @@
  * The parts of sorted sets that commands ask for: by rank, by score, or by member where the members are in order. A range
  * is given by positions. Source: Redis 7.0, `t_zset.c`.
  */
+import { Members } from "../../collections/members.js";
 import { compareSpans, type Span, spanOf } from "../../collections/node.js";
 import { orderKey, readScore, SCORE_BYTES, type SortedSet } from "../../collections/sorted-set.js";
+import type { Walk } from "../../collections/tree.js";
+import { assert } from "../../core/assert.js";
 import { concatBytes, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { atOnce, repeat, type Work } from "../../core/work.js";
 import { parseDouble } from "../double-text.js";
+import { DoubleReply, inForm, type Reply } from "../reply.js";
 import { numberArg } from "../spec.js";
 import type { Args } from "../types.js";
-import { spanArg } from "./open.js";
+import { membersReply, SHORT_ITEMS_MAX } from "./item-replies.js";
+import { spanArg, spanReply } from "./open.js";
 
 /** The members from position `from` to before `to`. */
 export interface Positions {
@@ -137,30 +143,67 @@ const ZERO = latin1ToBytes("\0");
 
 // --- Members ---
 
-export interface Scored {
+export const countIn = ({ from, to }: Positions): number => Math.max(0, to - from);
+
+/** Visits the next member of a range with each call, forwards or from its end; false behind the last. */
+function visiting(
+  set: SortedSet,
+  range: Positions,
+  isReversed: boolean,
+  visit: (member: Span, score: number) => void,
+): () => boolean {
+  const walk = isReversed ? set.order.walk(range.to - 1, -1) : set.order.walk(range.from);
+  let left = countIn(range);
+  return () => {
+    if (left === 0 || !walk.advance()) return false;
+    const { member, score } = scoredOf(walk);
+    if (range.isWithin?.(member) === false) return false;
+    left -= 1;
+    visit(member, score);
+    return true;
+  };
+}
+
+/** The members of a range, forwards or from its end. Throws `VALUE_TOO_LARGE`. */
+export function* membersIn(set: SortedSet, range: Positions, isReversed = false): Work<Members> {
+  const members = new Members(countIn(range));
+  yield* repeat(visiting(set, range, isReversed, (member, score) => members.add(member, score)));
+  return members;
+}
+
+/** The same as a reply. A short one copies nothing. */
+export function rangeReply(
+  set: SortedSet,
+  range: Positions,
+  isReversed: boolean,
+  withScores: boolean,
+): Reply {
+  if (countIn(range) > SHORT_ITEMS_MAX)
+    return membersReply(atOnce(membersIn(set, range, isReversed)), withScores);
+  const items: Reply[] = [];
+  const advance = visiting(set, range, isReversed, (member, score) => {
+    items.push(spanReply(member));
+    if (withScores) items.push(new DoubleReply(score));
+  });
+  while (advance());
+  return inForm(items, withScores ? "pairs" : "list");
+}
+
+interface Scored {
   readonly member: Span;
   readonly score: number;
 }
 
-/** The members of a range, forwards or from its end. */
-export function membersIn(
-  set: SortedSet,
-  { from, to, isWithin }: Positions,
-  isReversed = false,
-): readonly Scored[] {
-  const members: Scored[] = [];
-  const walk = isReversed ? set.order.walk(to - 1, -1) : set.order.walk(from);
-  while (members.length < to - from && walk.advance()) {
-    const { bytes, keyStart, keyEnd } = walk;
-    const member = { bytes, start: keyStart + SCORE_BYTES, end: keyEnd };
-    if (isWithin?.(member) === false) break;
-    members.push({ member, score: readScore(bytes, keyStart) });
-  }
-  return members;
-}
+const scoredOf = ({ bytes, keyStart, keyEnd }: Walk): Scored => ({
+  member: { bytes, start: keyStart + SCORE_BYTES, end: keyEnd },
+  score: readScore(bytes, keyStart),
+});
 
-export const scoredAt = (set: SortedSet, position: number): Scored =>
-  membersIn(set, { from: position, to: position + 1 })[0];
+export function scoredAt(set: SortedSet, position: number): Scored {
+  const walk = set.order.walk(position);
+  assert(walk.advance(), "there is a member at %", position);
+  return scoredOf(walk);
+}
 
 /** `LIMIT offset count` of a range that is read from its end when it is reversed; a negative count stands for all. */
 export function limited(range: Positions, offset: number, count: number, isReversed: boolean): Positions {
@@ -173,5 +216,3 @@ export function limited(range: Positions, offset: number, count: number, isRever
 }
 
 const compare = (a: Span, b: Span): number => compareSpans(a.bytes, a.start, a.end, b.bytes, b.start, b.end);
-
-export const isSame = (a: Span, b: Span): boolean => compare(a, b) === 0;

@@ -1,53 +1,41 @@
 /** Sorted sets, one at a time. Source: Redis 7.2, `t_zset.c`. */
 
-import { wholeOfKeys } from "../../collections/record.js";
-import { orderKey, type SortedSet } from "../../collections/sorted-set.js";
+import { Members } from "../../collections/members.js";
+import type { SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
-import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { joined, listOf } from "../../core/lists.js";
+import { listOf } from "../../core/lists.js";
 import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError } from "../errors.js";
-import { DoubleReply, NO_LIST, ProtocolReply, type Reply, Slice } from "../reply.js";
+import { DoubleReply, NO_LIST, type Reply } from "../reply.js";
 import { isWord, numberArg, seedOf, TWO_KEYS } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
+import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import { storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
-import { countArg } from "./count-args.js";
 import { counting, type ItemEdit, itemByItem } from "./item-by-item.js";
-import { readSortedSet, SortedSetEdit, spanArg } from "./open.js";
+import { membersReply } from "./item-replies.js";
+import { readSortedSet, SortedSetEdit, spanArg, spanReply } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
-import { checkItemCount, checkReplySize } from "./reply-size.js";
+import { checkReplyBytes } from "./reply-size.js";
 import { checkScanCursor, scanSortedSet } from "./scan-items.js";
 import {
+  countIn,
   limited,
   membersIn,
+  type Positions,
   type RangeKind,
   type RangeOf,
   rangeArgs,
-  type Scored,
+  rangeReply,
   scoredAt,
 } from "./sorted-set-ranges.js";
+import { popCommand, removal } from "./sorted-set-removal.js";
 
 const read = (view: KeyValueView, args: Args) => readSortedSet(view, args.key(1));
 
-export const memberReply = ({ member: { bytes, start, end } }: Scored): Slice => new Slice(bytes, start, end);
-
-export const pairReply = (scored: Scored): readonly [Slice, DoubleReply] => [
-  memberReply(scored),
-  new DoubleReply(scored.score),
-];
-
 const scoreReply = (score: number | undefined): Reply =>
   score === undefined ? null : new DoubleReply(score);
-
-/** Pairs in RESP3, and one after another in RESP2. */
-export function scoredReply(members: readonly Scored[]): Reply {
-  const pairs = members.map(pairReply);
-  return new ProtocolReply(
-    joined(pairs, (pair) => pair),
-    pairs,
-  );
-}
 
 // --- ZADD, ZINCRBY ---
 
@@ -152,57 +140,6 @@ const REMOVE = itemByItem(1, (view, args) => {
   });
 });
 
-/** `ZREMRANGEBY… key min max` */
-function removal(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
-  return {
-    check: (args) => {
-      rangeArgs(args, kind, 2, 3);
-    },
-    run: (view, args) => {
-      const edit = new SortedSetEdit(view, args.key(1));
-      const range = rangeArgs(args, kind, 2, 3)(edit.set);
-      const { from } = range;
-      const to = range.isWithin === undefined ? range.to : from + membersIn(edit.set, range).length;
-      if (from >= to) return 0;
-      edit.set.removeRange(from, to);
-      edit.save();
-      return to - from;
-    },
-  };
-}
-
-function checkPop(args: Args): void {
-  if (args.count > 3) throw syntaxError();
-  if (args.count === 3) countArg(args, 2);
-}
-
-/** Takes up to `count` members away, the lowest or the highest first. */
-export function popMembers(
-  view: KeyValueView,
-  key: Key,
-  count: number,
-  isHighest: boolean,
-): readonly Scored[] {
-  const set = readSortedSet(view, key);
-  if (set === undefined || count === 0) return [];
-  const { size } = set;
-  const range = isHighest
-    ? { from: Math.max(0, size - count), to: size }
-    : { from: 0, to: Math.min(count, size) };
-  checkItemCount(range.to - range.from);
-  const popped = membersIn(set, range, isHighest);
-  checkReplySize(popped.map(memberReply));
-  const edit = new SortedSetEdit(view, key);
-  edit.set.removeRange(range.from, range.to);
-  edit.save();
-  return popped;
-}
-
-function runPop(view: KeyValueView, args: Args, isHighest: boolean): Reply {
-  const popped = popMembers(view, args.key(1), args.count === 3 ? countArg(args, 2) : 1, isHighest);
-  return args.count === 3 ? scoredReply(popped) : popped.flatMap(pairReply);
-}
-
 // --- Reading ---
 
 function runRank(view: KeyValueView, args: Args, isReversed: boolean): Reply {
@@ -229,8 +166,7 @@ function count(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
     run: (view, args) => {
       const set = read(view, args);
       if (set === undefined) return 0;
-      const { from, to } = rangeArgs(args, kind, 2, 3)(set);
-      return Math.max(0, to - from);
+      return countIn(rangeArgs(args, kind, 2, 3)(set));
     },
   };
 }
@@ -250,10 +186,13 @@ function runRandom(view: KeyValueView, seededArgs: Args): Reply {
     assert(set !== undefined, "there are no positions without a set");
     return scoredAt(set, from);
   });
-  if (args.count === 2) return chosen.length === 0 ? null : memberReply(chosen[0]);
-  const members = chosen.map(memberReply);
-  checkReplySize(members);
-  return args.count === 3 ? members : scoredReply(chosen);
+  if (args.count === 2) return chosen.length === 0 ? null : spanReply(chosen[0].member);
+  const members = new Members(chosen.length);
+  for (const { member, score } of chosen) {
+    members.add(member, score);
+    checkReplyBytes(members.length, members.names.sizeBytes);
+  }
+  return membersReply(members, args.count === 4);
 }
 
 // --- Ranges ---
@@ -305,17 +244,13 @@ function parseRange(
   return { kind: rangeKind, isReversed: isBackwards, withScores, limit, range };
 }
 
-function select(set: SortedSet, { kind, isReversed, limit, range }: RangeOptions): readonly Scored[] {
+function select(set: SortedSet, { kind, isReversed, limit, range }: RangeOptions): Positions {
   let positions = range(set);
   // Ranks count from the end that the range is read from.
   if (kind === "rank" && isReversed) {
     positions = { from: set.size - positions.to, to: set.size - positions.from };
   }
-  return membersIn(
-    set,
-    limit === undefined || kind === "rank" ? positions : limited(positions, ...limit, isReversed),
-    isReversed,
-  );
+  return limit === undefined || kind === "rank" ? positions : limited(positions, ...limit, isReversed);
 }
 
 function ranges(how: { kind?: RangeKind; isReversed?: boolean }): Pick<CommandSpec, "check" | "run"> {
@@ -326,27 +261,28 @@ function ranges(how: { kind?: RangeKind; isReversed?: boolean }): Pick<CommandSp
     run: (view, args) => {
       const options = parseRange(args, 2, how);
       const set = read(view, args);
-      const members = set === undefined ? [] : select(set, options);
-      return options.withScores ? scoredReply(members) : members.map(memberReply);
+      if (set === undefined) return [];
+      return rangeReply(set, select(set, options), options.isReversed, options.withScores);
     },
   };
 }
 
-/** `ZRANGESTORE destination source min max …` */
-function storeRange(view: KeyValueView, args: Args): Reply {
-  const options = parseRange(args, 3, { mayScore: false });
-  const set = readSortedSet(view, args.key(2));
-  const members = set === undefined ? [] : select(set, options);
-  return storeMembers(view, args.key(1), options.isReversed ? members.toReversed() : members);
-}
+const parseStoredRange = (args: Args): RangeOptions => parseRange(args, 3, { mayScore: false });
 
-/** Puts these members, each once and in their order, in the place of what the key holds. Returns how many they are. */
-export function storeMembers(view: KeyValueView, key: Key, members: readonly Scored[]): number {
-  // Before anything goes: they may lie in what is replaced.
-  const { bytes, start, end } = wholeOfKeys(members.map(({ member, score }) => orderKey(score, member)));
-  view.delete(key);
-  if (members.length > 0) view.set(key, "zset", bytes, start, end, 0);
-  return members.length;
+const weighStoredRange: Weigh = (view, args) => {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const set = readSortedSet(view, args.key(2));
+  return set === undefined ? 0 : ITEM_WEIGHT.combined * countIn(select(set, parseStoredRange(args)));
+};
+
+/** `ZRANGESTORE destination source min max …` */
+function* storeRange(view: LastingView, args: Args): Steps {
+  const options = parseStoredRange(args);
+  const { isReversed } = options;
+  const set = readSortedSet(view, args.key(2));
+  const members =
+    set === undefined ? new Members(0) : yield* membersIn(set, select(set, options), isReversed);
+  return yield* storeMembers(view, args.key(1), "zset", isReversed ? yield* members.sorted() : members);
 }
 
 // --- Table ---
@@ -416,16 +352,14 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     name: "ZPOPMIN",
     opcode: 406,
     summary: "Remove and return members with the lowest scores in a sorted set",
-    check: checkPop,
-    run: (view, args) => runPop(view, args, false),
+    ...popCommand(false),
   }),
   sortedSet({
     ...POP,
     name: "ZPOPMAX",
     opcode: 407,
     summary: "Remove and return members with the highest scores in a sorted set",
-    check: checkPop,
-    run: (view, args) => runPop(view, args, true),
+    ...popCommand(true),
   }),
   sortedSet({
     name: "ZCARD",
@@ -541,9 +475,9 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: ["OW update", "RO access"],
     summary: "Store a range of members from sorted set into another key",
     check: (args) => {
-      parseRange(args, 3, { mayScore: false });
+      parseStoredRange(args);
     },
-    run: storeRange,
+    ...stepwise(weighStoredRange, storeRange),
   }),
   sortedSet({
     name: "ZSCAN",

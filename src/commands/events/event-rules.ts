@@ -4,7 +4,7 @@
  */
 import type { Key } from "../../core/bytes.js";
 import { endArg, parseMultiPop } from "../collections/lists.js";
-import { parseMultiPop as parseMultiPopOfSet } from "../collections/sorted-set-algebra.js";
+import { parseMultiPop as parseMultiPopOfSet } from "../collections/sorted-set-removal.js";
 import { parseAddOptions } from "../collections/sorted-sets.js";
 import { numberArg } from "../spec.js";
 import { parseSetOptions } from "../strings.js";

@@ -10,7 +10,7 @@ import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
-import { Args, type Entry, type KeyPositions, type Run } from "../../commands/types.js";
+import { Args, type CommandSpec, type Entry, type KeyPositions, type Run } from "../../commands/types.js";
 import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
@@ -75,13 +75,12 @@ export const ONCE: NodeCommandSpec = {
   arity: -5,
   keys: { first: ONCE_PREFIX_ARGS + 1, last: ONCE_PREFIX_ARGS + 1, step: 1 },
   keysInside(args) {
-    const inner = innerArgs(args);
-    return COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0))?.keysInside?.(inner) ?? [];
+    const { spec, args: inner } = unwrapped(args);
+    return spec?.keysInside?.(inner) ?? [];
   },
   ignoresLocks: false,
   check(args) {
-    const inner = innerArgs(args);
-    const spec = COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0));
+    const { spec, args: inner } = unwrapped(args);
     if (spec?.access !== "write" || spec.run === undefined) {
       throw new MinikeyError("SYNTAX", "ONCE takes a session, a number and a write on one key");
     }
@@ -135,6 +134,12 @@ export function innerArgs(args: Args): Args {
   const inner = new Args(args.bytes);
   for (let i = ONCE_PREFIX_ARGS; i < args.count; i += 1) inner.push(args.start(i), args.end(i));
   return inner;
+}
+
+/** The same with its entry in the table. */
+export function unwrapped(once: Args): { readonly spec: CommandSpec | undefined; readonly args: Args } {
+  const args = innerArgs(once);
+  return { spec: COMMANDS.lookup(args.bytes, args.start(0), args.end(0)), args };
 }
 
 /** `once` with another command inside; in memory of its own. */

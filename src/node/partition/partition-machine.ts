@@ -21,7 +21,6 @@ import { OK, type Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import { Args, type CommandSpec, type EventRecorder, type Run } from "../../commands/types.js";
-import { BATCH_WEIGHT_MAX } from "../../commands/weight.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -164,14 +163,15 @@ export class PartitionMachine {
 
   /** Of the first command of the next entry, if that may be heavy and will be carried out. `events`: while they are notified. */
   precompute({ kind, data }: Entry, events?: EventRecorder): Precomputation | undefined {
-    // An argument takes a byte at least, so that most entries need no look.
-    if (kind !== "command" || data.length <= BATCH_WEIGHT_MAX) return undefined;
+    if (kind !== "command" || data.length <= BATCH_HEADER_BYTES) return undefined;
+    const spec = this.#lookup(commandsOf(data).varint());
+    if (spec === undefined || !mayHaveSteps(spec)) return undefined;
     const { session, sequence, timeMs } = readBatchHeader(data);
     const { lastSequence = 0, closed = false } = this.sessions.origin(session) ?? {};
     if (closed || sequence !== lastSequence + 1) return undefined;
     const args = new Args(EMPTY_BYTES);
-    const spec = this.#lookup(decodeCommandFrom(commandsOf(data), args));
-    if (spec === undefined || this.transactions.blocks(spec, args)) return undefined;
+    decodeCommandFrom(commandsOf(data), args);
+    if (this.transactions.blocks(spec, args)) return undefined;
     return precomputationOf(spec, args, { view: this.view, nowMs: Math.max(this.#timeMs, timeMs), events });
   }
 
@@ -316,7 +316,7 @@ export class PartitionMachine {
   #runCommands(entry: Entry, replies: Reply[], places?: BatchPlaces, precomputed?: Run): boolean {
     const args = this.#args;
     const reader = commandsOf(entry.data);
-    const writtenBefore = this.view.writtenBytes;
+    const writtenBefore = this.writtenBytes;
     let replyBytes = 0;
     const spans = this.#spans;
     const { fresh } = this.view.pages;
@@ -334,8 +334,7 @@ export class PartitionMachine {
       assert(spec !== undefined, "group %: entry % has opcode %", this.#store.group, entry.index, opcode);
       if (this.transactions.blocks(spec, args)) return false;
       const isFull =
-        replyBytes > BATCH_REPLY_BYTES_MAX ||
-        this.view.writtenBytes - writtenBefore > BATCH_WRITTEN_BYTES_MAX;
+        replyBytes > BATCH_REPLY_BYTES_MAX || this.writtenBytes - writtenBefore > BATCH_WRITTEN_BYTES_MAX;
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
       if (isFollowed) fresh.hold();
       const reply =
@@ -381,6 +380,9 @@ const hasKeyOfNext = (bytes: Bytes, spans: readonly number[], i: number): boolea
     start: spans[2 * i + 2],
     end: spans[2 * i + 3],
   });
+
+const mayHaveSteps = (spec: CommandSpec | NodeCommandSpec): boolean =>
+  "apply" in spec ? spec === ONCE : spec.steps !== undefined;
 
 /** True for what a client asked for; a node's own steps must be taken. */
 function isClients(spec: CommandSpec | NodeCommandSpec): boolean {

@@ -2,24 +2,24 @@
  * The work of a heavy command, done in steps before its entry of the log is applied (docs/adr/0041).
  *
  * Invariants:
- * - The command is the first of the next entry. Until that is applied the partition does not change, not even in the numbers
- *   of its pages: reads, checkpoints and snapshots find it between two entries.
+ * - The command is the first of the next entry. Until that is applied no key changes, nor do the numbers of pages:
+ *   reads, checkpoints and snapshots find the partition between two entries. Only new pages are stored ahead, as the last steps.
  * - The entry does the same to the byte with and without this. So it can be given up at any step, each replica for itself.
  */
 import type { Pages } from "../../collections/editable-tree.js";
-import { type NodeBytes, spanOf } from "../../collections/node.js";
+import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { GivenUp } from "../../commands/staged-view.js";
-import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec, Entry, EventRecorder, LastingView, Run } from "../../commands/types.js";
-import { BATCH_WEIGHT_MAX, weightOf } from "../../commands/weight.js";
-import { type Key, pooledCopy } from "../../core/bytes.js";
+import { BATCH_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
+import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { innerArgs, type NodeCommandSpec, ONCE } from "./node-commands.js";
+import { countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import { type NodeCommandSpec, ONCE, unwrapped } from "./node-commands.js";
 import type { StorePages } from "./store-pages.js";
 import type { StoreView } from "./store-view.js";
 
 /** Ends with what makes the writes; with undefined when the command is to be carried out at once, as a light one is. */
-export type Precomputation = Generator<undefined, Run | undefined, undefined>;
+export type Precomputation = Work<Run | undefined>;
 
 /** Where and when the entry will be applied. */
 export interface Circumstances {
@@ -32,27 +32,31 @@ export interface Circumstances {
 /** Of the values that a transaction reads, and keeps: carried out at once, it copies none. */
 const COPIED_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Undefined for a node's own command. `args` must stay as they are. */
+/** Undefined for a light command, and for one without steps. `args` must stay as they are. */
 export function precomputationOf(
   spec: CommandSpec | NodeCommandSpec,
   args: Args,
   circumstances: Circumstances,
 ): Precomputation | undefined {
-  if (spec === ONCE && args.count > BATCH_WEIGHT_MAX) {
-    const inner = innerArgs(args);
-    const innerSpec = COMMANDS.byName(inner.text(0));
-    return innerSpec && precomputationOf(innerSpec, inner, circumstances);
-  }
-  return "apply" in spec ? undefined : precompute(spec, args, circumstances);
+  const own = spec === ONCE ? unwrapped(args) : { spec, args };
+  if (own.spec === undefined || "apply" in own.spec || own.spec.steps === undefined) return undefined;
+  const { view, nowMs } = circumstances;
+  view.nowMs = nowMs;
+  if (weightOn(view, own.spec, own.args) <= BATCH_WEIGHT_MAX) return undefined;
+  return precompute(own.spec.steps, own.args, circumstances);
 }
 
-function* precompute(spec: CommandSpec, args: Args, circumstances: Circumstances): Precomputation {
+function* precompute(
+  steps: NonNullable<CommandSpec["steps"]>,
+  args: Args,
+  circumstances: Circumstances,
+): Precomputation {
   try {
-    if (spec.steps === undefined || weightOf(spec, args) <= BATCH_WEIGHT_MAX) return undefined;
     const pages = new LastingPages(circumstances.view.pages);
-    const finish = yield* spec.steps(lastingView(circumstances, pages), args);
+    const finish = yield* steps(lastingView(circumstances, pages), args);
+    yield* pages.storingAhead();
     return (view) => {
-      pages.claimNumbers();
+      pages.release();
       return finish(view, args);
     };
   } catch (error) {
@@ -66,9 +70,6 @@ function* precompute(spec: CommandSpec, args: Args, circumstances: Circumstances
 /** Not a `MinikeyError`, which a transaction would take for the reply to one of its commands. */
 class TooMuchRead extends Error {}
 
-/** What an engine gives lasts until the turn ends. */
-const copyOf = ({ bytes, start, end }: NodeBytes): NodeBytes => spanOf(pooledCopy(bytes, start, end));
-
 /** It has a time of its own: reads in between set that of the partition's view. */
 function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): LastingView {
   let copiedBytes = 0;
@@ -78,7 +79,7 @@ function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): Last
     if (entry === undefined) return undefined;
     copiedBytes += entry.end - entry.start;
     if (copiedBytes > COPIED_BYTES_MAX) throw new TooMuchRead();
-    return { ...entry, ...copyOf(entry) };
+    return { ...entry, ...copyOfSpan(entry) };
   };
   return {
     nowMs,
@@ -92,10 +93,13 @@ function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): Last
   };
 }
 
-/** Gives the numbers that the partition would give, without using them up. */
+/** Gives the numbers that the partition would give, without using them up, and holds new pages back. */
 class LastingPages implements Pages {
   readonly #below: StorePages;
   #made: number;
+  /** Undefined once the entry is applied. */
+  #held: [page: number, node: NodeBytes][] | undefined = [];
+  #aheadBytes = 0;
 
   constructor(below: StorePages) {
     this.#below = below;
@@ -107,13 +111,25 @@ class LastingPages implements Pages {
     return this.#made;
   }
 
-  /** Before anything is written. */
-  claimNumbers(): void {
-    this.#below.made = this.#made;
+  /** Those that were written so far. */
+  *storingAhead(): Work {
+    const held = this.#held?.splice(0) ?? [];
+    const store = (i: number): void => {
+      const [page, node] = held[i];
+      this.#below.storeAhead(page, node);
+      this.#aheadBytes += node.end - node.start;
+    };
+    yield* countUpTo(held.length, store, TREE_ITEMS_A_STEP);
+  }
+
+  /** The entry is applied: before anything else is written. */
+  release(): void {
+    this.#below.adoptAhead(this.#made, this.#aheadBytes);
+    this.#held = undefined;
   }
 
   read(page: number): NodeBytes {
-    return copyOf(this.#below.peek(page));
+    return copyOfSpan(this.#below.peek(page));
   }
 
   peek(page: number): NodeBytes {
@@ -121,7 +137,8 @@ class LastingPages implements Pages {
   }
 
   write(page: number, node: NodeBytes): void {
-    this.#below.write(page, node);
+    if (this.#held === undefined) this.#below.write(page, node);
+    else this.#held.push([page, node]);
   }
 
   drop(page: number): void {

@@ -8,7 +8,8 @@
  * | `t` page | so are it and all below it: they go a few at a time, as a large collection would hold everybody up |
  *
  * `page`: u48, big-endian. The numbers of pages are the same on all replicas; when a dropped one goes is each replica's
- * own affair.
+ * own affair. So is whether it stores the pages of the next entry ahead (precomputation.ts): nothing leads to those, and a replica
+ * that finds some in a checkpoint or a snapshot removes them.
  */
 import type { Pages } from "../../collections/editable-tree.js";
 import type { NodeBytes } from "../../collections/node.js";
@@ -45,6 +46,9 @@ export class StorePages implements Pages {
   /** The store may have others behind this key; undefined when it has none. */
   #unlistedAfter: Key | undefined = BEFORE_MARKS;
 
+  /** Of pages whose numbers are beyond `made`: whether the store has any, and whether they are of the work that goes on. */
+  #ahead: "none" | "left over" | "wanted" = "none";
+
   constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
     this.#inner = new InnerPages(room);
@@ -53,11 +57,35 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
+    this.#ahead = "left over";
     this.#inner.clear();
     this.#forgetMarks();
   }
 
+  /** A page whose number is not given yet. It is removed again unless `adoptAhead` comes before any other change. */
+  storeAhead(page: number, node: NodeBytes): void {
+    if (this.#ahead === "left over") this.#removeAhead();
+    this.#ahead = "wanted";
+    this.#put(page, node);
+  }
+
+  /** The numbers up to `made` are given, and what was stored ahead, of that size, counts as written. */
+  adoptAhead(made: number, sizeBytes: number): void {
+    if (this.#ahead === "left over") this.#removeAhead();
+    this.#ahead = "none";
+    this.made = made;
+    this.writtenBytes += sizeBytes;
+  }
+
+  #removeAhead(): void {
+    const range = { prefix: PAGE, start: keyOf(PAGE, this.made), exclusive: true };
+    for (const key of Array.from(this.#store.range("meta", range), ([key]) => key))
+      this.#store.delete("meta", key);
+    this.#ahead = "none";
+  }
+
   newPage(): number {
+    if (this.#ahead !== "none") this.#removeAhead();
     this.made += 1;
     return this.made;
   }
@@ -126,8 +154,9 @@ export class StorePages implements Pages {
     };
   }
 
-  /** Removes up to so many pages that were dropped. */
+  /** After an entry: removes up to so many pages that were dropped. */
   sweep(countMax: number): void {
+    if (this.#ahead !== "none") this.#removeAhead();
     if (this.#readers > 0) return;
     for (let left = countMax; left > 0; left -= 1) {
       if (this.#marks.length === 0) this.#listMarks(left);

@@ -8,7 +8,7 @@ import { MinikeyError } from "../../core/errors.js";
 import type { Random } from "../../ports/random.js";
 import { slotOfBytes } from "../../sharding/slots.js";
 import type { Route } from "../cluster/router.js";
-import { innerArgs, ONCE, onceOf } from "../partition/node-commands.js";
+import { ONCE, onceOf, unwrapped } from "../partition/node-commands.js";
 
 /** What a node goes by. `nowMs`: the cluster's time. */
 export const admissionRules = (
@@ -60,15 +60,13 @@ export function checkKeysInside(spec: CommandSpec, args: Args, partitionOf: Part
 export function refusedEventually(spec: CommandSpec, args: Args, route: Route): MinikeyError | undefined {
   const { name } = route.keyspace;
   if (spec.opcode !== ONCE.opcode) return eventualRefusal(spec, args, name);
-  const inner = innerArgs(args);
-  const innerSpec = COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0));
-  return innerSpec && eventualRefusal(innerSpec, inner, name);
+  const inner = unwrapped(args);
+  return inner.spec && eventualRefusal(inner.spec, inner.args, name);
 }
 
 /** `ONCE session number command …`: the command is checked as if it came alone. */
 function admitOnce(args: Args, rules: AdmissionRules, partitionOf: PartitionOf): Args {
-  const inner = innerArgs(args);
-  const spec = COMMANDS.lookup(inner.bytes, inner.start(0), inner.end(0));
+  const { spec, args: inner } = unwrapped(args);
   const isNumber = /^[0-9]{1,15}$/.test(args.text(2));
   const isUsable = spec?.access === "write" && spec.opcode !== ONCE.opcode;
   const [firstKey, ...otherKeys] = isUsable ? keyIndexes(spec, inner) : [];

@@ -110,7 +110,7 @@ export class CommandDispatch {
     }
     this.#parts.homes.count(route.keyspace.id);
     const spec = carriedOutAs(asked, args, admitted);
-    const partition = partitionFor(spec, admitted, route);
+    const partition = this.#kinds.partitionOf(spec, admitted, route);
     const order = (context.order ??= new ContextOrder());
     const kind = this.#kinds.kindOf(spec, partition, route, order);
     const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };

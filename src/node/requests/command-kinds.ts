@@ -1,12 +1,14 @@
 /** How commands count in the order of their context (protocol/context-order.ts), by where they are carried out. */
-import type { CommandSpec } from "../../commands/types.js";
+import type { Args, CommandSpec } from "../../commands/types.js";
+import { TURN_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
 import type { GroupId } from "../../core/ids.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import type { CommandKind, ContextOrder } from "../protocol/context-order.js";
+import { partitionFor } from "./admission.js";
 import type { Requests } from "./requests.js";
 
 export interface CommandKindsParts {
-  readonly requests: Pick<Requests, "readsHere">;
+  readonly requests: Pick<Requests, "readsHere" | "replica">;
   readonly eventual: {
     /** Whether the command needs not wait for others of its context on the same partition, nor they for it. */
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
@@ -20,6 +22,18 @@ export class CommandKinds {
 
   constructor(parts: CommandKindsParts) {
     this.#parts = parts;
+  }
+
+  /**
+   * As `partitionFor`. A read of several keys that is too heavy for one turn goes to the coordinator, which takes it in steps,
+   * as if they lay in several partitions.
+   */
+  partitionOf(spec: CommandSpec, args: Args, route: Route): number {
+    const partition = partitionFor(spec, args, route);
+    if (spec.weigh === undefined || spec.access !== "read" || partition === -1) return partition;
+    const machine = this.#parts.requests.replica(groupIn(route.keyspace, partition))?.readable;
+    if (machine === undefined || route.guarantee === "stale") return partition;
+    return weightOn(machine.view, spec, args) > TURN_WEIGHT_MAX ? -1 : partition;
   }
 
   /** `partition`: that of all its keys, −1 when there are several or none. */

@@ -1,9 +1,12 @@
 /** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
 import { keyIndexes } from "../../commands/plan.js";
 import type { Reply } from "../../commands/reply.js";
-import { runCommand } from "../../commands/run.js";
+import { runCommand, runInSteps } from "../../commands/run.js";
+import type { StagedView } from "../../commands/staged-view.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../commands/types.js";
+import { TURN_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
 import type { Key } from "../../core/bytes.js";
+import type { Work } from "../../core/work.js";
 import type { Route } from "../cluster/router.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
@@ -60,6 +63,23 @@ export class CommandTransaction implements Transaction {
     if (this.#log === undefined) return runCommand(spec, view, args);
     this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
     return this.#lastReply;
+  }
+
+  stepsOn(view: StagedView): Work<Reply> | undefined {
+    const { spec, args } = this.#asked;
+    const isHeavy = spec.steps !== undefined && weightOn(view, spec, args) > TURN_WEIGHT_MAX;
+    return isHeavy ? this.#steps(view) : undefined;
+  }
+
+  /** The events count only when it comes to its end. */
+  *#steps(view: StagedView): Work<Reply> {
+    const { spec, args } = this.#asked;
+    const log = this.#log?.fork();
+    view.events = log;
+    const reply = yield* runInSteps(spec, view, args);
+    this.#log = log;
+    this.#lastReply = reply;
+    return reply;
   }
 
   #slicesOf(cut: (args: Args) => Slices): () => Slices {

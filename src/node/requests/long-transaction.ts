@@ -6,11 +6,10 @@ import { PARTITION_SHARE_MAX, TURN_WORK } from "../../commands/bundle.js";
 import { tooMuchToWrite } from "../../commands/staged-view.js";
 import type { Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
-import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
+import { notCarriedOut, RunLimit } from "./run-limit.js";
 import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
 
@@ -18,9 +17,6 @@ export interface LongHost {
   readonly requests: Pick<Requests, "valueBytesMax">;
   readonly clock: Clock;
 }
-
-/** Of one run. A node that stops waits for it. */
-const RUN_MS_MAX = 20_000;
 
 /**
  * Notes its keys and its reply, and gives what is to be committed; undefined when something has changed that was read.
@@ -33,8 +29,7 @@ export async function runLong(
   slices: Slices,
 ): Promise<readonly Part[] | undefined> {
   const touched = new Set<Key>();
-  const limitMs = stage.isHolding ? ABANDONED_AFTER_MS : RUN_MS_MAX;
-  const deadlineMs = clock.monotonicMs() + limitMs;
+  const limit = new RunLimit(clock, stage.isHolding);
   let turnWork = TURN_WORK;
   let next = slices.next();
   while (next.done !== true) {
@@ -46,8 +41,8 @@ export async function runLong(
     if (stage.isSplit) return undefined;
     const step: Step = { transaction: { run, findsKeys }, keys: [], listed: member.listed, reply: null };
     const missing = stage.try(step);
-    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, deadlineMs));
-    if (clock.monotonicMs() > deadlineMs) throw tooSlow(limitMs, stage.isHolding);
+    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs));
+    limit.check();
     for (const key of step.keys) touched.add(key);
     member.listed = step.listed;
     if (!hasRun) {
@@ -76,9 +71,3 @@ async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Prom
   }
   return joinParts(parts);
 }
-
-const notCarriedOut = (why: string): MinikeyError =>
-  new MinikeyError("VALUE_TOO_LARGE", `nothing is carried out: ${why}`);
-
-const tooSlow = (limitMs: number, isHolding: boolean): MinikeyError =>
-  notCarriedOut(`it takes more than ${limitMs / 1_000} s${isHolding ? ", and others write its keys" : ""}`);

@@ -12,9 +12,7 @@
  *   order, in a new one. So does what certainly was not applied in a session that the partition has forgotten.
  */
 
-import { COMMANDS } from "../../commands/table.js";
 import type { Args } from "../../commands/types.js";
-import { weightOf } from "../../commands/weight.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -24,12 +22,14 @@ import type { AppliedBatch } from "../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { answer } from "../protocol/pending.js";
 import { type Refusal, refusalError, type Sending } from "../protocol/refusal.js";
+import type { GroupReplica } from "../replication/group-replica.js";
 import { BatchBuilder } from "./batch-builder.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { RequestClock, type RequestClockHost } from "./request-clock.js";
 import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
+import { WriteWeights } from "./write-weights.js";
 
 /** What a writer needs of its node. */
 export interface WriterHost extends RequestClockHost {
@@ -42,6 +42,8 @@ export interface WriterHost extends RequestClockHost {
   isLost(group: GroupId): boolean;
   /** Whether this node applies what the partition's log holds. */
   hasReplica(group: GroupId): boolean;
+  /** That which requests are carried out by. */
+  replica(group: GroupId): Pick<GroupReplica, "readable"> | undefined;
   /** Whether the batch's first command would meet a transaction's lock, as far as the replica here knows. */
   isHeld(group: GroupId, batch: Bytes): boolean;
   wakeWriter(writer: PartitionWriter): void;
@@ -80,6 +82,7 @@ export class PartitionWriter {
   readonly #host: WriterHost;
   readonly #places: WritePlaces;
   readonly #hasPlaces: boolean;
+  readonly #weights: WriteWeights;
   readonly #requestClock: RequestClock;
   readonly #building = new BatchBuilder();
   /** Cut, waiting for a place in the window. */
@@ -121,6 +124,7 @@ export class PartitionWriter {
     this.#requestClock = new RequestClock(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
+    this.#weights = new WriteWeights(this.#places, () => host.replica(group)?.readable?.view);
   }
 
   /** Commands not answered yet. */
@@ -153,7 +157,7 @@ export class PartitionWriter {
       );
       return;
     }
-    const weight = weightOf(COMMANDS.byOpcode(opcode), args);
+    const weight = this.#weights.weigh(opcode, args);
     if (!this.#building.takes(args, weight, level)) this.#cutBatch();
     if (this.#building.isEmpty) {
       this.#building.begin(level, this.#requestClock.nowMs() + this.#host.requestTimeoutMs);

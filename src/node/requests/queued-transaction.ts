@@ -1,8 +1,10 @@
 /** A transaction from when it is asked for until it is answered: what its queue and its rounds know of it. */
 
 import type { Reply } from "../../commands/reply.js";
+import type { StagedView } from "../../commands/staged-view.js";
 import type { KeyValueView, Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
+import type { Work } from "../../core/work.js";
 import type { Route } from "../cluster/router.js";
 import { type ReplySink } from "../protocol/database.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
@@ -26,6 +28,8 @@ export interface Transaction extends TransactionSink {
    * must come to the same end on the same entries. The last time counts.
    */
   run(view: KeyValueView): Reply;
+  /** In place of `run`, where that would take more than a turn on this data; else undefined. */
+  stepsOn(view: StagedView): Work<Reply> | undefined;
   /** Of one that is too long for a turn, in place of `run`: from its start, each time. */
   readonly slices: (() => Slices) | undefined;
   readonly route: Route;
@@ -62,7 +66,7 @@ export interface QueuedTransaction {
   /** Of the keys that it is known to list. */
   listed: Prefixes;
   mode: ReadMode;
-  /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */
+  /** It is heavy, or its last run was long and has written: it locks its keys after one conflict, as whoever was faster would be again. */
   isDear: boolean;
   /** Of its last run. */
   reply: Reply;

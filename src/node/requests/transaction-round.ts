@@ -132,12 +132,14 @@ export class TransactionRound<T extends QueuedTransaction> {
     const [first] = this.#members;
     const hold = await this.#hold(mode === "locked" ? keys : [], guarded);
     try {
+      if (this.#members.some(({ isDear }) => isDear)) stage.source.keepPages(keys);
       const held = mode === "locked" ? hold?.entries : undefined;
       stage.source.add(keys, held ?? (await stage.inTime(first.transaction.readTogether(keys))));
       const { slices } = first.transaction;
       const outcome = await (slices === undefined ? this.#runInOrder() : this.#runLong(first, slices()));
       return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
+      stage.source.letGoOfPages();
       if (hold !== undefined) this.#host.commits.release(hold);
     }
   }

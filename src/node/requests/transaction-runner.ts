@@ -22,7 +22,7 @@ import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { partsOf } from "./transaction-parts.js";
-import { TransactionQueue } from "./transaction-queue.js";
+import { type QueueHost, TransactionQueue } from "./transaction-queue.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
 export interface TransactionRunnerParts {
@@ -31,6 +31,8 @@ export interface TransactionRunnerParts {
   readonly random: Random;
   readonly requests: Requests;
   readonly latches: Latches;
+  /** As `NodeOptions` has it. */
+  readonly turnMs?: number | undefined;
 }
 
 /** What a transaction writes that reads nothing. */
@@ -53,18 +55,16 @@ export class TransactionRunner {
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #shared: SharedTransactions;
-  readonly #latches: Latches;
-  readonly #lister: KeyLister;
+  readonly #queueHost: Omit<QueueHost, "guardTurns">;
   /** By the keyspace's number. */
   readonly #queues = new Map<number, TransactionQueue>();
 
-  constructor({ requests, clock, random, self, latches }: TransactionRunnerParts, lister: KeyLister) {
+  constructor({ requests, clock, random, self, latches, turnMs }: TransactionRunnerParts, lister: KeyLister) {
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
-    this.#latches = latches;
-    this.#lister = lister;
+    this.#queueHost = { requests, clock, latches, lister, commits, turnMs };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
@@ -102,15 +102,8 @@ export class TransactionRunner {
   #queueOf({ keyspace }: Route): TransactionQueue {
     const known = this.#queues.get(numberOf(keyspace));
     if (known !== undefined) return known;
-    const { commits } = this;
-    const queue = new TransactionQueue({
-      requests: this.#requests,
-      clock: this.#clock,
-      latches: this.#latches,
-      lister: this.#lister,
-      guardTurns: new GuardTurns(this.#clock, this.#latches),
-      commits,
-    });
+    const host = this.#queueHost;
+    const queue = new TransactionQueue({ ...host, guardTurns: new GuardTurns(this.#clock, host.latches) });
     this.#queues.set(numberOf(keyspace), queue);
     return queue;
   }

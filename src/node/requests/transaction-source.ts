@@ -6,7 +6,7 @@
  *
  * Pages never change and no number is used twice in a partition. So any replica's page is right, however far that has come.
  */
-import { type NodeBytes, spanOf } from "../../collections/node.js";
+import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { childPages, rootsOf } from "../../collections/record.js";
 import { type DraftSource, NotAtHand } from "../../commands/draft.js";
 import { malformedAnswer } from "../../commands/errors.js";
@@ -47,6 +47,7 @@ export class TransactionSource implements DraftSource {
   readonly #collections = new Map<Key, Read>();
   /** Found to have a leader since anything was last waited for. */
   readonly #served = new Set<GroupId>();
+  readonly #kept: (() => void)[] = [];
 
   /** `route`: in the keyspace's present partitions. */
   constructor(host: SourceHost, route: Route, nowMs: number) {
@@ -97,10 +98,19 @@ export class TransactionSource implements DraftSource {
   }
 
   #machineOf(group: GroupId): PartitionMachine | undefined {
-    const replica = this.#host.replica(group);
-    const isOpen =
-      replica !== undefined && !replica.isInstalling && replica.machine.split.target === undefined;
-    return isOpen ? replica.machine : undefined;
+    return this.#host.replica(group)?.readable;
+  }
+
+  /** Until `letGoOfPages`, the replicas here keep the pages that they have now, whatever is written. */
+  keepPages(keys: readonly Key[]): void {
+    for (const group of new Set(keys.map((key) => groupOfKey(key, this.route)))) {
+      const pages = this.#machineOf(group)?.view.pages;
+      if (pages !== undefined) this.#kept.push(pages.keep());
+    }
+  }
+
+  letGoOfPages(): void {
+    for (const letGo of this.#kept.splice(0)) letGo();
   }
 
   page(key: Key, page: number): NodeBytes {
@@ -109,7 +119,7 @@ export class TransactionSource implements DraftSource {
     if (known !== undefined) return known;
     const node = this.#machineOf(groupOfKey(key, this.route))?.view.pages.find(page);
     if (node === undefined) throw new NotAtHand(key, page);
-    const own = ownCopy(node);
+    const own = copyOfSpan(node);
     pages.set(page, own);
     return own;
   }
@@ -162,8 +172,6 @@ function pagesFrom(page: number, count: number, { record, pages }: Read): number
 }
 
 /** What an engine gives lasts until the turn ends. */
-const ownCopy = ({ bytes, start, end }: NodeBytes): NodeBytes => spanOf(pooledCopy(bytes, start, end));
-
 function ownEntry({ type, bytes, start, end, expiresAtMs, version }: Entry): Entry {
   return { type, bytes: pooledCopy(bytes, start, end), start: 0, end: end - start, expiresAtMs, version };
 }

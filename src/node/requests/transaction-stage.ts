@@ -11,27 +11,32 @@ import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
+import { HeavyRun } from "./heavy-run.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
+import { RunLimit } from "./run-limit.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
 import { within } from "./within.js";
 
 /** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
-  readonly transaction: Pick<Transaction, "run" | "findsKeys">;
+  readonly transaction: Pick<Transaction, "run" | "findsKeys"> & Partial<Pick<Transaction, "stepsOn">>;
   keys: readonly Key[];
   listed: Prefixes;
   reply: Reply;
+  isDear?: boolean;
 }
 
-export type Missing = NotAtHand | NotListed;
+export type Missing = NotAtHand | NotListed | HeavyRun;
 
 export interface StageHost {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly lister: KeyLister;
+  /** As `NodeOptions` has it. */
+  readonly turnMs?: number | undefined;
 }
 
 /** A round has the event loop for so long at a time. */
@@ -50,6 +55,7 @@ export class TransactionStage {
   readonly #clock: Clock;
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
+  readonly #heavyTurnMs: number;
   #held: ReadonlySet<Key> | undefined = undefined;
   #guarded = NO_PREFIXES;
   #guardEndMs = 0;
@@ -59,12 +65,16 @@ export class TransactionStage {
   #hasFetched = false;
 
   /** `members`: at least one, all of one keyspace and level. */
-  constructor({ requests, clock, lister }: StageHost, members: readonly QueuedTransaction[]) {
+  constructor(
+    { requests, clock, lister, turnMs = TURN_MS }: StageHost,
+    members: readonly QueuedTransaction[],
+  ) {
     const { valueBytesMax, scripts } = requests;
     const nowMs = requests.nowMs();
     this.#requests = requests;
     this.#clock = clock;
     this.#members = members;
+    this.#heavyTurnMs = turnMs;
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
     this.listings = new KeyListings(new FetchedListings(lister, this.source), this.draft);
@@ -133,13 +143,14 @@ export class TransactionStage {
     const view = new StagedView(this.#terms, this.draft);
     const startMs = this.#clock.monotonicMs();
     try {
+      const steps = step.transaction.stepsOn?.(view);
+      if (steps !== undefined) return noteWanted(step, view, new HeavyRun(view, steps));
       step.reply = view.run((own) => step.transaction.run(own));
       step.keys = view.touchedKeys;
       return view;
     } catch (error) {
       if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
-      noteWanted(step, view, error);
-      return error;
+      return noteWanted(step, view, error);
     } finally {
       this.#workMs += this.#clock.monotonicMs() - startMs;
     }
@@ -166,16 +177,44 @@ export class TransactionStage {
    */
   async tryFetching(step: Step, first: Missing, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
+    let limit: RunLimit | undefined;
     for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
+      if (missing instanceof HeavyRun) {
+        limit ??= new RunLimit(this.#clock, this.isHolding);
+        missing = await this.#takeSteps(step, missing, limit);
+        if (missing === undefined) return !this.isSplit;
+      }
       const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
       if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
       this.source.noteWait();
-      if (!isFetched || this.isSplit || this.#clock.monotonicMs() > deadlineMs) return false;
+      if (!isFetched || this.isSplit || this.#clock.monotonicMs() > (limit?.deadlineMs ?? deadlineMs))
+        return false;
     }
     return true;
   }
 
-  async #obtain(step: Step, missing: Missing, fetches: number): Promise<boolean> {
+  /** As `try`, over as many turns as it takes. */
+  async #takeSteps(step: Step, run: HeavyRun, limit: RunLimit): Promise<NotAtHand | undefined> {
+    const { view } = run;
+    const startMs = this.#clock.monotonicMs();
+    this.source.keepPages(step.keys);
+    try {
+      step.reply = await run.finish(this.#clock, this.#heavyTurnMs, async () => {
+        await this.nextTurn();
+        limit.check();
+      });
+    } catch (error) {
+      if (!(error instanceof NotAtHand)) throw error;
+      return noteWanted(step, view, error);
+    } finally {
+      this.#workMs += this.#clock.monotonicMs() - startMs;
+    }
+    step.keys = view.touchedKeys;
+    this.apply(step, view);
+    return undefined;
+  }
+
+  async #obtain(step: Step, missing: NotAtHand | NotListed, fetches: number): Promise<boolean> {
     if (missing instanceof NotAtHand) {
       const { key, page } = missing;
       return await (page === undefined ? this.#fetch(step, key, fetches) : this.source.fetchPage(key, page));
@@ -202,11 +241,13 @@ export class TransactionStage {
   }
 }
 
-function noteWanted(step: Step, view: StagedView, missing: Missing): void {
+function noteWanted<T extends Missing>(step: Step, view: StagedView, missing: T): T {
   const keys = [...step.keys, ...view.touchedKeys];
-  if (missing instanceof NotAtHand) keys.push(missing.key);
+  if (missing instanceof HeavyRun) step.isDear = true;
+  else if (missing instanceof NotAtHand) keys.push(missing.key);
   else step.listed = widened(step.listed, missing.prefix);
   step.keys = distinct(keys);
+  return missing;
 }
 
 const guardedTooLong = (): MinikeyError =>

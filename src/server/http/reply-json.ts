@@ -34,7 +34,7 @@ export function replyJson(reply: Reply): Json {
     return Number.isFinite(reply.value) ? reply.value : formatDouble(reply.value);
   if (reply instanceof VerbatimReply) return reply.text;
   if (reply instanceof ProtocolReply) return replyJson(reply.resp3);
-  return (reply instanceof LongList ? reply.toArray() : reply).map(replyJson);
+  return reply instanceof LongList ? replyJson(reply.whole()) : reply.map(replyJson);
 }
 
 const wholeNumber = (value: number | bigint): Json =>

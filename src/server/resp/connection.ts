@@ -11,7 +11,7 @@ import { wrongArity } from "../../commands/errors.js";
 import type { Reply } from "../../commands/reply.js";
 import { specOf } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
-import { weightOf } from "../../commands/weight.js";
+import { guessWeight } from "../../commands/weight.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { CancelTimer } from "../../ports/clock.js";
@@ -180,7 +180,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   }
 
   #passOn(spec: CommandSpec | undefined, args: Args, pending: PendingReply): void {
-    pending.weight = weightOf(spec, args);
+    pending.weight = guessWeight(spec, args);
     this.#load.weight += pending.weight;
     this.#host.database.submit(args, this.session.context, pending);
   }

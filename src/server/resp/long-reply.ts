@@ -2,7 +2,7 @@
  * A reply with a long list, written part by part: a part a turn of the event loop, so that other clients get theirs.
  * The list is the reply, or the last item of it, as in `SCAN`'s.
  */
-import { LongList, type Reply } from "../../commands/reply.js";
+import { type ListForm, LongList, type Reply } from "../../commands/reply.js";
 import type { Bytes } from "../../core/bytes.js";
 import { estimateReplyBytes } from "./reply-size.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
@@ -15,6 +15,7 @@ export class LongReply {
   readonly #head: readonly Reply[] | undefined;
   readonly #list: LongList;
   readonly #protocol: Protocol;
+  readonly #form: ListForm;
   #next = 0;
   readonly #behind: Bytes[] = [];
   /** What is not written yet takes about so much. */
@@ -24,6 +25,7 @@ export class LongReply {
     this.#head = head;
     this.#list = list;
     this.#protocol = protocol;
+    this.#form = protocol === 3 ? list.form : "list";
     this.leftBytes = estimateReplyBytes(list);
   }
 
@@ -43,6 +45,7 @@ export class LongReply {
     const { length } = this.#list;
     const end = Math.min(length, this.#next + PART_ITEMS_MAX);
     while (this.#next < end && writer.length - before < PART_BYTES) {
+      if (this.#form === "pairs" && this.#next % 2 === 0) writer.beginArray(2);
       writer.write(this.#list.itemAt(this.#next), this.#protocol);
       this.#next += 1;
     }
@@ -64,6 +67,6 @@ export class LongReply {
       writer.beginArray(this.#head.length + 1);
       for (const item of this.#head) writer.write(item, this.#protocol);
     }
-    writer.beginArray(this.#list.length);
+    writer.beginForm(this.#list.length, this.#form);
   }
 }

@@ -6,6 +6,7 @@
 import { formatDouble } from "../../commands/double-text.js";
 import {
   DoubleReply,
+  type ListForm,
   LongList,
   MapReply,
   NO_LIST,
@@ -105,13 +106,21 @@ export class RespWriter {
     else if (reply instanceof VerbatimReply) this.#verbatim(reply.text, protocol);
     else if (reply === NO_LIST && protocol === 2) this.raw(NULL_LIST, 0, NULL_LIST.length);
     else if (reply instanceof ProtocolReply) this.write(protocol === 3 ? reply.resp3 : reply.resp2, protocol);
-    else this.#list(STAR, reply instanceof LongList ? reply.toArray() : reply, protocol);
+    else if (reply instanceof LongList) this.write(reply.whole(), protocol);
+    else this.#list(STAR, reply, protocol);
   }
 
   /** The beginning of an array; its items follow. */
   beginArray(length: number): void {
     this.#makeRoom(HEADER_BYTES_MAX);
     this.#header(STAR, length);
+  }
+
+  /** The same of so many items in a row, as RESP3 has that form: each pair is to begin an array of its own. */
+  beginForm(length: number, form: ListForm): void {
+    this.#makeRoom(HEADER_BYTES_MAX);
+    if (form === "list" || form === "set") this.#header(form === "set" ? TILDE : STAR, length);
+    else this.#header(form === "map" ? PERCENT : STAR, length / 2);
   }
 
   /** The same of what is no reply: in RESP3 a type of its own. */

@@ -4,6 +4,8 @@ import { hashOf } from "../../../src/collections/hashed-keys.js";
 import { MemberTable } from "../../../src/collections/member-table.js";
 import { spanOf } from "../../../src/collections/node.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { listOf } from "../../../src/core/lists.js";
+import { atOnce } from "../../../src/core/work.js";
 
 const span = (text: string) => spanOf(latin1ToBytes(text));
 
@@ -17,19 +19,24 @@ function checkWith(names: readonly string[], expected = names.length / 2): void 
   const added = names.slice(0, names.length / 2);
   const numbers = added.map((_, i) => i);
   const table = new MemberTable(expected);
+  const add = (name: string) => {
+    atOnce(table.reserve(1));
+    return table.add(span(name), name.length);
+  };
+  atOnce(table.reserve(expected));
   for (let round = 0; round < 2; round += 1) {
-    assert.deepEqual(
-      added.map((name) => table.add(span(name))),
-      numbers,
-    );
+    assert.deepEqual(added.map(add), numbers);
   }
   assert.deepEqual(
     names.map((name) => table.find(span(name))),
     names.map((_, i) => (i < added.length ? i : -1)),
   );
   assert.deepEqual(
-    table.members.map(({ bytes }) => bytes.latin1Slice()),
-    added,
+    listOf(table.members.length, (i) => {
+      const { bytes, start, end } = table.members.names.at(i);
+      return [bytes.latin1Slice(start, end), table.members.scoreAt(i)];
+    }),
+    added.map((name) => [name, name.length]),
   );
 }
 
@@ -66,8 +73,9 @@ test("no strings are made of very long members, which V8 would not tell apart by
   const members = Array.from({ length: 20 }, (_, i) => span(`${i}`.padStart(16_384)));
   const names = members.map(({ bytes }) => t.mock.method(bytes, "latin1Slice").mock);
   const table = new MemberTable(1);
+  atOnce(table.reserve(members.length + 1));
   assert.deepEqual(
-    [...members, ...members].map((member) => table.add(member)),
+    [...members, ...members].map((member) => table.add(member, 0)),
     [...members.keys(), ...members.keys()],
   );
   assert.ok(names.every((name) => name.callCount() === 0));

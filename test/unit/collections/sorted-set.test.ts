@@ -14,6 +14,7 @@ import {
 } from "../../../src/collections/record.js";
 import { EditableSortedSet, readScore, SCORE_BYTES, SortedSet } from "../../../src/collections/sorted-set.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { atOnce } from "../../../src/core/work.js";
 import { MemoryPages } from "../../support/memory-pages.js";
 
 const span = (text: string) => spanOf(latin1ToBytes(text));
@@ -92,7 +93,7 @@ test("a range is removed from both trees of a set", () => {
   const pages = new MemoryPages();
   const set = new EditableSortedSet([EMPTY_ROOT], pages);
   for (let i = 0; i < 1000; i += 1) set.put(span(`m${i}`), i, undefined);
-  set.removeRange(10, 990);
+  atOnce(set.removingRange(10, 990));
   assert.equal(set.size, 20);
   assert.equal(set.scoreOf(span("m500")), undefined);
   assert.equal(set.scoreOf(span("m995")), 995);

@@ -23,6 +23,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost {
     sendBatch: () => "unreachable",
     isLost: () => false,
     hasReplica: () => false,
+    replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,
     wakeWriter: () => undefined,

@@ -61,6 +61,20 @@ export async function ask(
   return answers[0];
 }
 
+/** On one connection to that node. Returns where the replies will be. */
+export function pipeline(
+  cluster: SimCluster,
+  node: number,
+  commands: readonly (readonly string[])[],
+): unknown[] {
+  const replies: unknown[] = [];
+  const context = newContext();
+  for (const words of commands) {
+    cluster.submissions.submit(cluster.nodes[node], words, context, (reply) => replies.push(reply));
+  }
+  return replies;
+}
+
 /** What becomes of a promise, while time goes on. */
 export async function outcomeOf(
   cluster: SimCluster,

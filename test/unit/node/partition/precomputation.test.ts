@@ -1,9 +1,11 @@
-/** A heavy command does the same to the byte whether its work is done beforehand, given up halfway, or not done at all. */
+/** A heavy command does the same to the byte whether its work is done beforehand, given up, done again, or not done at all. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
+import type { Entry } from "../../../../src/codec/raft-types.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
+import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import type { GroupStore } from "../../../../src/ports/storage-engine.js";
 import { batchOf, commandEntry, machineOn, newStore, type Words } from "./partition-fixture.js";
@@ -15,15 +17,21 @@ const MEMBERS = items((i) => `member ${i}`);
 const scored = (factor: number) => items((i) => [`${(i * factor) % 101}`, `member ${i}`]);
 const multi = (...commands: string[][]) => transactionWords(commands, new Map());
 
-/** Takes up to `stepsMax` steps before each entry. Between them it reads at a later time, and its engine takes its memory back. */
+/** What becomes of a precomputation. `restarted`: the replica goes on from a checkpoint that was taken at its end. */
+const WAYS = ["none", "used", "halfway", "unused", "restarted"] as const;
+type Way = (typeof WAYS)[number];
+
+/** Between two steps it reads at a later time, and its engine takes its memory back. */
 class Replica {
   steps = 0;
+  /** Pages that the last entry itself has stored. */
+  storedAtOnce = 0;
   readonly #store: GroupStore;
   readonly #machine;
-  readonly #stepsMax: number;
+  readonly #way: Way;
   readonly #lent: Bytes[] = [];
 
-  constructor(store: GroupStore, stepsMax: number) {
+  constructor(store: GroupStore, way: Way) {
     const get = store.get.bind(store);
     store.get = (table, key) => {
       const value = get(table, key);
@@ -33,9 +41,15 @@ class Replica {
       return { ...value, bytes };
     };
     store.peek = (table, key) => store.get(table, key);
+    const reserveBrief = store.reserveBrief.bind(store);
+    store.reserveBrief = (table, key, sizeBytes) => {
+      assert.ok(!store.has(table, key), "a new page is not there yet");
+      this.storedAtOnce += 1;
+      return reserveBrief(table, key, sizeBytes);
+    };
     this.#store = store;
     this.#machine = machineOn(store);
-    this.#stepsMax = stepsMax;
+    this.#way = way;
   }
 
   /** Entry n has the time n seconds. */
@@ -48,24 +62,43 @@ class Replica {
       batchOf({ session: 1, sequence, timeMs: sequence * 1_000, commands }),
     );
     const before = this.#state();
-    const precomputation = machine.precompute(entry, new EventLog(EVENTS));
-    let step = this.#stepsMax > 0 ? precomputation?.next() : undefined;
-    for (this.steps = 0; step?.done === false && this.steps < this.#stepsMax; this.steps += 1) {
-      for (const bytes of this.#lent.splice(0)) bytes.fill(0xff);
-      machine.viewAt(1e9);
-      step = precomputation?.next();
+    let precomputed = this.#way === "none" ? undefined : this.#precompute(entry);
+    if (this.#way === "restarted") {
+      machine.restore(machine.capture());
+      precomputed = this.#precompute(entry);
     }
     assert.deepEqual(this.#state(), before, "nothing changes before the entry is applied");
+    this.storedAtOnce = 0;
     const log = new EventLog(EVENTS);
     machine.view.events = log;
-    const { replies } = machine.apply(entry, undefined, step?.value);
+    const { replies } = machine.apply(entry, undefined, this.#way === "unused" ? undefined : precomputed);
     machine.view.events = undefined;
-    return { reply: plain(replies[0]), events: log.events, state: this.#state() };
+    return {
+      reply: plain(replies[0]),
+      events: log.events,
+      state: this.#state(true),
+      writtenBytes: machine.writtenBytes,
+    };
   }
 
-  #state() {
+  #precompute(entry: Entry): Run | undefined {
+    const precomputation = this.#machine.precompute(entry, new EventLog(EVENTS));
+    const stepsMax = this.#way === "halfway" ? 3 : Number.POSITIVE_INFINITY;
+    let step = precomputation?.next();
+    for (this.steps = 0; step?.done === false && this.steps < stepsMax; this.steps += 1) {
+      for (const bytes of this.#lent.splice(0)) bytes.fill(0xff);
+      this.#machine.viewAt(1e9);
+      step = precomputation?.next();
+    }
+    return step?.value;
+  }
+
+  /** `isWhole`: with pages whose numbers are not given yet. */
+  #state(isWhole = false) {
+    const { made } = this.#machine.view.pages;
+    const isAhead = (key: string) => key[0] === "p" && Buffer.from(key, "latin1").readUIntBE(1, 6) > made;
     const rows = (["data", "expiry", "meta"] as const).flatMap((table) =>
-      Array.from(this.#store.range(table)),
+      Array.from(this.#store.range(table)).filter(([key]) => isWhole || table !== "meta" || !isAhead(key)),
     );
     return [
       this.#machine.capture(),
@@ -74,21 +107,23 @@ class Replica {
   }
 }
 
-/** Applies a command in all three ways, and tells its reply and whether it has paused. */
-async function threeWays(): Promise<(words: Words) => readonly [reply: unknown, hasPaused: boolean]> {
-  const [atOnce, halfway, inSteps] = await Promise.all(
-    [0, 3, Number.POSITIVE_INFINITY].map(async (stepsMax) => new Replica(await newStore(), stepsMax)),
+/** Applies a command in all ways, and tells its reply and whether it has paused. */
+async function allWays(
+  onApplied?: (used: Replica) => void,
+): Promise<(words: Words) => readonly [reply: unknown, hasPaused: boolean]> {
+  const [atOnce, used, ...others] = await Promise.all(
+    WAYS.map(async (way) => new Replica(await newStore(), way)),
   );
   return (words) => {
     const expected = atOnce.apply(words);
-    assert.deepEqual(halfway.apply(words), expected);
-    assert.deepEqual(inSteps.apply(words), expected);
-    return [expected.reply, inSteps.steps > 10];
+    for (const replica of [used, ...others]) assert.deepEqual(replica.apply(words), expected);
+    onApplied?.(used);
+    return [expected.reply, used.steps > 3];
   };
 }
 
 test("each command that takes many items is precomputed, on a new collection and on a large one", async () => {
-  const apply = await threeWays();
+  const apply = await allWays();
   for (const [words, reply] of [
     [["ZADD", "z", ...scored(7)], 1_500],
     [["ZADD", "z", "XX", "CH", ...scored(11)], 1_485],
@@ -112,8 +147,44 @@ test("each command that takes many items is precomputed, on a new collection and
   assert.match(String(apply(["SADD", "l", ...MEMBERS])[0]), /wrong kind of value/);
 });
 
+test("so is each that has much to do by the data, and a new collection's pages are stored ahead", async () => {
+  let storedAtOnce = 0;
+  const apply = await allWays((used) => ({ storedAtOnce } = used));
+  const many = items((i) => `member ${i}`, 5_000);
+  apply(["ZADD", "z", ...many.flatMap((member, i) => [`${i % 101}`, member])]);
+  apply(["SADD", "s", ...many.slice(2_500)]);
+  apply(["SADD", "few", ...many.slice(2_400, 2_600)]);
+  apply(["RPUSH", "l", ...items((i) => (i % 10 === 7 ? "7" : `element ${i}`), 40_000)]);
+  for (const [words, reply] of [
+    [["ZUNIONSTORE", "to", "2", "z", "s", "WEIGHTS", "2", "-1"], 5_000],
+    [["ZINTERSTORE", "to", "2", "to", "s", "AGGREGATE", "MAX"], 2_500],
+    [["ZDIFFSTORE", "to", "2", "z", "few"], 4_800],
+    [["ZRANGESTORE", "to", "z", "0", "3999", "REV"], 4_000],
+    [["SUNIONSTORE", "t", "s", "few"], 2_600],
+    [["SINTERSTORE", "t", "t", "s"], 2_500],
+    [["SDIFFSTORE", "t", "t", "few"], 2_400],
+    [["COPY", "l", "copy"], 1],
+    [multi(["ZUNIONSTORE", "u", "1", "z"], ["EXPIRE", "u", "600"]), [5_000, 1]],
+  ] as const) {
+    assert.deepEqual([...apply(words), storedAtOnce], [reply, true, 0], words[0]);
+  }
+  for (const [words, reply] of [
+    [["ZREMRANGEBYRANK", "to", "0", "1999"], 2_000],
+    [["ZREMRANGEBYSCORE", "u", "0", "49"], 2_500],
+    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
+    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
+    [["LINSERT", "copy", "AFTER", "none", "x"], -1],
+  ] as const) {
+    assert.deepEqual(apply(words), [reply, true], words[0]);
+  }
+  assert.deepEqual(apply(["ZPOPMAX", "z", "1500"])[1], true);
+  assert.deepEqual(apply(["SPOP.SEED", "s", "1500", "7"])[1], true);
+  assert.deepEqual(apply(["SINTERSTORE", "t", "s", "none"]), [0, false]);
+  assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "0", "0"]), [50, false]);
+});
+
 test("a key has expired, or not, by the time of the entry", async () => {
-  const apply = await threeWays();
+  const apply = await allWays();
   apply(["SADD", "s", ...MEMBERS]);
   apply(["PEXPIREAT", "s", "3500"]);
   assert.deepEqual(apply(multi(["SADD", "t", ...MEMBERS], ["SADD", "s", ...MEMBERS])), [[1_500, 0], true]);
@@ -121,7 +192,7 @@ test("a key has expired, or not, by the time of the entry", async () => {
 });
 
 test("a transaction within the partition is precomputed, whatever becomes of it", async () => {
-  const apply = await threeWays();
+  const apply = await allWays();
   apply(["ZADD", "z", ...scored(7)]);
   apply(["SET", "text", "as it was"]);
   const replacing = multi(
@@ -144,7 +215,7 @@ test("a transaction within the partition is precomputed, whatever becomes of it"
 });
 
 test("a transaction that reads more than 16 MiB is carried out at once", async () => {
-  const apply = await threeWays();
+  const apply = await allWays();
   const keys = items((i) => `large ${i}`, 17);
   apply(multi(...keys.map((key) => ["SETRANGE", key, "999999", "x"])));
   assert.deepEqual(apply(multi(["DEL", ...keys], ["SADD", "s", ...MEMBERS])), [[17, 1_500], false]);

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { differences } from "../../../../sim/checks/replicas.js";
-import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { EditableTree } from "../../../../src/collections/editable-tree.js";
@@ -12,7 +11,16 @@ import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { commandEntry } from "../partition/partition-fixture.js";
-import { ask, keysApart, mostInOneTurn, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
+import {
+  ask,
+  keysApart,
+  mostInOneTurn,
+  partitionOfKey,
+  pass,
+  pipeline,
+  startedCluster,
+  until,
+} from "../scenario.js";
 
 const [A, B, C] = keysApart(3, 3);
 /** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
@@ -26,16 +34,6 @@ async function busyCluster(stepMs: number): Promise<SimCluster> {
   await pass(cluster, 5_000);
   for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
   return cluster;
-}
-
-/** On one connection to that node. Returns where the replies will be. */
-function pipeline(cluster: SimCluster, node: number, commands: readonly (readonly string[])[]): unknown[] {
-  const replies: unknown[] = [];
-  const context = newContext();
-  for (const words of commands) {
-    cluster.submissions.submit(cluster.nodes[node], words, context, (reply) => replies.push(reply));
-  }
-  return replies;
 }
 
 /** The replicas of `A` hear from their leader, but get neither entries nor snapshots. */
@@ -63,12 +61,15 @@ test("heavy commands, and many of middling weight, are applied a little in each 
   assert.equal(inserts.callCount(), 3 * 9_001);
 });
 
-test("few commands that go through whole collections share an entry", async (t) => {
+test("the more commands have to go through, the fewer share an entry", async (t) => {
   const cluster = await startedCluster({ nodes: 1, replicas: 1 });
+  await ask(cluster, cluster.nodes[0], ["RPUSH", A, ...members(2_048)]);
+  await ask(cluster, cluster.nodes[0], ["SADD", B, ...members(600)]);
   const applied = t.mock.method(PartitionMachine.prototype, "apply").mock;
   for (const [words, most] of [
     [["LREM", A, "0", "x"], 15],
-    [["SUNIONSTORE", A, A], 3],
+    [["SUNIONSTORE", B, B], 3],
+    [["SUNIONSTORE", C, C], 40],
   ] as const) {
     applied.resetCalls();
     const replies = pipeline(

@@ -1,13 +1,12 @@
 /** Long transactions, and what else would fill a turn, as a connection sends them to whole simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
-import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { TURN_WORK } from "../../../../src/commands/bundle.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { Execution } from "../../../../src/server/resp/local/execution.js";
+import { listen, replies, send } from "../connections.js";
 import { keysApart, mostInOneTurn, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
 
 type Words = readonly string[];
@@ -16,31 +15,6 @@ const [A, B, C] = keysApart(3, 3);
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
-
-/** All are sent at once. */
-function send(cluster: SimCluster, sim: SimNode, commands: readonly Words[]): Promise<unknown[]> {
-  const connections = new RedisConnections(cluster);
-  connections.heal();
-  const connection = connections.open(sim);
-  return Promise.all(commands.map((words) => connection.send(words, 60_000)));
-}
-
-const replies = async (cluster: SimCluster, sim: SimNode, commands: readonly Words[]) =>
-  (await outcomeOf(cluster, "all are answered", send(cluster, sim, commands))) as unknown[];
-
-/** Fills with `channel message`. */
-async function listen(cluster: SimCluster, { node }: SimNode, pattern: string, onHeard?: () => void) {
-  const heard: string[] = [];
-  const subscribed = node?.pubsub.subscribe("pattern", [pattern], {
-    onMessage: ({ channel, bytes, start, end }) => {
-      heard.push(`${channel} ${bytes.latin1Slice(start, end)}`);
-      onHeard?.();
-      return true;
-    },
-  });
-  await outcomeOf(cluster, "the subscription is confirmed", Promise.resolve(subscribed));
-  return heard;
-}
 
 test("its commands are checked a thousand in a turn, and stay in order with those around them", async (t) => {
   const cluster = await startedCluster();

@@ -96,6 +96,10 @@ export class ScriptedHost implements WriterHost {
     return undefined;
   }
 
+  replica(): undefined {
+    return undefined;
+  }
+
   hasReplica(): boolean {
     return this.isReplicaHere;
   }

@@ -1,0 +1,162 @@
+/**
+ * Unions, intersections and differences of sets and sorted sets, in steps. Members come in the order of the first source that has
+ * them, and scores are put together in the order of the sources. Source: Redis 7.0, `t_zset.c`.
+ */
+import { MinikeyError } from "../core/errors.js";
+import { countUpTo, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { MemberTable, SHORT_MEMBER_BYTES_MAX } from "./member-table.js";
+import { Members } from "./members.js";
+import { countOf, type Span } from "./node.js";
+import { readScore, SCORE_BYTES, SortedSet } from "./sorted-set.js";
+import type { Tree } from "./tree.js";
+
+export type Aggregate = "SUM" | "MIN" | "MAX";
+
+/** Long members are kept in a `Map`, and V8 throws a `RangeError` when that gets more than 2^24 entries. */
+const UNION_MEMBERS_MAX = 16_000_000;
+/** Beyond it a set is searched where it lies, which takes no memory. */
+const SEARCHED_MEMBERS_MAX = 1_000_000;
+/** One search in a tree takes about as long as putting so many short members into a table. */
+const MEMBERS_A_SEARCH = 8;
+
+/** Infinity times 0, and infinity less infinity, are 0. */
+const orZero = (value: number): number => (Number.isNaN(value) ? 0 : value);
+
+/** A sorted set, or a set, whose members all have score 1; empty for a key that is not there. Its scores are multiplied. */
+export class Source {
+  readonly size: number;
+  readonly #set: SortedSet | Tree | undefined;
+  readonly #tree: Tree | undefined;
+  readonly #factor: number;
+
+  constructor(set: SortedSet | Tree | undefined, factor = 1) {
+    this.size = set?.size ?? 0;
+    this.#set = set;
+    this.#tree = set instanceof SortedSet ? set.order : set;
+    this.#factor = factor;
+  }
+
+  scoreOf(member: Span): number | undefined {
+    const set = this.#set;
+    if (!(set instanceof SortedSet)) return set?.seek(member).isFound === true ? this.#factor : undefined;
+    const score = set.scoreOf(member);
+    return score === undefined ? undefined : orZero(this.#factor * score);
+  }
+
+  /** Until `visit` returns false. */
+  each(visit: (member: Span, score: number) => boolean, membersAStep?: number): Work {
+    const walk = this.#tree?.walk(0);
+    const headBytes = this.#set instanceof SortedSet ? SCORE_BYTES : 0;
+    return repeat(() => {
+      if (walk?.advance() !== true) return false;
+      const { bytes, keyStart, keyEnd } = walk;
+      const score = headBytes === 0 ? 1 : readScore(bytes, keyStart);
+      return visit({ bytes, start: keyStart + headBytes, end: keyEnd }, orZero(this.#factor * score));
+    }, membersAStep);
+  }
+
+  /** Whether it is better put into a table when so many members are looked for. Its first leaf tells if they are short. */
+  isWorthTable(searches: number): boolean {
+    const tree = this.#tree;
+    if (tree === undefined || this.size > Math.min(SEARCHED_MEMBERS_MAX, MEMBERS_A_SEARCH * searches))
+      return false;
+    const { leaf } = tree.leafAt(0);
+    return leaf.end - leaf.start <= SHORT_MEMBER_BYTES_MAX * countOf(leaf, tree.shape);
+  }
+}
+
+export const bySize = (sources: readonly Source[]): readonly Source[] =>
+  sources.toSorted((a, b) => a.size - b.size);
+
+function together(aggregate: Aggregate, a: number, b: number): number {
+  if (aggregate === "SUM") return orZero(a + b);
+  return aggregate === "MIN" ? Math.min(a, b) : Math.max(a, b);
+}
+
+/** Throws `VALUE_TOO_LARGE`, as the others do for members that take too much memory. */
+export function* union(sources: readonly Source[], aggregate: Aggregate = "SUM"): Work<Members> {
+  if (sources.reduce((sum, { size }) => sum + size, 0) > UNION_MEMBERS_MAX) {
+    throw new MinikeyError(
+      "VALUE_TOO_LARGE",
+      `the keys of a union may have at most ${UNION_MEMBERS_MAX} members together`,
+    );
+  }
+  const table = new MemberTable(sources.reduce((most, { size }) => Math.max(most, size), 0));
+  const { members } = table;
+  const add = (member: Span, score: number): boolean => {
+    const known = members.length;
+    const i = table.add(member, score);
+    if (i < known) members.setScoreAt(i, together(aggregate, members.scoreAt(i), score));
+    return true;
+  };
+  for (const source of sources) {
+    yield* table.reserve(source.size);
+    yield* source.each(add);
+    yield;
+  }
+  return table.members;
+}
+
+/** The smallest source is best the first. */
+export const intersection = (sources: readonly Source[], aggregate: Aggregate = "SUM"): Work<Members> =>
+  sift(sources, (own, found) => (found === undefined ? undefined : together(aggregate, own, found)));
+
+export const difference = (sources: readonly Source[]): Work<Members> =>
+  sift(sources, (own, found) => (found === undefined ? own : undefined));
+
+/** The members of the first source, through each of the others. `scoreOf`: undefined for one that goes. */
+function* sift(
+  [first, ...others]: readonly Source[],
+  scoreOf: (own: number, found: number | undefined) => number | undefined,
+): Work<Members> {
+  let members = new Members(first.size);
+  yield* first.each((member, score) => members.add(member, score) >= 0);
+  for (const other of others) {
+    const before = members;
+    const staying = new Members(before.length);
+    const { find, searchesAStep } = yield* finderOf(other, before.length);
+    const keep = (i: number): void => {
+      const member = before.names.at(i);
+      const score = scoreOf(before.scoreAt(i), find(member));
+      if (score !== undefined) staying.add(member, score);
+    };
+    yield* countUpTo(before.length, keep, searchesAStep);
+    members = staying;
+    yield;
+  }
+  return members;
+}
+
+interface Finder {
+  /** The member's score; undefined when it is not there. */
+  readonly find: (member: Span) => number | undefined;
+  readonly searchesAStep: number;
+}
+
+/** For about so many searches. */
+function* finderOf(source: Source, searches: number): Work<Finder> {
+  if (!source.isWorthTable(searches)) {
+    return { find: (member) => source.scoreOf(member), searchesAStep: TREE_ITEMS_A_STEP };
+  }
+  const table = new MemberTable(source.size);
+  yield* table.reserve(source.size);
+  yield* source.each((member, score) => table.add(member, score) >= 0);
+  const find = (member: Span): number | undefined => {
+    const i = table.find(member);
+    return i < 0 ? undefined : table.members.scoreAt(i);
+  };
+  return { find, searchesAStep: LIGHT_ITEMS_A_STEP };
+}
+
+/** How many members all sources have, up to `countMax`. With a limit member by member, as the first few may be enough. */
+export function* countShared(sources: readonly Source[], countMax: number): Work<number> {
+  const sorted = bySize(sources);
+  const [smallest, ...others] = sorted;
+  if (countMax >= smallest.size) return (yield* intersection(sorted)).length;
+  let shared = 0;
+  yield* smallest.each((member) => {
+    if (others.every((source) => source.scoreOf(member) !== undefined)) shared += 1;
+    return shared < countMax;
+  }, TREE_ITEMS_A_STEP);
+  return shared;
+}

@@ -1,0 +1,45 @@
+/** What the commands on several sets, and on several sorted sets, have in common: their weight, and how results are stored. */
+import type { Members } from "../../collections/members.js";
+import type { Span } from "../../collections/node.js";
+import { buildingRecord, itemsOfKeys } from "../../collections/record.js";
+import { orderKey } from "../../collections/sorted-set.js";
+import type { Key } from "../../core/bytes.js";
+import { listOf } from "../../core/lists.js";
+import { ITEM_WEIGHT, itemCountAt } from "../stepwise.js";
+import type { Args, LastingView, Steps, WeighedView } from "../types.js";
+import { collectionsOf, replaceCollection } from "./open.js";
+
+export type Operation = "union" | "intersection" | "difference";
+
+/** Arguments in a row that are keys. */
+export interface KeyArgs {
+  readonly first: number;
+  readonly count: number;
+}
+
+/** An intersection searches the members of its smallest source, and a difference those of its first. */
+export function combinedWeight(
+  view: WeighedView | undefined,
+  args: Args,
+  { first, count }: KeyArgs,
+  operation: Operation,
+): number {
+  const sizes = listOf(count, (i) => itemCountAt(view, args.key(first + i)));
+  if (operation === "union") return ITEM_WEIGHT.combined * sizes.reduce((sum, size) => sum + size, 0);
+  const searched = operation === "difference" ? sizes[0] : sizes.reduce((a, b) => Math.min(a, b));
+  return ITEM_WEIGHT.combined * count * searched;
+}
+
+/** In the place of whatever the key holds; the reply is how many they are. Those of a sorted set are in its order. */
+export function* storeMembers(view: LastingView, key: Key, type: "set" | "zset", members: Members): Steps {
+  const { names, length } = members;
+  const keyAt = (i: number): Span =>
+    type === "set" ? names.at(i) : orderKey(members.scoreAt(i), names.at(i));
+  const items = yield* itemsOfKeys(length, keyAt);
+  const record = yield* buildingRecord(type, items, collectionsOf(view).pagesOf(key));
+  return (target) => {
+    if (length === 0) target.delete(key);
+    else replaceCollection(target, key, type, record, 0);
+    return length;
+  };
+}

@@ -1,0 +1,71 @@
+/** Replies of any number of items. Of a long one, no item is an object before it is sent. */
+import { ByteStrings } from "../../collections/byte-strings.js";
+import type { Members } from "../../collections/members.js";
+import type { Tree } from "../../collections/tree.js";
+import { assert } from "../../core/assert.js";
+import type { Bytes } from "../../core/bytes.js";
+import { DoubleReply, inForm, type ListForm, LongList, type Reply, Slice } from "../reply.js";
+import { spanReply } from "./open.js";
+
+/** More are sent in parts. */
+export const SHORT_ITEMS_MAX = 8_192;
+
+const shortOrLong = (list: LongList): Reply => (list.length > SHORT_ITEMS_MAX ? list : list.whole());
+
+export const stringsReply = (strings: ByteStrings, form: ListForm = "list"): Reply =>
+  shortOrLong(new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form));
+
+export function membersReply(members: Members, withScores: boolean): Reply {
+  const { names, length } = members;
+  if (!withScores) return stringsReply(names);
+  const itemAt = (i: number): Reply =>
+    i % 2 === 0 ? spanReply(names.at(i / 2)) : new DoubleReply(members.scoreAt((i - 1) / 2));
+  return shortOrLong(new LongList(2 * length, names.sizeBytes, itemAt, "pairs"));
+}
+
+export const pairReply = (members: Members, i: number): readonly [Slice, DoubleReply] => [
+  spanReply(members.names.at(i)),
+  new DoubleReply(members.scoreAt(i)),
+];
+
+/** Some items of a tree in a row, and what is shown of each. */
+export interface ItemRow {
+  readonly from: number;
+  readonly count: number;
+  readonly direction: 1 | -1;
+  readonly shown: "keys" | "values" | "both";
+}
+
+export const allOf = (tree: Tree | undefined, shown: ItemRow["shown"]): ItemRow => ({
+  from: 0,
+  count: tree?.size ?? 0,
+  direction: 1,
+  shown,
+});
+
+export function rowReply(tree: Tree | undefined, row: ItemRow, form: ListForm = "list"): Reply {
+  if (row.count <= SHORT_ITEMS_MAX) return inForm(slicesOf(tree, row), form);
+  const strings = new ByteStrings(row.shown === "both" ? 2 * row.count : row.count);
+  visitRow(tree, row, (bytes, start, end) => strings.push(bytes, start, end));
+  return stringsReply(strings, form);
+}
+
+/** They last as long as the tree's pages do. */
+export function slicesOf(tree: Tree | undefined, row: ItemRow): Slice[] {
+  const slices: Slice[] = [];
+  visitRow(tree, row, (bytes, start, end) => slices.push(new Slice(bytes, start, end)));
+  return slices;
+}
+
+function visitRow(
+  tree: Tree | undefined,
+  { from, count, direction, shown }: ItemRow,
+  visit: (bytes: Bytes, start: number, end: number) => void,
+): void {
+  const walk = tree?.walk(from, direction);
+  for (let i = 0; i < count; i += 1) {
+    assert(walk?.advance() === true, "a tree has as many items as it says");
+    if (shown !== "values") visit(walk.bytes, walk.keyStart, walk.keyEnd);
+    if (shown !== "keys") visit(walk.bytes, walk.valueStart, walk.valueEnd);
+  }
+}

@@ -1,0 +1,115 @@
+/** Commands that take a range, or an end, out of a sorted set. Source: Redis 7.2, `t_zset.c`. */
+import type { Members } from "../../collections/members.js";
+import { listOf } from "../../core/lists.js";
+import { atOnce, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import { syntaxError } from "../errors.js";
+import { NO_LIST, type Reply } from "../reply.js";
+import { isWord, keyReply } from "../spec.js";
+import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import { countArg, isOption, keyCountArg } from "./count-args.js";
+import { membersReply, pairReply } from "./item-replies.js";
+import { readSortedSet, SortedSetEdit } from "./open.js";
+import { checkItemCount, checkReplyBytes } from "./reply-size.js";
+import { countIn, membersIn, type RangeKind, rangeArgs } from "./sorted-set-ranges.js";
+
+type Fields = Pick<CommandSpec, "check" | "run" | "steps" | "weigh">;
+
+// --- Ranges ---
+
+/** `ZREMRANGEBY… key min max` */
+export function removal(kind: RangeKind): Fields {
+  const rangeOf = (args: Args) => rangeArgs(args, kind, 2, 3);
+  const weigh: Weigh = (view, args) => {
+    if (view === undefined) return Number.POSITIVE_INFINITY;
+    const set = readSortedSet(view, args.key(1));
+    const isSmall = set === undefined || set.size <= TREE_ITEMS_A_STEP;
+    return isSmall ? 0 : ITEM_WEIGHT.edited * countIn(rangeOf(args)(set));
+  };
+  function* remove(view: LastingView, args: Args): Steps {
+    const edit = new SortedSetEdit(view, args.key(1));
+    const range = rangeOf(args)(edit.set);
+    const count = range.isWithin === undefined ? countIn(range) : (yield* membersIn(edit.set, range)).length;
+    if (count === 0) return () => 0;
+    yield* edit.set.removingRange(range.from, range.from + count);
+    return saving(edit, count);
+  }
+  return { check: (args) => void rangeOf(args), ...stepwise(weigh, remove) };
+}
+
+// --- Ends ---
+
+/** Takes up to `count` members away, the lowest or the highest first. */
+function* popping({ set }: SortedSetEdit, count: number, isHighest: boolean): Work<Members> {
+  const taken = Math.min(count, set.size);
+  checkItemCount(taken);
+  const from = isHighest ? set.size - taken : 0;
+  const popped = yield* membersIn(set, { from, to: from + taken }, isHighest);
+  checkReplyBytes(taken, popped.names.sizeBytes);
+  yield* set.removingRange(from, from + taken);
+  return popped;
+}
+
+const countOf = (args: Args): number => (args.count === 3 ? countArg(args, 2) : 1);
+
+/** `ZPOPMIN key [count]` */
+export function popCommand(isHighest: boolean): Fields {
+  function* pop(view: LastingView, args: Args): Steps {
+    const edit = new SortedSetEdit(view, args.key(1));
+    if (edit.set.size === 0 || countOf(args) === 0) return () => [];
+    const popped = yield* popping(edit, countOf(args), isHighest);
+    return saving(edit, args.count === 3 ? membersReply(popped, true) : pairReply(popped, 0));
+  }
+  return {
+    check(args) {
+      if (args.count > 3) throw syntaxError();
+      countOf(args);
+    },
+    ...stepwise((view, args) => weightOfTaking(view, args, countOf(args)), pop),
+  };
+}
+
+export interface MultiPop {
+  readonly isHighest: boolean;
+  readonly count: number;
+}
+
+/** From the first of the keys `first` to `last` that there is: the key, and what was taken. */
+export function popFromFirst(
+  view: KeyValueView,
+  args: Args,
+  [first, last]: readonly [first: number, last: number],
+  { isHighest, count }: MultiPop,
+): readonly [key: Reply, popped: Members] | undefined {
+  for (let i = first; i <= last; i += 1) {
+    const edit = new SortedSetEdit(view, args.key(i));
+    if (edit.set.size === 0) continue;
+    const popped = atOnce(popping(edit, count, isHighest));
+    edit.save();
+    return [keyReply(args.key(i)), popped];
+  }
+  return undefined;
+}
+
+/** `ZMPOP numkeys key … MIN|MAX [COUNT count]`; `countAt`: the argument that is the number of keys. */
+export function parseMultiPop(args: Args, countAt: number): MultiPop {
+  const at = countAt + 1 + keyCountArg(args, countAt);
+  if (at >= args.count || !(isWord(args, at, "MIN") || isWord(args, at, "MAX"))) throw syntaxError();
+  const isHighest = isWord(args, at, "MAX");
+  if (at + 1 === args.count) return { isHighest, count: 1 };
+  if (!isOption(args, at + 1, "COUNT")) throw syntaxError();
+  const count = countArg(args, at + 2, 1, "count should be greater than 0");
+  if (at + 3 < args.count) throw syntaxError();
+  return { isHighest, count };
+}
+
+/** `countAt`: as `parseMultiPop` has it. */
+export const runMultiPop =
+  (countAt: number) =>
+  (view: KeyValueView, args: Args): Reply => {
+    const keys = [countAt + 1, countAt + keyCountArg(args, countAt)] as const;
+    const found = popFromFirst(view, args, keys, parseMultiPop(args, countAt));
+    if (found === undefined) return NO_LIST;
+    const [key, popped] = found;
+    return [key, listOf(popped.length, (i) => pairReply(popped, i))];
+  };

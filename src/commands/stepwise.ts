@@ -1,0 +1,56 @@
+/** Commands whose work goes by the data, as a union's does: at once where there is little, else in steps (docs/adr/0041). */
+import { countOf } from "../collections/node.js";
+import { rootsOf, SHAPES } from "../collections/record.js";
+import type { Key } from "../core/bytes.js";
+import { isCollection } from "../core/value-types.js";
+import { atOnce, TREE_ITEMS_A_STEP } from "../core/work.js";
+import type { Reply } from "./reply.js";
+import type {
+  Args,
+  CommandSpec,
+  KeyValueView,
+  LastingView,
+  Run,
+  Steps,
+  Weigh,
+  WeighedView,
+} from "./types.js";
+
+/** The weight of one item (weight.ts), by what is done with it. */
+export const ITEM_WEIGHT = {
+  /** Searched for in a tree, or removed from one. */
+  edited: 1,
+  /** Hashed, sorted, and put into a new collection. */
+  combined: 1 / 2,
+  /** Compared, or copied with its page. */
+  passed: 1 / 32,
+} as const;
+
+export const stepwise = (
+  weigh: Weigh,
+  steps: (view: LastingView, args: Args) => Steps,
+): Pick<CommandSpec, "run" | "steps" | "weigh"> => ({
+  run: (view, args) => atOnce(steps(view, args))(view, args),
+  steps,
+  weigh,
+});
+
+/** Of a command that takes up to so many items out of the collection at its first key. A few need no look at it. */
+export const weightOfTaking = (view: WeighedView | undefined, args: Args, count: number): number =>
+  ITEM_WEIGHT.edited * (count <= TREE_ITEMS_A_STEP ? count : Math.min(count, itemCountAt(view, args.key(1))));
+
+/** What the steps of an edit end with. */
+export const saving =
+  (edit: { save(view: KeyValueView): void }, reply: Reply): Run =>
+  (view) => {
+    edit.save(view);
+    return reply;
+  };
+
+/** Of the collection at that key; 0 for anything else. Without a view there may be any number. */
+export function itemCountAt(view: WeighedView | undefined, key: Key): number {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const entry = view.get(key);
+  if (entry === undefined || !isCollection(entry.type)) return 0;
+  return countOf(rootsOf(entry)[0], SHAPES[entry.type]);
+}

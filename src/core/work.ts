@@ -1,0 +1,40 @@
+/** Work that can pause: whoever runs it lets others go on between its steps, or does it at once (docs/adr/0041). */
+
+/** A step takes a millisecond at most. Nothing is done until somebody runs it. */
+export type Work<Result = void> = Generator<undefined, Result, undefined>;
+
+/** Of items that are copied, hashed or compared. */
+export const LIGHT_ITEMS_A_STEP = 1_024;
+/** Of items that are searched for in a tree, or changed there. */
+export const TREE_ITEMS_A_STEP = 64;
+
+/** `onStep`: may end it by throwing. */
+export function atOnce<Result>(work: Work<Result>, onStep?: () => void): Result {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    onStep?.();
+  }
+}
+
+/** Calls `advance` until it returns false. */
+export function* repeat(advance: () => boolean, timesAStep = LIGHT_ITEMS_A_STEP): Work {
+  while (advanceBy(advance, timesAStep)) yield;
+}
+
+/** Outside the generator, whose loops V8 compiles late. */
+function advanceBy(advance: () => boolean, times: number): boolean {
+  for (let i = 0; i < times; i += 1) if (!advance()) return false;
+  return true;
+}
+
+/** Visits the numbers from 0 to before `count`. */
+export function countUpTo(count: number, visit: (i: number) => void, timesAStep?: number): Work {
+  let next = 0;
+  return repeat(() => {
+    if (next === count) return false;
+    visit(next);
+    next += 1;
+    return true;
+  }, timesAStep);
+}

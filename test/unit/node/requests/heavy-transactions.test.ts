@@ -1,0 +1,199 @@
+/** Commands that have much work by their data, on whole simulated nodes: each turn has a little of it, wherever the keys are. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import {
+  checkAllPages,
+  differences,
+  openTransactions,
+  unsweptReplicas,
+} from "../../../../sim/checks/replicas.js";
+import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import { Walk } from "../../../../src/collections/tree.js";
+import { listOf } from "../../../../src/core/lists.js";
+import { LIGHT_ITEMS_A_STEP } from "../../../../src/core/work.js";
+import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { listen, replies } from "../connections.js";
+import { ask, keysApart, outcomeOf, pass, pipeline, startedCluster, until } from "../scenario.js";
+
+type Words = readonly string[];
+
+const [A, B] = keysApart(3, 2);
+/** Beside `A`, in its partition. */
+const NEAR = `{${A}}near`;
+const SIZE = 10_000;
+/** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
+const BUSY_SEED = 6;
+
+const multi = (...commands: Words[]) => transactionWords(commands, NOTHING_WATCHED);
+
+/** With a sorted set at `A`. Each step takes so long. */
+async function filledCluster(stepMs = 1, options: Partial<SimClusterOptions> = {}): Promise<SimCluster> {
+  const cluster = await startedCluster({ seed: BUSY_SEED, ...options });
+  await pass(cluster, 5_000);
+  const items = listOf(SIZE, (i) => [`${i}`, `member ${i}`]).flat();
+  assert.equal(await ask(cluster, cluster.nodes[0], ["ZADD", A, ...items]), SIZE);
+  await pass(cluster, 1_000);
+  for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
+  return cluster;
+}
+
+/** Counts the items that are walked over. Node's mocks would keep each call. */
+function countWalked(t: TestContext): { count: number } {
+  const walked = { count: 0 };
+  const advance = Reflect.get(Walk.prototype, "advance");
+  Walk.prototype.advance = function (this: Walk) {
+    walked.count += 1;
+    return advance.call(this);
+  };
+  t.after(() => Reflect.set(Walk.prototype, "advance", advance));
+  return walked;
+}
+
+/** The replies, once all replicas have done their work; no turn may have walked over more than two steps do. */
+async function inSteps(
+  t: TestContext,
+  cluster: SimCluster,
+  commands: readonly Words[],
+  node = 0,
+): Promise<unknown[]> {
+  const walked = countWalked(t);
+  const answers = pipeline(cluster, node, commands);
+  let [most, quietSinceMs] = [0, cluster.world.nowMs];
+  await until(cluster, "all is done", () => {
+    most = Math.max(most, walked.count);
+    if (walked.count > 0) quietSinceMs = cluster.world.nowMs;
+    walked.count = 0;
+    return answers.length === commands.length && cluster.world.nowMs > quietSinceMs + 2_000;
+  });
+  assert.ok(most > 0 && most <= 2 * LIGHT_ITEMS_A_STEP, `${most} items in one turn`);
+  assert.deepEqual([differences(cluster), openTransactions(cluster)], [[], []]);
+  checkAllPages(cluster);
+  return answers;
+}
+
+const CASES: readonly (readonly [what: string, commands: readonly Words[], replies: readonly unknown[]])[] = [
+  [
+    "a write in the middle of a pipeline",
+    [
+      ["SET", NEAR, "x"],
+      ["ZUNIONSTORE", NEAR, "1", A],
+    ],
+    ["OK", SIZE],
+  ],
+  [
+    "a write on what the one before it will make",
+    [
+      ["ZUNIONSTORE", NEAR, "1", A],
+      ["PERSIST", NEAR],
+      ["ZREMRANGEBYRANK", NEAR, "0", "4999"],
+    ],
+    [SIZE, 0, 5_000],
+  ],
+  [
+    "a write that may be repeated",
+    [
+      ["SET", NEAR, "x"],
+      ["ONCE", "client", "1", "ZREMRANGEBYRANK", A, "0", "4999"],
+    ],
+    ["OK", 5_000],
+  ],
+  [
+    "a transaction of one partition",
+    [["SET", NEAR, "x"], multi(["ZRANGESTORE", NEAR, A, "0", "-1"], ["EXPIRE", NEAR, "900"])],
+    ["OK", [SIZE, 1]],
+  ],
+  [
+    "a write over partitions",
+    [
+      ["ZUNIONSTORE", B, "1", A],
+      ["ZCARD", B],
+    ],
+    [SIZE, SIZE],
+  ],
+  [
+    "a transaction over partitions",
+    [multi(["ZINTERSTORE", B, "2", A, A], ["ZCOUNT", B, "0", "14"])],
+    [[SIZE, 8]],
+  ],
+  [
+    "a read of one partition",
+    [
+      ["ZADD", A, "0", "new"],
+      ["ZINTERCARD", "2", A, A],
+    ],
+    [1, SIZE + 1],
+  ],
+];
+
+for (const [what, commands, expected] of CASES) {
+  test(`${what} takes many turns`, async (t) => {
+    assert.deepEqual(await inSteps(t, await filledCluster(), commands), expected);
+  });
+}
+
+test("so does one through a node that has no replica", async (t) => {
+  const cluster = await filledCluster(1, { replicas: 1 });
+  for (const node of [0, 1]) {
+    const commands = [
+      ["SET", NEAR, "x"],
+      ["ZUNIONSTORE", NEAR, "1", A],
+      ["ZUNIONSTORE", B, "1", A],
+    ];
+    assert.deepEqual(await inSteps(t, cluster, commands, node), ["OK", SIZE, SIZE]);
+  }
+});
+
+test("a read shows the moment at which it began, and neither begins again nor locks when its keys are written", async (t) => {
+  const cluster = await filledCluster(50);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const walked = countWalked(t);
+  const read = pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]);
+  await until(cluster, "it has begun", () => walked.count > 0);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["ZREM", A, `member ${SIZE - 1}`]), 1);
+  assert.deepEqual(read, []);
+  await until(cluster, "it is answered", () => read.length === 1);
+  assert.deepEqual([read, holds.callCount()], [[SIZE], 0]);
+});
+
+test("a write over partitions loses nothing that is written meanwhile, and its events are published once", async (t) => {
+  const cluster = await filledCluster(10);
+  const [sim] = cluster.nodes;
+  await outcomeOf(cluster, "the setting is answered", sim.node?.notifications.set("zE"));
+  const heard = await listen(cluster, sim, "__keyevent@*");
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const walked = countWalked(t);
+  const stored = pipeline(cluster, 0, [["ZUNIONSTORE", B, "2", A, B]]);
+  await until(cluster, "it has begun", () => walked.count > 0);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["ZADD", B, "1", "meanwhile"]), 1);
+  await until(cluster, "it is answered", () => stored.length === 1);
+  await pass(cluster, 1_000);
+  assert.deepEqual([stored, holds.callCount()], [[SIZE + 1], 1]);
+  assert.deepEqual(heard, [`__keyevent@0__:zadd ${B}`, `__keyevent@0__:zunionstore ${B}`]);
+});
+
+test("pages that a run has kept go when it is over", async () => {
+  const cluster = await filledCluster();
+  assert.equal(await ask(cluster, cluster.nodes[0], ["ZINTERCARD", "2", A, A]), SIZE);
+  await ask(cluster, cluster.nodes[0], ["ZREM", A, "member 1"]);
+  await pass(cluster, 1_000);
+  assert.deepEqual(unsweptReplicas(cluster), []);
+});
+
+test("one that takes more than 20 s is refused, and has written nothing", async () => {
+  const cluster = await filledCluster(500);
+  assert.match(String(await ask(cluster, cluster.nodes[0], ["ZUNIONSTORE", B, "1", A])), /more than 20 s/);
+  assert.equal(await ask(cluster, cluster.nodes[0], ["EXISTS", B]), 0);
+});
+
+test("a script is stopped in the middle of such a command when its time is over", async (t) => {
+  await loadLua();
+  const cluster = await filledCluster();
+  const walked = countWalked(t);
+  performance.now = () => walked.count;
+  t.after(() => Reflect.deleteProperty(performance, "now"));
+  const script = ["EVAL", "return redis.pcall('ZUNIONSTORE', KEYS[1], 1, KEYS[2])", "2", B, A];
+  assert.match(String((await replies(cluster, cluster.nodes[0], [script]))[0]), /ran for longer than/);
+  assert.equal(walked.count, LIGHT_ITEMS_A_STEP);
+});
