@@ -30,8 +30,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: "adopted-pages-removed",
     mistake: "Pages that were stored ahead count as left over when their entry is applied.",
     file: "src/node/partition/store-pages.ts",
-    text: 'if (this.#ahead === "left over") this.#removeAhead();\n    this.#ahead = "none";\n    this.made',
-    replacement: "this.#removeAhead();\n    this.made",
+    text: "this.#mayHaveAhead = false;\n    this.made = made;",
+    replacement: "this.removeAhead();\n    this.made = made;",
     attack: SETS,
   },
   {

@@ -4,7 +4,7 @@
  */
 import { MinikeyError } from "../core/errors.js";
 import { countUpTo, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
-import { MemberTable, SHORT_MEMBER_BYTES_MAX } from "./member-table.js";
+import { MemberTable } from "./member-table.js";
 import { Members } from "./members.js";
 import { countOf, type Span } from "./node.js";
 import { readScore, SCORE_BYTES, SortedSet } from "./sorted-set.js";
@@ -12,12 +12,13 @@ import type { Tree } from "./tree.js";
 
 export type Aggregate = "SUM" | "MIN" | "MAX";
 
-/** Long members are kept in a `Map`, and V8 throws a `RangeError` when that gets more than 2^24 entries. */
+/** Members that were chosen for their hashes are kept in a `Map`, and V8 throws a `RangeError` when that gets more than 2^24 entries. */
 const UNION_MEMBERS_MAX = 16_000_000;
 /** Beyond it a set is searched where it lies, which takes no memory. */
 const SEARCHED_MEMBERS_MAX = 1_000_000;
 /** One search in a tree takes about as long as putting so many short members into a table. */
 const MEMBERS_A_SEARCH = 8;
+const SHORT_MEMBER_BYTES_MAX = 128;
 
 /** Infinity times 0, and infinity less infinity, are 0. */
 const orZero = (value: number): number => (Number.isNaN(value) ? 0 : value);
@@ -101,8 +102,10 @@ export function* union(sources: readonly Source[], aggregate: Aggregate = "SUM")
 export const intersection = (sources: readonly Source[], aggregate: Aggregate = "SUM"): Work<Members> =>
   sift(sources, (own, found) => (found === undefined ? undefined : together(aggregate, own, found)));
 
-export const difference = (sources: readonly Source[]): Work<Members> =>
-  sift(sources, (own, found) => (found === undefined ? own : undefined));
+export const difference = ([first, ...others]: readonly Source[]): Work<Members> =>
+  sift([first, ...others.filter(({ size }) => size > 0)], (own, found) =>
+    found === undefined ? own : undefined,
+  );
 
 /** The members of the first source, through each of the others. `scoreOf`: undefined for one that goes. */
 function* sift(

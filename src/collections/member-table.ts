@@ -8,11 +8,7 @@ import { hashOf } from "./hashed-keys.js";
 import { Members } from "./members.js";
 import type { Span } from "./node.js";
 
-/** A longer one is found by name: V8 hashes a string faster. */
-export const SHORT_MEMBER_BYTES_MAX = 128;
-/** V8 hashes a longer string by its length alone. */
-const NAME_BYTES_MAX = 16_383;
-/** A search that goes further has met members that were chosen for their hashes: the rest is found by name, too. */
+/** A search that goes further has met members that were chosen for their hashes: the rest is found by name. */
 const PROBES_MAX = 64;
 const NONE = -1;
 
@@ -52,9 +48,6 @@ export class MemberTable {
   /** `own`: the number that it gets when it is not there. */
   #search(member: Span, own: number): number {
     const { bytes, start, end } = member;
-    const sizeBytes = end - start;
-    if (sizeBytes > SHORT_MEMBER_BYTES_MAX && sizeBytes <= NAME_BYTES_MAX)
-      return this.#searchByName(member, own);
     const places = this.#places;
     const hash = hashOf(bytes, start, end) | 0;
     for (let probe = 0; probe < PROBES_MAX; probe += 1) {

@@ -4,7 +4,9 @@
  * Source: Redis 7.0, `t_string.c` (`mgetCommand`, `msetGenericCommand`) and `db.c` (`renameGenericCommand`,
  * `copyCommand`).
  */
+import { PAGE_BYTES_MAX } from "../collections/editable-tree.js";
 import { copyingRecord, hasPages } from "../collections/record.js";
+import { estimateBytes } from "../collections/size.js";
 import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { isCollection } from "../core/value-types.js";
@@ -13,7 +15,7 @@ import { noSuchKey, syntaxError, wrongArity } from "./errors.js";
 import { BOTH_FIND_NONE, NOT_BOTH_KEYS, refusedEventually } from "./eventual.js";
 import { OK, type Reply } from "./reply.js";
 import { ALL_KEYS, command, integerArg, isWord, KEY_VALUE_PAIRS, TWO_KEYS, valueReply } from "./spec.js";
-import { ITEM_WEIGHT, itemCountAt, stepwise } from "./stepwise.js";
+import { stepwise } from "./stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "./types.js";
 
 function runGetAll(view: KeyValueView, args: Args): Reply {
@@ -86,7 +88,13 @@ function checkCopy(args: Args): void {
   }
 }
 
-const weighCopy: Weigh = (view, args) => ITEM_WEIGHT.passed * itemCountAt(view, args.key(1));
+/** Copying a page weighs about as much as an argument. */
+const weighCopy: Weigh = (view, args) => {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const entry = view.get(args.key(1));
+  if (entry === undefined || !isCollection(entry.type)) return 0;
+  return estimateBytes(entry.type, entry, collectionsOf(view).pagesOf(args.key(1))) / PAGE_BYTES_MAX;
+};
 
 function* copy(view: LastingView, args: Args): Steps {
   const [from, to] = [args.key(1), args.key(2)];

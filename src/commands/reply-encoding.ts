@@ -65,7 +65,9 @@ const DEPTH_MAX = 32;
 /** Of the values in a reply: what is more than a few bytes of nearly every one. `itemBytes`: what each item adds. */
 export function valueBytesOf(reply: Reply, itemBytes = 0): number {
   if (reply instanceof Slice) return reply.end - reply.start;
-  if (reply instanceof LongList) return reply.valueBytes + reply.length * itemBytes;
+  // As of its `whole`, which a replica has in its place after a restart: this counts towards the limit of a batch.
+  if (reply instanceof LongList)
+    return (reply.form === "pairs" ? 2 : 1) * reply.valueBytes + reply.length * itemBytes;
   if (reply instanceof SetReply) return valueBytesOf(reply.items, itemBytes);
   if (reply instanceof MapReply) return valueBytesOf(reply.entries, itemBytes);
   if (reply instanceof ProtocolReply) {

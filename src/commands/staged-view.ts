@@ -63,7 +63,7 @@ export class StagedView implements KeyValueView {
   readonly #steps: (() => void)[] = [];
   /** Of all keys that were read or written, as they are now; undefined for one that is not there. */
   readonly #entries = new Map<Key, Entry | undefined>();
-  readonly #written = { sizeBytes: 0 };
+  #writtenBytes = 0;
 
   constructor(terms: StagingTerms, base: StagingBase) {
     this.nowMs = terms.nowMs;
@@ -95,7 +95,7 @@ export class StagedView implements KeyValueView {
     if (!(error instanceof GivenUp)) throw error;
     this.#pages = undefined;
     this.#steps.length = 0;
-    this.#written.sizeBytes = 0;
+    this.#writtenBytes = 0;
     return error.reply;
   }
 
@@ -117,7 +117,7 @@ export class StagedView implements KeyValueView {
 
   /** About what is held back. */
   get writtenBytes(): number {
-    return this.#written.sizeBytes;
+    return this.#writtenBytes;
   }
 
   /** The part of `apply` that nobody sees: no key leads to these pages yet. Nothing runs on the view afterwards. */
@@ -173,13 +173,14 @@ export class StagedView implements KeyValueView {
   }
 
   #write(key: Key, entry: Entry): void {
-    this.#written.sizeBytes += entry.end - entry.start;
-    this.#checkSize();
+    this.#count(entry.end - entry.start);
     this.#entries.set(key, entry);
   }
 
-  #checkSize(): void {
-    const refusal = tooMuchToWrite(this.#written.sizeBytes, this.valueBytesMax);
+  /** So much more is held back, or less. */
+  #count(sizeBytes: number): void {
+    this.#writtenBytes += sizeBytes;
+    const refusal = tooMuchToWrite(this.#writtenBytes, this.valueBytesMax);
     if (refusal !== undefined) this.giveUp(refusal);
   }
 
@@ -209,7 +210,8 @@ export class StagedView implements KeyValueView {
     const below = this.#baseCollections.pagesOf(key);
     this.#pages ??= new Map();
     let pages = this.#pages.get(below);
-    if (pages === undefined) this.#pages.set(below, (pages = new StagedPages(below, this.#written)));
+    if (pages === undefined)
+      this.#pages.set(below, (pages = new StagedPages(below, (sizeBytes) => this.#count(sizeBytes))));
     return pages;
   }
 
@@ -225,9 +227,7 @@ export class StagedView implements KeyValueView {
     const entry = this.get(from);
     if (entry === undefined) return;
     if (isCollection(entry.type) && hasPages(entry) && this.#pagesOf(from) !== this.#pagesOf(to)) {
-      const record = atOnce(copyingRecord(entry, this.#pagesOf(from), this.#pagesOf(to)), () =>
-        this.#checkSize(),
-      );
+      const record = atOnce(copyingRecord(entry, this.#pagesOf(from), this.#pagesOf(to)));
       this.delete(from);
       this.delete(to);
       this.#putRecord(to, entry.type, record, entry.expiresAtMs);
@@ -261,15 +261,15 @@ export class StagedView implements KeyValueView {
 /** Pages that are held back. One that is replaced before the end is never written, and does not count. */
 class StagedPages implements Pages {
   readonly #below: Pages;
-  readonly #total: { sizeBytes: number };
+  readonly #count: (sizeBytes: number) => void;
   readonly #written = new Map<number, NodeBytes>();
   readonly #dropped: number[] = [];
   readonly #droppedTrees: number[] = [];
 
-  /** `total`: of all that the view holds back. */
-  constructor(below: Pages, total: { sizeBytes: number }) {
+  /** `count`: is told how much more is held back, or less. */
+  constructor(below: Pages, count: (sizeBytes: number) => void) {
     this.#below = below;
-    this.#total = total;
+    this.#count = count;
   }
 
   /** The same number on every replica: each carries out the same. */
@@ -286,14 +286,14 @@ class StagedPages implements Pages {
   }
 
   write(page: number, { bytes, start, end }: NodeBytes): void {
-    this.#total.sizeBytes += end - start;
+    this.#count(end - start);
     this.#written.set(page, { bytes, start, end });
   }
 
   drop(page: number): void {
     const own = this.#written.get(page);
     if (own === undefined) this.#dropped.push(page);
-    else this.#total.sizeBytes -= own.end - own.start;
+    else this.#count(own.start - own.end);
     this.#written.delete(page);
   }
 

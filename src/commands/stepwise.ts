@@ -22,8 +22,10 @@ export const ITEM_WEIGHT = {
   edited: 1,
   /** Hashed, sorted, and put into a new collection. */
   combined: 1 / 2,
-  /** Compared, or copied with its page. */
+  /** Compared. */
   passed: 1 / 32,
+  /** The same in a search that ends with what it finds, which is mostly near an end. */
+  sought: 1 / 256,
 } as const;
 
 export const stepwise = (

@@ -14,6 +14,7 @@
 import { ByteReader } from "../codec/byte-reader.js";
 import { EMPTY_BYTES, type Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import { type BundledCommand, planLookups, workOf } from "./bundle.js";
 import { checkPassedOn } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
@@ -153,12 +154,24 @@ function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): R
   return reply;
 }
 
-/** As `runInPartition`. Where that would give up, this throws. */
+/** As `runInPartition`. */
 function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
   const staged = new StagedView(view, view);
   staged.events = view.events?.fork();
+  const reply = yield* staged.running(allInSteps(staged, args, lookup));
+  if (reply instanceof MinikeyError) return () => reply;
+  staged.passPagesOn();
+  return ({ events }) => {
+    staged.apply();
+    if (staged.events !== undefined) events?.append(staged.events);
+    return reply;
+  };
+}
+
+/** As `runAll`, but it throws for a malformed bundle, having begun. */
+function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work<Reply> {
   const reader = bundleOf(args);
-  if (!areUnchanged(staged, readWatched(reader))) return () => null;
+  if (!areUnchanged(staged, readWatched(reader))) return null;
   const replies: Reply[] = [];
   let replyBytes = 0;
   while (reader.remaining > 0) {
@@ -168,16 +181,11 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
     const reply =
       spec.steps === undefined ? runInTransaction(spec, staged, own) : yield* runInSteps(spec, staged, own);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
-    if (replyBytes > REPLY_BYTES_MAX) throw tooLongReplies();
+    if (replyBytes > REPLY_BYTES_MAX) return staged.giveUp(tooLongReplies());
     replies.push(reply);
     yield;
   }
-  staged.passPagesOn();
-  return ({ events }) => {
-    staged.apply();
-    if (staged.events !== undefined) events?.append(staged.events);
-    return replies;
-  };
+  return replies;
 }
 
 const tooLongReplies = (): MinikeyError =>

@@ -37,8 +37,8 @@ export const goesByData = (spec: CommandSpec): boolean => spec.weigh !== undefin
 /** On that data; without a view, at most. A transaction is counted as by `guessWeight`. */
 export function weightOn(view: WeighedView | undefined, spec: CommandSpec | undefined, args: Args): number {
   if (spec === undefined || !goesByData(spec)) return args.count;
-  if (spec.weigh === undefined) return weightOfBundle(args, (inner, own) => weightOn(view, inner, own));
   try {
+    if (spec.weigh === undefined) return weightOfBundle(args, (inner, own) => weightOn(view, inner, own));
     return args.count + spec.weigh(view, args);
   } catch (error) {
     // The command comes to the same error, and does nothing.

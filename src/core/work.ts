@@ -1,6 +1,6 @@
 /** Work that can pause: whoever runs it lets others go on between its steps, or does it at once (docs/adr/0041). */
 
-/** A step takes a millisecond at most. Nothing is done until somebody runs it. */
+/** A step takes about a millisecond, with items of usual size. Nothing is done until somebody runs it. */
 export type Work<Result = void> = Generator<undefined, Result, undefined>;
 
 /** Of items that are copied, hashed or compared. */

@@ -200,7 +200,10 @@ function trim(view: KeyValueView, args: Args): Reply {
 const isArg = ({ bytes, valueStart, valueEnd }: Walk, args: Args, i: number): boolean =>
   isSameSpan(bytes, valueStart, valueEnd, spanArg(args, i));
 
-const weighSearch: Weigh = (view, args) => ITEM_WEIGHT.passed * itemCountAt(view, args.key(1));
+const weighSearch: Weigh = (view, args) => ITEM_WEIGHT.sought * itemCountAt(view, args.key(1));
+
+const weighRemoval: Weigh = (view, args) =>
+  numberArg(args, 2) === 0 ? ITEM_WEIGHT.passed * itemCountAt(view, args.key(1)) : weighSearch(view, args);
 
 /** Where argument 3 is in the list, as the walk finds it: so many positions at most. */
 function* finding(walk: Walk, args: Args, countMax: number): Work<number[]> {
@@ -444,7 +447,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       numberArg(args, 2);
     },
-    ...stepwise(weighSearch, removeElements),
+    ...stepwise(weighRemoval, removeElements),
   }),
   list({
     name: "LPOS",

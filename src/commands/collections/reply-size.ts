@@ -5,7 +5,7 @@ import { valueBytesOf } from "../reply-encoding.js";
 
 const MIB = 1024 * 1024;
 const REPLY_BYTES_MAX = 64 * MIB;
-/** Every replica makes an object for each. */
+/** Every replica remembers them, and makes an object for each when it saves them. */
 export const REPLY_ITEMS_MAX = 1_000_000;
 
 /** Of the items that a command would pop or draw, before any is read. Throws `VALUE_TOO_LARGE`. */

@@ -19,11 +19,11 @@ import { combinedWeight, type KeyArgs, type Operation, storeMembers } from "./co
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { counting, itemByItem } from "./item-by-item.js";
-import { allOf, rowReply, stringsReply } from "./item-replies.js";
+import { allOf, rowReply, slicesOf, stringsReply } from "./item-replies.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
-import { choosePositions, randomCountArg } from "./random-items.js";
-import { checkReplyBytes } from "./reply-size.js";
+import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { checkReplyBytes, checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
@@ -80,13 +80,12 @@ const checkRandom =
     if (args.count === 3) parseCount(args, 2);
   };
 
-/** Positions that are near each other, and in order, are found by one walk. Throws `VALUE_TOO_LARGE`. */
+/** The positions are in order: those near each other are found by one walk. Throws `VALUE_TOO_LARGE`. */
 function* membersAt(set: Tree, positions: readonly number[]): Work<ByteStrings> {
   const members = new ByteStrings(positions.length);
   let walk = set.walk(positions[0]);
   const take = (i: number): void => {
-    const ahead = positions[i] - walk.position;
-    if (ahead < 0 || ahead > NEAR) walk = set.walk(positions[i]);
+    if (positions[i] - walk.position > NEAR) walk = set.walk(positions[i]);
     while (walk.position < positions[i]) assert(walk.advance(), "there is a member at %", positions[i]);
     members.push(walk.bytes, walk.keyStart, walk.keyEnd);
     checkReplyBytes(members.length, members.sizeBytes);
@@ -116,10 +115,16 @@ function choose(view: KeyValueView, seededArgs: Args): Reply {
   const { seed, rest: args } = seedOf(seededArgs);
   const hasCount = args.count === 3;
   const set = read(view, args);
-  const positions = choosePositions(set?.size ?? 0, hasCount ? randomCountArg(args, 2) : 1, seed);
-  if (set === undefined || positions.length === 0) return hasCount ? [] : null;
-  const chosen = atOnce(membersAt(set, positions));
-  return hasCount ? stringsReply(chosen) : spanReply(chosen.at(0));
+  if (set === undefined) return hasCount ? [] : null;
+  const count = hasCount ? randomCountArg(args, 2) : 1;
+  const positions = choosePositions(set.size, count, seed);
+  if (count > 1) return stringsReply(atOnce(membersAt(set, positions)));
+  const chosen = itemsAt(
+    positions,
+    (from) => slicesOf(set, { from, count: 1, direction: 1, shown: "keys" })[0],
+  );
+  checkReplySize(chosen);
+  return hasCount ? chosen : chosen[0];
 }
 
 // --- Several sets ---

@@ -26,7 +26,13 @@ import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
-import { BATCH_HEADER_BYTES, type BatchLevel, readBatchHeader, timeCorrectionIn } from "./batch.js";
+import {
+  BATCH_HEADER_BYTES,
+  type BatchHeader,
+  type BatchLevel,
+  readBatchHeader,
+  timeCorrectionIn,
+} from "./batch.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { type Precomputation, precomputationOf } from "./precomputation.js";
@@ -140,7 +146,7 @@ export class PartitionMachine {
     return this.#timeMs;
   }
 
-  /** Of values and pages, by this process, some of them twice: a measure of what applying the log has cost. */
+  /** Of values and pages, by this process. An entry adds the same on every replica. */
   get writtenBytes(): number {
     return this.view.writtenBytes + this.view.pages.writtenBytes;
   }
@@ -166,13 +172,23 @@ export class PartitionMachine {
     if (kind !== "command" || data.length <= BATCH_HEADER_BYTES) return undefined;
     const spec = this.#lookup(commandsOf(data).varint());
     if (spec === undefined || !mayHaveSteps(spec)) return undefined;
-    const { session, sequence, timeMs } = readBatchHeader(data);
-    const { lastSequence = 0, closed = false } = this.sessions.origin(session) ?? {};
-    if (closed || sequence !== lastSequence + 1) return undefined;
+    const header = readBatchHeader(data);
+    const { lastSequence = 0, closed = this.#isForgotten(header) } =
+      this.sessions.origin(header.session) ?? {};
+    if (closed || header.sequence !== lastSequence + 1) return undefined;
     const args = new Args(EMPTY_BYTES);
     decodeCommandFrom(commandsOf(data), args);
     if (this.transactions.blocks(spec, args)) return undefined;
-    return precomputationOf(spec, args, { view: this.view, nowMs: Math.max(this.#timeMs, timeMs), events });
+    return precomputationOf(spec, args, {
+      view: this.view,
+      nowMs: Math.max(this.#timeMs, header.timeMs),
+      events,
+    });
+  }
+
+  /** Of a session that is not known. In number 1 `acked` is when it was opened; in others, batches that were applied in it. */
+  #isForgotten({ sequence, acked }: BatchHeader): boolean {
+    return sequence === 1 ? acked <= this.sessions.originsForgotten : acked > 0;
   }
 
   /** Applies one `command` entry. Throws only for a broken invariant. `precomputed`: what `precompute` has ended with. */
@@ -190,11 +206,14 @@ export class PartitionMachine {
     this.view.nowMs = this.#timeMs;
     let session = this.sessions.origin(id);
     if (session === undefined) {
-      const { originsForgotten } = this.sessions;
-      // Of number 1 `acked` is when the session was opened. Of others: batches that were applied in it.
-      const isForgotten = sequence === 1 ? acked <= originsForgotten : acked > 0;
-      if (isForgotten) {
-        return { session: id, sequence, level, status: "forgotten", replies: [originsForgotten] };
+      if (this.#isForgotten(header)) {
+        return {
+          session: id,
+          sequence,
+          level,
+          status: "forgotten",
+          replies: [this.sessions.originsForgotten],
+        };
       }
       if (sequence !== 1) return { session: id, sequence, level, status: "refused", replies: NO_REPLIES };
       session = this.sessions.openOrigin(id, entry.index, acked);

@@ -8,7 +8,6 @@
  */
 import type { Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
-import { GivenUp } from "../../commands/staged-view.js";
 import type { Args, CommandSpec, Entry, EventRecorder, LastingView, Run } from "../../commands/types.js";
 import { BATCH_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
 import type { Key } from "../../core/bytes.js";
@@ -29,8 +28,9 @@ export interface Circumstances {
   readonly events: EventRecorder | undefined;
 }
 
-/** Of the values that a transaction reads, and keeps: carried out at once, it copies none. */
+/** Of the large values that a transaction reads, and keeps: carried out at once, it copies none. */
 const COPIED_BYTES_MAX = 16 * 1024 * 1024;
+const LARGE_BYTES = 4 * 1024;
 
 /** Undefined for a light command, and for one without steps. `args` must stay as they are. */
 export function precomputationOf(
@@ -61,8 +61,7 @@ function* precompute(
     };
   } catch (error) {
     // Carried out at once, it comes to its own error.
-    if (error instanceof MinikeyError || error instanceof GivenUp || error instanceof TooMuchRead)
-      return undefined;
+    if (error instanceof MinikeyError || error instanceof TooMuchRead) return undefined;
     throw error;
   }
 }
@@ -77,7 +76,7 @@ function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): Last
     view.nowMs = nowMs;
     const entry = view.get(key);
     if (entry === undefined) return undefined;
-    copiedBytes += entry.end - entry.start;
+    if (entry.end - entry.start >= LARGE_BYTES) copiedBytes += entry.end - entry.start;
     if (copiedBytes > COPIED_BYTES_MAX) throw new TooMuchRead();
     return { ...entry, ...copyOfSpan(entry) };
   };
@@ -104,6 +103,7 @@ class LastingPages implements Pages {
   constructor(below: StorePages) {
     this.#below = below;
     this.#made = below.made;
+    below.removeAhead();
   }
 
   newPage(): number {

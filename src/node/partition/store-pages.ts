@@ -12,7 +12,7 @@
  * that finds some in a checkpoint or a snapshot removes them.
  */
 import type { Pages } from "../../collections/editable-tree.js";
-import type { NodeBytes } from "../../collections/node.js";
+import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { childPages } from "../../collections/record.js";
 import { assert } from "../../core/assert.js";
 import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
@@ -27,6 +27,12 @@ const BEFORE_MARKS = DROPPED_TREE;
 /** Listed at most: beyond that they are looked for in the store. */
 const MARKS_MAX = 65_536;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
+
+/** Of the pages that were there when it began, those that have gone since. */
+export interface PageCopies {
+  readonly pages: Map<number, NodeBytes>;
+  close(): void;
+}
 
 export class StorePages implements Pages {
   /** Pages made so far: the latest one's number. A part of the replicated state. */
@@ -46,8 +52,10 @@ export class StorePages implements Pages {
   /** The store may have others behind this key; undefined when it has none. */
   #unlistedAfter: Key | undefined = BEFORE_MARKS;
 
-  /** Of pages whose numbers are beyond `made`: whether the store has any, and whether they are of the work that goes on. */
-  #ahead: "none" | "left over" | "wanted" = "none";
+  /** The store may have pages whose numbers are beyond `made`. */
+  #mayHaveAhead = false;
+  /** Each with the last page that it wants. */
+  readonly #copies = new Map<PageCopies, number>();
 
   constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
@@ -57,35 +65,34 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
-    this.#ahead = "left over";
+    this.#mayHaveAhead = true;
     this.#inner.clear();
     this.#forgetMarks();
   }
 
-  /** A page whose number is not given yet. It is removed again unless `adoptAhead` comes before any other change. */
+  /** A page whose number is not given yet. It stays if `adoptAhead` comes before `removeAhead`, `newPage` and `sweep`. */
   storeAhead(page: number, node: NodeBytes): void {
-    if (this.#ahead === "left over") this.#removeAhead();
-    this.#ahead = "wanted";
+    this.#mayHaveAhead = true;
     this.#put(page, node);
   }
 
   /** The numbers up to `made` are given, and what was stored ahead, of that size, counts as written. */
   adoptAhead(made: number, sizeBytes: number): void {
-    if (this.#ahead === "left over") this.#removeAhead();
-    this.#ahead = "none";
+    this.#mayHaveAhead = false;
     this.made = made;
     this.writtenBytes += sizeBytes;
   }
 
-  #removeAhead(): void {
+  removeAhead(): void {
+    if (!this.#mayHaveAhead) return;
+    this.#mayHaveAhead = false;
     const range = { prefix: PAGE, start: keyOf(PAGE, this.made), exclusive: true };
-    for (const key of Array.from(this.#store.range("meta", range), ([key]) => key))
-      this.#store.delete("meta", key);
-    this.#ahead = "none";
+    const keys = Array.from(this.#store.range("meta", range), ([key]) => key);
+    for (const key of keys) this.#store.delete("meta", key);
   }
 
   newPage(): number {
-    if (this.#ahead !== "none") this.#removeAhead();
+    this.removeAhead();
     this.made += 1;
     return this.made;
   }
@@ -107,8 +114,9 @@ export class StorePages implements Pages {
     return node;
   }
 
-  /** Undefined when it is gone: for readers of a collection as it was. */
+  /** Undefined when it is gone, or not made yet: for readers of a collection as it was, or is elsewhere. */
   find(page: number): NodeBytes | undefined {
+    if (page > this.made) return undefined;
     return this.fresh.get(page) ?? this.#store.get("meta", keyOf(PAGE, page));
   }
 
@@ -125,8 +133,28 @@ export class StorePages implements Pages {
   drop(page: number): void {
     if (this.#readers === 0 && this.fresh.remove(page)) return;
     this.#inner.forget(page);
-    if (this.#readers === 0) this.#store.delete("meta", keyOf(PAGE, page));
+    if (this.#readers === 0) this.#delete(page);
     else this.#mark(DROPPED, page);
+  }
+
+  #delete(page: number): void {
+    if (this.#copies.size > 0) this.#copyForReaders(page);
+    this.#store.delete("meta", keyOf(PAGE, page));
+  }
+
+  #copyForReaders(page: number): void {
+    const readers = [...this.#copies].filter(([, last]) => page <= last);
+    const node = readers.length > 0 ? this.find(page) : undefined;
+    if (node === undefined) return;
+    const copy = copyOfSpan(node);
+    for (const [{ pages }] of readers) pages.set(page, copy);
+  }
+
+  /** For a reader of some seconds. Those that `keep` pages would never let the store lose one while they overlap. */
+  copyWhatGoes(): PageCopies {
+    const copies: PageCopies = { pages: new Map(), close: () => void this.#copies.delete(copies) };
+    this.#copies.set(copies, this.made);
+    return copies;
   }
 
   dropTree(page: number): void {
@@ -156,7 +184,7 @@ export class StorePages implements Pages {
 
   /** After an entry: removes up to so many pages that were dropped. */
   sweep(countMax: number): void {
-    if (this.#ahead !== "none") this.#removeAhead();
+    this.removeAhead();
     if (this.#readers > 0) return;
     for (let left = countMax; left > 0; left -= 1) {
       if (this.#marks.length === 0) this.#listMarks(left);
@@ -176,11 +204,10 @@ export class StorePages implements Pages {
   }
 
   #remove(mark: Key): void {
-    const key = PAGE + mark.slice(1);
-    const node = mark.startsWith(DROPPED_TREE) ? this.#store.get("meta", key) : undefined;
+    const node = mark.startsWith(DROPPED_TREE) ? this.find(pageOf(mark)) : undefined;
     const below = node === undefined ? [] : childPages(node);
     this.#inner.forget(pageOf(mark));
-    this.#store.delete("meta", key);
+    this.#delete(pageOf(mark));
     this.#store.delete("meta", mark);
     for (const page of below) this.#mark(DROPPED_TREE, page);
   }

@@ -137,15 +137,12 @@ export class StoreView implements KeyValueView {
     this.#releasePages(key);
     if (!isCollection(type)) return this.#put(key, type, bytes, start, end, expiresAtMs);
     const record = buildRecord(type, itemsOfWhole({ bytes, start, end }), this.pages);
-    // What it takes, nearly all of it in pages.
-    this.writtenBytes += end - start;
     return this.#put(key, type, record.bytes, record.start, record.end, expiresAtMs);
   }
 
   /** Changes a large collection that is as it was when the patch was made, whether or not its time has come since. */
   patch(key: Key, type: CollectionType, patch: PagePatch, expiresAtMs: number): void {
     const { bytes, start, end } = writePatch(patch, this.pages);
-    for (const page of patch.pages) this.writtenBytes += page.length;
     for (const page of patch.dropped) this.pages.drop(page);
     for (const page of patch.droppedTrees) this.pages.dropTree(page);
     this.#put(key, type, bytes, start, end, expiresAtMs);

@@ -166,9 +166,11 @@ export class GroupReplica {
     return this.#receiver.isActive;
   }
 
-  /** The state, however far it has come; undefined while a snapshot replaces it, or a split fills it. */
+  /** The state, however far it has come; undefined while a snapshot replaces it or a split fills it, and once it is closed. */
   get readable(): PartitionMachine | undefined {
-    return this.isInstalling || this.machine.split.target !== undefined ? undefined : this.machine;
+    return this.#isClosed || this.isInstalling || this.machine.split.target !== undefined
+      ? undefined
+      : this.machine;
   }
 
   /** Of that snapshot so far. */

@@ -66,7 +66,9 @@ export interface QueuedTransaction {
   /** Of the keys that it is known to list. */
   listed: Prefixes;
   mode: ReadMode;
-  /** It is heavy, or its last run was long and has written: it locks its keys after one conflict, as whoever was faster would be again. */
+  /** It was found to take steps (heavy-runs.ts). */
+  isHeavy: boolean;
+  /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */
   isDear: boolean;
   /** Of its last run. */
   reply: Reply;

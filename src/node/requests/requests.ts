@@ -83,6 +83,7 @@ export class Requests implements WriterHost, ReaderHost {
   /** Of partitions from which others have taken over. */
   readonly handover: Handover;
   readonly paused: PausedWrites;
+  isClosed = false;
   readonly #host: RequestsHost;
   readonly #writers = new Map<GroupId, PartitionWriter>();
   /** For what ends transactions: it must not wait behind writes that wait for these transactions. */
@@ -95,7 +96,6 @@ export class Requests implements WriterHost, ReaderHost {
   readonly #served: PeerRequestServer;
   readonly #lost = new LeaderlessGroups();
   readonly #rounds: Rounds;
-  #isClosed = false;
 
   constructor(host: RequestsHost) {
     this.#host = host;
@@ -112,7 +112,7 @@ export class Requests implements WriterHost, ReaderHost {
       proposals: this.#proposals,
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),
-      canRead: (group) => host.replica(group) !== undefined && !host.isReplaced(group) && !this.#isClosed,
+      canRead: (group) => host.replica(group) !== undefined && !host.isReplaced(group) && !this.isClosed,
       read: (group, spec, args, guarantee, sink) => this.read(group, spec, args, guarantee, sink, undefined),
     });
     this.paused = new PausedWrites(this.#proposals, this.#served, this.#writerOfSession);
@@ -283,7 +283,7 @@ export class Requests implements WriterHost, ReaderHost {
 
   #closeGroup(group: GroupId): void {
     // What clients asked of a replaced partition may yet go on elsewhere.
-    const isMoving = this.#host.isReplaced(group) && !this.#isClosed;
+    const isMoving = this.#host.isReplaced(group) && !this.isClosed;
     const kinds = isMoving ? [this.#ownWriters] : [this.#writers, this.#ownWriters, this.#readers];
     const open = kinds.map((kind) => kind.get(group));
     const reader = isMoving ? undefined : this.#readers.get(group);
@@ -344,7 +344,7 @@ export class Requests implements WriterHost, ReaderHost {
 
   /** The node stops: everything unanswered is answered, and everything asked from now on refused. */
   close(): void {
-    this.#isClosed = true;
+    this.isClosed = true;
     for (const group of this.#openGroups()) this.#closeGroup(group);
     this.localReads?.close();
   }
@@ -561,26 +561,26 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   #newOwnWriter(group: GroupId): PartitionWriter | undefined {
-    if (this.#isClosed || !this.#host.exists(group)) return undefined;
+    if (this.isClosed || !this.#host.exists(group)) return undefined;
     const writer = new PartitionWriter(group, this);
     this.#ownWriters.set(group, writer);
     return writer;
   }
 
   #newReader(group: GroupId): PartitionReader | undefined {
-    if (this.#isClosed || !this.#host.exists(group) || this.#host.isReplaced(group)) return undefined;
+    if (this.isClosed || !this.#host.exists(group) || this.#host.isReplaced(group)) return undefined;
     const reader = new PartitionReader(group, this);
     this.#readers.set(group, reader);
     return reader;
   }
 
   #refusalOf(group: GroupId): MinikeyError {
-    return this.#host.isReplaced(group) && !this.#isClosed ? MOVED : this.#ownRefusalOf(group);
+    return this.#host.isReplaced(group) && !this.isClosed ? MOVED : this.#ownRefusalOf(group);
   }
 
   /** Of what this node asks for itself, and of what was under way. */
   #ownRefusalOf(group: GroupId): MinikeyError {
-    if (this.#isClosed) return nodeStopping();
+    if (this.isClosed) return nodeStopping();
     return this.#host.isReplaced(group)
       ? refusalError("unreachable")
       : new MinikeyError("KEYSPACE_NOT_FOUND", "no such keyspace: it was dropped");

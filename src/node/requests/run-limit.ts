@@ -3,7 +3,6 @@ import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
 import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
 
-/** A node that stops waits for it. */
 const RUN_MS_MAX = 20_000;
 
 export class RunLimit {

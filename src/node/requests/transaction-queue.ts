@@ -111,6 +111,7 @@ export class TransactionQueue implements TurnWork {
       keys: distinct(transaction.keys),
       listed: NO_PREFIXES,
       mode: "local",
+      isHeavy: false,
       isDear: false,
       reply: null,
       isRunning: false,
@@ -299,6 +300,8 @@ export class TransactionQueue implements TurnWork {
   #onConflict(members: readonly Queued[], release: () => void): void {
     for (const member of members) {
       member.conflicts += 1;
+      // Its own run does not count as a wait.
+      if (member.isHeavy && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));

@@ -132,7 +132,7 @@ export class TransactionRound<T extends QueuedTransaction> {
     const [first] = this.#members;
     const hold = await this.#hold(mode === "locked" ? keys : [], guarded);
     try {
-      if (this.#members.some(({ isDear }) => isDear)) stage.source.keepPages(keys);
+      if (this.#members.some(({ isHeavy }) => isHeavy)) stage.source.keepPages(keys);
       const held = mode === "locked" ? hold?.entries : undefined;
       stage.source.add(keys, held ?? (await stage.inTime(first.transaction.readTogether(keys))));
       const { slices } = first.transaction;

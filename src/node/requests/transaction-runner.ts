@@ -17,6 +17,7 @@ import type { Latches } from "../latches/latches.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
+import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
@@ -64,7 +65,7 @@ export class TransactionRunner {
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
-    this.#queueHost = { requests, clock, latches, lister, commits, turnMs };
+    this.#queueHost = { requests, clock, latches, lister, commits, heavyRuns: new HeavyRuns(clock, turnMs) };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),

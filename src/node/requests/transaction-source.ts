@@ -20,6 +20,7 @@ import { makeArgs } from "../partition/node-commands.js";
 import { KV_PAGES } from "../partition/pages-command.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 import { retainReply } from "../partition/retain-reply.js";
+import type { PageCopies } from "../partition/store-pages.js";
 import { groupOfKey } from "./local-reads.js";
 import { MOVED } from "./moved-commands.js";
 import type { Requests } from "./requests.js";
@@ -47,7 +48,7 @@ export class TransactionSource implements DraftSource {
   readonly #collections = new Map<Key, Read>();
   /** Found to have a leader since anything was last waited for. */
   readonly #served = new Set<GroupId>();
-  readonly #kept: (() => void)[] = [];
+  readonly #kept = new Map<GroupId, PageCopies>();
 
   /** `route`: in the keyspace's present partitions. */
   constructor(host: SourceHost, route: Route, nowMs: number) {
@@ -101,23 +102,25 @@ export class TransactionSource implements DraftSource {
     return this.#host.replica(group)?.readable;
   }
 
-  /** Until `letGoOfPages`, the replicas here keep the pages that they have now, whatever is written. */
+  /** Until `letGoOfPages`, the pages that the replicas here have now can be read, whatever is written. */
   keepPages(keys: readonly Key[]): void {
-    for (const group of new Set(keys.map((key) => groupOfKey(key, this.route)))) {
-      const pages = this.#machineOf(group)?.view.pages;
-      if (pages !== undefined) this.#kept.push(pages.keep());
+    for (const group of keys.map((key) => groupOfKey(key, this.route))) {
+      const copies = this.#kept.has(group) ? undefined : this.#machineOf(group)?.view.pages.copyWhatGoes();
+      if (copies !== undefined) this.#kept.set(group, copies);
     }
   }
 
   letGoOfPages(): void {
-    for (const letGo of this.#kept.splice(0)) letGo();
+    for (const copies of this.#kept.values()) copies.close();
+    this.#kept.clear();
   }
 
   page(key: Key, page: number): NodeBytes {
     const { pages } = this.#readOf(key);
     const known = pages.get(page);
     if (known !== undefined) return known;
-    const node = this.#machineOf(groupOfKey(key, this.route))?.view.pages.find(page);
+    const group = groupOfKey(key, this.route);
+    const node = this.#machineOf(group)?.view.pages.find(page) ?? this.#kept.get(group)?.pages.get(page);
     if (node === undefined) throw new NotAtHand(key, page);
     const own = copyOfSpan(node);
     pages.set(page, own);

@@ -8,10 +8,12 @@ import type { KeyValueView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
+import type { Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
+import { nodeStopping } from "../protocol/refusal.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
-import { HeavyRun } from "./heavy-run.js";
+import type { HeavyRuns } from "./heavy-runs.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
@@ -26,17 +28,29 @@ export interface Step {
   keys: readonly Key[];
   listed: Prefixes;
   reply: Reply;
+  isHeavy?: boolean;
   isDear?: boolean;
 }
 
-export type Missing = NotAtHand | NotListed | HeavyRun;
+/** A run that takes more than one turn: its steps on that view, not begun. */
+class NeedsTurns {
+  readonly view: StagedView;
+  readonly steps: Work<Reply>;
+
+  constructor(view: StagedView, steps: Work<Reply>) {
+    this.view = view;
+    this.steps = view.running(steps);
+  }
+}
+
+/** What keeps a step from running at once. */
+export type Missing = NotAtHand | NotListed | NeedsTurns;
 
 export interface StageHost {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly lister: KeyLister;
-  /** As `NodeOptions` has it. */
-  readonly turnMs?: number | undefined;
+  readonly heavyRuns: HeavyRuns;
 }
 
 /** A round has the event loop for so long at a time. */
@@ -55,7 +69,7 @@ export class TransactionStage {
   readonly #clock: Clock;
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
-  readonly #heavyTurnMs: number;
+  readonly #heavyRuns: HeavyRuns;
   #held: ReadonlySet<Key> | undefined = undefined;
   #guarded = NO_PREFIXES;
   #guardEndMs = 0;
@@ -65,16 +79,13 @@ export class TransactionStage {
   #hasFetched = false;
 
   /** `members`: at least one, all of one keyspace and level. */
-  constructor(
-    { requests, clock, lister, turnMs = TURN_MS }: StageHost,
-    members: readonly QueuedTransaction[],
-  ) {
+  constructor({ requests, clock, lister, heavyRuns }: StageHost, members: readonly QueuedTransaction[]) {
     const { valueBytesMax, scripts } = requests;
     const nowMs = requests.nowMs();
     this.#requests = requests;
     this.#clock = clock;
     this.#members = members;
-    this.#heavyTurnMs = turnMs;
+    this.#heavyRuns = heavyRuns;
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
     this.listings = new KeyListings(new FetchedListings(lister, this.source), this.draft);
@@ -120,8 +131,10 @@ export class TransactionStage {
     return this.#workMs >= this.#turnEndMs;
   }
 
+  /** Rejects with `MinikeyError` when the node stops. */
   async nextTurn(): Promise<void> {
     await this.inTime(pause(this.#clock, 0));
+    if (this.#requests.isClosed) throw nodeStopping();
     this.source.noteWait();
     this.#turnEndMs = this.#workMs + TURN_MS;
   }
@@ -144,7 +157,7 @@ export class TransactionStage {
     const startMs = this.#clock.monotonicMs();
     try {
       const steps = step.transaction.stepsOn?.(view);
-      if (steps !== undefined) return noteWanted(step, view, new HeavyRun(view, steps));
+      if (steps !== undefined) return noteWanted(step, view, new NeedsTurns(view, steps));
       step.reply = view.run((own) => step.transaction.run(own));
       step.keys = view.touchedKeys;
       return view;
@@ -179,30 +192,28 @@ export class TransactionStage {
     let fetches = 0;
     let limit: RunLimit | undefined;
     for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
-      if (missing instanceof HeavyRun) {
-        limit ??= new RunLimit(this.#clock, this.isHolding);
-        missing = await this.#takeSteps(step, missing, limit);
+      if (missing instanceof NeedsTurns) {
+        missing = await this.#takeSteps(step, missing);
         if (missing === undefined) return !this.isSplit;
+        // It begins again after each fetch, which a request's time is too short for.
+        limit ??= new RunLimit(this.#clock, this.isHolding);
+        limit.check();
       }
       const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
       if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
       this.source.noteWait();
-      if (!isFetched || this.isSplit || this.#clock.monotonicMs() > (limit?.deadlineMs ?? deadlineMs))
-        return false;
+      if (!isFetched || this.isSplit) return false;
+      if (limit === undefined && this.#clock.monotonicMs() > deadlineMs) return false;
     }
     return true;
   }
 
   /** As `try`, over as many turns as it takes. */
-  async #takeSteps(step: Step, run: HeavyRun, limit: RunLimit): Promise<NotAtHand | undefined> {
-    const { view } = run;
+  async #takeSteps(step: Step, { view, steps }: NeedsTurns): Promise<NotAtHand | undefined> {
     const startMs = this.#clock.monotonicMs();
     this.source.keepPages(step.keys);
     try {
-      step.reply = await run.finish(this.#clock, this.#heavyTurnMs, async () => {
-        await this.nextTurn();
-        limit.check();
-      });
+      step.reply = await this.#heavyRuns.run(steps, this);
     } catch (error) {
       if (!(error instanceof NotAtHand)) throw error;
       return noteWanted(step, view, error);
@@ -211,6 +222,7 @@ export class TransactionStage {
     }
     step.keys = view.touchedKeys;
     this.apply(step, view);
+    step.isDear = step.keys.some((key) => this.draft.isWritten(key));
     return undefined;
   }
 
@@ -243,7 +255,7 @@ export class TransactionStage {
 
 function noteWanted<T extends Missing>(step: Step, view: StagedView, missing: T): T {
   const keys = [...step.keys, ...view.touchedKeys];
-  if (missing instanceof HeavyRun) step.isDear = true;
+  if (missing instanceof NeedsTurns) step.isHeavy = true;
   else if (missing instanceof NotAtHand) keys.push(missing.key);
   else step.listed = widened(step.listed, missing.prefix);
   step.keys = distinct(keys);

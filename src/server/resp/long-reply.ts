@@ -1,6 +1,6 @@
 /**
  * A reply with a long list, written part by part: a part a turn of the event loop, so that other clients get theirs.
- * The list is the reply, or the last item of it, as in `SCAN`'s.
+ * The list is the reply, or the last item of it, as in `SCAN`'s or `EXEC`'s: those before it stay as they are, too.
  */
 import { type ListForm, LongList, type Reply } from "../../commands/reply.js";
 import type { Bytes } from "../../core/bytes.js";
