@@ -124,6 +124,8 @@ export interface EventualSettings {
   readonly report: Report;
   readonly trace: Trace;
   nowMs(): number;
+  /** How long that node may wait for more to write, once its log has come back (log-pace.ts). */
+  paceMs(node: NodeId): number;
   isEventual(group: GroupId): boolean;
   /** The group that this one takes over from, if it does. */
   sourceOf(group: GroupId): GroupId | undefined;
@@ -257,8 +259,9 @@ export class EventualSafety {
   /** What is new in what a node is about to log is its own: nobody else's leaves before it is durable. */
   #checkDominance(node: NodeId, group: GroupId, seen: Seen, key: string, record: EventualRecord): void {
     const { store, storedMs } = seen.diskOf(node);
-    // What is merged in a turn, when its commands have been carried out, they have not seen.
-    if (storedMs.get(key) === this.#settings.nowMs()) return;
+    // Commands that were carried out while the log was writing have not seen what was merged when it came back.
+    const sinceMs = this.#settings.nowMs() - (storedMs.get(key) ?? Number.NEGATIVE_INFINITY);
+    if (sinceMs <= this.#settings.paceMs(node)) return;
     const isNew = (part: Part) => !seen.hasWrite(part);
     const stored = store?.get("data", key);
     const before = stored === undefined ? undefined : readStored(stored);

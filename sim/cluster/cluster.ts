@@ -15,6 +15,7 @@ import type { ClusterMap, Keyspace } from "../../src/node/cluster/cluster-map.js
 import type { Identity } from "../../src/node/cluster/identity.js";
 import { isPlacementSettled } from "../../src/node/cluster/placement-planner.js";
 import { isPublic } from "../../src/node/cluster/split-map.js";
+import { TURNS_WAITED } from "../../src/node/eventual/log-pace.js";
 import { MinikeyNode } from "../../src/node/node.js";
 import type { NodeOptions } from "../../src/node/node-options.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
@@ -166,6 +167,8 @@ export class SimCluster {
       report,
       trace: this.world.trace,
       nowMs: () => this.world.nowMs,
+      // A little more, as sums of times are not exact.
+      paceMs: (node) => 1.01 * TURNS_WAITED * (this.nodeNamed(node).process?.turnGapMs ?? 0),
       isEventual: (group) => this.isEventual(group),
       sourceOf: (group) => this.eventual?.sourceOf(group),
       isIn: (group, key) => this.eventual?.groupOf(key) === group,

@@ -12,7 +12,7 @@
 import type { Clock } from "../../ports/clock.js";
 
 /** Ends of turns: of the one in which the log's last write came back, and of the next. */
-const TURNS_WAITED = 2;
+export const TURNS_WAITED = 2;
 
 export class LogPace {
   readonly #clock: Clock;

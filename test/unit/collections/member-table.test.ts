@@ -69,8 +69,8 @@ test("two members with the same hash are two", () => {
   checkWith([byHash.get(hashOfText(name)) ?? assert.fail(), name]);
 });
 
-test("no strings are made of very long members, which V8 would not tell apart by their hashes", (t) => {
-  const members = Array.from({ length: 20 }, (_, i) => span(`${i}`.padStart(16_384)));
+test("no strings are made of long members, which would lie on the heap", (t) => {
+  const members = Array.from({ length: 20 }, (_, i) => span(`${i}`.padStart(100 + 1_000 * i)));
   const names = members.map(({ bytes }) => t.mock.method(bytes, "latin1Slice").mock);
   const table = new MemberTable(1);
   atOnce(table.reserve(members.length + 1));

@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import {
   DoubleReply,
+  LongList,
   MapReply,
   OK,
   PONG,
@@ -14,7 +15,12 @@ import {
   Status,
   VerbatimReply,
 } from "../../../src/commands/reply.js";
-import { decodeReply, encodeReply } from "../../../src/commands/reply-encoding.js";
+import {
+  decodeOwnReply,
+  decodeReply,
+  encodeReply,
+  valueBytesOf,
+} from "../../../src/commands/reply-encoding.js";
 import { asBytes, type Bytes } from "../../../src/core/bytes.js";
 import { ERROR_CLASSES, type ErrorCode, MinikeyError } from "../../../src/core/errors.js";
 import { plain } from "../../support/commands.js";
@@ -109,4 +115,14 @@ describe("a reply as bytes", () => {
   it("is refused when it nests without end", () => {
     assert.equal(decodeOrRefuse(asBytes(Buffer.alloc(10_000, Buffer.of(13, 1)))), undefined);
   });
+});
+
+it("a long list counts as many bytes as what a restart makes of it", () => {
+  const item = new Slice(asBytes(Buffer.from("member")), 0, 6);
+  for (const form of ["list", "set", "map", "pairs"] as const) {
+    const list = new LongList(4, 4 * 6, () => item, form);
+    const writer = new ByteWriter();
+    encodeReply(writer, list);
+    assert.equal(valueBytesOf(list), valueBytesOf(decodeOwnReply(writer.toBytes())), form);
+  }
 });

@@ -7,8 +7,10 @@ import type { Entry } from "../../../../src/codec/raft-types.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
+import { atOnce } from "../../../../src/core/work.js";
+import { Sessions } from "../../../../src/node/partition/sessions.js";
 import type { GroupStore } from "../../../../src/ports/storage-engine.js";
-import { batchOf, commandEntry, machineOn, newStore, type Words } from "./partition-fixture.js";
+import { batchOf, commandEntry, machineOn, newMachine, newStore, type Words } from "./partition-fixture.js";
 
 const EVENTS = "g$lshzxtnKE";
 const items = (make: (i: number) => string | string[], count = 1_500): string[] =>
@@ -111,11 +113,11 @@ class Replica {
 async function allWays(
   onApplied?: (used: Replica) => void,
 ): Promise<(words: Words) => readonly [reply: unknown, hasPaused: boolean]> {
-  const [atOnce, used, ...others] = await Promise.all(
+  const [direct, used, ...others] = await Promise.all(
     WAYS.map(async (way) => new Replica(await newStore(), way)),
   );
   return (words) => {
-    const expected = atOnce.apply(words);
+    const expected = direct.apply(words);
     for (const replica of [used, ...others]) assert.deepEqual(replica.apply(words), expected);
     onApplied?.(used);
     return [expected.reply, used.steps > 3];
@@ -154,7 +156,7 @@ test("so is each that has much to do by the data, and a new collection's pages a
   apply(["ZADD", "z", ...many.flatMap((member, i) => [`${i % 101}`, member])]);
   apply(["SADD", "s", ...many.slice(2_500)]);
   apply(["SADD", "few", ...many.slice(2_400, 2_600)]);
-  apply(["RPUSH", "l", ...items((i) => (i % 10 === 7 ? "7" : `element ${i}`), 40_000)]);
+  apply(["RPUSH", "l", ...items((i) => (i % 10 === 7 ? "7" : `${i}`.padEnd(40)), 40_000)]);
   for (const [words, reply] of [
     [["ZUNIONSTORE", "to", "2", "z", "s", "WEIGHTS", "2", "-1"], 5_000],
     [["ZINTERSTORE", "to", "2", "to", "s", "AGGREGATE", "MAX"], 2_500],
@@ -171,9 +173,9 @@ test("so is each that has much to do by the data, and a new collection's pages a
   for (const [words, reply] of [
     [["ZREMRANGEBYRANK", "to", "0", "1999"], 2_000],
     [["ZREMRANGEBYSCORE", "u", "0", "49"], 2_500],
-    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
-    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
-    [["LINSERT", "copy", "AFTER", "none", "x"], -1],
+    [["ONCE", "client", "1", "LREM", "copy", "0", "7"], 4_000],
+    [["ONCE", "client", "1", "LREM", "copy", "0", "7"], 4_000],
+    [multi(["LINSERT", "copy", "AFTER", "none", "x"], ["LREM", "l", "0", "none"]), [-1, 0]],
   ] as const) {
     assert.deepEqual(apply(words), [reply, true], words[0]);
   }
@@ -219,4 +221,38 @@ test("a transaction that reads more than 16 MiB is carried out at once", async (
   const keys = items((i) => `large ${i}`, 17);
   apply(multi(...keys.map((key) => ["SETRANGE", key, "999999", "x"])));
   assert.deepEqual(apply(multi(["DEL", ...keys], ["SADD", "s", ...MEMBERS])), [[17, 1_500], false]);
+});
+
+test("a union of so many small sets is not", async () => {
+  const apply = await allWays();
+  apply(["SADD", "s", "m".repeat(1_000)]);
+  assert.deepEqual(apply(["SUNIONSTORE", "to", ...items(() => "s", 17_000)]), [1, true]);
+});
+
+test("a transaction that would write too much is refused without being run again", async (t) => {
+  const machine = await newMachine();
+  const apply = (sequence: number, words: Words) => {
+    const entry = commandEntry(sequence, batchOf({ session: 1, sequence, commands: [words] }));
+    const precomputation = machine.precompute(entry);
+    const precomputed = precomputation && atOnce(precomputation);
+    const peeks = t.mock.method(machine.view.pages, "peek").mock;
+    return [plain(machine.apply(entry, undefined, precomputed).replies[0]), peeks.callCount()];
+  };
+  apply(1, ["RPUSH", "l", ...items(() => "e".repeat(1_000_000), 40)]);
+  const refused = apply(2, multi(["COPY", "l", "a"], ["COPY", "l", "b"], ["COPY", "l", "c"]));
+  assert.match(String(refused), /more than 64 MiB at once,0$/);
+});
+
+test("a malformed transaction is answered with an error", async () => {
+  const apply = await allWays();
+  assert.match(String(apply(["TRANSACT", "\0\u00ff"])[0]), /malformed/);
+});
+
+test("nothing is stored ahead for a session that is forgotten", async (t) => {
+  const machine = await newMachine();
+  t.mock.getter(Sessions.prototype, "originsForgotten", () => 100);
+  const entry = (acked: number) =>
+    commandEntry(1, batchOf({ session: 1, sequence: 1, acked, commands: [["SADD", "s", ...MEMBERS]] }));
+  assert.equal(machine.precompute(entry(100)), undefined);
+  assert.notEqual(machine.precompute(entry(101)), undefined);
 });

@@ -41,3 +41,30 @@ test("pages go that were dropped before a restart, or are more than is remembere
   pages.sweep(70_000);
   assert.equal(store.count("meta"), 0);
 });
+
+test("a page that is stored ahead is found by nobody until it is adopted", async () => {
+  const pages = new StorePages(await newStore());
+  pages.storeAhead(1, spanOf(latin1ToBytes("page")));
+  assert.equal(pages.find(1), undefined);
+  pages.adoptAhead(1, 4);
+  assert.notEqual(pages.find(1), undefined);
+});
+
+test("a reader gets copies of the pages that were there when it began, and the store keeps none for it", async () => {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  const write = (): number => {
+    const page = pages.newPage();
+    pages.write(page, spanOf(latin1ToBytes("\0")));
+    return page;
+  };
+  const [alone, tree, late] = [write(), write(), write()];
+  const copies = pages.copyWhatGoes();
+  pages.drop(write());
+  pages.drop(alone);
+  pages.dropTree(tree);
+  pages.sweep(8);
+  copies.close();
+  pages.drop(late);
+  assert.deepEqual([[...copies.pages.keys()], store.count("meta")], [[alone, tree], 0]);
+});

@@ -68,6 +68,7 @@ test("the more commands have to go through, the fewer share an entry", async (t)
   const applied = t.mock.method(PartitionMachine.prototype, "apply").mock;
   for (const [words, most] of [
     [["LREM", A, "0", "x"], 15],
+    [["LREM", A, "1", "x"], 40],
     [["SUNIONSTORE", B, B], 3],
     [["SUNIONSTORE", C, C], 40],
   ] as const) {

@@ -1,18 +1,14 @@
 /** Commands that have much work by their data, on whole simulated nodes: each turn has a little of it, wherever the keys are. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import {
-  checkAllPages,
-  differences,
-  openTransactions,
-  unsweptReplicas,
-} from "../../../../sim/checks/replicas.js";
+import { checkAllPages, differences, openTransactions } from "../../../../sim/checks/replicas.js";
 import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { Walk } from "../../../../src/collections/tree.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP } from "../../../../src/core/work.js";
+import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { listen, replies } from "../connections.js";
 import { ask, keysApart, outcomeOf, pass, pipeline, startedCluster, until } from "../scenario.js";
@@ -173,12 +169,67 @@ test("a write over partitions loses nothing that is written meanwhile, and its e
   assert.deepEqual(heard, [`__keyevent@0__:zadd ${B}`, `__keyevent@0__:zunionstore ${B}`]);
 });
 
-test("pages that a run has kept go when it is over", async () => {
+test("no copies of pages are made for a run that is over", async (t) => {
   const cluster = await filledCluster();
+  const readers = t.mock.method(StorePages.prototype, "copyWhatGoes").mock;
   assert.equal(await ask(cluster, cluster.nodes[0], ["ZINTERCARD", "2", A, A]), SIZE);
   await ask(cluster, cluster.nodes[0], ["ZREM", A, "member 1"]);
+  assert.deepEqual(
+    readers.calls.map(({ result }) => result?.pages.size),
+    [0],
+  );
+});
+
+test("many reads of a key that is written lock nothing", async (t) => {
+  const cluster = await filledCluster(0.1);
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const walked = countWalked(t);
+  const reads = listOf(20, () => pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]));
+  await until(cluster, "they have begun", () => walked.count > 0);
+  await ask(cluster, cluster.nodes[1], ["ZINCRBY", A, "1", "member 1"]);
+  await until(cluster, "all are answered", () => reads.flat().length === reads.length);
+  assert.deepEqual([reads.flat(), holds.callCount()], [reads.map(() => SIZE), 0]);
+});
+
+test("a node has four runs at a time, and the limit of each counts from its start", async () => {
+  const cluster = await filledCluster();
+  const keys = listOf(9, (i) => `{${A}}${i}`);
+  for (const key of keys) assert.equal(await ask(cluster, cluster.nodes[0], ["COPY", A, key]), 1);
   await pass(cluster, 1_000);
-  assert.deepEqual(unsweptReplicas(cluster), []);
+  cluster.nodes[0].process!.turnGapMs = 250;
+  const reads = keys.map((key) => pipeline(cluster, 0, [["ZINTERCARD", "2", key, key]]));
+  await until(cluster, "one is answered", () => reads.flat().length > 0);
+  await pass(cluster, 2_000);
+  assert.deepEqual(reads.flat(), [SIZE, SIZE, SIZE, SIZE]);
+  await until(cluster, "all are answered", () => reads.flat().length === reads.length);
+  assert.deepEqual(
+    reads.flat(),
+    reads.map(() => SIZE),
+  );
+});
+
+test("a run ends when its node stops", async (t) => {
+  const cluster = await filledCluster(200);
+  const walked = countWalked(t);
+  const read = pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]);
+  await until(cluster, "it has begun", () => walked.count > 0);
+  let isStopped = false;
+  cluster.stop(cluster.nodes[0], () => (isStopped = true));
+  await until(cluster, "the node has stopped", () => isStopped);
+  assert.match(String(read), /stopping/);
+});
+
+test("a write that loses after a run of seconds is run again", async (t) => {
+  const cluster = await filledCluster(100);
+  const walked = countWalked(t);
+  const stored = pipeline(cluster, 0, [["ZUNIONSTORE", B, "1", A]]);
+  await until(cluster, "it has begun", () => walked.count > 0);
+  await ask(cluster, cluster.nodes[1], ["ZADD", A, "1", "meanwhile"]);
+  await pass(cluster, 10_000);
+  assert.deepEqual(stored, []);
+  cluster.nodes[0].process!.turnGapMs = 1;
+  await until(cluster, "it is answered", () => stored.length === 1);
+  assert.deepEqual(stored, [SIZE + 1]);
 });
 
 test("one that takes more than 20 s is refused, and has written nothing", async () => {
