@@ -68,3 +68,11 @@ test("a reader gets copies of the pages that were there when it began, and the s
   pages.drop(late);
   assert.deepEqual([[...copies.pages.keys()], store.count("meta")], [[alone, tree], 0]);
 });
+
+test("a page that is not adopted goes with the entry", async () => {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  pages.storeAhead(1, spanOf(latin1ToBytes("page")));
+  pages.sweep(1);
+  assert.equal(store.count("meta"), 0);
+});
