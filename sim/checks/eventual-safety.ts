@@ -22,6 +22,7 @@ import type { Entry } from "../../src/codec/raft-types.js";
 import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
 import type { Dot, EventualRecord, SeenSlot, Stamped } from "../../src/eventual/types.js";
+import { TURNS_WAITED } from "../../src/node/eventual/log-pace.js";
 import type { GroupStore, StoredValue } from "../../src/ports/storage-engine.js";
 import type { LogAppend, RecoveredGroup } from "../../src/storage/log/types.js";
 import type { Trace } from "../world/trace.js";
@@ -124,8 +125,8 @@ export interface EventualSettings {
   readonly report: Report;
   readonly trace: Trace;
   nowMs(): number;
-  /** How long that node may wait for more to write, once its log has come back (log-pace.ts). */
-  paceMs(node: NodeId): number;
+  /** What a turn of the event loop takes on that node. */
+  turnGapMs(node: NodeId): number;
   isEventual(group: GroupId): boolean;
   /** The group that this one takes over from, if it does. */
   sourceOf(group: GroupId): GroupId | undefined;
@@ -259,9 +260,10 @@ export class EventualSafety {
   /** What is new in what a node is about to log is its own: nobody else's leaves before it is durable. */
   #checkDominance(node: NodeId, group: GroupId, seen: Seen, key: string, record: EventualRecord): void {
     const { store, storedMs } = seen.diskOf(node);
-    // Commands that were carried out while the log was writing have not seen what was merged when it came back.
+    // Commands that were carried out while the log was writing have not seen what was merged when it came back,
+    // and are logged some turns later.
     const sinceMs = this.#settings.nowMs() - (storedMs.get(key) ?? Number.NEGATIVE_INFINITY);
-    if (sinceMs <= this.#settings.paceMs(node)) return;
+    if (sinceMs <= (TURNS_WAITED + 0.5) * this.#settings.turnGapMs(node)) return;
     const isNew = (part: Part) => !seen.hasWrite(part);
     const stored = store?.get("data", key);
     const before = stored === undefined ? undefined : readStored(stored);

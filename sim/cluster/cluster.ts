@@ -15,7 +15,6 @@ import type { ClusterMap, Keyspace } from "../../src/node/cluster/cluster-map.js
 import type { Identity } from "../../src/node/cluster/identity.js";
 import { isPlacementSettled } from "../../src/node/cluster/placement-planner.js";
 import { isPublic } from "../../src/node/cluster/split-map.js";
-import { TURNS_WAITED } from "../../src/node/eventual/log-pace.js";
 import { MinikeyNode } from "../../src/node/node.js";
 import type { NodeOptions } from "../../src/node/node-options.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
@@ -167,8 +166,7 @@ export class SimCluster {
       report,
       trace: this.world.trace,
       nowMs: () => this.world.nowMs,
-      // A little more, as sums of times are not exact.
-      paceMs: (node) => 1.01 * TURNS_WAITED * (this.nodeNamed(node).process?.turnGapMs ?? 0),
+      turnGapMs: (node) => this.nodeNamed(node).process?.turnGapMs ?? 0,
       isEventual: (group) => this.isEventual(group),
       sourceOf: (group) => this.eventual?.sourceOf(group),
       isIn: (group, key) => this.eventual?.groupOf(key) === group,
@@ -366,7 +364,7 @@ export class SimCluster {
   async start(sim: SimNode, { rebuild = false, isSlow = false } = {}): Promise<void> {
     const { world, skewMs } = this;
     const process = new SimProcess(world, world.random.below(2 * skewMs + 1) - skewMs);
-    if (this.#options.seed % 7 === 6) process.turnGapMs = 0.2;
+    if (this.#options.seed % 7 === 6) process.turnGapMs = world.random.pick([0.2, 0.2, 1]);
     sim.process = process;
     world.trace.tell(sim.id, rebuild ? "starts, to be rebuilt" : "starts");
     const random = world.random.fork();

@@ -56,7 +56,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: "src/node/replication/group-replica.ts",
     text: "else if (index <= this.machine.appliedIndex) ready(true);",
     replacement: "else if (index <= this.machine.appliedIndex || this.hasBacklog) ready(true);",
-    attack: SETS,
+    attack: { ...SETS, seedsMax: 600 },
   },
   {
     name: "joined-page-kept",
