@@ -159,8 +159,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: "page-numbers-start-again",
     mistake: "After a restart or a snapshot, pages are numbered from the start.",
     file: "src/node/partition/store-pages.ts",
-    text: "    this.made = made;\n",
-    replacement: "",
+    text: "resumeAt(made: number): void {\n    this.made = made;\n",
+    replacement: "resumeAt(made: number): void {\n    ",
     attack: LISTS,
   },
   {

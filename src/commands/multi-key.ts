@@ -16,7 +16,7 @@ import { BOTH_FIND_NONE, NOT_BOTH_KEYS, refusedEventually } from "./eventual.js"
 import { OK, type Reply } from "./reply.js";
 import { ALL_KEYS, command, integerArg, isWord, KEY_VALUE_PAIRS, TWO_KEYS, valueReply } from "./spec.js";
 import { stepwise } from "./stepwise.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "./types.js";
+import type { Args, CommandSpec, Entry, KeyValueView, LastingView, Steps, Weigh } from "./types.js";
 
 function runGetAll(view: KeyValueView, args: Args): Reply {
   const replies: Reply[] = [];
@@ -53,19 +53,44 @@ function runSetAllIfAbsent(view: KeyValueView, args: Args): Reply {
 
 // --- RENAME, RENAMENX, COPY ---
 
-/** What a large collection holds stays where it is. */
-function runRename(view: KeyValueView, args: Args): Reply {
+/** Of a command that may copy the pages of the collection at its first key: each weighs about as much as an argument. */
+const weighPages: Weigh = (view, args) => {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const entry = view.get(args.key(1));
+  if (entry === undefined || !isCollection(entry.type)) return 0;
+  return estimateBytes(entry.type, entry, collectionsOf(view).pagesOf(args.key(1))) / PAGE_BYTES_MAX;
+};
+
+const isInPages = (entry: Entry): boolean => isCollection(entry.type) && hasPages(entry);
+
+/** Within a partition the pages of a large collection stay where they are. */
+function* renaming(view: LastingView, args: Args, entry: Entry, reply: Reply): Steps {
   const [from, to] = [args.key(1), args.key(2)];
-  if (!view.has(from)) throw noSuchKey();
-  if (from !== to) view.collections?.rename(from, to);
-  return OK;
+  if (from === to) return () => reply;
+  const pages = isInPages(entry) ? [from, to].map((key) => collectionsOf(view).pagesOf(key)) : undefined;
+  const copy =
+    pages !== undefined && pages[0] !== pages[1]
+      ? yield* copyingRecord(entry, pages[0], pages[1])
+      : undefined;
+  return (target) => {
+    target.collections?.rename(from, to, copy);
+    return reply;
+  };
 }
 
-function runRenameIfAbsent(view: KeyValueView, args: Args): Reply {
-  if (!view.has(args.key(1))) throw noSuchKey();
-  if (view.has(args.key(2))) return 0;
-  runRename(view, args);
-  return 1;
+function renamedEntry(view: LastingView, args: Args): Entry {
+  const entry = view.get(args.key(1));
+  if (entry === undefined) throw noSuchKey();
+  return entry;
+}
+
+function* rename(view: LastingView, args: Args): Steps {
+  return yield* renaming(view, args, renamedEntry(view, args), OK);
+}
+
+function* renameIfAbsent(view: LastingView, args: Args): Steps {
+  const entry = renamedEntry(view, args);
+  return view.get(args.key(2)) === undefined ? yield* renaming(view, args, entry, 1) : () => 0;
 }
 
 /** `COPY source destination [DB n] [REPLACE]`: true with `REPLACE`. Keyspaces cannot be copied between. */
@@ -87,14 +112,6 @@ function checkCopy(args: Args): void {
     throw new MinikeyError("BAD_REQUEST", "source and destination objects are the same");
   }
 }
-
-/** Copying a page weighs about as much as an argument. */
-const weighCopy: Weigh = (view, args) => {
-  if (view === undefined) return Number.POSITIVE_INFINITY;
-  const entry = view.get(args.key(1));
-  if (entry === undefined || !isCollection(entry.type)) return 0;
-  return estimateBytes(entry.type, entry, collectionsOf(view).pagesOf(args.key(1))) / PAGE_BYTES_MAX;
-};
 
 function* copy(view: LastingView, args: Args): Steps {
   const [from, to] = [args.key(1), args.key(2)];
@@ -177,7 +194,7 @@ export const MULTI_KEY_COMMANDS: readonly CommandSpec[] = [
     categories: ["@keyspace", "@write", "@slow"],
     group: "generic",
     summary: "Rename a key",
-    run: runRename,
+    ...stepwise(weighPages, rename),
   }),
   command({
     name: "RENAMENX",
@@ -192,7 +209,7 @@ export const MULTI_KEY_COMMANDS: readonly CommandSpec[] = [
     categories: ["@keyspace", "@write", "@fast"],
     group: "generic",
     summary: "Rename a key, only if the new key does not exist",
-    run: runRenameIfAbsent,
+    ...stepwise(weighPages, renameIfAbsent),
   }),
   command({
     name: "COPY",
@@ -208,6 +225,6 @@ export const MULTI_KEY_COMMANDS: readonly CommandSpec[] = [
     group: "generic",
     summary: "Copy a key",
     check: checkCopy,
-    ...stepwise(weighCopy, copy),
+    ...stepwise(weighPages, copy),
   }),
 ];

@@ -8,12 +8,12 @@
  */
 import type { Pages } from "../collections/editable-tree.js";
 import { isEmpty, type NodeBytes } from "../collections/node.js";
-import { buildRecord, copyingRecord, hasPages, itemsOfWhole } from "../collections/record.js";
+import { buildRecord, itemsOfWhole } from "../collections/record.js";
 import { assert } from "../core/assert.js";
 import type { Bytes, Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { type CollectionType, isCollection, type ValueType } from "../core/value-types.js";
-import { atOnce, type Work } from "../core/work.js";
+import type { Work } from "../core/work.js";
 import type { Reply } from "./reply.js";
 import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "./types.js";
 
@@ -195,7 +195,7 @@ export class StagedView implements KeyValueView {
     this.#collections ??= {
       pagesOf: (key) => this.#pagesOf(key),
       put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
-      rename: (from, to) => this.#rename(from, to),
+      rename: (from, to, copy) => this.#rename(from, to, copy),
     };
     return this.#collections;
   }
@@ -223,14 +223,13 @@ export class StagedView implements KeyValueView {
     this.#steps.push(() => this.#baseCollections.put(key, type, { bytes, start, end }, expiresAtMs));
   }
 
-  #rename(from: Key, to: Key): void {
+  #rename(from: Key, to: Key, copy: NodeBytes | undefined): void {
     const entry = this.get(from);
     if (entry === undefined) return;
-    if (isCollection(entry.type) && hasPages(entry) && this.#pagesOf(from) !== this.#pagesOf(to)) {
-      const record = atOnce(copyingRecord(entry, this.#pagesOf(from), this.#pagesOf(to)));
+    if (copy !== undefined && isCollection(entry.type)) {
       this.delete(from);
       this.delete(to);
-      this.#putRecord(to, entry.type, record, entry.expiresAtMs);
+      this.#putRecord(to, entry.type, copy, entry.expiresAtMs);
       return;
     }
     this.#entries.set(from, undefined);

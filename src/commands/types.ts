@@ -144,8 +144,11 @@ export interface Collections {
    * another is to be deleted before. Without items the key is gone.
    */
   put(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void;
-  /** Gives what `from` holds, of any type, to `to`, in the place of what that holds. Both are not the same. */
-  rename(from: Key, to: Key): void;
+  /**
+   * Gives what `from` holds, of any type, to `to`, in the place of what that holds. Both are not the same. `copy`: of a large
+   * collection's record, in the pages of `to`, where these are others.
+   */
+  rename(from: Key, to: Key, copy?: NodeBytes): void;
 }
 
 export interface KeyRange {

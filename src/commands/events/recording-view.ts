@@ -48,9 +48,9 @@ export class RecordingView implements KeyValueView {
         this.#recordWrite(key, isEmpty(record));
         collections.put(key, type, record, expiresAtMs);
       },
-      rename: (from, to) => {
+      rename: (from, to, copy) => {
         this.changes.push({ kind: "rename", key: from, to });
-        collections.rename(from, to);
+        collections.rename(from, to, copy);
       },
     };
   }

@@ -39,6 +39,7 @@ import { type Precomputation, precomputationOf } from "./precomputation.js";
 import { retainReply } from "./retain-reply.js";
 import { type OriginSession, Sessions } from "./sessions.js";
 import { checkSplit, Split } from "./split.js";
+import { SWEPT_A_PAGE } from "./store-pages.js";
 import { StoreView } from "./store-view.js";
 import { Transactions } from "./transactions.js";
 
@@ -48,7 +49,7 @@ const STATE_FORMAT = 3;
 export const SPLIT_STATE_FORMAT = 4;
 /** As 3, and then the pages made for collections, and whether a part in a split follows: written once there are any. */
 const PAGES_STATE_FORMAT = 5;
-/** Pages of collections that are gone, removed with each batch: so many, and two for each that it has made. */
+/** Pages of collections that are gone, removed with each batch: so many, and more for those that it has written. */
 const SWEPT_PAGES = 64;
 const SWEPT_PAGES_MAX = 65_536;
 
@@ -236,11 +237,13 @@ export class PartitionMachine {
     const replies: Reply[] = [];
     const entered = places?.enter(id, sequence) === true ? places : undefined;
     const { pages } = this.view;
-    const madeBefore = pages.made;
+    const writtenBefore = pages.writtenAtOnce;
     const complete = this.#runCommands(entry, replies, entered, precomputed);
     pages.fresh.release();
     entered?.leave(replies.length, complete);
-    pages.sweep(Math.min(SWEPT_PAGES_MAX, SWEPT_PAGES + 2 * Math.max(0, pages.made - madeBefore)));
+    pages.sweep(
+      Math.min(SWEPT_PAGES_MAX, SWEPT_PAGES + SWEPT_A_PAGE * (pages.writtenAtOnce - writtenBefore)),
+    );
     session.replies.set(sequence, replies);
     if (!complete) this.sessions.closeOrigin(id, session);
     return { session: id, sequence, level, status: complete ? "applied" : "blocked", replies };

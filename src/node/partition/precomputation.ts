@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - The command is the first of the next entry. Until that is applied no key changes, nor do the numbers of pages:
- *   reads, checkpoints and snapshots find the partition between two entries. Only new pages are stored ahead, as the last steps.
+ *   reads, checkpoints and snapshots find the partition between two entries. The last steps remove dropped pages, and store new ones ahead.
  * - The entry does the same to the byte with and without this. So it can be given up at any step, each replica for itself.
  */
 import type { Pages } from "../../collections/editable-tree.js";
@@ -14,7 +14,7 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { type NodeCommandSpec, ONCE, unwrapped } from "./node-commands.js";
-import type { StorePages } from "./store-pages.js";
+import { type StorePages, SWEPT_A_PAGE } from "./store-pages.js";
 import type { StoreView } from "./store-view.js";
 
 /** Ends with what makes the writes; with undefined when the command is to be carried out at once, as a light one is. */
@@ -119,6 +119,7 @@ class LastingPages implements Pages {
       this.#below.storeAhead(page, node);
       this.#aheadBytes += node.end - node.start;
     };
+    yield* countUpTo(held.length, () => this.#below.sweep(SWEPT_A_PAGE), TREE_ITEMS_A_STEP);
     yield* countUpTo(held.length, store, TREE_ITEMS_A_STEP);
   }
 

@@ -26,6 +26,8 @@ const DROPPED_TREE = "t";
 const BEFORE_MARKS = DROPPED_TREE;
 /** Listed at most: beyond that they are looked for in the store. */
 const MARKS_MAX = 65_536;
+/** Dropped pages that are removed for each new one: so they never pile up. */
+export const SWEPT_A_PAGE = 2;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
 /** Of the pages that were there when it began, those that have gone since. */
@@ -39,6 +41,8 @@ export class StorePages implements Pages {
   made = 0;
   /** Of all pages that this process has made. */
   writtenBytes = 0;
+  /** How many these are, without those that were stored ahead. */
+  writtenAtOnce = 0;
   /** While it holds pages back, the store lacks them. */
   readonly fresh = new FreshPages((page, node) => this.#put(page, node));
   readonly #store: GroupStore;
@@ -122,6 +126,7 @@ export class StorePages implements Pages {
 
   write(page: number, node: NodeBytes): void {
     this.writtenBytes += node.end - node.start;
+    this.writtenAtOnce += 1;
     this.fresh.add(page, node);
   }
 
@@ -182,7 +187,7 @@ export class StorePages implements Pages {
     };
   }
 
-  /** After an entry: removes up to so many pages that were dropped. */
+  /** Removes up to so many pages that were dropped, and those that are stored ahead. */
   sweep(countMax: number): void {
     this.removeAhead();
     if (this.#readers > 0) return;

@@ -1,7 +1,9 @@
 /** A heavy command does the same to the byte whether its work is done beforehand, given up, done again, or not done at all. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { countMarks, withoutDropped } from "../../../../sim/checks/pages.js";
 import { plain } from "../../../../sim/cluster/client.js";
+import type { SimStore } from "../../../../sim/disk/durable.js";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Entry } from "../../../../src/codec/raft-types.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
@@ -9,7 +11,6 @@ import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { atOnce } from "../../../../src/core/work.js";
 import { Sessions } from "../../../../src/node/partition/sessions.js";
-import type { GroupStore } from "../../../../src/ports/storage-engine.js";
 import { batchOf, commandEntry, machineOn, newMachine, newStore, type Words } from "./partition-fixture.js";
 
 const EVENTS = "g$lshzxtnKE";
@@ -28,12 +29,12 @@ class Replica {
   steps = 0;
   /** Pages that the last entry itself has stored. */
   storedAtOnce = 0;
-  readonly #store: GroupStore;
+  readonly #store: SimStore;
   readonly #machine;
   readonly #way: Way;
   readonly #lent: Bytes[] = [];
 
-  constructor(store: GroupStore, way: Way) {
+  constructor(store: SimStore, way: Way) {
     const get = store.get.bind(store);
     store.get = (table, key) => {
       const value = get(table, key);
@@ -99,13 +100,16 @@ class Replica {
   #state(isWhole = false) {
     const { made } = this.#machine.view.pages;
     const isAhead = (key: string) => key[0] === "p" && Buffer.from(key, "latin1").readUIntBE(1, 6) > made;
-    const rows = (["data", "expiry", "meta"] as const).flatMap((table) =>
-      Array.from(this.#store.range(table)).filter(([key]) => isWhole || table !== "meta" || !isAhead(key)),
+    const tables = this.#store.captureTables();
+    const pages = [...withoutDropped(tables)].filter(([key]) => isWhole || !isAhead(key));
+    const rows = [...tables.data, ...tables.expiry, ...pages].map(
+      ([key, bytes]) => key + bytes.latin1Slice(),
     );
-    return [
-      this.#machine.capture(),
-      rows.map(([key, { bytes, start, end }]) => key + bytes.latin1Slice(start, end)),
-    ];
+    return [this.#machine.capture(), rows.sort()];
+  }
+
+  get droppedPages(): number {
+    return countMarks(this.#store.captureTables());
   }
 }
 
@@ -183,6 +187,15 @@ test("so is each that has much to do by the data, and a new collection's pages a
   assert.deepEqual(apply(["SPOP.SEED", "s", "1500", "7"])[1], true);
   assert.deepEqual(apply(["SINTERSTORE", "t", "s", "none"]), [0, false]);
   assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "0", "0"]), [50, false]);
+});
+
+test("the pages of what a command replaces again and again go as fast as new ones come", async () => {
+  let most = 0;
+  const apply = await allWays((used) => (most = Math.max(most, used.storedAtOnce, used.droppedPages)));
+  apply(["SADD", "s", ...items((i) => `${i}`.padEnd(100), 3_000)]);
+  most = 0;
+  for (let i = 0; i < 20; i += 1) apply(["SUNIONSTORE", "to", "s"]);
+  assert.ok(most < 100, `${most} marks of dropped pages`);
 });
 
 test("a key has expired, or not, by the time of the entry", async () => {

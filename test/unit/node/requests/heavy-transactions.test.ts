@@ -10,8 +10,18 @@ import { listOf } from "../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP } from "../../../../src/core/work.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
 import { listen, replies } from "../connections.js";
-import { ask, keysApart, outcomeOf, pass, pipeline, startedCluster, until } from "../scenario.js";
+import {
+  ask,
+  keysApart,
+  mostInOneTurn,
+  outcomeOf,
+  pass,
+  pipeline,
+  startedCluster,
+  until,
+} from "../scenario.js";
 
 type Words = readonly string[];
 
@@ -129,7 +139,21 @@ for (const [what, commands, expected] of CASES) {
   });
 }
 
-test("so does one through a node that has no replica", async (t) => {
+test("so does a RENAME over partitions", async (t) => {
+  const cluster = await filledCluster();
+  await ask(cluster, cluster.nodes[0], ["RPUSH", NEAR, ...listOf(5_000, (i) => `${i}`.padEnd(1_000))]);
+  await pass(cluster, 2_000);
+  const reads = t.mock.method(TransactionSource.prototype, "page").mock;
+  const renamed = pipeline(cluster, 0, [
+    ["RENAME", NEAR, B],
+    ["LLEN", B],
+  ]);
+  const [most] = await mostInOneTurn(cluster, [reads], () => renamed.length === 2);
+  assert.deepEqual(renamed, ["OK", 5_000]);
+  assert.ok(most < 200, `${most} pages in one turn`);
+});
+
+test("so does a write through a node that has no replica", async (t) => {
   const cluster = await filledCluster(1, { replicas: 1 });
   for (const node of [0, 1]) {
     const commands = [
