@@ -43,6 +43,8 @@ class Counter {
 
 interface Read {
   readonly values: ReadonlyMap<string, string>;
+  /** How many of them expire. */
+  readonly expiring: number;
   readonly pieces: readonly Bytes[];
 }
 
@@ -50,7 +52,7 @@ export class Backups implements SimWorkload {
   readonly name = "backups";
   readonly property = "a backup shows one moment";
   readonly #counter = new Counter();
-  readonly #kept = new Map<string, ReadonlyMap<string, string>>();
+  readonly #kept = new Map<string, Omit<Read, "pieces">>();
   #banks = 0;
   #taken = 0;
   #restored = 0;
@@ -164,7 +166,7 @@ export class Backups implements SimWorkload {
     assert(first <= ceiling, `${first} is in a backup, and ${ceiling} was sent by then`);
   }
 
-  async #restore(node: MinikeyNode, reading: BackupReading, { values, pieces }: Read): Promise<void> {
+  async #restore(node: MinikeyNode, reading: BackupReading, { pieces, ...kept }: Read): Promise<void> {
     this.#restored += 1;
     const name = `restored${this.#restored}`;
     const place = reading.manifest.keyspaces.findIndex((keyspace) => keyspace.number === 0);
@@ -174,7 +176,7 @@ export class Backups implements SimWorkload {
     try {
       for (const records of pieces) await restore.put(0, records);
       await restore.finish();
-      this.#kept.set(name, values);
+      this.#kept.set(name, kept);
     } catch (error) {
       await restore.abort();
       throw error;
@@ -208,12 +210,13 @@ export class Backups implements SimWorkload {
       "backups",
       `${this.#taken} backups, ${this.#kept.size} of ${this.#restored} restored`,
     );
-    for (const [name, values] of this.#kept) {
+    for (const [name, { values, expiring }] of this.#kept) {
       const keyspace = cluster.newestMap?.keyspaces.find((one) => one.name === name);
       assert(keyspace !== undefined, `${name} was restored, and is not there`);
       const client = new SimClient(cluster, { keyspace: keyspace.id });
       const size = await finalAnswer(load, client, ["DBSIZE"]);
-      assert(Number(size) === values.size, `${name} has ${String(size)} keys, and its backup ${values.size}`);
+      const isWhole = Number(size) <= values.size && Number(size) >= values.size - expiring;
+      assert(isWhole, `${name} has ${String(size)} keys, and its backup ${values.size}`);
       for (const key of ["first", "second", "bank1-0", "bank1-1"]) {
         const found = await finalValue(load, client, key);
         assert(
@@ -238,12 +241,14 @@ async function readAll(reading: BackupReading): Promise<Read> {
   const place = reading.manifest.keyspaces.findIndex(({ number }) => number === 0);
   const values = new Map<string, string>();
   const pieces: Bytes[] = [];
+  let expiring = 0;
   for (;;) {
     const piece = await reading.next();
-    if (piece === undefined) return { values, pieces };
+    if (piece === undefined) return { values, expiring, pieces };
     if (piece.keyspace !== place) continue;
     pieces.push(piece.records);
-    for (const { key, bytes, start, end } of readBackupRecords(piece.records)) {
+    for (const { key, bytes, start, end, expiresAtMs } of readBackupRecords(piece.records)) {
+      if (expiresAtMs !== 0) expiring += 1;
       assert(!values.has(key), `${key} is in a backup twice`);
       values.set(key, bytes.latin1Slice(start, end));
     }

@@ -101,7 +101,8 @@ export class Pipelines implements SimWorkload {
           list.open -= 1;
           onAnswer(answer);
         });
-      } else if (world.random.chance(0.7)) {
+      } else if (world.random.chance(0.1)) this.#readStale(load, list, context);
+      else if (world.random.chance(0.7)) {
         list.sent += 1;
         const number = list.sent;
         submissions.submit(list.sim, ["APPEND", list.key, `${number},`], context, (answer) => {
@@ -126,6 +127,18 @@ export class Pipelines implements SimWorkload {
         });
       }
     }
+  }
+
+  /** It keeps the order of its connection, too, and must not make the reads around it stale. */
+  #readStale(load: SimLoad, list: List, context: Connection["context"]): void {
+    const lastSent = list.sent;
+    const { process } = list.sim;
+    process?.deliver(() => (context.readLevel = "stale"));
+    load.cluster.submissions.submit(list.sim, ["GET", list.key], context, (answer) => {
+      list.open -= 1;
+      if (isKnown(answer)) this.#checkLocalRead(load, list, lastSent, (answer as string | null) ?? "");
+    });
+    process?.deliver(() => (context.readLevel = "default"));
   }
 
   /** All that the connection had been told of before it asked is there, and nothing that it sent later. */

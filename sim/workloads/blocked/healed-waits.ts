@@ -81,15 +81,16 @@ export async function checkOrder(load: SimLoad, key: AwaitedKey): Promise<void> 
   }
 }
 
-/** Clients that wait for nothing that comes cost no entries in the log. */
+/** Clients that wait for nothing that comes cost no entries in the log, but for a try at each new leader. */
 async function expectNoWrites(load: SimLoad, key: AwaitedKey): Promise<void> {
   const versions: unknown[] = [];
+  const { terms } = load.cluster.safety;
   for (let i = 0; i < 2; i += 1) {
     await load.world.run(IDLE_MS, () => false);
     versions.push(await finalVersion(load, key.name));
   }
   const text = `${key.name} goes from version ${versions.join(" to ")} while its clients only wait`;
-  assert(versions[0] === versions[1], text);
+  assert(versions[0] === versions[1] || load.cluster.safety.terms > terms, text);
 }
 
 /** A client gets the element that is there, however short its time, and nothing once its time is over. */

@@ -1,7 +1,7 @@
 /** Commands that take a range, or an end, out of a sorted set. Source: Redis 7.2, `t_zset.c`. */
 import type { Members } from "../../collections/members.js";
 import { listOf } from "../../core/lists.js";
-import { atOnce, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import { atOnce, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { NO_LIST, type Reply } from "../reply.js";
 import { isWord, keyReply } from "../spec.js";
@@ -17,14 +17,19 @@ type Fields = Pick<CommandSpec, "check" | "run" | "steps" | "weigh">;
 
 // --- Ranges ---
 
+/** In a smaller set, finding the range to weigh it would cost about as much as removing it. */
+const SEARCHED_FROM = 1_024;
+
 /** `ZREMRANGEBY… key min max` */
 export function removal(kind: RangeKind): Fields {
   const rangeOf = (args: Args) => rangeArgs(args, kind, 2, 3);
   const weigh: Weigh = (view, args) => {
     if (view === undefined) return Number.POSITIVE_INFINITY;
     const set = readSortedSet(view, args.key(1));
-    const isSmall = set === undefined || set.size <= TREE_ITEMS_A_STEP;
-    return isSmall ? 0 : ITEM_WEIGHT.edited * countIn(rangeOf(args)(set));
+    if (set === undefined) return 0;
+    return set.size <= SEARCHED_FROM
+      ? ITEM_WEIGHT.sought * set.size
+      : ITEM_WEIGHT.edited * countIn(rangeOf(args)(set));
   };
   function* remove(view: LastingView, args: Args): Steps {
     const edit = new SortedSetEdit(view, args.key(1));
@@ -55,8 +60,9 @@ const countOf = (args: Args): number => (args.count === 3 ? countArg(args, 2) : 
 /** `ZPOPMIN key [count]` */
 export function popCommand(isHighest: boolean): Fields {
   function* pop(view: LastingView, args: Args): Steps {
-    const edit = new SortedSetEdit(view, args.key(1));
-    if (edit.set.size === 0 || countOf(args) === 0) return () => [];
+    const key = args.key(1);
+    if (readSortedSet(view, key) === undefined || countOf(args) === 0) return () => [];
+    const edit = new SortedSetEdit(view, key);
     const popped = yield* popping(edit, countOf(args), isHighest);
     return saving(edit, args.count === 3 ? membersReply(popped, true) : pairReply(popped, 0));
   }
@@ -82,8 +88,8 @@ export function popFromFirst(
   { isHighest, count }: MultiPop,
 ): readonly [key: Reply, popped: Members] | undefined {
   for (let i = first; i <= last; i += 1) {
+    if (readSortedSet(view, args.key(i)) === undefined) continue;
     const edit = new SortedSetEdit(view, args.key(i));
-    if (edit.set.size === 0) continue;
     const popped = atOnce(popping(edit, count, isHighest));
     edit.save();
     return [keyReply(args.key(i)), popped];

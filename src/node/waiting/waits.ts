@@ -84,7 +84,7 @@ export class Waits implements WaitControl {
   readonly #partitions = new Map<GroupId, Partition>();
   readonly #outgoing = new Map<NodeId, WaitingNews[]>();
   /** Nodes that know, or may know, of somebody here. */
-  readonly #counted = new Set<NodeId>();
+  readonly #informed = new Set<NodeId>();
   #lastNumber = 0;
   #lastSinceMs = 0;
   #epoch = 0;
@@ -235,10 +235,10 @@ export class Waits implements WaitControl {
   }
 
   #tellDigests(): void {
-    for (const node of this.#counted) {
+    for (const node of this.#informed) {
       const told = [...this.#places.values()].filter(({ group }) => group?.toldTo === node);
       this.#tell(node, { kind: "digest", number: digestOf(told.map(({ number }) => number)) });
-      if (told.length === 0) this.#counted.delete(node);
+      if (told.length === 0) this.#informed.delete(node);
     }
   }
 
@@ -251,7 +251,7 @@ export class Waits implements WaitControl {
 
   onDown(node: NodeId): void {
     this.#outgoing.delete(node);
-    this.#counted.delete(node);
+    this.#informed.delete(node);
     this.#lines.forget(node);
     for (const group of this.#partitions.values()) if (group.toldTo === node) group.toldTo = undefined;
   }
@@ -310,7 +310,7 @@ export class Waits implements WaitControl {
   // --- Sending: at the end of the turn, also to this node itself ---
 
   #tell(node: NodeId, news: WaitingNews): void {
-    if (news.kind === "wait" && node !== this.#host.self) this.#counted.add(node);
+    if (news.kind === "wait" && node !== this.#host.self) this.#informed.add(node);
     const queue = this.#outgoing.get(node);
     if (queue === undefined) this.#outgoing.set(node, [news]);
     else queue.push(news);
