@@ -43,8 +43,8 @@ class Counter {
 
 interface Read {
   readonly values: ReadonlyMap<string, string>;
-  /** How many of them expire. */
-  readonly expiring: number;
+  /** Of those that expire. */
+  readonly dueTimesMs: readonly number[];
   readonly pieces: readonly Bytes[];
 }
 
@@ -210,12 +210,14 @@ export class Backups implements SimWorkload {
       "backups",
       `${this.#taken} backups, ${this.#kept.size} of ${this.#restored} restored`,
     );
-    for (const [name, { values, expiring }] of this.#kept) {
+    for (const [name, { values, dueTimesMs }] of this.#kept) {
       const keyspace = cluster.newestMap?.keyspaces.find((one) => one.name === name);
       assert(keyspace !== undefined, `${name} was restored, and is not there`);
       const client = new SimClient(cluster, { keyspace: keyspace.id });
       const size = await finalAnswer(load, client, ["DBSIZE"]);
-      const isWhole = Number(size) <= values.size && Number(size) >= values.size - expiring;
+      const latestMs = Math.max(...cluster.nodes.map(({ process }) => process?.clock.wallMs() ?? 0));
+      const due = dueTimesMs.filter((dueMs) => dueMs <= latestMs).length;
+      const isWhole = Number(size) <= values.size && Number(size) >= values.size - due;
       assert(isWhole, `${name} has ${String(size)} keys, and its backup ${values.size}`);
       for (const key of ["first", "second", "bank1-0", "bank1-1"]) {
         const found = await finalValue(load, client, key);
@@ -241,14 +243,14 @@ async function readAll(reading: BackupReading): Promise<Read> {
   const place = reading.manifest.keyspaces.findIndex(({ number }) => number === 0);
   const values = new Map<string, string>();
   const pieces: Bytes[] = [];
-  let expiring = 0;
+  const dueTimesMs: number[] = [];
   for (;;) {
     const piece = await reading.next();
-    if (piece === undefined) return { values, expiring, pieces };
+    if (piece === undefined) return { values, dueTimesMs, pieces };
     if (piece.keyspace !== place) continue;
     pieces.push(piece.records);
     for (const { key, bytes, start, end, expiresAtMs } of readBackupRecords(piece.records)) {
-      if (expiresAtMs !== 0) expiring += 1;
+      if (expiresAtMs !== 0) dueTimesMs.push(expiresAtMs);
       assert(!values.has(key), `${key} is in a backup twice`);
       values.set(key, bytes.latin1Slice(start, end));
     }

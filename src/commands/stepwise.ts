@@ -22,11 +22,13 @@ export const ITEM_WEIGHT = {
   edited: 1,
   /** Hashed, sorted, and put into a new collection. */
   combined: 1 / 2,
+  /** Hashed. */
+  matched: 1 / 6,
   /** Compared. */
   passed: 1 / 32,
   /** The same in a search that ends with what it finds, which is mostly near an end. */
   sought: 1 / 256,
-} as const;
+};
 
 export const stepwise = (
   weigh: Weigh,

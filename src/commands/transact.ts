@@ -87,8 +87,16 @@ const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, numb
   watched.every(([key, version]) => (view.get(key)?.version ?? 0) === version);
 
 function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
+  const commands = commandsToRun(view, args, lookup);
+  if (commands === undefined) return null;
+  const replies = runEach(view, commands, REPLY_BYTES_MAX);
+  return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
+}
+
+/** Undefined when a watched key has changed. */
+function commandsToRun(view: StagedView, args: Args, lookup: OpcodeLookup): BundledCommand[] | undefined {
   const reader = bundleOf(args);
-  if (!areUnchanged(view, readWatched(reader))) return null;
+  if (!areUnchanged(view, readWatched(reader))) return undefined;
   const commands: BundledCommand[] = [];
   while (reader.remaining > 0) {
     // Each has arguments of its own: what it writes refers to their bytes, and its reply may.
@@ -97,8 +105,7 @@ function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
     if (spec === undefined) return view.giveUp(reader.error("unknown command"));
     commands.push({ spec, args: own });
   }
-  const replies = runEach(view, commands, REPLY_BYTES_MAX);
-  return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
+  return commands;
 }
 
 /** As `runAll`. */
@@ -168,16 +175,13 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
   };
 }
 
-/** As `runAll`, but it throws for a malformed bundle, having begun. */
+/** As `runAll`. */
 function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work<Reply> {
-  const reader = bundleOf(args);
-  if (!areUnchanged(staged, readWatched(reader))) return null;
+  const commands = commandsToRun(staged, args, lookup);
+  if (commands === undefined) return null;
   const replies: Reply[] = [];
   let replyBytes = 0;
-  while (reader.remaining > 0) {
-    const own = new Args(EMPTY_BYTES);
-    const spec = lookup(decodeCommandFrom(reader, own));
-    if (spec === undefined) throw reader.error("unknown command");
+  for (const { spec, args: own } of commands) {
     const reply =
       spec.steps === undefined ? runInTransaction(spec, staged, own) : yield* runInSteps(spec, staged, own);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);

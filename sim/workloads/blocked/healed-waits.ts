@@ -81,7 +81,7 @@ export async function checkOrder(load: SimLoad, key: AwaitedKey): Promise<void> 
   }
 }
 
-/** Clients that wait for nothing that comes cost no entries in the log, but for a try at each new leader. */
+/** Clients that wait for nothing that comes cost no entries in the log. They try once at a new leader: then it looks again. */
 async function expectNoWrites(load: SimLoad, key: AwaitedKey): Promise<void> {
   const versions: unknown[] = [];
   const { terms } = load.cluster.safety;
@@ -90,7 +90,8 @@ async function expectNoWrites(load: SimLoad, key: AwaitedKey): Promise<void> {
     versions.push(await finalVersion(load, key.name));
   }
   const text = `${key.name} goes from version ${versions.join(" to ")} while its clients only wait`;
-  assert(versions[0] === versions[1] || load.cluster.safety.terms > terms, text);
+  if (versions[0] !== versions[1] && load.cluster.safety.terms > terms) await expectNoWrites(load, key);
+  else assert(versions[0] === versions[1], text);
 }
 
 /** A client gets the element that is there, however short its time, and nothing once its time is over. */

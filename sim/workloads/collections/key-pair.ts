@@ -42,8 +42,8 @@ const SOURCES_COUNTED_AT: Readonly<Record<string, number | undefined>> = {
   SINTERCARD: 1,
   ZUNIONSTORE: 2,
 };
-/** With a hundred members each, these are too much for one turn. */
-const MORE_SOURCES = 100;
+/** With well over a hundred members each, these are too much for one turn. */
+const MORE_SOURCES = 200;
 const HEAVY_EVERY = 8;
 const HEAVY_PADDING_MAX = 30;
 const SOURCES_PADDING_MAX = 450;

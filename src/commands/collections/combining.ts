@@ -1,11 +1,11 @@
-/** What the commands on several sets, and on several sorted sets, have in common: their weight, and how results are stored. */
+/** What the commands on several sets, and on several sorted sets, have in common: their work, and how results are stored. */
 import type { Members } from "../../collections/members.js";
 import type { Span } from "../../collections/node.js";
 import { buildingRecord, itemsOfKeys } from "../../collections/record.js";
 import { orderKey } from "../../collections/sorted-set.js";
 import type { Key } from "../../core/bytes.js";
 import { listOf } from "../../core/lists.js";
-import { ITEM_WEIGHT, itemCountAt } from "../stepwise.js";
+import { itemCountAt } from "../stepwise.js";
 import type { Args, LastingView, Steps, WeighedView } from "../types.js";
 import { collectionsOf, replaceCollection } from "./open.js";
 
@@ -17,17 +17,17 @@ export interface KeyArgs {
   readonly count: number;
 }
 
-/** An intersection searches the members of its smallest source, and a difference those of its first. */
-export function combinedWeight(
+/** How many members it goes through. An intersection searches the members of its smallest source, and a difference those of its first. */
+export function combinedCount(
   view: WeighedView | undefined,
   args: Args,
   { first, count }: KeyArgs,
   operation: Operation,
 ): number {
   const sizes = listOf(count, (i) => itemCountAt(view, args.key(first + i)));
-  if (operation === "union") return ITEM_WEIGHT.combined * sizes.reduce((sum, size) => sum + size, 0);
+  if (operation === "union") return sizes.reduce((sum, size) => sum + size, 0);
   const searched = operation === "difference" ? sizes[0] : sizes.reduce((a, b) => Math.min(a, b));
-  return ITEM_WEIGHT.combined * count * searched;
+  return count * searched;
 }
 
 /** In the place of whatever the key holds; the reply is how many they are. Those of a sorted set are in its order. */

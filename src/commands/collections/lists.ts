@@ -4,7 +4,7 @@ import { isSameSpan, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
-import { repeat, type Work } from "../../core/work.js";
+import { repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
 import { valueBytesOf } from "../reply-encoding.js";
@@ -202,8 +202,11 @@ const isArg = ({ bytes, valueStart, valueEnd }: Walk, args: Args, i: number): bo
 
 const weighSearch: Weigh = (view, args) => ITEM_WEIGHT.sought * itemCountAt(view, args.key(1));
 
-const weighRemoval: Weigh = (view, args) =>
-  numberArg(args, 2) === 0 ? ITEM_WEIGHT.passed * itemCountAt(view, args.key(1)) : weighSearch(view, args);
+const weighRemoval: Weigh = (view, args) => {
+  const count = Math.abs(numberArg(args, 2));
+  const isFew = count > 0 && count <= TREE_ITEMS_A_STEP;
+  return isFew ? weighSearch(view, args) : ITEM_WEIGHT.passed * itemCountAt(view, args.key(1));
+};
 
 /** Where argument 3 is in the list, as the walk finds it: so many positions at most. */
 function* finding(walk: Walk, args: Args, countMax: number): Work<number[]> {

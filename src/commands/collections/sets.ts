@@ -13,9 +13,9 @@ import { atOnce, countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work
 import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
-import { saving, stepwise, weightOfTaking } from "../stepwise.js";
+import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
-import { combinedWeight, type KeyArgs, type Operation, storeMembers } from "./combining.js";
+import { combinedCount, type KeyArgs, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { counting, itemByItem } from "./item-by-item.js";
@@ -144,10 +144,10 @@ function combining(
   operation: Operation,
   result: "shown" | "stored",
 ): Pick<CommandSpec, "run" | "steps" | "weigh"> {
-  const first = result === "shown" ? 1 : 2;
+  const [first, itemWeight] = result === "shown" ? [1, ITEM_WEIGHT.matched] : [2, ITEM_WEIGHT.combined];
   const keysOf = (args: Args): KeyArgs => ({ first, count: args.count - first });
   return stepwise(
-    (view, args) => combinedWeight(view, args, keysOf(args), operation),
+    (view, args) => itemWeight * combinedCount(view, args, keysOf(args), operation),
     function* (view, args) {
       const members = yield* COMBINING[operation](sourcesAt(view, args, keysOf(args)));
       if (result === "shown") return () => stringsReply(members.names, "set");
@@ -171,7 +171,8 @@ function parseCardinality(args: Args): { readonly keys: KeyArgs; readonly limit:
 }
 
 const CARDINALITY = stepwise(
-  (view, args) => combinedWeight(view, args, parseCardinality(args).keys, "intersection"),
+  (view, args) =>
+    ITEM_WEIGHT.matched * combinedCount(view, args, parseCardinality(args).keys, "intersection"),
   function* (view, args) {
     const { keys, limit } = parseCardinality(args);
     const count = yield* countShared(sourcesAt(view, args, keys), limit);

@@ -17,9 +17,9 @@ import type { Work } from "../../core/work.js";
 import { parseDouble } from "../double-text.js";
 import { syntaxError } from "../errors.js";
 import { isWord, numberArg } from "../spec.js";
-import { stepwise } from "../stepwise.js";
+import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, LastingView, Steps, Weigh } from "../types.js";
-import { combinedWeight, type KeyArgs, type Operation, storeMembers } from "./combining.js";
+import { combinedCount, type KeyArgs, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption } from "./count-args.js";
 import { membersReply } from "./item-replies.js";
@@ -97,10 +97,10 @@ const setsAt = (
 
 /** `check` comes first: whatever another node let through into the log must not stop a replica. */
 const weighing =
-  (check: (args: Args) => void, at: number, operation: Operation): Weigh =>
+  (check: (args: Args) => void, at: number, operation: Operation, itemWeight = ITEM_WEIGHT.combined): Weigh =>
   (view, args) => {
     check(args);
-    return combinedWeight(view, args, keysAt(args, at), operation);
+    return itemWeight * combinedCount(view, args, keysAt(args, at), operation);
   };
 
 /** Of the sets that `numkeys`, at argument `at`, counts; in the order of a sorted set. */
@@ -208,7 +208,7 @@ export const SORTED_SET_ALGEBRA: readonly CommandSpec[] = [
     keyAccess: "RO access",
     summary: "Intersect multiple sorted sets and return the cardinality of the result",
     check: checkCardinality,
-    ...stepwise(weighing(checkCardinality, 1, "intersection"), cardinality),
+    ...stepwise(weighing(checkCardinality, 1, "intersection", ITEM_WEIGHT.matched), cardinality),
   }),
   sortedSet({
     name: "ZMPOP",

@@ -28,7 +28,7 @@ export function removal(kind: RangeKind): Fields {
     const set = readSortedSet(view, args.key(1));
     if (set === undefined) return 0;
     return set.size <= SEARCHED_FROM
-      ? ITEM_WEIGHT.sought * set.size
+      ? ITEM_WEIGHT.passed * set.size
       : ITEM_WEIGHT.edited * countIn(rangeOf(args)(set));
   };
   function* remove(view: LastingView, args: Args): Steps {

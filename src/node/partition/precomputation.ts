@@ -71,14 +71,18 @@ class TooMuchRead extends Error {}
 
 /** It has a time of its own: reads in between set that of the partition's view. */
 function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): LastingView {
+  const copies = new Map<Key, Entry>();
   let copiedBytes = 0;
   const get = (key: Key): Entry | undefined => {
+    if (copies.has(key)) return copies.get(key);
     view.nowMs = nowMs;
     const entry = view.get(key);
     if (entry === undefined) return undefined;
     if (entry.end - entry.start >= LARGE_BYTES) copiedBytes += entry.end - entry.start;
     if (copiedBytes > COPIED_BYTES_MAX) throw new TooMuchRead();
-    return { ...entry, ...copyOfSpan(entry) };
+    const copy = { ...entry, ...copyOfSpan(entry) };
+    copies.set(key, copy);
+    return copy;
   };
   return {
     nowMs,

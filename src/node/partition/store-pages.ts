@@ -19,6 +19,7 @@ import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import { FreshPages } from "./fresh-pages.js";
 import { InnerPageRoom, InnerPages } from "./inner-pages.js";
+import { PageCopies } from "./page-copies.js";
 
 const PAGE = "p";
 const DROPPED = "x";
@@ -29,12 +30,6 @@ const MARKS_MAX = 65_536;
 /** Dropped pages that are removed for each new one: so they never pile up. */
 export const SWEPT_A_PAGE = 2;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
-
-/** Of the pages that were there when it began, those that have gone since. */
-export interface PageCopies {
-  readonly pages: Map<number, NodeBytes>;
-  close(): void;
-}
 
 export class StorePages implements Pages {
   /** Pages made so far: the latest one's number. A part of the replicated state. */
@@ -58,8 +53,7 @@ export class StorePages implements Pages {
 
   /** The store may have pages whose numbers are beyond `made`. */
   #mayHaveAhead = false;
-  /** Each with the last page that it wants. */
-  readonly #copies = new Map<PageCopies, number>();
+  readonly #copies = new Set<PageCopies>();
 
   constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
@@ -148,17 +142,17 @@ export class StorePages implements Pages {
   }
 
   #copyForReaders(page: number): void {
-    const readers = [...this.#copies].filter(([, last]) => page <= last);
+    const readers = [...this.#copies].filter((copies) => copies.wants(page));
     const node = readers.length > 0 ? this.find(page) : undefined;
     if (node === undefined) return;
     const copy = copyOfSpan(node);
-    for (const [{ pages }] of readers) pages.set(page, copy);
+    for (const copies of readers) copies.add(page, copy);
   }
 
   /** For a reader of some seconds. Those that `keep` pages would never let the store lose one while they overlap. */
   copyWhatGoes(): PageCopies {
-    const copies: PageCopies = { pages: new Map(), close: () => void this.#copies.delete(copies) };
-    this.#copies.set(copies, this.made);
+    const copies: PageCopies = new PageCopies(this, () => this.#copies.delete(copies));
+    this.#copies.add(copies);
     return copies;
   }
 

@@ -33,6 +33,7 @@ export interface AskedTransaction extends TransactionSink {
 export class CommandTransaction implements Transaction {
   readonly keys: readonly Key[];
   readonly findsKeys: boolean;
+  readonly mayWrite: boolean;
   readonly slices: (() => Slices) | undefined;
   readonly route: Route;
   readonly place: TransactionPlace;
@@ -48,6 +49,7 @@ export class CommandTransaction implements Transaction {
     const { spec, args } = asked;
     this.keys = keyIndexes(spec, args).map((i) => args.key(i));
     this.findsKeys = spec.isStaged;
+    this.mayWrite = spec.access === "write";
     this.slices = spec.slices && this.#slicesOf(spec.slices);
     this.route = asked.route;
     this.place = asked.place;

@@ -5,15 +5,14 @@
 import type { Reply } from "../../commands/reply.js";
 import type { Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
-import { RunLimit } from "./run-limit.js";
 
 const RUNS_MAX = 4;
 const TURN_MS = 10;
 
 /** Whose run it is. */
 export interface HeavyRunHost {
-  /** Its keys are locked, so that it waits for no other run. */
-  readonly isHolding: boolean;
+  /** It waits for no other run: its keys are locked, or its time is running. */
+  readonly isUrgent: boolean;
   nextTurn(): Promise<void>;
 }
 
@@ -29,9 +28,9 @@ export class HeavyRuns {
     this.#turnMs = turnMs;
   }
 
-  /** Rejects as the steps and `nextTurn` do, and with `MinikeyError` when it takes too long. */
+  /** Rejects as the steps and `nextTurn` do. */
   async run(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
-    if (host.isHolding || this.#running < RUNS_MAX) this.#running += 1;
+    if (host.isUrgent || this.#running < RUNS_MAX) this.#running += 1;
     else {
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
@@ -48,10 +47,8 @@ export class HeavyRuns {
 
   async #takeSteps(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
     const clock = this.#clock;
-    const limit = new RunLimit(clock, host.isHolding);
     for (;;) {
       await host.nextTurn();
-      limit.check();
       const endMs = clock.monotonicMs() + this.#turnMs / this.#running;
       do {
         const step = steps.next();

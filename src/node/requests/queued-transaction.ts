@@ -23,6 +23,7 @@ export interface Transaction extends TransactionSink {
   readonly keys: readonly Key[];
   /** It may want others than `keys`, as scripts do. */
   readonly findsKeys: boolean;
+  readonly mayWrite: boolean;
   /**
    * Carried out on a view that holds its writes back: again whenever something was not at hand, or has changed since. So it
    * must come to the same end on the same entries. The last time counts.

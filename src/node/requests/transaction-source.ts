@@ -17,10 +17,10 @@ import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Route } from "../cluster/router.js";
 import { makeArgs } from "../partition/node-commands.js";
+import type { PageCopies } from "../partition/page-copies.js";
 import { KV_PAGES } from "../partition/pages-command.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 import { retainReply } from "../partition/retain-reply.js";
-import type { PageCopies } from "../partition/store-pages.js";
 import { groupOfKey } from "./local-reads.js";
 import { MOVED } from "./moved-commands.js";
 import type { Requests } from "./requests.js";
@@ -102,12 +102,18 @@ export class TransactionSource implements DraftSource {
     return this.#host.replica(group)?.readable;
   }
 
-  /** Until `letGoOfPages`, the pages that the replicas here have now can be read, whatever is written. */
+  /** Until `letGoOfPages`, the pages that the replicas here have, or get, can be read, whatever is written. */
   keepPages(keys: readonly Key[]): void {
     for (const group of keys.map((key) => groupOfKey(key, this.route))) {
       const copies = this.#kept.has(group) ? undefined : this.#machineOf(group)?.view.pages.copyWhatGoes();
       if (copies !== undefined) this.#kept.set(group, copies);
     }
+  }
+
+  /** As `keepPages`, once the keys are read: later pages are of no use. */
+  keepPagesOfNow(keys: readonly Key[]): void {
+    this.keepPages(keys);
+    for (const copies of this.#kept.values()) copies.limitToPresent();
   }
 
   letGoOfPages(): void {

@@ -13,7 +13,7 @@ import type { Clock } from "../../ports/clock.js";
 import { nodeStopping } from "../protocol/refusal.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
-import type { HeavyRuns } from "./heavy-runs.js";
+import type { HeavyRunHost, HeavyRuns } from "./heavy-runs.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
@@ -24,7 +24,8 @@ import { within } from "./within.js";
 
 /** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
-  readonly transaction: Pick<Transaction, "run" | "findsKeys"> & Partial<Pick<Transaction, "stepsOn">>;
+  readonly transaction: Pick<Transaction, "run" | "findsKeys"> &
+    Partial<Pick<Transaction, "stepsOn" | "mayWrite">>;
   keys: readonly Key[];
   listed: Prefixes;
   reply: Reply;
@@ -190,14 +191,19 @@ export class TransactionStage {
    */
   async tryFetching(step: Step, first: Missing, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
+    // Of all its runs in steps, from the start of the first: it begins again after each fetch.
     let limit: RunLimit | undefined;
+    const nextTurn = async (): Promise<void> => {
+      await this.nextTurn();
+      (limit ??= new RunLimit(this.#clock, this.isHolding)).check();
+    };
     for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
       if (missing instanceof NeedsTurns) {
-        missing = await this.#takeSteps(step, missing);
+        missing = await this.#takeSteps(step, missing, {
+          isUrgent: this.isHolding || limit !== undefined,
+          nextTurn,
+        });
         if (missing === undefined) return !this.isSplit;
-        // It begins again after each fetch, which a request's time is too short for.
-        limit ??= new RunLimit(this.#clock, this.isHolding);
-        limit.check();
       }
       const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
       if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
@@ -209,13 +215,18 @@ export class TransactionStage {
   }
 
   /** As `try`, over as many turns as it takes. */
-  async #takeSteps(step: Step, { view, steps }: NeedsTurns): Promise<NotAtHand | undefined> {
+  async #takeSteps(
+    step: Step,
+    { view, steps }: NeedsTurns,
+    host: HeavyRunHost,
+  ): Promise<NotAtHand | undefined> {
     const startMs = this.#clock.monotonicMs();
-    this.source.keepPages(step.keys);
+    this.source.keepPagesOfNow(step.keys);
     try {
-      step.reply = await this.#heavyRuns.run(steps, this);
+      step.reply = await this.#heavyRuns.run(steps, host);
     } catch (error) {
       if (!(error instanceof NotAtHand)) throw error;
+      step.isDear = step.transaction.mayWrite === true;
       return noteWanted(step, view, error);
     } finally {
       this.#workMs += this.#clock.monotonicMs() - startMs;

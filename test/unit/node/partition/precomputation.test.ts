@@ -177,8 +177,8 @@ test("so is each that has much to do by the data, and a new collection's pages a
   for (const [words, reply] of [
     [["ZREMRANGEBYRANK", "to", "0", "1999"], 2_000],
     [["ZREMRANGEBYSCORE", "u", "0", "49"], 2_500],
-    [["ONCE", "client", "1", "LREM", "copy", "0", "7"], 4_000],
-    [["ONCE", "client", "1", "LREM", "copy", "0", "7"], 4_000],
+    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
+    [["ONCE", "client", "1", "LREM", "copy", "-3000", "7"], 3_000],
     [multi(["LINSERT", "copy", "AFTER", "none", "x"], ["LREM", "l", "0", "none"]), [-1, 0]],
   ] as const) {
     assert.deepEqual(apply(words), [reply, true], words[0]);
@@ -236,10 +236,13 @@ test("a transaction that reads more than 16 MiB is carried out at once", async (
   assert.deepEqual(apply(multi(["DEL", ...keys], ["SADD", "s", ...MEMBERS])), [[17, 1_500], false]);
 });
 
-test("a union of so many small sets is not", async () => {
+test("one that reads as much in small values is not", async () => {
   const apply = await allWays();
-  apply(["SADD", "s", "m".repeat(1_000)]);
-  assert.deepEqual(apply(["SUNIONSTORE", "to", ...items(() => "s", 17_000)]), [1, true]);
+  const keys = items((i) => `s${i}`, 4_300);
+  for (let from = 0; from < keys.length; from += 2_150) {
+    apply(["MSET", ...keys.slice(from, from + 2_150).flatMap((key) => [key, "v".repeat(4_000)])]);
+  }
+  assert.deepEqual(apply(multi(["DEL", ...keys], ["SADD", "s", ...MEMBERS])), [[4_300, 1_500], true]);
 });
 
 test("a transaction that would write too much is refused without being run again", async (t) => {

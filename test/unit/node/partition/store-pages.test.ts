@@ -50,7 +50,7 @@ test("a page that is stored ahead is found by nobody until it is adopted", async
   assert.notEqual(pages.find(1), undefined);
 });
 
-test("a reader gets copies of the pages that were there when it began, and the store keeps none for it", async () => {
+test("a reader gets copies of the pages that were there when it had its records, and the store keeps none for it", async () => {
   const store = await newStore();
   const pages = new StorePages(store);
   const write = (): number => {
@@ -60,13 +60,16 @@ test("a reader gets copies of the pages that were there when it began, and the s
   };
   const [alone, tree, late] = [write(), write(), write()];
   const copies = pages.copyWhatGoes();
+  const early = write();
+  copies.limitToPresent();
+  pages.drop(early);
   pages.drop(write());
   pages.drop(alone);
   pages.dropTree(tree);
   pages.sweep(8);
   copies.close();
   pages.drop(late);
-  assert.deepEqual([[...copies.pages.keys()], store.count("meta")], [[alone, tree], 0]);
+  assert.deepEqual([[...copies.pages.keys()], store.count("meta")], [[early, alone, tree], 0]);
 });
 
 test("a page that is not adopted goes with the entry", async () => {

@@ -9,6 +9,7 @@ import { Walk } from "../../../../src/collections/tree.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP } from "../../../../src/core/work.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
+import { HeavyRuns } from "../../../../src/node/requests/heavy-runs.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
 import { listen, replies } from "../connections.js";
@@ -32,6 +33,8 @@ const SIZE = 10_000;
 /** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
 const BUSY_SEED = 6;
 
+/** A heavy read, which answers with the size of the set. */
+const sharedOf = (key: string): Words => ["ZINTERCARD", "3", key, key, key];
 const multi = (...commands: Words[]) => transactionWords(commands, NOTHING_WATCHED);
 
 /** With a sorted set at `A`. Each step takes so long. */
@@ -123,14 +126,7 @@ const CASES: readonly (readonly [what: string, commands: readonly Words[], repli
     [multi(["ZINTERSTORE", B, "2", A, A], ["ZCOUNT", B, "0", "14"])],
     [[SIZE, 8]],
   ],
-  [
-    "a read of one partition",
-    [
-      ["ZADD", A, "0", "new"],
-      ["ZINTERCARD", "2", A, A],
-    ],
-    [1, SIZE + 1],
-  ],
+  ["a read of one partition", [["ZADD", A, "0", "new"], sharedOf(A)], [1, SIZE + 1]],
 ];
 
 for (const [what, commands, expected] of CASES) {
@@ -169,12 +165,24 @@ test("a read shows the moment at which it began, and neither begins again nor lo
   const cluster = await filledCluster(50);
   const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
   const walked = countWalked(t);
-  const read = pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]);
+  const read = pipeline(cluster, 0, [sharedOf(A)]);
   await until(cluster, "it has begun", () => walked.count > 0);
   assert.equal(await ask(cluster, cluster.nodes[1], ["ZREM", A, `member ${SIZE - 1}`]), 1);
   assert.deepEqual(read, []);
   await until(cluster, "it is answered", () => read.length === 1);
   assert.deepEqual([read, holds.callCount()], [[SIZE], 0]);
+});
+
+test("nor when they are written all the time", async (t) => {
+  const cluster = await filledCluster(2, { distanceMs: 5 });
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const runs = t.mock.method(HeavyRuns.prototype, "run").mock;
+  const read = pipeline(cluster, 0, [sharedOf(A)]);
+  while (read.length === 0) {
+    pipeline(cluster, 1, [["ZINCRBY", A, "1", `member ${SIZE - 1}`]]);
+    await pass(cluster, 8);
+  }
+  assert.deepEqual([read, holds.callCount(), runs.callCount()], [[SIZE], 0, 1]);
 });
 
 test("a write over partitions loses nothing that is written meanwhile, and its events are published once", async (t) => {
@@ -196,7 +204,7 @@ test("a write over partitions loses nothing that is written meanwhile, and its e
 test("no copies of pages are made for a run that is over", async (t) => {
   const cluster = await filledCluster();
   const readers = t.mock.method(StorePages.prototype, "copyWhatGoes").mock;
-  assert.equal(await ask(cluster, cluster.nodes[0], ["ZINTERCARD", "2", A, A]), SIZE);
+  assert.equal(await ask(cluster, cluster.nodes[0], sharedOf(A)), SIZE);
   await ask(cluster, cluster.nodes[0], ["ZREM", A, "member 1"]);
   assert.deepEqual(
     readers.calls.map(({ result }) => result?.pages.size),
@@ -208,7 +216,7 @@ test("many reads of a key that is written lock nothing", async (t) => {
   const cluster = await filledCluster(0.1);
   const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
   const walked = countWalked(t);
-  const reads = listOf(20, () => pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]));
+  const reads = listOf(20, () => pipeline(cluster, 0, [sharedOf(A)]));
   await until(cluster, "they have begun", () => walked.count > 0);
   await ask(cluster, cluster.nodes[1], ["ZINCRBY", A, "1", "member 1"]);
   await until(cluster, "all are answered", () => reads.flat().length === reads.length);
@@ -220,8 +228,8 @@ test("a node has four runs at a time, and the limit of each counts from its star
   const keys = listOf(9, (i) => `{${A}}${i}`);
   for (const key of keys) assert.equal(await ask(cluster, cluster.nodes[0], ["COPY", A, key]), 1);
   await pass(cluster, 1_000);
-  cluster.nodes[0].process!.turnGapMs = 250;
-  const reads = keys.map((key) => pipeline(cluster, 0, [["ZINTERCARD", "2", key, key]]));
+  cluster.nodes[0].process!.turnGapMs = 150;
+  const reads = keys.map((key) => pipeline(cluster, 0, [sharedOf(key)]));
   await until(cluster, "one is answered", () => reads.flat().length > 0);
   await pass(cluster, 2_000);
   assert.deepEqual(reads.flat(), [SIZE, SIZE, SIZE, SIZE]);
@@ -235,7 +243,7 @@ test("a node has four runs at a time, and the limit of each counts from its star
 test("a run ends when its node stops", async (t) => {
   const cluster = await filledCluster(200);
   const walked = countWalked(t);
-  const read = pipeline(cluster, 0, [["ZINTERCARD", "2", A, A]]);
+  const read = pipeline(cluster, 0, [sharedOf(A)]);
   await until(cluster, "it has begun", () => walked.count > 0);
   let isStopped = false;
   cluster.stop(cluster.nodes[0], () => (isStopped = true));
