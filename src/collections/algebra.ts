@@ -3,7 +3,7 @@
  * them, and scores are put together in the order of the sources. Source: Redis 7.0, `t_zset.c`.
  */
 import { MinikeyError } from "../core/errors.js";
-import { countUpTo, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { MemberTable } from "./member-table.js";
 import { Members } from "./members.js";
 import { countOf, type Span } from "./node.js";
@@ -112,22 +112,24 @@ function* sift(
   [first, ...others]: readonly Source[],
   scoreOf: (own: number, found: number | undefined) => number | undefined,
 ): Work<Members> {
-  let members = new Members(first.size);
-  yield* first.each((member, score) => members.add(member, score) >= 0);
+  let members: Members | undefined;
   for (const other of others) {
-    const before = members;
-    const staying = new Members(before.length);
-    const { find, searchesAStep } = yield* finderOf(other, before.length);
-    const keep = (i: number): void => {
-      const member = before.names.at(i);
-      const score = scoreOf(before.scoreAt(i), find(member));
+    const count = members?.length ?? first.size;
+    const staying = new Members(count);
+    const { find, searchesAStep } = yield* finderOf(other, count);
+    const keep = (member: Span, own: number): boolean => {
+      const score = scoreOf(own, find(member));
       if (score !== undefined) staying.add(member, score);
+      return true;
     };
-    yield* countUpTo(before.length, keep, searchesAStep);
+    yield* members === undefined ? first.each(keep, searchesAStep) : members.each(keep, searchesAStep);
     members = staying;
     yield;
   }
-  return members;
+  if (members !== undefined) return members;
+  const all = new Members(first.size);
+  yield* first.each((member, score) => all.add(member, score) >= 0);
+  return all;
 }
 
 interface Finder {

@@ -40,6 +40,10 @@ export class Members {
     this.#scores[i] = score;
   }
 
+  each(visit: (member: Span, score: number) => void, membersAStep: number): Work {
+    return countUpTo(this.length, (i) => visit(this.names.at(i), this.#scores[i]), membersAStep);
+  }
+
   /** The same in the order of a sorted set. */
   *sorted(): Work<Members> {
     const { names, length } = this;
