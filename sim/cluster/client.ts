@@ -1,9 +1,9 @@
 /** Clients of a simulated cluster, and what they may conclude from an answer. */
 import { LongList, type Reply, Slice, Status } from "../../src/commands/reply.js";
 import { COMMANDS } from "../../src/commands/table.js";
+import { makeArgs } from "../../src/commands/types.js";
 import { MinikeyError } from "../../src/core/errors.js";
 import { type KeyspaceId, keyspaceId } from "../../src/core/ids.js";
-import { makeArgs } from "../../src/node/partition/node-commands.js";
 import { retainReply } from "../../src/node/partition/retain-reply.js";
 import type { ReadLevel, RequestContext, WriteLevel } from "../../src/node/protocol/database.js";
 import type { Trace } from "../world/trace.js";

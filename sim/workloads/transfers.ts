@@ -7,7 +7,7 @@
 
 import { areLong, Bundle, isSameKey, type KeyVersion, keyVersionOf } from "../../src/commands/bundle.js";
 import { COMMANDS } from "../../src/commands/table.js";
-import { makeArgs } from "../../src/node/partition/node-commands.js";
+import { makeArgs } from "../../src/commands/types.js";
 import { History, type Model } from "../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import { recordFinalRead } from "./final-read.js";

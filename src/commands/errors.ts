@@ -44,3 +44,7 @@ export const valueTooLarge = (sizeBytes: number, limitBytes: number): MinikeyErr
 /** What another node has answered for a partition is no answer to what it was asked. */
 export const malformedAnswer = (): MinikeyError =>
   new MinikeyError("PROTOCOL", "another node's answer cannot be read");
+
+/** What Redis has and MinikeyDB has not: refused with the reason, which docs/redis-compatibility.md lists too. */
+export const unsupported = (what: string, why: string): MinikeyError =>
+  new MinikeyError("UNSUPPORTED", `${what} is not supported: ${why}`);

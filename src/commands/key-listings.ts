@@ -1,11 +1,12 @@
 /**
- * `KEYS`, `SCAN` and `DBSIZE` inside a transaction: what the partitions list, with what the transaction has changed so far.
+ * The commands about all keys inside a transaction: what the partitions list, with what the transaction has changed so far.
  * That nobody else makes or deletes such keys meanwhile is the source's affair (docs/adr/0042).
  */
 import type { Key } from "../core/bytes.js";
+import { MinikeyError } from "../core/errors.js";
 import type { Draft } from "./draft.js";
 import { Glob } from "./glob.js";
-import type { Reply } from "./reply.js";
+import { OK, type Reply } from "./reply.js";
 import { parseScan, type ScanRequest } from "./scan.js";
 import { keyReply } from "./spec.js";
 import type { Listings, StagedView } from "./staged-view.js";
@@ -22,6 +23,8 @@ export interface ListingSource {
   keys(pattern: Key): readonly Key[];
   page(request: ScanRequest): ScanPage;
   count(): number;
+  /** The n-th key that is drawn at random, from 0; undefined when there are none. */
+  draw(n: number): Key | undefined;
   /** Whether the key's entry has been read, or that there is none. */
   hasRead(key: Key): boolean;
 }
@@ -30,11 +33,19 @@ type Filter = (entry: Entry | undefined) => boolean;
 
 const isThere: Filter = (entry) => entry !== undefined;
 
+/** `FLUSHDB` deletes them one by one, in one turn of the event loop. */
+const FLUSHED_KEYS_MAX = 20_000;
+/** Keys that the transaction has deleted may be drawn: after so many of those, all are listed. */
+const DRAWS_IN_VAIN_MAX = 4;
+
 export class KeyListings implements Listings {
   readonly #source: ListingSource;
   readonly #draft: Draft;
   /** Shown without a look at their entries. */
   #trusted: Set<Key> | undefined;
+  /** Keys drawn by the views that were applied, and up to now by each other view: a run that begins anew draws the same. */
+  #draws = 0;
+  #drawsOf: WeakMap<StagedView, number> | undefined;
 
   constructor(source: ListingSource, draft: Draft) {
     this.#source = source;
@@ -42,8 +53,18 @@ export class KeyListings implements Listings {
   }
 
   answer(view: StagedView, { name }: CommandSpec, args: Args): Reply {
-    if (name === "KEYS") return this.#keys(view, args.key(1));
-    return name === "SCAN" ? this.#scan(view, parseScan(args)) : this.#count(view);
+    switch (name) {
+      case "KEYS":
+        return this.#keys(view, args.key(1)).map(keyReply);
+      case "SCAN":
+        return this.#scan(view, parseScan(args));
+      case "RANDOMKEY":
+        return this.#randomKey(view);
+      case "FLUSHDB":
+        return this.#flush(view);
+      default:
+        return this.#count(view);
+    }
   }
 
   /** Whether one of these was shown, and then found absent: it has expired in between, or the replica here lags. */
@@ -52,10 +73,36 @@ export class KeyListings implements Listings {
     return trusted !== undefined && keys.some((key) => trusted.has(key) && this.#draft.versionOf(key) === 0);
   }
 
-  #keys(view: StagedView, pattern: Key): Reply {
+  #keys(view: StagedView, pattern: Key): Key[] {
     const left = this.#leftOf(view, this.#source.keys(pattern), isThere);
     const made = this.#made(view, pattern, isThere);
-    return (made.length === 0 ? left : [...new Set([...left, ...made])]).map(keyReply);
+    return made.length === 0 ? left : [...new Set([...left, ...made])];
+  }
+
+  #flush(view: StagedView): Reply {
+    if (this.#source.count() > FLUSHED_KEYS_MAX) view.giveUp(tooManyToFlush());
+    for (const key of this.#keys(view, "*")) view.delete(key);
+    return OK;
+  }
+
+  #randomKey(view: StagedView): Reply {
+    for (let i = 0; i < DRAWS_IN_VAIN_MAX; i += 1) {
+      const key = this.#source.draw(this.#nextDraw(view));
+      if (key === undefined) break;
+      if (this.#leftOf(view, [key], isThere).length > 0) return keyReply(key);
+    }
+    const keys = this.#keys(view, "*");
+    return keys.length === 0 ? null : keyReply(keys[this.#nextDraw(view) % keys.length]);
+  }
+
+  #nextDraw(view: StagedView): number {
+    const drawsOf = (this.#drawsOf ??= new WeakMap());
+    const draw = drawsOf.get(view) ?? this.#draws;
+    drawsOf.set(view, draw + 1);
+    view.whenApplied(() => {
+      this.#draws = draw + 1;
+    });
+    return draw;
   }
 
   /** Keys that the transaction has made come with the last page. */
@@ -98,3 +145,9 @@ export class KeyListings implements Listings {
     return new Set([...this.#draft.writtenKeys, ...view.touchedKeys]);
   }
 }
+
+const tooManyToFlush = (): MinikeyError =>
+  new MinikeyError(
+    "VALUE_TOO_LARGE",
+    `nothing is carried out: FLUSHDB inside a transaction or script removes ${FLUSHED_KEYS_MAX} keys at most`,
+  );

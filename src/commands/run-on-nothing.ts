@@ -81,6 +81,7 @@ const NO_KEYS: ListingSource = {
   keys: () => [],
   page: () => ({ cursor: 0, keys: [] }),
   count: () => 0,
+  draw: () => undefined,
   hasRead: () => true,
 };
 

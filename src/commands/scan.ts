@@ -44,9 +44,11 @@ export function parseCursor(text: string): number {
   return cursor;
 }
 
-/** Of the commands about all keys, those that transactions and scripts may have. */
+const LISTING: ReadonlySet<string> = new Set(["DBSIZE", "FLUSHDB", "KEYS", "RANDOMKEY", "SCAN"]);
+
+/** Of the commands about all keys, those that transactions and scripts may have (key-listings.ts). */
 export const listsKeys = ({ routing, name }: CommandSpec): boolean =>
-  (routing === "all" || routing === "all-sum") && (name === "KEYS" || name === "SCAN" || name === "DBSIZE");
+  (routing === "all" || routing === "all-sum") && LISTING.has(name);
 
 export function checkFlush(args: Args): void {
   if (args.count === 1) return;

@@ -23,6 +23,8 @@ export interface ScriptRun {
   readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
+  /** Whether that is the number of the keyspace that it runs in: it can select no other. */
+  readonly hasSelected: (number: string) => boolean;
   /** How many clients listen now. */
   readonly receiverCount: (kind: Publication["kind"], channel: Key) => number;
 }

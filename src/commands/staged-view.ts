@@ -125,6 +125,11 @@ export class StagedView implements KeyValueView {
     this.#pages?.forEach((pages) => pages.passOn());
   }
 
+  /** `run` is called among the writes, if these are made. */
+  whenApplied(run: () => void): void {
+    this.#steps.push(run);
+  }
+
   /** Makes the writes in what is below, which has not changed meanwhile. */
   apply(): void {
     this.#pages?.forEach((pages) => pages.apply());
@@ -184,7 +189,7 @@ export class StagedView implements KeyValueView {
     if (refusal !== undefined) this.giveUp(refusal);
   }
 
-  /** The reply to `KEYS`, `SCAN` or `DBSIZE`. */
+  /** The reply to a command about all keys. */
   list(spec: CommandSpec, args: Args): Reply {
     return this.#listings === undefined ? aboutAllKeys() : this.#listings.answer(this, spec, args);
   }

@@ -36,6 +36,8 @@ import {
   type Steps,
 } from "./types.js";
 
+const WITHOUT_VERSIONS: ReadonlySet<string> = new Set(["KV.COMPUTE", "KV.LOAD", "KV.SIZE"]);
+
 /** Why such a command has no place among others that are carried out as one; undefined when it has. */
 export function outsideTransactions(spec: CommandSpec): string | undefined {
   const { name, routing, group } = spec;
@@ -44,7 +46,7 @@ export function outsideTransactions(spec: CommandSpec): string | undefined {
   if (routing === "all" || routing === "all-sum")
     return "it is about all keys of the keyspace, not certain ones";
   if (name === "ONCE") return "EXEC cannot be repeated";
-  if (name.startsWith("KV.") && name !== "KV.COMPUTE" && name !== "KV.LOAD") {
+  if (name.startsWith("KV.") && !WITHOUT_VERSIONS.has(name)) {
     return "it is about versions, which keys get when EXEC is over";
   }
   return undefined;
@@ -218,8 +220,11 @@ function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): Bund
   return { spec, args };
 }
 
-const hasPlace = (spec: CommandSpec): boolean =>
-  listsKeys(spec) || ((spec.run ?? spec.query) !== undefined && outsideTransactions(spec) === undefined);
+/** `KV.GET` for the commands that are derived from it, and make nothing of its version. */
+function hasPlace(spec: CommandSpec): boolean {
+  if (listsKeys(spec) || spec.name === "KV.GET") return true;
+  return (spec.run ?? spec.query) !== undefined && outsideTransactions(spec) === undefined;
+}
 
 function runVersion(view: KeyValueView, args: Args): Reply {
   const key = args.key(1);

@@ -4,7 +4,7 @@
  */
 import type { Pages } from "../collections/editable-tree.js";
 import type { NodeBytes } from "../collections/node.js";
-import { type Bytes, copyBytes, type Key } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
 import type { CollectionType, ValueType } from "../core/value-types.js";
 import type { Work } from "../core/work.js";
@@ -216,6 +216,22 @@ export class Args {
   text(i: number): string {
     return this.bytes.utf8Slice(this.offsets[2 * i], this.offsets[2 * i + 1]);
   }
+}
+
+/** A command, word by word. Texts are Latin-1, as keys are. */
+export type Words = readonly (string | Bytes)[];
+
+/** An `Args` over freshly made bytes, for commands that a node gives itself. */
+export function makeArgs(parts: Words, alloc = allocOwnBytes): Args {
+  const args = new Args(alloc(parts.reduce((sum, { length }) => sum + length, 0)));
+  let at = 0;
+  for (const part of parts) {
+    if (typeof part === "string") writeKey(args.bytes, at, part);
+    else copyInto(args.bytes, at, part, 0, part.length);
+    args.push(at, at + part.length);
+    at += part.length;
+  }
+  return args;
 }
 
 /** The same arguments in memory of their own, or in that of `copyOf`. */

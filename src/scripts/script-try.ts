@@ -1,9 +1,13 @@
 /** One try of a script on a view, and the commands that it asks for. Source: Redis 7.2, `script.c`. */
 
 import { type Span, spanOf } from "../collections/node.js";
-import { type AdmissionRules, checkCommand, hasArity } from "../commands/check.js";
+import { admitted, askedBy } from "../commands/admitted.js";
+import type { BundledCommand } from "../commands/bundle.js";
+import { type AdmissionRules, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
-import { PONG, type Reply, Slice } from "../commands/reply.js";
+import type { Derivation } from "../commands/derived/derivation.js";
+import { deriverOf } from "../commands/derived/table.js";
+import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
@@ -83,18 +87,31 @@ export class ScriptTry implements RunOptions {
     if (!hasArity(spec, args.count)) return wrongArity();
     const denied = this.#run.asked.refusal(spec, args);
     if (denied !== undefined) return denied;
-    if (spec.routing === "local") return this.#answerLocally(spec, args);
+    if (spec.routing === "local") return this.#answerLocally(spec, args, onStep);
     if (!FOR_SCRIPTS.has(spec)) return notAllowed();
-    if (this.#run.isReadOnly && spec.access === "write") {
-      return new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
-    }
-    const admitted = checkCommand(spec, args, this.#rules);
-    const own = admitted === args ? spec : (specOf(admitted) ?? spec);
-    if (own.weigh === undefined) return runInTransaction(own, this.#view, admitted);
-    return atOnce(runInSteps(own, this.#view, admitted), onStep);
+    if (this.#run.isReadOnly && spec.access === "write") return notReadOnly();
+    return this.#runOnView(admitted(spec, args, this.#rules), onStep);
   }
 
-  #answerLocally({ name, check }: CommandSpec, args: Args): Reply {
+  #runOnView({ spec, args }: BundledCommand, onStep: () => void): Reply {
+    if (spec.weigh === undefined) return runInTransaction(spec, this.#view, args);
+    return atOnce(runInSteps(spec, this.#view, args), onStep);
+  }
+
+  #answerFrom(derivation: Derivation, onStep: () => void): Reply {
+    const replies = askedBy(derivation, this.#rules).map((command) => this.#runOnView(command, onStep));
+    // What it makes of them may take milliseconds.
+    onStep();
+    return derivation.answer(replies);
+  }
+
+  #answerLocally(spec: CommandSpec, args: Args, onStep: () => void): Reply {
+    const { name, check, flags } = spec;
+    const derive = deriverOf(spec, args);
+    if (derive !== undefined) {
+      if (this.#run.isReadOnly && flags.includes("write")) return notReadOnly();
+      return this.#answerFrom(derive(args, this.#rules), onStep);
+    }
     const kind = PUBLISHING.get(name);
     if (kind !== undefined) {
       check?.(args);
@@ -105,6 +122,7 @@ export class ScriptTry implements RunOptions {
     if (name === "TIME") return [String(Math.floor(nowMs / 1000)), String(Math.floor(nowMs % 1000) * 1000)];
     if (name === "PING") return args.count === 1 ? PONG : sliceOf(args, 1);
     if (name === "ECHO") return sliceOf(args, 1);
+    if (name === "SELECT" && this.#run.asked.hasSelected(args.key(1))) return OK;
     return notAllowed();
   }
 }
@@ -139,6 +157,9 @@ const wrongArity = (): MinikeyError =>
 
 const notAllowed = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "This Redis command is not allowed from script");
+
+const notReadOnly = (): MinikeyError =>
+  new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
 
 const copyOf = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
 const sliceOf = (args: Args, i: number): Slice => new Slice(args.bytes, args.start(i), args.end(i));

@@ -240,7 +240,7 @@ const IN_TRANSACTIONS: ReadonlySet<string> = new Set([
     "RENAME",
     "RENAMENX",
   ],
-  ...["COPY", "PING", "ECHO", "GETT", "NOSUCH"],
+  ...["COPY", "LCS", "PING", "ECHO", "GETT", "NOSUCH"],
   ...[
     "HSET",
     "HMSET",

@@ -15,6 +15,7 @@ import {
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { Reply } from "../../commands/reply.js";
 import type { Args } from "../../commands/types.js";
+import { makeArgs } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
@@ -29,7 +30,7 @@ import { disksGone } from "../cluster/members.js";
 import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/restore-map.js";
 import { isPublic } from "../cluster/split-map.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
-import { makeArgs, type NodeCommandSpec } from "../partition/node-commands.js";
+import { type NodeCommandSpec } from "../partition/node-commands.js";
 import { RESTORE_PUT } from "../partition/restore-command.js";
 import { retainReply } from "../partition/retain-reply.js";
 import { SPLIT_ASK } from "../partition/split-commands.js";

@@ -4,6 +4,7 @@
  */
 
 import type { Reply } from "../../commands/reply.js";
+import { makeArgs } from "../../commands/types.js";
 import { utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import {
@@ -18,7 +19,6 @@ import {
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
-import { makeArgs } from "../partition/node-commands.js";
 import type { Groups } from "../replication/groups.js";
 import {
   type ClusterMap,

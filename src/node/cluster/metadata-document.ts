@@ -6,12 +6,12 @@
 import { type Reply, Slice } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec, Entry } from "../../commands/types.js";
+import { makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { type Key, utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, META_GROUP } from "../../core/ids.js";
 import type { BatchLevel } from "../partition/batch.js";
-import { makeArgs } from "../partition/node-commands.js";
 import type { ReplySink } from "../protocol/database.js";
 import type { Groups } from "../replication/groups.js";
 

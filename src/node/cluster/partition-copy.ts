@@ -9,6 +9,7 @@
  * and the next leader need not have spoken yet.
  */
 import type { Reply, Slice } from "../../commands/reply.js";
+import { makeArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, partitionId, type Term, term } from "../../core/ids.js";
@@ -17,7 +18,7 @@ import type { Clock } from "../../ports/clock.js";
 import { overlappingPartitions, partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "../partition/changed-collections.js";
-import { makeArgs, type NodeCommandSpec } from "../partition/node-commands.js";
+import { type NodeCommandSpec } from "../partition/node-commands.js";
 import {
   type CopiedKey,
   DEPOSED,

@@ -9,6 +9,7 @@
  * Nothing rests on these decisions being timely: a new partition opens when all it takes over is in its log.
  */
 import type { Reply } from "../../commands/reply.js";
+import { makeArgs } from "../../commands/types.js";
 import { keyToText } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import {
@@ -21,7 +22,7 @@ import {
 } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
-import { makeArgs, type NodeCommandSpec } from "../partition/node-commands.js";
+import { type NodeCommandSpec } from "../partition/node-commands.js";
 import { retainReply } from "../partition/retain-reply.js";
 import { SPLIT_ASK, SPLIT_GIVEUP, SPLIT_OPEN, type SplitStage } from "../partition/split-commands.js";
 import { CHANGES_MAX } from "../partition/split-source.js";

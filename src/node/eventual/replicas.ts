@@ -1,10 +1,10 @@
 /** All replicas of eventual partitions on a node: wakes those with something to do, once a turn, and keeps them small. */
 import { ENDKEY } from "../../commands/internal.js";
+import { makeArgs } from "../../commands/types.js";
 import { HybridClock } from "../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
-import { makeArgs } from "../partition/node-commands.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";

@@ -26,11 +26,11 @@ import { type Reply, Slice } from "../../commands/reply.js";
 import { command, KEY_VALUE_PAIRS } from "../../commands/spec.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec, Entry, Looked, Lookup, ValueType } from "../../commands/types.js";
+import { makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Found, JsonKind } from "../../document/found.js";
-import { makeArgs } from "./node-commands.js";
 import { KV_PAGES } from "./pages-command.js";
 import { StoreView } from "./store-view.js";
 

@@ -10,8 +10,15 @@ import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
-import { Args, type CommandSpec, type Entry, type KeyPositions, type Run } from "../../commands/types.js";
-import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../../core/bytes.js";
+import {
+  Args,
+  type CommandSpec,
+  type Entry,
+  type KeyPositions,
+  makeArgs,
+  type Run,
+} from "../../commands/types.js";
+import { type Bytes, copyBytes, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { retainReply } from "./retain-reply.js";
@@ -370,16 +377,3 @@ export const NODE_COMMANDS: readonly NodeCommandSpec[] = [
   TXN_VOTE,
   TXN_FORGET,
 ];
-
-/** An `Args` over freshly made bytes, for commands that a node gives itself. */
-export function makeArgs(parts: readonly (string | Bytes)[], alloc = allocOwnBytes): Args {
-  const args = new Args(alloc(parts.reduce((sum, { length }) => sum + length, 0)));
-  let at = 0;
-  for (const part of parts) {
-    if (typeof part === "string") writeKey(args.bytes, at, part);
-    else copyInto(args.bytes, at, part, 0, part.length);
-    args.push(at, at + part.length);
-    at += part.length;
-  }
-  return args;
-}

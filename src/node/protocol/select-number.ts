@@ -32,6 +32,11 @@ export function selectedNumber(
   return number ?? database.keyspaceById(keyspace)?.number ?? keyspace;
 }
 
+/** Whether a `SELECT` of this would change nothing. */
+export function isSelected(asked: string, { keyspace, number }: Selected): boolean {
+  return number === undefined ? keyspace === 0 && asked === "0" : asked === `${number}`;
+}
+
 /** The id as it is now, or was when the keyspace was dropped: a split or a restore gives it another. Undefined for an unused number. */
 export function selectedKeyspace(
   database: Pick<Database, "keyspaceById">,

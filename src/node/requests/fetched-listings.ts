@@ -9,6 +9,7 @@ import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import type { ScanRequest } from "../../commands/scan.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
 import type { Route } from "../cluster/router.js";
 import type { TransactionSource } from "./transaction-source.js";
 
@@ -35,6 +36,7 @@ export class NotListed extends Error {
 
 /** A scan that goes on fetches so many times more with each step: after each the transaction runs again from its start. */
 const SCAN_GROWTH = 8;
+const DRAWS_AT_ONCE_MAX = 256;
 
 /** Where a page begins in what one `SCAN` has fetched. */
 interface Place {
@@ -51,6 +53,7 @@ export class FetchedListings implements ListingSource {
   /** Of the pages at which a scan would have to be fetched on: how many keys to look at. */
   readonly #nextCounts = new Map<string, number>();
   #count: number | undefined;
+  readonly #drawn: (Key | undefined)[] = [];
 
   constructor(lister: KeyLister, entries: TransactionSource) {
     this.#lister = lister;
@@ -75,6 +78,16 @@ export class FetchedListings implements ListingSource {
       const count = await this.#ask("DBSIZE");
       if (typeof count !== "number") throw malformedAnswer();
       this.#count = count;
+    });
+  }
+
+  /** Each fetch draws as many as all before it. */
+  draw(n: number): Key | undefined {
+    if (n < this.#drawn.length) return this.#drawn[n];
+    throw new NotListed("*", async () => {
+      const count = Math.min(2 * n + 1 - this.#drawn.length, DRAWS_AT_ONCE_MAX);
+      const replies = await Promise.all(listOf(count, () => this.#ask("RANDOMKEY")));
+      for (const reply of replies) this.#drawn.push(reply === null ? undefined : keyIn(reply));
     });
   }
 

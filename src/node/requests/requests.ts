@@ -5,7 +5,7 @@
 import { keyArguments } from "../../commands/key-positions.js";
 import type { Reply } from "../../commands/reply.js";
 import type { Scripts } from "../../commands/script-runner.js";
-import { Args, type CommandSpec } from "../../commands/types.js";
+import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -14,7 +14,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
-import { makeArgs, type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
+import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";

@@ -9,6 +9,7 @@ import { ByteWriter } from "../../codec/byte-writer.js";
 import { malformedAnswer } from "../../commands/errors.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import type { Args, Entry, ValueType } from "../../commands/types.js";
+import { makeArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
@@ -17,7 +18,6 @@ import type { Random } from "../../ports/random.js";
 import type { Route } from "../cluster/router.js";
 import type { BatchLevel } from "../partition/batch.js";
 import {
-  makeArgs,
   type NodeCommandSpec,
   prepareArgs,
   TXN_ABORT,

@@ -8,11 +8,10 @@
  */
 import { checkCommand } from "../../commands/check.js";
 import { NO_LIST, ProtocolReply, type Reply } from "../../commands/reply.js";
-import { type Args, type CommandSpec, copyArgs, type Waiting } from "../../commands/types.js";
+import { type Args, type CommandSpec, copyArgs, makeArgs, type Waiting } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { makeArgs } from "../../node/partition/node-commands.js";
 import type { Database, RequestContext } from "../../node/protocol/database.js";
 import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";

@@ -141,7 +141,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #take(spec: CommandSpec, args: Args): void {
     const session = this.session;
     this.#host.requests.hotKeys.note(spec, args, session.context);
-    if (session.transaction.holds(spec)) this.#reply(session.transaction.queue(spec, args));
+    if (session.transaction.holds(spec)) this.#reply(session.transaction.queue(spec, args, session.context));
     else if (spec.routing === "local") this.#runLocal(spec, args);
     else if (spec.waits !== undefined && isBlocking(session, spec, args)) this.#block(spec, args);
     else this.#submit(spec, args);

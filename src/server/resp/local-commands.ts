@@ -2,6 +2,8 @@
 
 import { XGROUP } from "../../commands/collections/stream-groups.js";
 import { XINFO } from "../../commands/collections/stream-info.js";
+import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
+import { unsupported } from "../../commands/errors.js";
 import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
@@ -9,7 +11,7 @@ import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { InTurn } from "./in-turn.js";
 import { aclCommand } from "./local/acl-command.js";
-import { askThis } from "./local/ask.js";
+import { askThis, derived } from "./local/ask.js";
 import { backupCommand } from "./local/backup-command.js";
 import { clientCommand } from "./local/client-command.js";
 import { describeClient } from "./local/client-list.js";
@@ -18,9 +20,7 @@ import { commandCommand } from "./local/command-command.js";
 import { configCommand } from "./local/config-command.js";
 import { CONNECTION_HANDLERS } from "./local/connection-commands.js";
 import { latencyCommand, moduleCommand, slowlogCommand } from "./local/diagnostic-commands.js";
-import { DUMP_HANDLERS } from "./local/dump-commands.js";
 import { infoCommand } from "./local/info-command.js";
-import { lcsCommand } from "./local/lcs-command.js";
 import { consistencyCommand, keyspaceCommand } from "./local/minikey-commands.js";
 import { nodeCommand } from "./local/node-command.js";
 import { PUBSUB_HANDLERS, pubsubCommand } from "./local/pubsub-commands.js";
@@ -36,7 +36,6 @@ import {
 import type { Container } from "./local/subcommands.js";
 import { bigKeysCommand, hotKeysCommand } from "./local/top-keys.js";
 import { transactionHandlers } from "./local/transaction-commands.js";
-import { unsupported } from "./local/unsupported.js";
 import { memoryCommand, objectCommand } from "./local/value-commands.js";
 import type { QueuedCommand } from "./transaction.js";
 
@@ -77,15 +76,14 @@ export const SUBCOMMANDS: ReadonlyMap<string, readonly CommandSpec[]> = new Map(
 const HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
   ...Object.entries(CONNECTION_HANDLERS),
   ...Object.entries(SERVER_HANDLERS),
-  ...Object.entries(DUMP_HANDLERS),
   ...Object.entries(PUBSUB_HANDLERS),
   ...SCRIPT_HANDLERS,
+  ...[...DERIVED_COMMANDS].map(([name, derive]) => [name, derived(derive)] as const),
   ...[...CONTAINERS].map(([name, { run }]) => [name, run] as const),
   ["BIGKEYS", bigKeysCommand],
   ["COMMAND", COMMAND.run],
   ["HOTKEYS", hotKeysCommand],
   ["INFO", infoCommand],
-  ["LCS", lcsCommand],
   ...Object.entries(transactionHandlers(runQueued)),
 ]);
 

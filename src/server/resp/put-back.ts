@@ -1,8 +1,8 @@
 /** What was taken for clients that have gone meanwhile goes back to where it was, however long that takes. */
 import type { Reply } from "../../commands/reply.js";
+import { makeArgs } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { makeArgs } from "../../node/partition/node-commands.js";
 import type { Database, RequestContext } from "../../node/protocol/database.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";

@@ -5,7 +5,8 @@
 
 import type { KeyVersion } from "../../commands/bundle.js";
 import { hasArity } from "../../commands/check.js";
-import { wrongArity } from "../../commands/errors.js";
+import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
+import { unsupported, wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
 import { isWord } from "../../commands/spec.js";
 import { outsideTransactions } from "../../commands/transact.js";
@@ -13,8 +14,8 @@ import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId } from "../../core/ids.js";
+import { isSelected, type Selected } from "../../node/protocol/select-number.js";
 import { isEvaluation } from "./local/script-commands.js";
-import { unsupported } from "./local/unsupported.js";
 
 export interface QueuedCommand {
   readonly spec: CommandSpec;
@@ -35,8 +36,11 @@ export interface Transaction {
 const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** Of `INFO` and `SCRIPT`, which may take milliseconds each, and are carried out before the others. */
-const EARLY_MAX = 1_024;
+/** Of commands that may take milliseconds each on the node that is asked. */
+const DEAR_COMMANDS = [
+  { names: ["INFO", "SCRIPT"], countMax: 1_024 },
+  { names: ["LCS"], countMax: 64 },
+];
 const WATCHED_MAX = 65_536;
 /** A pooled copy keeps some kilobytes of others alive, for as long as the client takes to send EXEC. */
 const POOLED_COMMANDS_MAX = 16;
@@ -49,27 +53,38 @@ const AT_ONCE: ReadonlySet<string> = new Set(["MULTI", "EXEC", "DISCARD", "WATCH
 /** Commands of the node or the connection that can be answered when EXEC is. */
 const ANSWERED_IN_EXEC: ReadonlySet<string> = new Set([
   ...[
+    "ASKING",
+    "BGREWRITEAOF",
+    "BGSAVE",
     "CLIENT",
+
     "COMMAND",
     "CONFIG",
     "ECHO",
     "INFO",
     "LASTSAVE",
+  ],
+  ...[
+    "LATENCY",
     "LOLWUT",
+    "MEMORY",
+    "MODULE",
+    "OBJECT",
     "PING",
     "PUBLISH",
     "PUBSUB",
-    "ROLE",
-    "SPUBLISH",
+    "READONLY",
+    "READWRITE",
   ],
-  ...["TIME", "UNWATCH"],
+  ...["ROLE", "SLOWLOG", "SPUBLISH", "TIME", "UNWATCH", "WAIT"],
 ]);
 
 export class ClientTransaction {
   /** Undefined outside MULTI. */
   #commands: QueuedCommand[] | undefined;
   #queuedBytes = 0;
-  #earlyCount = 0;
+  /** By their place in `DEAR_COMMANDS`. */
+  readonly #dearCounts = DEAR_COMMANDS.map(() => 0);
   /** A command was refused: nothing will be carried out. */
   #isSpoilt = false;
   #watched = new Map<Key, KeyVersion>();
@@ -100,28 +115,35 @@ export class ClientTransaction {
     return this.#commands !== undefined && !AT_ONCE.has(spec.name);
   }
 
-  /** The answer to a command that waits. */
-  queue(spec: CommandSpec, args: Args): Reply {
-    const refusal = this.#refusalOf(spec, args);
+  /** The answer to a command that waits. `selected`: as `SELECT` has left the connection. */
+  queue(spec: CommandSpec, args: Args, selected: Selected): Reply {
+    const refusal = this.#refusalOf(spec, args, selected);
     if (refusal !== undefined) return this.refuse(refusal);
     this.#queuedBytes += args.bytesUsed;
-    if (isEarly(spec)) this.#earlyCount += 1;
     const copyOf = this.queuedCount < POOLED_COMMANDS_MAX ? pooledCopy : copyBytes;
     this.#commands?.push({ spec, args: copyArgs(args, copyOf) });
     return QUEUED;
   }
 
-  #refusalOf(spec: CommandSpec, args: Args): MinikeyError | undefined {
+  #refusalOf(spec: CommandSpec, args: Args, selected: Selected): MinikeyError | undefined {
     if (!hasArity(spec, args.count)) return wrongArity(spec.name.toLowerCase());
     if (spec.flags.includes("no_multi")) {
       return new MinikeyError("BAD_REQUEST", "Command not allowed inside a transaction");
     }
-    const why = whyOutside(spec, args);
+    const why = whyOutside(spec, args, selected);
     if (why !== undefined) return unsupported(`${spec.name} inside MULTI`, why);
     if ((this.#commands?.length ?? 0) >= COMMANDS_MAX) return tooMuch(`${COMMANDS_MAX} commands`);
     if (this.#queuedBytes + args.bytesUsed > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
-    if (isEarly(spec) && this.#earlyCount >= EARLY_MAX) return tooMuch(`${EARLY_MAX} of INFO and SCRIPT`);
-    return undefined;
+    return spec.routing === "local" ? this.#countIfDear(spec) : undefined;
+  }
+
+  /** The refusal of one too many. */
+  #countIfDear({ name }: CommandSpec): MinikeyError | undefined {
+    const at = DEAR_COMMANDS.findIndex(({ names }) => names.includes(name));
+    if (at === -1) return undefined;
+    const { names, countMax } = DEAR_COMMANDS[at];
+    this.#dearCounts[at] += 1;
+    return this.#dearCounts[at] > countMax ? tooMuch(`${countMax} of ${names.join(" and ")}`) : undefined;
   }
 
   /** A command was refused: how that is answered. Inside MULTI nothing will be carried out, and a refused EXEC ends it. */
@@ -156,7 +178,7 @@ export class ClientTransaction {
   reset(): void {
     this.#commands = undefined;
     this.#queuedBytes = 0;
-    this.#earlyCount = 0;
+    this.#dearCounts.fill(0);
     this.#isSpoilt = false;
     this.unwatch();
   }
@@ -189,12 +211,13 @@ export class ClientTransaction {
   }
 }
 
-const isEarly = ({ name }: CommandSpec): boolean => name === "INFO" || name === "SCRIPT";
-
-function whyOutside(spec: CommandSpec, args: Args): string | undefined {
+function whyOutside(spec: CommandSpec, args: Args, selected: Selected): string | undefined {
   if (spec.routing !== "local") return outsideTransactions(spec);
+  if (spec.name === "SELECT")
+    return isSelected(args.key(1), selected) ? undefined : "EXEC is about one keyspace";
   if (spec.name === "SCRIPT") return isWord(args, 1, "FLUSH") ? "its scripts run at one moment" : undefined;
-  if (ANSWERED_IN_EXEC.has(spec.name) || isEvaluation(spec)) return undefined;
+  if (ANSWERED_IN_EXEC.has(spec.name) || DERIVED_COMMANDS.has(spec.name) || isEvaluation(spec))
+    return undefined;
   return "it is carried out by steps of its own, or changes the connection";
 }
 

@@ -2,10 +2,9 @@
  * Commands about keys and the server that Redis has and MinikeyDB has not, with the reason that clients are told.
  * docs/redis-compatibility.md lists them. Those of other kinds (bits, geo …) are unknown commands.
  */
-import { wrongArity } from "../../commands/errors.js";
+import { unsupported, wrongArity } from "../../commands/errors.js";
 import type { Args } from "../../commands/types.js";
 import type { MinikeyError } from "../../core/errors.js";
-import { unsupported } from "./local/unsupported.js";
 
 /** By name: the arity that Redis checks first, and why there is no such command. */
 const COMMANDS: Readonly<Record<string, readonly [arity: number, why: string]>> = {

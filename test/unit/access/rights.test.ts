@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { COMMANDS } from "../../../src/commands/table.js";
+import { makeArgs } from "../../../src/commands/types.js";
 import { keyFromText } from "../../../src/core/bytes.js";
 import { keyspaceId } from "../../../src/core/ids.js";
-import { makeArgs } from "../../../src/node/partition/node-commands.js";
 import { systemClock } from "../../../src/platform/clock.js";
 import { silentLogger } from "../../../src/platform/logger.js";
 import { accessTo } from "../../../src/server/access-to.js";

@@ -5,7 +5,7 @@ import { plain } from "../../../sim/cluster/client.js";
 import { MapReply, type Reply } from "../../../src/commands/reply.js";
 import { runOnNothing } from "../../../src/commands/run-on-nothing.js";
 import { COMMANDS } from "../../../src/commands/table.js";
-import { makeArgs } from "../../../src/node/partition/node-commands.js";
+import { makeArgs } from "../../../src/commands/types.js";
 import { HandClock } from "../../support/hand-clock.js";
 import { MemoryDatabase } from "../../support/memory-database.js";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { makeArgs } from "../../../src/commands/types.js";
 import { MinikeyError } from "../../../src/core/errors.js";
-import { makeArgs } from "../../../src/node/partition/node-commands.js";
 import { gatherAll, sumOf } from "../../../src/node/requests/gather.js";
 
 import { PartitionWriter, type WriterHost } from "../../../src/node/requests/partition-writer.js";

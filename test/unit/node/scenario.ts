@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type ClientLevels, newContext } from "../../../sim/cluster/client.js";
 import { SimCluster, type SimClusterOptions, type SimNode } from "../../../sim/cluster/cluster.js";
-import { makeArgs } from "../../../src/node/partition/node-commands.js";
+import { makeArgs } from "../../../src/commands/types.js";
 import { partitionTable } from "../../../src/sharding/partitions.js";
 import { slotOfBytes } from "../../../src/sharding/slots.js";
 

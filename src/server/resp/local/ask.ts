@@ -1,11 +1,13 @@
 /** Commands that a local command asks of the data: in the connection's order, behind what it was asked before. */
+
+import type { Derive } from "../../../commands/derived/derivation.js";
 import type { Reply } from "../../../commands/reply.js";
 import type { Args } from "../../../commands/types.js";
+import { makeArgs } from "../../../commands/types.js";
 import type { Bytes } from "../../../core/bytes.js";
-import { makeArgs } from "../../../node/partition/node-commands.js";
 import { retainReply } from "../../../node/partition/retain-reply.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
-import type { LocalServices } from "./services.js";
+import type { LocalHandler, LocalServices } from "./services.js";
 
 /** Errors are replies too. Text is Latin-1, as keys are. */
 export function ask(
@@ -15,6 +17,15 @@ export function ask(
 ): Promise<Reply> {
   return askThis(services, context, makeArgs(words));
 }
+
+/** The handler of a command that is derived from others. */
+export const derived =
+  (derive: Derive): LocalHandler =>
+  (services, client, args) => {
+    const derivation = derive(args, services);
+    const asked = derivation.asks.map((words) => ask(services, client.session.context, ...words));
+    return Promise.all(asked).then((replies) => derivation.answer(replies));
+  };
 
 export function askThis({ database }: LocalServices, context: RequestContext, args: Args): Promise<Reply> {
   return new Promise((resolve) => {

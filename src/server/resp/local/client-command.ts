@@ -1,5 +1,5 @@
 /** CLIENT. Source: Redis 7.0, `networking.c` (`clientCommand`); `SETINFO` and `NO-TOUCH` are of 7.2. */
-import { syntaxError } from "../../../commands/errors.js";
+import { syntaxError, unsupported } from "../../../commands/errors.js";
 import { MapReply, OK, SetReply, VerbatimReply } from "../../../commands/reply.js";
 import { integerArg, isWord } from "../../../commands/spec.js";
 import { timeoutArg } from "../../../commands/timeout-arg.js";
@@ -9,7 +9,6 @@ import { describeClient, killClients, listClients } from "./client-list.js";
 import { checkedName } from "./connection-commands.js";
 import type { LocalHandler } from "./services.js";
 import { ADMIN, container, MAY_DIFFER } from "./subcommands.js";
-import { unsupported } from "./unsupported.js";
 
 const reply: LocalHandler = (_services, client, args) => {
   const session = client.session;

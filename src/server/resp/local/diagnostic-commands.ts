@@ -3,6 +3,7 @@
  * 7.0, `slowlog.c`, `latency.c`, `module.c`.
  */
 
+import { unsupported } from "../../../commands/errors.js";
 import { MapReply, OK, type Reply, VerbatimReply } from "../../../commands/reply.js";
 import { bytesReply } from "../../../commands/spec.js";
 import { latin1ToBytes } from "../../../core/bytes.js";
@@ -14,7 +15,6 @@ import type { LatencyEvent } from "../../metrics/latency-events.js";
 import { latencyGraph } from "../../metrics/latency-graph.js";
 import type { LocalHandler, LocalServices } from "./services.js";
 import { ADMIN, container, MAY_DIFFER } from "./subcommands.js";
-import { unsupported } from "./unsupported.js";
 
 // --- SLOWLOG ---
 

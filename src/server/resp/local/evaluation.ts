@@ -6,6 +6,7 @@ import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { isSelected } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
 import { Forwarded, type LocalServices } from "./services.js";
 
@@ -51,6 +52,10 @@ export class Evaluation extends Forwarded implements ScriptRun {
 
   refusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
+  }
+
+  hasSelected(number: string): boolean {
+    return isSelected(number, this.#selected);
   }
 
   receiverCount(kind: Publication["kind"], channel: Key): number {

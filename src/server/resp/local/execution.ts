@@ -1,11 +1,12 @@
 /** What one `EXEC` carries out: a bundle for the data, and how each of its commands is answered when that has been. */
-import { Bundle } from "../../../commands/bundle.js";
-import { type AdmissionRules, checkCommand } from "../../../commands/check.js";
+import { admitted, askedBy } from "../../../commands/admitted.js";
+import { Bundle, type BundledCommand } from "../../../commands/bundle.js";
+import type { AdmissionRules } from "../../../commands/check.js";
+import type { Derivation } from "../../../commands/derived/derivation.js";
+import { deriverOf } from "../../../commands/derived/table.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, type Reply } from "../../../commands/reply.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
-import { specOf } from "../../../commands/table.js";
-import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
@@ -17,13 +18,15 @@ import type { Client, LocalServices } from "./services.js";
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
 
-/** To a command: its place among the data's replies, or a reply that is made when these are there. */
+/** To a command: its place among the data's replies, those that it is derived from, or a reply that is made when they are there. */
 type Answer =
   | { readonly at: number; readonly evaluation: Evaluation | undefined }
+  | { readonly from: number; readonly derivation: Derivation }
   | { readonly make: () => Reply; readonly publishes?: boolean };
 
 /** Not a command of the node itself. */
-export const isForData = ({ spec }: QueuedCommand): boolean => spec.routing !== "local" || isEvaluation(spec);
+export const isForData = ({ spec, args }: QueuedCommand): boolean =>
+  spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
 
 export const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
 
@@ -82,20 +85,25 @@ export class Execution {
     if (denied !== undefined) throw deniedSince(denied);
     if (isEvaluation(spec)) {
       const evaluation = new Evaluation(scriptsOf(services), services, this.#asker, queued);
-      return this.#bundle(SCRIPT_RUN, evaluation.args, evaluation);
+      return this.#bundle({ spec: SCRIPT_RUN, args: evaluation.args }, evaluation);
     }
     // Later commands may run the script that is loaded.
     const early =
       spec.name === "SCRIPT" ? this.#runLocal(services, client, queued) : this.#infos?.get(queued);
     if (early !== undefined) return { make: () => early };
-    if (spec.routing === "local") {
-      return { make: () => this.#runLocal(services, client, queued), publishes: publishes(queued) };
-    }
-    const checked = checkCommand(spec, args, this.#rules);
-    return this.#bundle(checked === args ? spec : (specOf(checked) ?? spec), checked, undefined);
+    if (spec.routing !== "local") return this.#bundle(admitted(spec, args, this.#rules), undefined);
+    const derivation = deriverOf(spec, args)?.(args, this.#rules);
+    if (derivation !== undefined) return this.#bundleAll(derivation);
+    return { make: () => this.#runLocal(services, client, queued), publishes: publishes(queued) };
   }
 
-  #bundle(spec: CommandSpec, args: Args, evaluation: Evaluation | undefined): Answer {
+  #bundleAll(derivation: Derivation): Answer {
+    const from = this.#bundled;
+    for (const command of askedBy(derivation, this.#rules)) this.#bundle(command, undefined);
+    return { from, derivation };
+  }
+
+  #bundle({ spec, args }: BundledCommand, evaluation: Evaluation | undefined): Answer {
     this.bundle.add(spec, args);
     this.#bundled += 1;
     return { at: this.#bundled - 1, evaluation };
@@ -109,7 +117,7 @@ export class Execution {
   /** In the place of `finish`, when the client has gone: what has been written is told to others all the same. */
   publish(reply: Reply): void {
     repliesOf(
-      this.#answers.filter((answer) => "at" in answer || answer.publishes === true),
+      this.#answers.filter((answer) => "at" in answer || ("make" in answer && answer.publishes === true)),
       reply,
     );
   }
@@ -126,9 +134,14 @@ function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
     if (reply === null) return NO_LIST;
     return reply instanceof MinikeyError ? reply : malformedAnswer();
   }
+  const replies = reply as readonly Reply[];
   return answers.map((answer) => {
-    if (!("at" in answer)) return answer.make();
-    const own = (reply as readonly Reply[])[answer.at];
+    if ("make" in answer) return answer.make();
+    if ("derivation" in answer) {
+      const { from, derivation } = answer;
+      return derivation.answer(replies.slice(from, from + derivation.asks.length));
+    }
+    const own = replies[answer.at];
     return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
   });
 }

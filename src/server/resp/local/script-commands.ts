@@ -1,5 +1,6 @@
 /** EVAL, EVALSHA, their forms that only read, and SCRIPT. Source: Redis 7.2, `eval.c`. */
 
+import { unsupported } from "../../../commands/errors.js";
 import { OK, type Reply } from "../../../commands/reply.js";
 import type { Scripts } from "../../../commands/script-runner.js";
 import { isWord } from "../../../commands/spec.js";
@@ -11,7 +12,6 @@ import { askThis } from "./ask.js";
 import { Evaluation } from "./evaluation.js";
 import { type LocalHandler, type LocalServices } from "./services.js";
 import { container } from "./subcommands.js";
-import { unsupported } from "./unsupported.js";
 
 const bytesAt = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
 

@@ -7,12 +7,12 @@ import { DoubleReply, MapReply, type Reply } from "../../../commands/reply.js";
 import { integerArg, isWord, keyReply } from "../../../commands/spec.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args } from "../../../commands/types.js";
+import { makeArgs } from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { foldersOf } from "../../../core/key-folders.js";
 import { pause } from "../../../core/pause.js";
-import { makeArgs } from "../../../node/partition/node-commands.js";
 import type { KeyspaceInfo } from "../../../node/protocol/database.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
 

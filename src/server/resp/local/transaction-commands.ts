@@ -20,10 +20,10 @@ import {
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
 import type { Args } from "../../../commands/types.js";
+import { makeArgs } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";
-import { makeArgs } from "../../../node/partition/node-commands.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import type { Clock } from "../../../ports/clock.js";

@@ -9,13 +9,13 @@ import type { Reply } from "../../../../src/commands/reply.js";
 import { runCommand } from "../../../../src/commands/run.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import type { CommandSpec } from "../../../../src/commands/types.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, type ReplicaId } from "../../../../src/core/ids.js";
 import { BatchWriter } from "../../../../src/eventual/batch.js";
 import type { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { EventualReplica } from "../../../../src/node/eventual/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import type { StorageLag } from "../../../../src/node/replication/checkpoints.js";
 
 export const GROUP = groupId(7);

@@ -13,6 +13,7 @@ import { DurableState, SimEngine, SimLog, type SimStore } from "../../../../sim/
 import { SimProcess, type World } from "../../../../sim/world/world.js";
 import { runCommand } from "../../../../src/commands/run.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { asBytes, type Bytes, concatBytes, type Key } from "../../../../src/core/bytes.js";
 import { memberNumberOf, type NodeId, nodeId, type ReplicaId } from "../../../../src/core/ids.js";
 import { BatchWriter } from "../../../../src/eventual/batch.js";
@@ -23,7 +24,6 @@ import { EventualLinks, LINK_LIMITS, type LinkLimits } from "../../../../src/nod
 import { membershipOf } from "../../../../src/node/eventual/memberships.js";
 import type { EventualReplica } from "../../../../src/node/eventual/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
 import type { StoredValue } from "../../../../src/ports/storage-engine.js";
 import type { Transport } from "../../../../src/ports/transport.js";

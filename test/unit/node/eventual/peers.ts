@@ -7,12 +7,12 @@ import { type ClientLevels, newContext, plain } from "../../../../sim/cluster/cl
 import { SimProcess, World } from "../../../../sim/world/world.js";
 import type { Reply } from "../../../../src/commands/reply.js";
 import { ScanCursors } from "../../../../src/commands/scan-cursor.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, concatBytes } from "../../../../src/core/bytes.js";
 import { keyspaceId, type NodeId, nodeId, replicaOf } from "../../../../src/core/ids.js";
 import { groupIn, type Route } from "../../../../src/node/cluster/router.js";
 import { EventualCoordinator } from "../../../../src/node/eventual/coordinator.js";
 import type { EventualHost } from "../../../../src/node/eventual/parts.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import type { CommandKind } from "../../../../src/node/protocol/context-order.js";
 import { eventualLevels } from "../../../../src/node/protocol/levels.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";

@@ -6,6 +6,7 @@ import { sameFingerprints } from "../../../../sim/checks/eventual-codec.js";
 import { eventualStateProblems } from "../../../../sim/checks/eventual-state.js";
 import { DurableState } from "../../../../sim/disk/durable.js";
 import { World } from "../../../../sim/world/world.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { copyBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { NO_STAMP } from "../../../../src/core/hybrid-clock.js";
@@ -13,7 +14,6 @@ import { logIndex, type ReplicaId, replicaId, replicaOf } from "../../../../src/
 import { BatchReader, BatchWriter } from "../../../../src/eventual/batch.js";
 import { DROPPED_AFTER_MS } from "../../../../src/eventual/counter.js";
 import { DropRound } from "../../../../src/eventual/drop-round.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import {
   dropAll,
   GROUP,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { decodeReplyFrom } from "../../../../src/commands/reply-encoding.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { nodeId } from "../../../../src/core/ids.js";
@@ -19,7 +20,6 @@ import {
   readKind,
   readOutcome,
 } from "../../../../src/node/eventual/frames.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { GROUP, recordsOf, specOf } from "./eventual-fixture.js";
 import { ELSEWHERE, Peers } from "./peers.js";
 

@@ -5,8 +5,8 @@ import { Bundle } from "../../../../src/commands/bundle.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import { EVENT_RULES } from "../../../../src/commands/events/event-rules.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { recordsOf } from "../../../support/records.js";
 import {
   apply,

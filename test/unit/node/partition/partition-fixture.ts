@@ -7,12 +7,12 @@ import type { Configuration, Entry } from "../../../../src/codec/raft-types.js";
 import { encodeCommand } from "../../../../src/commands/encoding.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import type { Args } from "../../../../src/commands/types.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, logIndex, replicaId, term } from "../../../../src/core/ids.js";
 import { MAP_CHANGE } from "../../../../src/node/cluster/cluster-map.js";
 import { type BatchLevel, makeBatch, stampBatch, tagBatch } from "../../../../src/node/partition/batch.js";
 import {
-  makeArgs,
   NODE_COMMANDS,
   type PreparePart,
   prepareArgs,

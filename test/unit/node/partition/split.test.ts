@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OK } from "../../../../src/commands/reply.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { Sessions } from "../../../../src/node/partition/sessions.js";
 import { encodeCopiedKeys } from "../../../../src/node/partition/split-commands.js";
 import { SplitSource } from "../../../../src/node/partition/split-source.js";

@@ -4,9 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
-import { copyArgs } from "../../../../src/commands/types.js";
+import { copyArgs, makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { gatherAll, sumOf } from "../../../../src/node/requests/gather.js";
 
 const refused = new MinikeyError("NO_QUORUM", "refused");

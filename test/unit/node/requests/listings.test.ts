@@ -1,4 +1,4 @@
-/** `KEYS`, `SCAN` and `DBSIZE` inside scripts and transactions: what they show, and whom their guards hold up. */
+/** Commands about all keys inside scripts and transactions: what they show, and whom their guards hold up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
@@ -8,8 +8,8 @@ import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { Coordinator } from "../../../../src/node/requests/coordinator.js";
 import { groupOfKey } from "../../../../src/node/requests/local-reads.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
@@ -81,6 +81,27 @@ for (const [where, options] of [
     assert.deepEqual(shown(replies), ["a:1 a:2 a:3", "a:1 a:2 a:3", "", "a:1 a:2 a:3 b:1", 4]);
     assert.deepEqual(shown(replies.slice(-5)), ["a:2 a:3 a:4", "a:2 a:3 a:4", "a:3", "a:2 a:4 b:1 b:2", 5]);
   });
+
+  test(`FLUSHDB removes what was there and what its transaction wrote before it, on a node with ${where}`, async () => {
+    const { cluster, sim, send } = await filled(named("old", 300), options);
+    await send("RPUSH", "list", ...named("element", 2_000));
+    const words = multi(["SET", "before", "1"], ["FLUSHDB"], ["SET", "old7", "behind"], ["DBSIZE"]);
+    assert.deepEqual(await ask(cluster, sim, words), ["OK", "OK", "OK", 1]);
+    assert.deepEqual([await send("KEYS", "*"), await send("GET", "old7")], [["old7"], "behind"]);
+  });
+
+  test(`a script that deletes random keys until there are none gets each once, on a node with ${where}`, async () => {
+    const keys = named("k", 30);
+    const { send } = await filled(keys, options);
+    const script = `redis.call('SET', 'made', 1)
+      local drawn = {}
+      for key in function() return redis.call('RANDOMKEY') or nil end do
+        drawn[#drawn + 1] = key
+        redis.call('DEL', key)
+      end
+      return drawn`;
+    assert.deepEqual(sorted(await send("EVAL", script, "0")), sorted([...keys, "made"]));
+  });
 }
 
 test("so it does in a long transaction, of the slices before", async () => {
@@ -90,6 +111,22 @@ test("so it does in a long transaction, of the slices before", async () => {
   assert.equal(words[0], "TRANSACT.LONG");
   const [count, keys] = ((await ask(cluster, sim, words)) as unknown[]).slice(-2);
   assert.deepEqual([count, sorted(keys)], [1_000, ["k99", ...named("k99", 10)]]);
+});
+
+test("RANDOMKEY draws anew in each slice of a long transaction, and nil where there are no keys", async () => {
+  const { cluster, sim } = await filled(named("k", 1_000));
+  const words = multi(...named("", 100).map(() => ["RANDOMKEY"]));
+  assert.equal(words[0], "TRANSACT.LONG");
+  const drawn = new Set((await ask(cluster, sim, words)) as string[]);
+  assert.ok(drawn.size > 50, `${drawn.size} different keys`);
+  assert.deepEqual(await ask(cluster, sim, multi(["FLUSHDB"], ["RANDOMKEY"])), ["OK", null]);
+});
+
+test("a transaction that would flush more than 20,000 keys does nothing, and a script's pcall cannot catch that", async () => {
+  const { send } = await filled(named("k", 20_001));
+  const script = "redis.call('DEL', 'k1') return redis.pcall('FLUSHDB')";
+  assert.match(String(await send("EVAL", script, "0")), /removes 20000 keys at most/);
+  assert.equal(await send("DBSIZE"), 20_001);
 });
 
 const SCAN_ALL = `local cursor, keys, longest = '0', 0, 0

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext, plain } from "../../../../sim/cluster/client.js";
 import { LongList, type Reply } from "../../../../src/commands/reply.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { ask, keysApart, pass, until } from "../scenario.js";
 

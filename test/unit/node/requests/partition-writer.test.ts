@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OK, type Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { WritePlaces } from "../../../../src/node/requests/write-places.js";
 import { codesOf, ScriptedHost, type Sent, TIMEOUT_MS } from "./writer-fixture.js";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../../../src/commands/reply.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { SPLIT_ASK } from "../../../../src/node/partition/split-commands.js";
 import { Requests, type RequestsHost } from "../../../../src/node/requests/requests.js";
 import { GROUP } from "../partition/partition-fixture.js";

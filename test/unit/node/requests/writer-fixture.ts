@@ -4,7 +4,7 @@ import { ByteReader } from "../../../../src/codec/byte-reader.js";
 import { decodeCommandFrom } from "../../../../src/commands/encoding.js";
 import { OK, type Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
-import { Args } from "../../../../src/commands/types.js";
+import { Args, makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, EMPTY_BYTES } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import type { GroupId } from "../../../../src/core/ids.js";
@@ -14,7 +14,6 @@ import {
   type BatchLevel,
   readBatchHeader,
 } from "../../../../src/node/partition/batch.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import type { AppliedBatch } from "../../../../src/node/partition/partition-machine.js";
 import type { Sending } from "../../../../src/node/protocol/refusal.js";
 import { PartitionWriter, type WriterHost } from "../../../../src/node/requests/partition-writer.js";

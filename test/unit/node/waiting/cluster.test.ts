@@ -7,8 +7,8 @@ import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/tra
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { ProtocolReply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { memberNumberOf } from "../../../../src/core/ids.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Waits } from "../../../../src/node/waiting/waits.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";

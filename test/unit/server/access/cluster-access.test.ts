@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { type ErrorCode, MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import type { ClusterAccess } from "../../../../src/server/access/cluster-access.js";
 import { accessTo } from "../../../../src/server/access-to.js";
 import { HandClock } from "../../../support/hand-clock.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
 import { HotKeys } from "../../../../src/server/metrics/hot-keys.js";
 
 const GET = COMMANDS.byName("GET")!;

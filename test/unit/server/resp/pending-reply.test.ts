@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../../../src/commands/reply.js";
-import { makeArgs } from "../../../../src/node/partition/node-commands.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { PendingReply } from "../../../../src/server/resp/pending-reply.js";
 
 test("a command is waited for until its reply is made, and its arguments are not kept beyond that", () => {

@@ -71,17 +71,7 @@ describe("MULTI", () => {
       "*3\r\n-ERR value is not an integer or out of range\r\n-ERR syntax error\r\n+OK\r\n",
     );
     assert.equal(replies[6], "$1\r\n1\r\n");
-    for (const line of [
-      "RANDOMKEY",
-      "FLUSHDB",
-      "SELECT 1",
-      "DUMP a",
-      "KV.GET a",
-      "SAVE",
-      "SCRIPT FLUSH",
-      "NOSUCH",
-      "GET",
-    ]) {
+    for (const line of ["FLUSHALL", "SELECT 1", "KV.GET a", "SAVE", "SCRIPT FLUSH", "NOSUCH", "GET"]) {
       const [, refusal, queued, aborted, value] = await repliesTo("MULTI", line, "SET a 1", "EXEC", "GET a");
       assert.match(refusal, /^-ERR /, line);
       assert.deepEqual([queued, aborted, value], [QUEUED, ABORTED, "$-1\r\n"], line);
@@ -92,6 +82,11 @@ describe("MULTI", () => {
     const replies = await repliesTo("MULTI", "PING", "GET a", "ECHO x", "UNWATCH", "EXEC", "MULTI", "EXEC");
     assert.equal(replies[5], "*4\r\n+PONG\r\n$-1\r\n$1\r\nx\r\n+OK\r\n");
     assert.equal(replies[7], "*0\r\n");
+  });
+
+  it("takes WAIT, SLOWLOG, and a SELECT of what is selected", async () => {
+    const replies = await repliesTo("MULTI", "SELECT 0", "SET a 1", "WAIT 0 0", "SLOWLOG RESET", "EXEC");
+    assert.equal(replies[5], "*4\r\n+OK\r\n+OK\r\n:0\r\n+OK\r\n");
   });
 
   it("takes INFO, and no more than 1,024 of it and SCRIPT", async () => {
@@ -199,11 +194,11 @@ describe("MULTI", () => {
     const queue = Reflect.get(ClientTransaction.prototype, "queue");
     let [inTurn, most] = [0, 0];
     // Not a mock: that would keep all calls.
-    ClientTransaction.prototype.queue = function (spec, args) {
+    ClientTransaction.prototype.queue = function (...queued) {
       if (inTurn === 0) setImmediate(() => (inTurn = 0));
       inTurn += 1;
       most = Math.max(most, inTurn);
-      return queue.call(this, spec, args);
+      return queue.apply(this, queued);
     };
     t.after(() => (ClientTransaction.prototype.queue = queue));
     const line = encodeRequest(["INCR", "n"]);

@@ -2,7 +2,7 @@
  * The longest common subsequence of two strings, by the usual table of lengths, and the runs that it is made of, from
  * the last to the first. Where several are longest, it is the one that Redis gives (7.0, `t_string.c`, `lcsCommand`).
  */
-import { allocOwnBytes, type Bytes } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
 
 /** The same bytes in both strings: the first and the last position in each. */
 export interface CommonRun {

@@ -2,28 +2,28 @@
  * DUMP and RESTORE: texts in Redis's own form, so that `MIGRATE` of a Redis and the tools that move keys bring them here
  * and take them away. Source: Redis 7.0, `cluster.c` (`restoreCommand`).
  */
-import { type DumpProblem, decodeDump, encodeDump } from "../../../codec/redis-dump.js";
-import { syntaxError } from "../../../commands/errors.js";
-import type { Slice } from "../../../commands/reply.js";
-import { bytesReply, integerArg } from "../../../commands/spec.js";
-import type { Args } from "../../../commands/types.js";
-import type { Bytes } from "../../../core/bytes.js";
-import { MinikeyError } from "../../../core/errors.js";
-import type { ValueType } from "../../../core/value-types.js";
-import { ask } from "./ask.js";
-import type { LocalHandler } from "./services.js";
-import { unsupported } from "./unsupported.js";
+import { type DumpProblem, decodeDump, encodeDump } from "../../codec/redis-dump.js";
+import type { Bytes } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import type { ValueType } from "../../core/value-types.js";
+import { syntaxError, unsupported } from "../errors.js";
+import type { Slice } from "../reply.js";
+import { bytesReply, integerArg } from "../spec.js";
+import type { Args } from "../types.js";
+import type { Derive } from "./derivation.js";
 
 const INSTEAD = "minikey export and minikey import move hashes, lists and sets";
 
-const dump: LocalHandler = (services, client, args) =>
-  ask(services, client.session.context, "KV.GET", args.key(1)).then((reply) => {
+export const deriveDump: Derive = (args) => ({
+  asks: [["KV.GET", args.key(1)]],
+  answer([reply]) {
     if (!Array.isArray(reply)) return reply;
     const [type, , , value] = reply as [ValueType, number, number, Slice];
     if (type === "json") return unsupported("DUMP of a document", "Redis has no form for it");
     if (type !== "string") return unsupported("DUMP of anything but a string", INSTEAD);
     return bytesReply(encodeDump(value.bytes, value.start, value.end));
-  });
+  },
+});
 
 interface RestoreOptions {
   readonly replace: boolean;
@@ -65,22 +65,17 @@ const PROBLEMS: Readonly<Record<DumpProblem, MinikeyError>> = {
   foreign: unsupported("RESTORE of anything but a string", INSTEAD),
 };
 
-const restore: LocalHandler = (services, client, args) => {
+export const deriveRestore: Derive = (args, { valueBytesMax }) => {
   const { replace, isAbsolute } = parseOptions(args);
   const ttlMs = integerArg(args, 2);
   if (ttlMs < 0) throw new MinikeyError("OUT_OF_RANGE", "Invalid TTL value, must be >= 0");
-  const value = decodeDump(args.bytes.subarray(args.start(3), args.end(3)), services.valueBytesMax);
+  const value = decodeDump(args.bytes.subarray(args.start(3), args.end(3)), valueBytesMax);
   if (typeof value === "string") throw PROBLEMS[value];
   const words: (string | Bytes)[] = ["SET", args.key(1), value];
   if (!replace) words.push("NX");
   if (ttlMs > 0) words.push(isAbsolute ? "PXAT" : "PX", `${ttlMs}`);
-  return ask(services, client.session.context, ...words).then(
-    (reply) => reply ?? new MinikeyError("KEY_BUSY", "Target key name already exists."),
-  );
+  return {
+    asks: [words],
+    answer: ([reply]) => reply ?? new MinikeyError("KEY_BUSY", "Target key name already exists."),
+  };
 };
-
-export const DUMP_HANDLERS = {
-  DUMP: dump,
-  RESTORE: restore,
-  "RESTORE-ASKING": restore,
-} as const satisfies Record<string, LocalHandler>;
