@@ -58,7 +58,7 @@ export class TransactionSafety {
       known = { participants, hasWrites: false, ends: new Map() };
       this.#known.set(id, known);
     }
-    known.hasWrites ||= writes.length > 0;
+    known.hasWrites ||= writes.count > 0;
   }
 
   #onEnd(node: NodeId, group: GroupId, id: TransactionId, end: End): void {

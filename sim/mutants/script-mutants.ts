@@ -44,8 +44,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "one-step-without-check",
     mistake: "A transaction of one partition is carried out without a look at versions and locks.",
     file: "src/node/partition/node-commands.ts",
-    text: "    if (obstacle !== undefined) return obstacle;\n    for (const write of part.writes)",
-    replacement: '    if (obstacle === "FULL") return obstacle;\n    for (const write of part.writes)',
+    text: "    if (obstacle !== undefined) return obstacle;\n    part.writes",
+    replacement: '    if (obstacle === "FULL") return obstacle;\n    part.writes',
     attack: QUEUES,
   },
   {

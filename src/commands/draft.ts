@@ -5,7 +5,7 @@
  * For each key it tells the version that all rests on, and the writes that make the key what it is here. Of a large
  * collection it reads and writes only the pages that commands have touched.
  */
-import { isEmpty, type NodeBytes } from "../collections/node.js";
+import { isEmpty, type NodeBytes, type Span, spanOf } from "../collections/node.js";
 import { DraftPages, type PagePatch } from "../collections/page-patch.js";
 import { hasPages } from "../collections/record.js";
 import { assert } from "../core/assert.js";
@@ -43,7 +43,7 @@ export type StagedWrite =
       readonly key: Key;
       readonly type: ValueType;
       readonly expiresAtMs: number;
-      readonly value: Bytes;
+      readonly value: Span;
     }
   | {
       readonly action: "patch";
@@ -105,7 +105,7 @@ export class Draft implements StagingBase {
     if (entry === undefined) return this.#written.has(key) ? [{ action: "delete", key }] : [];
     const { type, expiresAtMs, bytes, start, end } = entry;
     if (!isCollection(type) || !hasPages(entry)) {
-      return [{ action: "put", key, type, expiresAtMs, value: pooledCopy(bytes, start, end) }];
+      return [{ action: "put", key, type, expiresAtMs, value: spanOf(pooledCopy(bytes, start, end)) }];
     }
     const before = this.#read.get(key);
     const { patch, isWhole } = this.#pagesOf(key).patch(before, entry);

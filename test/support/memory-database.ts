@@ -116,7 +116,7 @@ export class MemoryView implements KeyValueView {
     const { key } = write;
     if (write.action === "delete") this.delete(key);
     else if (write.action === "put")
-      this.set(key, write.type, write.value, 0, write.value.length, write.expiresAtMs);
+      this.set(key, write.type, write.value.bytes, write.value.start, write.value.end, write.expiresAtMs);
     else {
       this.#put(key, write.type, writePatch(write.patch, this.pages), write.expiresAtMs);
       for (const page of write.patch.dropped) this.pages.drop(page);

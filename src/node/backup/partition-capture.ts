@@ -10,7 +10,7 @@
 
 import { type BackedUpRecord, isFirstRecord, writeBackupRecord } from "../../codec/backup-records.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
-import { type NodeBytes, spanOf } from "../../collections/node.js";
+import { type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE, writePatch } from "../../collections/page-patch.js";
 import type { PageReader } from "../../collections/tree.js";
 import type { StagedWrite } from "../../commands/draft.js";
@@ -100,7 +100,7 @@ export class PartitionCapture {
     let version = this.revision;
     for (const { id, writes } of this.prepared) {
       if (!committed.has(id)) continue;
-      for (const write of writes) {
+      for (const write of writes.decode()) {
         version += 1;
         this.#images.entries.set(write.key, this.#entryAfter(write, version));
       }
@@ -112,7 +112,7 @@ export class PartitionCapture {
     const { type, expiresAtMs } = write;
     const { bytes, start, end } =
       write.action === "put"
-        ? spanOf(write.value)
+        ? write.value
         : writePatch(write.patch, {
             newPage: () => FIRST_NEW_PAGE + this.#patched.size,
             write: (page, node) => this.#patched.set(page, node),

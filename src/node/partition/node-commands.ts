@@ -18,13 +18,13 @@ import {
   makeArgs,
   type Run,
 } from "../../commands/types.js";
-import { type Bytes, copyBytes, type Key, writeKey } from "../../core/bytes.js";
+import { type Bytes, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { retainReply } from "./retain-reply.js";
 import { Sessions } from "./sessions.js";
 import type { Split } from "./split.js";
-import { applyWrite, decodeWrite, encodeWrite } from "./staged-writes.js";
+import { EncodedWrites, encodeWrites } from "./staged-writes.js";
 import { StoreView } from "./store-view.js";
 import type { TransactionId, Transactions } from "./transactions.js";
 
@@ -182,8 +182,7 @@ function encodePreparePart(part: PreparePart, writer: ByteWriter): void {
     writer.latin1(check.key);
     writer.varint(check.version + 1);
   }
-  writer.varint(part.writes.length);
-  for (const write of part.writes) encodeWrite(write, writer);
+  encodeWrites(part.writes, writer);
   writer.u8(part.wantsValues ? 1 : 0);
   if ((part.holder ?? part.guarded) !== undefined) writer.latin1(part.holder ?? NO_HOLDER);
   if (part.guarded === undefined) return;
@@ -212,12 +211,16 @@ export function prepareArgs(
   return args;
 }
 
+interface DecodedPart extends Omit<PreparePart, "writes"> {
+  readonly writes: EncodedWrites;
+}
+
 /** Its writes lie in `bytes`. */
-function decodePreparePart(bytes: Bytes): PreparePart {
+function decodePreparePart(bytes: Bytes): DecodedPart {
   const reader = new ByteReader(bytes, "transaction");
   const participants = reader.list(() => groupId(reader.varint()));
   const checks = reader.list(() => ({ key: reader.latin1(), version: reader.varint() - 1 }));
-  const writes = reader.list(decodeWrite);
+  const writes = EncodedWrites.read(reader);
   const wantsValues = reader.u8() === 1;
   const id = reader.remaining > 0 ? reader.latin1() : NO_HOLDER;
   const guarded = reader.remaining > 0 ? reader.list(() => reader.latin1()) : undefined;
@@ -253,7 +256,7 @@ export const TXN_PREPARE: NodeCommandSpec = {
     const fence = transactions.fenceOf(id);
     if (fence !== undefined) return ["FENCED", fence];
     if (transactions.isFull) return "FULL";
-    const part = decodePreparePart(copyBytes(args.bytes, args.start(2), args.end(2)));
+    const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
     const { participants, writes, holder, guarded } = part;
     // Somebody has ended it, and the keys may have changed since.
     if (holder !== undefined && transactions.prepared(holder) === undefined) return "CONFLICT";
@@ -261,18 +264,19 @@ export const TXN_PREPARE: NodeCommandSpec = {
     if (obstacle !== undefined) return obstacle;
     const locked = part.checks.map((check) => check.key);
     if (holder !== undefined) transactions.abort(holder);
-    transactions.prepare({ id, participants, locked, writes, guarded });
+    transactions.prepare({ id, participants, locked, writes: writes.copy(), guarded });
     if (!part.wantsValues) return "PREPARED";
     return ["PREPARED", ...locked.map((key) => entryReply(view.get(key)))];
   },
 };
 
 function obstacleTo(
-  { checks, writes, holder, guarded }: PreparePart,
+  { checks, writes, holder, guarded }: DecodedPart,
   { transactions, view }: PartitionState,
 ): Vote | undefined {
   if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
-  if (writes.some(({ key }) => (transactions.guardOf(key) ?? holder) !== holder)) return "LOCKED";
+  if (transactions.hasGuards && writes.hasKey((key) => (transactions.guardOf(key) ?? holder) !== holder))
+    return "LOCKED";
   if (guarded?.some((prefix) => !transactions.mayGuard(prefix, holder)) === true) return "LOCKED";
   for (const { key, version } of checks) {
     if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
@@ -294,7 +298,7 @@ export const TXN_APPLY: NodeCommandSpec = {
     const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
     const obstacle = obstacleTo(part, state);
     if (obstacle !== undefined) return obstacle;
-    for (const write of part.writes) applyWrite(state.view, write);
+    part.writes.applyTo(state.view);
     return state.view.revision;
   },
 };
@@ -314,7 +318,7 @@ export const TXN_COMMIT: NodeCommandSpec = {
   keys: NO_KEYS,
   ignoresLocks: true,
   apply(state, args) {
-    for (const write of state.transactions.commit(args.key(1))) applyWrite(state.view, write);
+    state.transactions.commit(args.key(1))?.applyTo(state.view);
     return OK;
   },
 };

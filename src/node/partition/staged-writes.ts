@@ -8,40 +8,33 @@
  * ```
  * Lists begin with their length. Nodes before version 7 of the log know no patches, and no collections to patch.
  */
-import type { ByteReader } from "../../codec/byte-reader.js";
+import { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
 import type { PagePatch } from "../../collections/page-patch.js";
 import type { StagedWrite } from "../../commands/draft.js";
-import type { Bytes } from "../../core/bytes.js";
-import { isCollection, typeNumber, typeOfNumber } from "../../core/value-types.js";
+import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
+import { isCollection, typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
+import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import type { StoreView } from "./store-view.js";
 
 const DELETE = 0;
 const PUT = 1;
 const PATCH = 64;
+const EXPIRY_BYTES = 8;
 
-export function encodeWrite(write: StagedWrite, writer: ByteWriter): void {
+export function encodeWrites(writes: readonly StagedWrite[], writer: ByteWriter): void {
+  writer.varint(writes.length);
+  for (const write of writes) encodeWrite(write, writer);
+}
+
+function encodeWrite(write: StagedWrite, writer: ByteWriter): void {
   if (write.action === "delete") writer.u8(DELETE);
   else writer.u8((write.action === "put" ? PUT : PATCH) + typeNumber(write.type));
   writer.latin1(write.key);
   if (write.action === "delete") return;
   writer.f64(write.expiresAtMs);
-  if (write.action === "put") writer.blob(write.value);
+  if (write.action === "put") writer.blob(write.value.bytes, write.value.start, write.value.end);
   else encodePatch(write.patch, writer);
-}
-
-/** What it writes lies in the reader's bytes, unless `keep` copies it. */
-export function decodeWrite(reader: ByteReader, keep = (bytes: Bytes) => bytes): StagedWrite {
-  const action = reader.u8();
-  const key = reader.latin1();
-  if (action === DELETE) return { action: "delete", key };
-  const number = action - (action < PATCH ? PUT : PATCH);
-  const type = typeOfNumber(number);
-  if (type === undefined) throw reader.error(`a value of type ${number}`);
-  const expiresAtMs = reader.f64();
-  if (action < PATCH) return { action: "put", key, type, expiresAtMs, value: keep(reader.blob()) };
-  if (!isCollection(type)) throw reader.error(`pages of a ${type}`);
-  return { action: "patch", key, type, expiresAtMs, patch: decodePatch(reader, keep) };
 }
 
 function encodePatch({ record, pages, dropped, droppedTrees }: PagePatch, writer: ByteWriter): void {
@@ -54,16 +47,120 @@ function encodePatch({ record, pages, dropped, droppedTrees }: PagePatch, writer
   }
 }
 
-function decodePatch(reader: ByteReader, keep: (bytes: Bytes) => Bytes): PagePatch {
-  const record = keep(reader.blob());
-  const pages = reader.list(() => keep(reader.blob()));
+/** They stay bytes until they are made: a partition may hold hundreds of thousands while it waits for the commit. */
+export class EncodedWrites {
+  readonly #bytes: Bytes;
+  /** Of each key, its start and end in `#bytes`. */
+  readonly #keySpans: readonly number[];
+
+  private constructor(bytes: Bytes, keySpans: readonly number[]) {
+    this.#bytes = bytes;
+    this.#keySpans = keySpans;
+  }
+
+  /** What `encodeWrites` has written. It lies in the reader's bytes. Throws `MinikeyError` when it is malformed. */
+  static read(reader: ByteReader): EncodedWrites {
+    const start = reader.position;
+    const keySpans: number[] = [];
+    for (let left = reader.varint(); left > 0; left -= 1) {
+      const action = reader.u8();
+      const keyStart = reader.skip(reader.varint());
+      keySpans.push(keyStart - start, reader.position - start);
+      skipBehindKey(action, reader);
+    }
+    return new EncodedWrites(reader.bytes.subarray(start, reader.position), keySpans);
+  }
+
+  get count(): number {
+    return this.#keySpans.length / 2;
+  }
+
+  /** In memory of their own. */
+  copy(): EncodedWrites {
+    return new EncodedWrites(copyBytes(this.#bytes), this.#keySpans);
+  }
+
+  encode(writer: ByteWriter): void {
+    writer.raw(this.#bytes);
+  }
+
+  hasKey(isWanted: (key: Key) => boolean): boolean {
+    const spans = this.#keySpans;
+    for (let i = 0; i < spans.length; i += 2) {
+      if (isWanted(this.#bytes.latin1Slice(spans[i], spans[i + 1]))) return true;
+    }
+    return false;
+  }
+
+  decode(): StagedWrite[] {
+    return this.#reader.list(decodeWrite);
+  }
+
+  applyTo(view: StoreView): void {
+    const reader = this.#reader;
+    const count = reader.varint();
+    for (let i = 0; i < count; i += 1) {
+      if (i % PREFETCH_KEYS_MAX === 0) {
+        view.prefetch(this.#bytes, this.#keySpans, i, Math.min(i + PREFETCH_KEYS_MAX, count));
+      }
+      applyWrite(view, decodeWrite(reader));
+    }
+  }
+
+  get #reader(): ByteReader {
+    return new ByteReader(this.#bytes, "writes of a transaction", "INTERNAL");
+  }
+}
+
+function typeOf(action: number, reader: ByteReader): ValueType {
+  const number = action - (action < PATCH ? PUT : PATCH);
+  const type = typeOfNumber(number);
+  if (type === undefined) throw reader.error(`a value of type ${number}`);
+  return type;
+}
+
+/** Throws `MinikeyError` for what `decodeWrite` could not read. */
+function skipBehindKey(action: number, reader: ByteReader): void {
+  if (action === DELETE) return;
+  const type = typeOf(action, reader);
+  if (action >= PATCH && !isCollection(type)) throw reader.error(`pages of a ${type}`);
+  reader.skip(EXPIRY_BYTES);
+  reader.skip(reader.varint());
+  if (action < PATCH) return;
+  for (let pages = reader.varint(); pages > 0; pages -= 1) reader.skip(reader.varint());
+  for (let dropped = reader.varint(); dropped > 0; dropped -= 1) reader.varint();
+  for (let trees = reader.varint(); trees > 0; trees -= 1) reader.varint();
+}
+
+/** What it writes lies in the reader's bytes. */
+function decodeWrite(reader: ByteReader): StagedWrite {
+  const action = reader.u8();
+  const key = reader.latin1();
+  if (action === DELETE) return { action: "delete", key };
+  const type = typeOf(action, reader);
+  const expiresAtMs = reader.f64();
+  if (action >= PATCH && isCollection(type))
+    return { action: "patch", key, type, expiresAtMs, patch: decodePatch(reader) };
+  const start = reader.skip(reader.varint());
+  return {
+    action: "put",
+    key,
+    type,
+    expiresAtMs,
+    value: { bytes: reader.bytes, start, end: reader.position },
+  };
+}
+
+function decodePatch(reader: ByteReader): PagePatch {
+  const record = reader.blob();
+  const pages = reader.list(() => reader.blob());
   const dropped = reader.list(() => reader.varint());
   return { record, pages, dropped, droppedTrees: reader.list(() => reader.varint()) };
 }
 
-export function applyWrite(view: StoreView, write: StagedWrite): void {
+function applyWrite(view: StoreView, write: StagedWrite): void {
   const { key } = write;
   if (write.action === "delete") view.delete(key);
   else if (write.action === "patch") view.patch(key, write.type, write.patch, write.expiresAtMs);
-  else view.set(key, write.type, write.value, 0, write.value.length, write.expiresAtMs);
+  else view.set(key, write.type, write.value.bytes, write.value.start, write.value.end, write.expiresAtMs);
 }

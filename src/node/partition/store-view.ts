@@ -117,6 +117,11 @@ export class StoreView implements KeyValueView {
     return stored === undefined ? undefined : readRecord(stored);
   }
 
+  /** A hint: the keys `bytes[spans[2i], spans[2i + 1])`, at most `PREFETCH_KEYS_MAX`, are about to be asked for. */
+  prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
+    this.#store.prefetch("data", bytes, spans, from, to);
+  }
+
   /** Whether the entry's time has come. */
   isDue({ expiresAtMs }: Entry): boolean {
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;

@@ -21,12 +21,11 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
-import type { StagedWrite } from "../../commands/draft.js";
 import { keyArguments } from "../../commands/key-positions.js";
 import type { Args, CommandSpec, KeyPositions } from "../../commands/types.js";
-import { copyBytes, type Key } from "../../core/bytes.js";
+import { type Key } from "../../core/bytes.js";
 import { type GroupId, groupId, type NodeId } from "../../core/ids.js";
-import { decodeWrite, encodeWrite } from "./staged-writes.js";
+import { EncodedWrites } from "./staged-writes.js";
 
 export type TransactionId = string;
 
@@ -45,7 +44,7 @@ export interface Prepared {
   /** All groups that take part, this one included. */
   readonly participants: readonly GroupId[];
   readonly locked: readonly Key[];
-  readonly writes: readonly StagedWrite[];
+  readonly writes: EncodedWrites;
   /** Nobody else writes a key that begins with one of these. */
   readonly guarded?: readonly Key[] | undefined;
 }
@@ -77,7 +76,7 @@ export function coordinatorOf(id: TransactionId): Coordinator {
 
 /** Not a guard that writes nothing: its own listings would wait for it. */
 const holdsUpListings = ({ locked, writes, guarded }: Prepared): boolean =>
-  (guarded === undefined ? locked : writes).length > 0;
+  (guarded === undefined ? locked.length : writes.count) > 0;
 
 export class Transactions {
   /** The partition is closed by a split (split.ts): every key counts as held. */
@@ -95,6 +94,10 @@ export class Transactions {
 
   get isIdle(): boolean {
     return this.#locks.size === 0 && this.#guards.size === 0 && !this.isClosed;
+  }
+
+  get hasGuards(): boolean {
+    return this.#guards.size > 0;
   }
 
   holderOf(key: Key): TransactionId | undefined {
@@ -187,10 +190,10 @@ export class Transactions {
   }
 
   /** Releases the keys and remembers the commit; returns the writes to make, none when it is done already. */
-  commit(id: TransactionId): readonly StagedWrite[] {
+  commit(id: TransactionId): EncodedWrites | undefined {
     const transaction = this.#release(id);
     // Told to commit without having voted, or since having forgotten: every participant has confirmed.
-    if (transaction === undefined) return [];
+    if (transaction === undefined) return undefined;
     this.#committed.set(id, transaction.participants);
     return transaction.writes;
   }
@@ -241,8 +244,7 @@ export class Transactions {
       const keys = guarded === undefined ? locked : [...locked, GUARD_MARK, ...guarded];
       writer.varint(keys.length);
       for (const key of keys) writer.latin1(key);
-      writer.varint(transaction.writes.length);
-      for (const write of transaction.writes) encodeWrite(write, writer);
+      transaction.writes.encode(writer);
     }
     writer.varint(this.#committed.size);
     for (const [id, participants] of this.#committed) {
@@ -269,7 +271,7 @@ export class Transactions {
       const locked = reader.list(() => reader.latin1());
       const markAt = locked.indexOf(GUARD_MARK);
       const guarded = markAt === -1 ? undefined : locked.splice(markAt).slice(1);
-      const writes = reader.list(() => decodeWrite(reader, copyBytes));
+      const writes = EncodedWrites.read(reader).copy();
       this.prepare({ id, participants, locked, writes, guarded });
     }
     for (let left = reader.varint(); left > 0; left -= 1) {

@@ -31,7 +31,6 @@ export interface AskedTransaction extends TransactionSink {
 }
 
 export class CommandTransaction implements Transaction {
-  readonly keys: readonly Key[];
   readonly findsKeys: boolean;
   readonly mayWrite: boolean;
   readonly slices: (() => Slices) | undefined;
@@ -46,8 +45,7 @@ export class CommandTransaction implements Transaction {
   #lastReply: Reply | undefined = undefined;
 
   constructor(host: CommandTransactionHost, asked: AskedTransaction) {
-    const { spec, args } = asked;
-    this.keys = keyIndexes(spec, args).map((i) => args.key(i));
+    const { spec } = asked;
     this.findsKeys = spec.isStaged;
     this.mayWrite = spec.access === "write";
     this.slices = spec.slices && this.#slicesOf(spec.slices);
@@ -58,6 +56,11 @@ export class CommandTransaction implements Transaction {
     this.#host = host;
     this.#asked = asked;
     this.#log = host.notifications.isOn ? host.notifications.newLog() : undefined;
+  }
+
+  get keys(): readonly Key[] {
+    const { spec, args } = this.#asked;
+    return keyIndexes(spec, args).map((i) => args.key(i));
   }
 
   run(view: KeyValueView): Reply {

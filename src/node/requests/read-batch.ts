@@ -189,7 +189,7 @@ export class ReadBatch {
       spans[2 * count + 1] = this.offsets[first + 1];
       count += 1;
     }
-    machine.prefetch(this.bytes.bytes, spans, 0, count);
+    machine.view.prefetch(this.bytes.bytes, spans, 0, count);
   }
 
   /** Who has open reads in the batches before this one, and in which first: these will show more than was read for it so far. */

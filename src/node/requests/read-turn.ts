@@ -77,7 +77,7 @@ export class LocalPartition {
 
   /** Searches for the keys prefetched, which are parts of the turn's paths. */
   prefetch({ paths }: ReadTurn): void {
-    this.replica.machine.prefetch(paths.bytes, this.#spans, 0, this.#spansCount);
+    this.replica.machine.view.prefetch(paths.bytes, this.#spans, 0, this.#spansCount);
   }
 }
 

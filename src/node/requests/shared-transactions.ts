@@ -29,6 +29,7 @@ export interface Try extends Commit {
 }
 
 interface Waiting extends Try {
+  readonly sizeBytes: number;
   resolve(outcome: Outcome): void;
   reject(error: unknown): void;
 }
@@ -67,7 +68,8 @@ export class SharedTransactions {
   /** As `commit`, together with that company. */
   join({ parts, level, deadlineMs, onCommitted, place }: Try): Promise<Outcome> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ parts, level, deadlineMs, onCommitted, place, resolve, reject });
+      const sizeBytes = sizeOf(parts);
+      this.#waiting.push({ parts, level, deadlineMs, onCommitted, place, sizeBytes, resolve, reject });
       this.#host.wake(this);
       place.keepCompany(this.#waiting);
     });
@@ -89,9 +91,9 @@ export class SharedTransactions {
   /** Of one level, and not too much. */
   #countTogether(waiting: readonly Waiting[]): number {
     let sizeBytes = 0;
-    const end = waiting.findIndex(({ parts, level }, i) => {
-      if (i > 0 && (level !== waiting[0].level || sizeBytes >= SHARED_BYTES_MAX)) return true;
-      sizeBytes += sizeOf(parts);
+    const end = waiting.findIndex((each, i) => {
+      if (i > 0 && (each.level !== waiting[0].level || sizeBytes >= SHARED_BYTES_MAX)) return true;
+      sizeBytes += each.sizeBytes;
       return false;
     });
     return end === -1 ? waiting.length : end;

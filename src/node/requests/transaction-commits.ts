@@ -82,6 +82,8 @@ const PAUSE_MS_MAX = 20;
 const FORGET_AFTER_MS = 50;
 /** The replica on this node is waited for so long to have what was committed. */
 const CATCH_UP_MS = 200;
+/** When so much of a transaction is encoded, its other parts wait for the next turn of the event loop. */
+const TURN_BYTES = 512 * 1024;
 
 export class TransactionCommits {
   readonly #requests: Requests;
@@ -409,10 +411,17 @@ export class TransactionCommits {
   ): Promise<Reply[]> {
     return new Promise((resolve) => {
       const finish = gatherAll(groups.length, resolve);
-      groups.forEach((group, i) => {
-        const onReply = (reply: Reply) => finish(i, retainReply(reply));
-        this.#requests.writeOwn(group, command, argsOf(i), level, { onReply });
-      });
+      const writeFrom = (first: number): void => {
+        let i = first;
+        for (let sizeBytes = 0; i < groups.length && sizeBytes < TURN_BYTES; i += 1) {
+          const [at, args] = [i, argsOf(i)];
+          sizeBytes += args.bytesUsed;
+          const onReply = (reply: Reply) => finish(at, retainReply(reply));
+          this.#requests.writeOwn(groups[at], command, args, level, { onReply });
+        }
+        if (i < groups.length) this.#clock.after(0, () => writeFrom(i));
+      };
+      writeFrom(0);
     });
   }
 

@@ -1,8 +1,10 @@
 /** What a transaction writes, and what must still hold, cut up by partition. */
 import { ANY_VERSION, type Draft, type StagedWrite } from "../../commands/draft.js";
+import { TURN_WEIGHT_MAX } from "../../commands/weight.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import { listOf } from "../../core/lists.js";
+import { pause, type TimerClock } from "../../core/pause.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { groupOfKey } from "./local-reads.js";
 
@@ -21,6 +23,30 @@ export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route, held?: 
     checks.push({ key, version: held?.has(key) === true ? ANY_VERSION : draft.versionOf(key) });
     for (const write of draft.writesOf(key)) writes.push(write);
   });
+}
+
+/** Of a transaction that has read nothing. */
+export function blindParts(writes: readonly StagedWrite[], route: Route): Part[] {
+  const parts = new Map<GroupId, Part>();
+  for (const write of writes) {
+    const part = partIn(parts, groupOfKey(write.key, route));
+    part.checks.push({ key: write.key, version: ANY_VERSION });
+    part.writes.push(write);
+  }
+  return [...parts.values()];
+}
+
+export async function blindPartsInTurns(
+  writes: readonly StagedWrite[],
+  route: Route,
+  clock: TimerClock,
+): Promise<readonly Part[]> {
+  const parts: Part[][] = [];
+  for (let from = 0; from < writes.length; from += TURN_WEIGHT_MAX) {
+    await pause(clock, 0);
+    parts.push(blindParts(writes.slice(from, from + TURN_WEIGHT_MAX), route));
+  }
+  return joinParts(parts);
 }
 
 /** Of a transaction that only locks its keys. */
@@ -78,7 +104,7 @@ export function sizeOf(parts: readonly Part[]): number {
   for (const { checks, writes } of parts) {
     for (const { key } of checks) sizeBytes += key.length;
     for (const write of writes)
-      if (write.action === "put") sizeBytes += write.key.length + write.value.length;
+      if (write.action === "put") sizeBytes += write.key.length + write.value.end - write.value.start;
   }
   return sizeBytes;
 }

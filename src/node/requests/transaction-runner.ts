@@ -2,10 +2,8 @@
  * Carries out what has keys in several partitions, and scripts. What reads goes into the queue (transaction-queue.ts). What only
  * writes (`MSET`) rests on nothing, needs no place there, and shares a commit with others (shared-transactions.ts).
  */
-import { Draft, type DraftSource, NotAtHand } from "../../commands/draft.js";
 import type { Reply } from "../../commands/reply.js";
-import { StagedView } from "../../commands/staged-view.js";
-import type { Key } from "../../core/bytes.js";
+import { TURN_WEIGHT_MAX } from "../../commands/weight.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -15,6 +13,7 @@ import type { Route } from "../cluster/router.js";
 import type { ContendedKeys } from "../latches/contended-keys.js";
 import type { Latches } from "../latches/latches.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
+import { type BlindWrites, blindWritesOf } from "./blind-writes.js";
 import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
@@ -22,7 +21,7 @@ import type { Transaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
-import { partsOf } from "./transaction-parts.js";
+import { blindParts, blindPartsInTurns } from "./transaction-parts.js";
 import { type QueueHost, TransactionQueue } from "./transaction-queue.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
@@ -36,20 +35,10 @@ export interface TransactionRunnerParts {
   readonly turnMs?: number | undefined;
 }
 
-/** What a transaction writes that reads nothing. */
-interface BlindWrites {
-  readonly keys: readonly Key[];
-  readonly draft: Draft;
-  readonly reply: Reply;
-}
-
 /** Tries together with others, before it is tried alone. */
 const SHARED_TRIES_MAX = 3;
-
-const notAtHand = (key: Key): never => {
-  throw new NotAtHand(key);
-};
-const NO_SOURCE: DraftSource = { entry: notAtHand, page: notAtHand };
+/** A command has a millisecond more than a request's time for so many writes: 20 s for the most that a client can send. */
+const WRITES_A_MS = 25;
 
 export class TransactionRunner {
   readonly commits: TransactionCommits;
@@ -75,7 +64,10 @@ export class TransactionRunner {
 
   run(transaction: Transaction): void {
     const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
-    const writes = mayBeBlind ? this.#blindWritesOf(transaction) : undefined;
+    const { valueBytesMax } = this.#requests;
+    const writes = mayBeBlind
+      ? blindWritesOf(transaction, { nowMs: this.#requests.nowMs(), valueBytesMax })
+      : undefined;
     if (writes === undefined) this.#queueOf(transaction.route).run(transaction);
     else this.#runBlind(transaction, writes);
   }
@@ -87,11 +79,11 @@ export class TransactionRunner {
     );
   }
 
-  async #writeInTurn(transaction: Transaction, writes: BlindWrites): Promise<Reply> {
+  async #writeInTurn(transaction: Transaction, blind: BlindWrites): Promise<Reply> {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
-    const limitMs = this.#requests.requestTimeoutMs + STEPS_GRACE_MS;
-    const reply = await within(this.#clock, limitMs, this.#write(transaction, writes));
+    const timeMs = this.#requests.requestTimeoutMs + Math.floor(blind.writes.length / WRITES_A_MS);
+    const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, this.#write(transaction, blind, timeMs));
     if (reply === undefined) throw unknownOutcome();
     return reply;
   }
@@ -109,29 +101,17 @@ export class TransactionRunner {
     return queue;
   }
 
-  /** Undefined when it reads. */
-  #blindWritesOf(transaction: Transaction): BlindWrites | undefined {
-    const draft = new Draft(NO_SOURCE);
-    const { valueBytesMax } = this.#requests;
-    const view = new StagedView({ nowMs: this.#requests.nowMs(), valueBytesMax }, draft);
-    try {
-      const reply = view.run((own) => transaction.run(own));
-      view.apply();
-      return { keys: view.touchedKeys.filter((key) => draft.isWritten(key)), draft, reply };
-    } catch (error) {
-      if (error instanceof NotAtHand) return undefined;
-      throw error;
-    }
-  }
-
-  async #write(transaction: Transaction, { keys, draft, reply }: BlindWrites): Promise<Reply> {
-    if (keys.length === 0) return reply;
+  async #write(transaction: Transaction, { writes, reply }: BlindWrites, timeMs: number): Promise<Reply> {
+    if (writes.length === 0) return reply;
+    const keys = writes.map(({ key }) => key);
+    const isLong = writes.length > TURN_WEIGHT_MAX;
     const { commits } = this;
     const { route, place } = transaction;
     const onCommitted = () => transaction.onCommitted();
-    const deadlineMs = this.#clock.monotonicMs() + this.#requests.requestTimeoutMs;
+    const deadlineMs = this.#clock.monotonicMs() + timeMs;
     for (let failures = 0; ; ) {
-      const parts = partsOf(keys, draft, this.#requests.currentRoute(route));
+      const now = this.#requests.currentRoute(route);
+      const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
       // Commands of this node on the same keys go together once these are free, and do not fight for them.
       if (!commits.areFree(keys)) await commits.untilFree(keys, deadlineMs);
       const mayShare = failures < SHARED_TRIES_MAX;

@@ -12,7 +12,7 @@ import { COMMANDS } from "../../../src/commands/table.js";
 import type { KeyValueView } from "../../../src/commands/types.js";
 import { copyBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
-import { applyWrite, decodeWrite, encodeWrite } from "../../../src/node/partition/staged-writes.js";
+import { EncodedWrites, encodeWrites } from "../../../src/node/partition/staged-writes.js";
 import { StoreView } from "../../../src/node/partition/store-view.js";
 import { argsOf, plain } from "../../support/commands.js";
 import { newStore } from "../node/partition/partition-fixture.js";
@@ -74,10 +74,9 @@ function commit(view: StoreView, transactions: readonly (readonly Words[])[]) {
   });
   const writer = new ByteWriter();
   const writes = [...keys].flatMap((key) => draft.writesOf(key));
-  for (const write of writes) encodeWrite(write, writer);
+  encodeWrites(writes, writer);
   cost.writtenBytes = writer.length;
-  for (const reader = new ByteReader(writer.toBytes(), "writes"); reader.remaining > 0; )
-    applyWrite(view, decodeWrite(reader));
+  EncodedWrites.read(new ByteReader(writer.toBytes(), "writes")).applyTo(view);
   return { replies, cost, writes };
 }
 

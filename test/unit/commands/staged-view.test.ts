@@ -30,7 +30,7 @@ function stagedOn(entry: DraftSource["entry"]) {
       .flatMap((key) => draft.writesOf(key));
     return written.map((write) =>
       write.action === "put"
-        ? `${write.key}=${write.value.latin1Slice()}@${write.expiresAtMs}`
+        ? `${write.key}=${write.value.bytes.latin1Slice(write.value.start, write.value.end)}@${write.expiresAtMs}`
         : `-${write.key}`,
     );
   };

@@ -6,12 +6,14 @@
  *
  * `MINIKEYDB_TEST_EDGE_SEEDS=1-1000 npm test -- edge-arguments` looks further.
  */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/sim-disk.js";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import type { Entry } from "../../../src/codec/raft-types.js";
+import { spanOf } from "../../../src/collections/node.js";
 import { encodeReply } from "../../../src/commands/reply-encoding.js";
 import { COMMANDS } from "../../../src/commands/table.js";
 import type { Args, CommandSpec } from "../../../src/commands/types.js";
@@ -338,7 +340,7 @@ class EdgeCommands {
               type: random.pick(["string", "json"]),
               expiresAtMs: random.pick([0, 1, 2 ** 53 - 1, 1_700_000_000_500]),
               // A document is stored by a transaction only as its text.
-              value: latin1ToBytes(random.pick(["[]", '{"a":[1]}', "null", '"\\ud800"'])),
+              value: spanOf(latin1ToBytes(random.pick(["[]", '{"a":[1]}', "null", '"\\ud800"']))),
             },
       ),
       wantsValues: random.chance(0.3),

@@ -2,12 +2,14 @@
  * The state machine is a function of its log: two replicas that apply the same entries are the same, byte by
  * byte, also when one of them was captured and restored on the way.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { plain } from "../../../sim/cluster/client.js";
 import type { SimStore, StoredGroup } from "../../../sim/disk/durable.js";
 import type { Entry } from "../../../src/codec/raft-types.js";
+import { spanOf } from "../../../src/collections/node.js";
 import { type Key, latin1ToBytes } from "../../../src/core/bytes.js";
 import { groupId, logIndex, replicaId, term } from "../../../src/core/ids.js";
 import { expiryKey } from "../../../src/node/partition/expiry-table.js";
@@ -43,7 +45,7 @@ const prepare = fc
       writes: keys.map((each) =>
         deletes
           ? { action: "delete", key: each }
-          : { action: "put", key: each, type: "string", expiresAtMs: 0, value: latin1ToBytes(value) },
+          : { action: "put", key: each, type: "string", expiresAtMs: 0, value: spanOf(latin1ToBytes(value)) },
       ),
       wantsValues,
     });

@@ -1,13 +1,16 @@
 /** What watches state machines finds what must not be, in what is made for it, and nothing in what is right. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RefusedWrites } from "../../../sim/checks/refused-writes.js";
 import { TransactionSafety } from "../../../sim/checks/transaction-safety.js";
+import { spanOf } from "../../../src/collections/node.js";
 import type { StagedWrite } from "../../../src/commands/draft.js";
 import { utf8ToBytes } from "../../../src/core/bytes.js";
 import { groupId, nodeId } from "../../../src/core/ids.js";
 import { Transactions } from "../../../src/node/partition/transactions.js";
 import type { GroupReplica } from "../../../src/node/replication/group-replica.js";
+import { encodedWrites } from "../../support/encoded-writes.js";
 
 const NODE = nodeId("n1");
 const [A, B] = [1, 2].map(groupId);
@@ -16,7 +19,7 @@ const WRITE: StagedWrite = {
   key: "k",
   type: "string",
   expiresAtMs: 0,
-  value: utf8ToBytes("v"),
+  value: spanOf(utf8ToBytes("v")),
 };
 
 /** Two partitions, one replica each, watched. */
@@ -32,7 +35,8 @@ function scene() {
 }
 
 function prepare(transactions: readonly Transactions[], id: string, writes: readonly StagedWrite[]): void {
-  for (const each of transactions) each.prepare({ id, participants: [A, B], locked: ["k"], writes });
+  for (const each of transactions)
+    each.prepare({ id, participants: [A, B], locked: ["k"], writes: encodedWrites(writes) });
 }
 
 test("a transaction that all carry out and then forget, or all undo, is as it should be", () => {

@@ -1,8 +1,10 @@
 /** A partition is copied into others while it is used: in the end they have what it had, and answer as it did. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
 import { SeededRandom } from "../../../../sim/world/random.js";
+import { spanOf } from "../../../../src/collections/node.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { type GroupId, groupOf, keyspaceId, nodeId, partitionId, term } from "../../../../src/core/ids.js";
@@ -257,7 +259,7 @@ test("a partition that is copied waits for the transactions that hold its keys",
     key: "a",
     type: "string",
     expiresAtMs: 0,
-    value: latin1ToBytes("held"),
+    value: spanOf(latin1ToBytes("held")),
   } as const;
   const part = encodePreparePart({
     participants: [SOURCE],

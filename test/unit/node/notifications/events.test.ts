@@ -1,6 +1,8 @@
 /** The keyspace events of a partition's log entries, where redis-server has nothing to compare with. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { spanOf } from "../../../../src/collections/node.js";
 import { Bundle } from "../../../../src/commands/bundle.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import { EVENT_RULES } from "../../../../src/commands/events/event-rules.js";
@@ -103,7 +105,7 @@ test("a partition sends nothing for its part of a transaction, which the coordin
   const part = encodePreparePart({
     participants: [GROUP],
     checks: [{ key: "a", version: -1 }],
-    writes: [{ action: "put", key: "a", type: "string", expiresAtMs: 0, value: latin1ToBytes("2") }],
+    writes: [{ action: "put", key: "a", type: "string", expiresAtMs: 0, value: spanOf(latin1ToBytes("2")) }],
     wantsValues: false,
   });
   // An `expired` from here could arrive after the coordinator's `set`.

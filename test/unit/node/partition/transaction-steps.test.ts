@@ -1,7 +1,9 @@
 /** One partition's share of a transaction: what it votes, holds and remembers, in whatever order it is told. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
+import { spanOf } from "../../../../src/collections/node.js";
 import type { StagedWrite } from "../../../../src/commands/draft.js";
 import { OK } from "../../../../src/commands/reply.js";
 import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
@@ -44,7 +46,7 @@ const put = (key: string, value: string): StagedWrite => ({
   key,
   type: "string",
   expiresAtMs: 0,
-  value: latin1ToBytes(value),
+  value: spanOf(latin1ToBytes(value)),
 });
 
 class Partition {

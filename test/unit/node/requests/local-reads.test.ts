@@ -17,10 +17,10 @@ import {
 import { groupIn, type Route } from "../../../../src/node/cluster/router.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import type { GroupReplica, ReadReady } from "../../../../src/node/replication/group-replica.js";
-
 import { LocalReads, type LocalReadsHost } from "../../../../src/node/requests/local-reads.js";
 import { ReplyBudget } from "../../../../src/node/requests/reply-budget.js";
 import { partitionTable } from "../../../../src/sharding/partitions.js";
+import { encodedWrites } from "../../../support/encoded-writes.js";
 import { Seeded } from "../../../support/seeded.js";
 import { newMachine } from "../partition/partition-fixture.js";
 import { keysApart, partitionOfKey } from "../scenario.js";
@@ -448,7 +448,7 @@ test("a lock, an overdue key, no leader, and a replica that has gone lead to the
   const cases: Readonly<Record<string, (here: Here) => void>> = {
     lock: (here) => {
       const { transactions } = here.of(b).machine;
-      transactions.prepare({ id: "n1.1.x", participants: [], locked: [b], writes: [] });
+      transactions.prepare({ id: "n1.1.x", participants: [], locked: [b], writes: encodedWrites() });
       here.releaseAll();
     },
     "overdue key": (here) => {

@@ -1,4 +1,5 @@
 /** Transactions whose coordinator dies, pauses or comes back late: all or nothing, and nothing kept for ever. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lockedKeys, openTransactions } from "../../../../sim/checks/replicas.js";
@@ -6,6 +7,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
+import { encodedWrites } from "../../../support/encoded-writes.js";
 import { machineOn, newStore } from "../partition/partition-fixture.js";
 import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
@@ -43,7 +45,7 @@ async function fill(sim: SimNode, a: string, b: string): Promise<void> {
   const { transactions } = machine;
   for (let i = 0; !transactions.isFull; i += 1) {
     const id = `gone.1.${i}`;
-    transactions.prepare({ id, participants: [groupA, groupB], locked: [], writes: [] });
+    transactions.prepare({ id, participants: [groupA, groupB], locked: [], writes: encodedWrites() });
     transactions.commit(id);
   }
   sim.durable.stores.disk.set(groupA, { applied: machine.capture(), tables: stored.tables });
