@@ -126,7 +126,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "group-stays-behind-batch",
     mistake: "A group moves on by the first entry of those that it delivers together.",
-    file: "src/commands/collections/stream-reads.ts",
+    file: "src/commands/collections/stream-delivery.ts",
     text: "    lastId = id;\n",
     replacement: "    if (lastId === group.lastId) lastId = id;\n",
     attack: STREAMS,

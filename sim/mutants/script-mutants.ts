@@ -19,8 +19,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "transaction-passes-guard",
     mistake: "A transaction makes a key while another that has listed such keys is under way.",
     file: "src/node/partition/node-commands.ts",
-    text: "writes.some(({ key }) => (transactions.guardOf(key) ?? holder) !== holder)",
-    replacement: 'writes.some(({ key }) => transactions.guardOf(key) === "")',
+    text: "writes.hasKey((key) => (transactions.guardOf(key) ?? holder) !== holder)",
+    replacement: 'writes.hasKey((key) => transactions.guardOf(key) === "")',
     attack: LISTINGS,
   },
   {

@@ -49,16 +49,26 @@ export class IndexedNode implements NodeBytes {
   }
 }
 
+/** To pass a child costs less than to compare its separator: at first only one in so many is compared. */
+const STRIDE = 6;
+
 /** The last one whose separator is not behind the key, or the first. */
 export function childFor(node: NodeBytes, key: Span): Child {
   if (node instanceof IndexedNode) return node.childFor(key);
   const { bytes, end } = node;
   let at = node.start + LEVEL_BYTES;
   let before = 0;
-  for (let next = behindChild(bytes, at); next < end; next = behindChild(bytes, next)) {
-    if (isBehind(bytes, next, key)) break;
-    before += countAt(bytes, at);
-    at = next;
+  for (let stride = STRIDE; stride > 0; ) {
+    let next = at;
+    let passed = 0;
+    for (let i = 0; i < stride && next < end; i += 1) {
+      passed += countAt(bytes, next);
+      next = behindChild(bytes, next);
+    }
+    if (next < end && !isBehind(bytes, next, key)) {
+      at = next;
+      before += passed;
+    } else stride = stride === 1 ? 0 : 1;
   }
   return { at, before };
 }

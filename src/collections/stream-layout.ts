@@ -195,6 +195,17 @@ export function fieldsIn({ bytes, start, end }: Span): Span[] {
   return texts;
 }
 
+/** What the names and values take, without their sizes. */
+export function textBytesIn({ bytes, start, end }: Span): number {
+  let sizeBytes = 0;
+  const cursor = new Cursor();
+  for (let at = start; at < end; at = cursor.next) {
+    cursor.readItem(bytes, at, STREAM_SHAPE);
+    sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.valueEnd - cursor.valueStart;
+  }
+  return sizeBytes;
+}
+
 // --- From outside ---
 
 export const isEntry = ({ bytes, start }: Span): boolean => bytes[start] === ENTRY;

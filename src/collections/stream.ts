@@ -5,9 +5,11 @@
  */
 import type { Bytes } from "../core/bytes.js";
 import { addInt64, INT64_MAX, type Int64 } from "../core/int64.js";
+import { countUpTo, TREE_ITEMS_A_STEP, visitWhile, type Work } from "../core/work.js";
+import { ByteStrings } from "./byte-strings.js";
 import type { EditableTree } from "./editable-tree.js";
 import { nextAfter, type Span, spanOf } from "./node.js";
-import { compareIds, ID_MIN, largerId, type StreamId } from "./stream-id.js";
+import { compareIds, ID_BYTES, ID_MIN, largerId, type StreamId } from "./stream-id.js";
 import {
   CONSUMER,
   type Consumer,
@@ -221,12 +223,17 @@ export class Stream<T extends Tree = Tree> {
       }
       return;
     }
-    const from = this.tree.seek(ownedKey(number, consumer.number, first)).position;
-    for (const walk of this.#walk(from, this.range(keyOf(OWNED, [number, consumer.number])).to)) {
+    for (const walk of this.owned(group, consumer, first)) {
       const id = idOf(walk);
       const pending = this.pending(group, id);
       if (pending !== undefined) yield { id, pending };
     }
+  }
+
+  /** The items that say which of those are a consumer's. */
+  protected owned({ number }: Group, consumer: Consumer, first: StreamId): IterableIterator<Walk> {
+    const from = this.tree.seek(ownedKey(number, consumer.number, first)).position;
+    return this.#walk(from, this.range(keyOf(OWNED, [number, consumer.number])).to);
   }
 
   /** The last that a group has yet to acknowledge. */
@@ -326,18 +333,27 @@ export class EditableStream extends Stream<EditableTree> {
   }
 
   /** What it has yet to acknowledge is forgotten by its group, too. */
-  removeConsumer(group: Group, name: Span, consumer: Consumer): void {
-    const ids = Array.from(this.pendingFrom(group, ID_MIN, consumer), ({ id }) => id);
-    for (const id of ids) this.tree.remove(pendingKey(group.number, id));
+  *removingConsumer(group: Group, name: Span, consumer: Consumer): Work {
+    const ids = new ByteStrings(this.pendingCount(group, consumer));
+    const gather = ({ bytes, keyEnd }: Walk): boolean => {
+      ids.push(bytes, keyEnd - ID_BYTES, keyEnd);
+      return true;
+    };
+    yield* visitWhile(this.owned(group, consumer, ID_MIN), gather);
+    const remove = (i: number) => this.tree.remove(spanOf(keyOf(PENDING, [group.number], ids.at(i))));
+    yield* countUpTo(ids.length, remove, TREE_ITEMS_A_STEP);
     this.#removeAll(keyOf(OWNED, [group.number, consumer.number]));
     this.tree.remove(spanOf(keyOf(CONSUMER, [group.number], name)));
   }
 
   // --- What they have yet to acknowledge ---
 
-  /** `old`: as it was, if it was there. */
-  putPending({ number }: Group, id: StreamId, pending: Pending, old: Pending | undefined): void {
-    this.tree.put(pendingKey(number, id), pendingValue(pending));
+  /** In the place of what was there, whoever had it. */
+  putPending({ number }: Group, id: StreamId, pending: Pending): void {
+    const key = pendingKey(number, id);
+    const { isFound, value } = this.tree.seek(key);
+    const old = isFound ? readPending(value.bytes, value.start) : undefined;
+    this.tree.put(key, pendingValue(pending));
     if (old?.consumer === pending.consumer) return;
     if (old !== undefined) this.tree.remove(ownedKey(number, old.consumer, id));
     this.tree.put(ownedKey(number, pending.consumer, id), NO_SPAN);

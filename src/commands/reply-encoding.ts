@@ -14,6 +14,7 @@
  *   MAP               varint count, as many pairs of replies
  *   ERROR             latin1 code, outcome (1 byte), utf8 message
  *   BY_PROTOCOL       two replies, for RESP2 and for RESP3; two NULL are `NO_LIST`
+ *   PAIRS             as MAP           a `PairsReply`; from version 7 of the log on
  *
  * Decoded `Slice`s are views of the encoded bytes.
  */
@@ -27,6 +28,7 @@ import {
   MapReply,
   NO_LIST,
   OK,
+  PairsReply,
   PONG,
   ProtocolReply,
   type Reply,
@@ -55,6 +57,7 @@ const TAG = {
   MAP: 15,
   ERROR: 16,
   BY_PROTOCOL: 17,
+  PAIRS: 18,
 } as const;
 
 const OUTCOMES: readonly Outcome[] = ["none", "not-applied", "unknown"];
@@ -100,18 +103,13 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
     writer.f64(reply.value);
   } else if (reply instanceof VerbatimReply) encodeText(writer, TAG.VERBATIM, reply.text);
   else if (reply instanceof SetReply) encodeList(writer, TAG.SET, reply.items);
-  else if (reply instanceof MapReply) {
-    writer.u8(TAG.MAP);
-    writer.varint(reply.entries.length);
-    for (const [name, value] of reply.entries) {
-      encodeReply(writer, name);
-      encodeReply(writer, value);
-    }
-  } else if (reply instanceof ProtocolReply) {
+  else if (reply instanceof MapReply) encodePairs(writer, TAG.MAP, reply.entries);
+  else if (reply instanceof PairsReply) encodePairs(writer, TAG.PAIRS, reply.pairs);
+  else if (reply instanceof ProtocolReply) {
     writer.u8(TAG.BY_PROTOCOL);
     encodeReply(writer, reply.resp2);
     encodeReply(writer, reply.resp3);
-  } else if (reply instanceof LongList) encodeReply(writer, reply.whole());
+  } else if (reply instanceof LongList) encodeLongList(writer, reply);
   else encodeList(writer, TAG.ARRAY, reply);
 }
 
@@ -129,6 +127,26 @@ function encodeList(writer: ByteWriter, tag: number, items: readonly Reply[]): v
   writer.u8(tag);
   writer.varint(items.length);
   for (const item of items) encodeReply(writer, item);
+}
+
+/** As its `whole`. Where that is a plain list, no more than one item is an object at a time. */
+function encodeLongList(writer: ByteWriter, list: LongList): void {
+  if (list.form !== "list") {
+    encodeReply(writer, list.whole());
+    return;
+  }
+  writer.u8(TAG.ARRAY);
+  writer.varint(list.length);
+  for (let i = 0; i < list.length; i += 1) encodeReply(writer, list.itemAt(i));
+}
+
+function encodePairs(writer: ByteWriter, tag: number, pairs: MapReply["entries"]): void {
+  writer.u8(tag);
+  writer.varint(pairs.length);
+  for (const [name, value] of pairs) {
+    encodeReply(writer, name);
+    encodeReply(writer, value);
+  }
 }
 
 function encodeError(writer: ByteWriter, error: MinikeyError): void {
@@ -193,6 +211,8 @@ export function decodeReplyFrom(reader: ByteReader, depth = 0): Reply {
       return new SetReply(decodeList(reader, depth));
     case TAG.MAP:
       return decodeMap(reader, depth);
+    case TAG.PAIRS:
+      return new PairsReply(decodeMap(reader, depth).entries);
     case TAG.ERROR:
       return decodeError(reader);
     case TAG.BY_PROTOCOL:

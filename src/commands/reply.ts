@@ -109,6 +109,15 @@ export class ProtocolReply {
   }
 }
 
+/** A map that RESP2 has as a list of pairs. */
+export class PairsReply extends ProtocolReply {
+  readonly pairs: MapReply["entries"];
+  constructor(pairs: MapReply["entries"]) {
+    super(pairs, new MapReply(pairs));
+    this.pairs = pairs;
+  }
+}
+
 /** In the place of a list: RESP2 has a nil of its own for that. For everybody else it is `null`. */
 export const NO_LIST = new ProtocolReply(null, null);
 

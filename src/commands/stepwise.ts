@@ -18,6 +18,8 @@ import type {
 
 /** The weight of one item (weight.ts), by what is done with it. */
 export const ITEM_WEIGHT = {
+  /** An entry of a stream that a consumer gets: its group and the consumer each note that. */
+  delivered: 4,
   /** Searched for in a tree, or removed from one. */
   edited: 1,
   /** Hashed, sorted, and put into a new collection. */
@@ -33,7 +35,7 @@ export const ITEM_WEIGHT = {
 export const stepwise = (
   weigh: Weigh,
   steps: (view: LastingView, args: Args) => Steps,
-): Pick<CommandSpec, "run" | "steps" | "weigh"> => ({
+): Pick<CommandSpec, "steps" | "weigh"> & { readonly run: Run } => ({
   run: (view, args) => atOnce(steps(view, args))(view, args),
   steps,
   weigh,

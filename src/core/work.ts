@@ -38,3 +38,11 @@ export function countUpTo(count: number, visit: (i: number) => void, timesAStep?
     return true;
   }, timesAStep);
 }
+
+/** Visits the items until `visit` returns false. */
+export function visitWhile<T>(items: Iterator<T>, visit: (item: T) => boolean, timesAStep?: number): Work {
+  return repeat(() => {
+    const next = items.next();
+    return next.done !== true && visit(next.value);
+  }, timesAStep);
+}

@@ -1,6 +1,6 @@
 /** Commands on collections so large that they are carried out in steps and answered in parts, against a real redis-server. */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe, it, type TestContext } from "node:test";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
 import { listOf } from "../../src/core/lists.js";
 import { Cluster } from "../support/cluster.js";
@@ -33,6 +33,16 @@ const IN_ANY_ORDER = `
   SMEMBERS t; HKEYS h; HVALS h; HGETALL h; SUNION {a}s t; SINTER {a}s {a}s; SDIFF t none; SRANDMEMBER t 99999
   SINTERSTORE @ {a}s t; SPOP @ 99999`;
 
+/** `#` stands for the ids of all entries but the first few. */
+const OF_STREAMS = `
+  XRANGE {a}x - +; XREVRANGE {a}x + - COUNT 2000; XREAD COUNT 2500 STREAMS {a}x none @ 0 0 2990
+  XGROUP CREATE {a}x g 0; XGROUP CREATE @ g 0; XREADGROUP GROUP g c COUNT 2000 STREAMS {a}x @ > >; XDEL @ 5 6 7
+  XREADGROUP GROUP g c STREAMS @ @ > >; XREADGROUP GROUP g c STREAMS @ 0; XPENDING @ g; XCLAIM @ g d 0 #; XCLAIM @ g e 0 # JUSTID
+  XAUTOCLAIM @ g d 0 0 COUNT 2000; XAUTOCLAIM @ g c 0 1500 COUNT 9999 JUSTID; XPENDING @ g; XACK {a}x g #; XPENDING {a}x g
+  XGROUP DELCONSUMER @ g c; XPENDING @ g; XDEL @ #; XRANGE @ - +; XGROUP DESTROY {a}x g; DEL @
+  ZRANGESTORE @ {a}z 0 -1; ZMPOP 2 none @ MAX COUNT 9000; BZMPOP 0 1 @ MIN COUNT 9000`;
+const IDS = listOf(3_000, (i) => `${i + 1}-0`);
+
 const commandsIn = (text: string, target: string): string[][] =>
   text
     .trim()
@@ -63,18 +73,39 @@ describe("large collections, compared with redis-server", { skip: skipWithoutRed
   });
   after(async () => await Promise.all([cluster.destroy(), redis.stop()]));
 
+  /** Gives the reply of redis-server first. */
+  async function askingBoth(t: TestContext, protocol: string) {
+    const both = await Promise.all(
+      [redis.port, cluster.nodes[0].respPort].map(async (port) => await RawConnection.open(port)),
+    );
+    t.after(() => both.forEach((connection) => connection.close()));
+    const ask = async (words: readonly string[]) =>
+      await Promise.all(both.map(async (one) => await one.call(...words)));
+    await ask(["HELLO", protocol]);
+    return ask;
+  }
+
   for (const [protocol, target] of [
     ["2", "{a}to"],
     ["3", "to"],
   ]) {
+    it(`streams too, in RESP${protocol}, with a second one at ${target}`, async (t) => {
+      const ask = await askingBoth(t, protocol);
+      await ask(["DEL", "{a}x", target]);
+      const adding = ["{a}x", target].flatMap((key) => IDS.map((id) => ["XADD", key, id, "n", id, "f", "v"]));
+      await Promise.all(adding.map(ask));
+      for (const line of commandsIn(OF_STREAMS, target)) {
+        const [theirs, own] = await ask(line.flatMap((word) => (word === "#" ? IDS.slice(10) : word)));
+        assert.ok(own.equals(theirs), `${line.join(" ")}: ${own.toString("latin1", 0, 200)}`);
+      }
+      const lists = [["LRANGE", "{a}l", "0", "-1"], ["XLEN", "{a}x"], ["XRANGE", "{a}x", "-", "+"], ["PING"]];
+      for (const words of [["MULTI"], ...lists]) await ask(words);
+      const [theirs, own] = await ask(["EXEC"]);
+      assert.ok(own.equals(theirs), "long lists among the replies of EXEC");
+    });
+
     it(`are answered alike in RESP${protocol}, and stored alike at ${target}`, async (t) => {
-      const both = await Promise.all(
-        [redis.port, cluster.nodes[0].respPort].map(async (port) => await RawConnection.open(port)),
-      );
-      t.after(() => both.forEach((connection) => connection.close()));
-      const ask = async (words: readonly string[]) =>
-        await Promise.all(both.map(async (one) => await one.call(...words)));
-      await ask(["HELLO", protocol]);
+      const ask = await askingBoth(t, protocol);
       for (const words of commandsIn(IN_ORDER, target)) {
         const [theirs, own] = await ask(words);
         assert.ok(own.equals(theirs), `${words.join(" ")}: ${own.toString("latin1", 0, 200)}`);

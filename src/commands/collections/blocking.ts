@@ -8,17 +8,16 @@ import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { formatDouble, parseDouble } from "../double-text.js";
 import { keyArguments } from "../key-positions.js";
-import { DoubleReply, NO_LIST, type Reply, Slice } from "../reply.js";
+import { DoubleReply, LongList, NO_LIST, type Reply, Slice } from "../reply.js";
 import { TWO_KEYS } from "../spec.js";
 import type { Args, CommandSpec, KeyPositions, Waiting } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countedKeys, keyCountArg } from "./count-args.js";
-import { pairReply } from "./item-replies.js";
 import { type End, endArg, move, parseMultiPop, popFromFirst, runMultiPop } from "./lists.js";
 import {
+  multiPop as multiPopOfSet,
   parseMultiPop as parseMultiPopOfSet,
   popFromFirst as popFromFirstSet,
-  runMultiPop as runMultiPopOfSet,
 } from "./sorted-set-removal.js";
 
 const TIMEOUT_MS_MAX = 2 ** 63;
@@ -44,6 +43,7 @@ function bytesOf(reply: Reply): Bytes {
 }
 
 function listOf(reply: Reply): readonly Reply[] {
+  if (reply instanceof LongList) return reply.toArray();
   assert(Array.isArray(reply), "what is taken comes as a list");
   return reply as readonly Reply[];
 }
@@ -121,10 +121,7 @@ function setPop(name: string, opcode: number, isHighest: boolean): CommandSpec {
     opcode,
     flags: "write blocking fast",
     summary: `Remove and return the member with the ${which} score from one or more sorted sets, or block until one is available`,
-    run(view, args) {
-      const found = popFromFirstSet(view, args, [1, args.count - 2], { isHighest, count: 1 });
-      return found === undefined ? NO_LIST : [found[0], ...pairReply(found[1], 0)];
-    },
+    run: (view, args) => popFromFirstSet(view, args, [1, args.count - 2], isHighest),
     waits: {
       ...LAST_IS_TIMEOUT,
       type: "zset",
@@ -223,7 +220,7 @@ export const BLOCKING_COMMANDS: readonly CommandSpec[] = [
       parseMultiPopOfSet(args, 2);
       timeoutArg(args, 1);
     },
-    run: runMultiPopOfSet(2),
+    ...multiPopOfSet(2),
     waits: {
       ...FIRST_IS_TIMEOUT,
       type: "zset",

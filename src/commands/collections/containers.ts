@@ -3,7 +3,7 @@ import { hasArity } from "../check.js";
 import { unknownSubcommand, wrongArity } from "../errors.js";
 import { Status } from "../reply.js";
 import { command, withArgument } from "../spec.js";
-import type { Args, CommandSpec, KeyPositions } from "../types.js";
+import type { Args, CommandSpec, KeyPositions, Run } from "../types.js";
 import type { CollectionGroup } from "./command.js";
 import { noCollections } from "./open.js";
 
@@ -16,7 +16,10 @@ export interface Subcommand extends Required<Pick<CommandSpec, "arity" | "summar
   /** For `HELP`: its arguments. */
   readonly takes: string;
   readonly check?: NonNullable<CommandSpec["check"]>;
-  readonly run: NonNullable<CommandSpec["run"]>;
+  readonly run: Run;
+  /** Both or none. */
+  readonly steps?: CommandSpec["steps"];
+  readonly weigh?: CommandSpec["weigh"];
 }
 
 export interface CollectionContainer {
@@ -69,6 +72,7 @@ export function collectionContainer(
       return args;
     },
     run: (view, args) => named(args).run(view, args),
+    ...(Object.values(subcommands).some(({ steps }) => steps !== undefined) && stepsOf(named)),
   });
   const help = command({
     name: helpName,
@@ -112,6 +116,16 @@ export function collectionContainer(
         summary: "Print this help",
       }),
     ],
+  };
+}
+
+function stepsOf(named: (args: Args) => Subcommand): Pick<CommandSpec, "steps" | "weigh"> {
+  return {
+    *steps(view, args) {
+      const { steps, run } = named(args);
+      return steps === undefined ? run : yield* steps(view, args);
+    },
+    weigh: (view, args) => named(args).weigh?.(view, args) ?? 0,
   };
 }
 

@@ -12,6 +12,9 @@ export interface ItemEdit {
   readonly finish: (view: KeyValueView) => Reply;
 }
 
+/** Of a command that finds nothing to count. */
+export const NO_ITEMS: ItemEdit = { first: Number.POSITIVE_INFINITY, take: () => undefined, finish: () => 0 };
+
 /** About a millisecond's work. */
 const ITEMS_A_STEP = 64;
 

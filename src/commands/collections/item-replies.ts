@@ -28,6 +28,10 @@ export const pairReply = (members: Members, i: number): readonly [Slice, DoubleR
   new DoubleReply(members.scoreAt(i)),
 ];
 
+/** A list of such pairs, in RESP2 too. */
+export const pairsReply = (members: Members): Reply =>
+  shortOrLong(new LongList(members.length, members.names.sizeBytes, (i) => pairReply(members, i)));
+
 /** Some items of a tree in a row, and what is shown of each. */
 export interface ItemRow {
   readonly from: number;

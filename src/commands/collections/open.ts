@@ -104,7 +104,7 @@ export class SortedSetEdit {
   }
 }
 
-export function readStream(view: KeyValueView, key: Key): Stream | undefined {
+export function readStream(view: Source, key: Key): Stream | undefined {
   const tree = readTree(view, key, "stream");
   return tree && new Stream(tree);
 }
@@ -115,15 +115,15 @@ export class StreamEdit {
   readonly stream: EditableStream;
   readonly #edit: TreeEdit;
 
-  constructor(view: KeyValueView, key: Key) {
+  constructor(view: Source, key: Key) {
     const edit = new TreeEdit(view, key, "stream");
     this.#edit = edit;
     this.before = edit.before && new Stream(edit.before);
     this.stream = new EditableStream(edit.tree);
   }
 
-  save(): void {
-    this.#edit.save();
+  save(target?: Source): void {
+    this.#edit.save(target);
   }
 }
 

@@ -24,7 +24,7 @@ import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption } from "./count-args.js";
 import { membersReply } from "./item-replies.js";
 import { readSortedSet, readTree } from "./open.js";
-import { parseMultiPop, runMultiPop } from "./sorted-set-removal.js";
+import { multiPop, parseMultiPop } from "./sorted-set-removal.js";
 
 // --- Arguments ---
 
@@ -221,6 +221,6 @@ export const SORTED_SET_ALGEBRA: readonly CommandSpec[] = [
     check: (args) => {
       parseMultiPop(args, 1);
     },
-    run: runMultiPop(1),
+    ...multiPop(1),
   }),
 ];

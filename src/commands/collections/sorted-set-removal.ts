@@ -1,14 +1,14 @@
 /** Commands that take a range, or an end, out of a sorted set. Source: Redis 7.2, `t_zset.c`. */
 import type { Members } from "../../collections/members.js";
-import { listOf } from "../../core/lists.js";
-import { atOnce, type Work } from "../../core/work.js";
+import type { Key } from "../../core/bytes.js";
+import { atOnce, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { NO_LIST, type Reply } from "../reply.js";
 import { isWord, keyReply } from "../spec.js";
-import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import { ITEM_WEIGHT, itemCountAt, saving, stepwise, weightOfTaking } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { countArg, isOption, keyCountArg } from "./count-args.js";
-import { membersReply, pairReply } from "./item-replies.js";
+import { membersReply, pairReply, pairsReply } from "./item-replies.js";
 import { readSortedSet, SortedSetEdit } from "./open.js";
 import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 import { countIn, membersIn, type RangeKind, rangeArgs } from "./sorted-set-ranges.js";
@@ -80,21 +80,24 @@ export interface MultiPop {
   readonly count: number;
 }
 
-/** From the first of the keys `first` to `last` that there is: the key, and what was taken. */
-export function popFromFirst(
-  view: KeyValueView,
-  args: Args,
-  [first, last]: readonly [first: number, last: number],
-  { isHighest, count }: MultiPop,
-): readonly [key: Reply, popped: Members] | undefined {
-  for (let i = first; i <= last; i += 1) {
-    if (readSortedSet(view, args.key(i)) === undefined) continue;
-    const edit = new SortedSetEdit(view, args.key(i));
-    const popped = atOnce(popping(edit, count, isHighest));
-    edit.save();
-    return [keyReply(args.key(i)), popped];
-  }
+/** Arguments, both included. */
+type KeyRange = readonly [first: number, last: number];
+
+/** The first of these keys that there is. */
+function firstKeyIn(view: WeighedView, args: Args, [first, last]: KeyRange): Key | undefined {
+  for (let i = first; i <= last; i += 1)
+    if (readSortedSet(view, args.key(i)) !== undefined) return args.key(i);
   return undefined;
+}
+
+/** One member from the first of those keys that there is: the key, the member and its score. */
+export function popFromFirst(view: KeyValueView, args: Args, keys: KeyRange, isHighest: boolean): Reply {
+  const key = firstKeyIn(view, args, keys);
+  if (key === undefined) return NO_LIST;
+  const edit = new SortedSetEdit(view, key);
+  const popped = atOnce(popping(edit, 1, isHighest));
+  edit.save();
+  return [keyReply(key), ...pairReply(popped, 0)];
 }
 
 /** `ZMPOP numkeys key … MIN|MAX [COUNT count]`; `countAt`: the argument that is the number of keys. */
@@ -110,12 +113,22 @@ export function parseMultiPop(args: Args, countAt: number): MultiPop {
 }
 
 /** `countAt`: as `parseMultiPop` has it. */
-export const runMultiPop =
-  (countAt: number) =>
-  (view: KeyValueView, args: Args): Reply => {
-    const keys = [countAt + 1, countAt + keyCountArg(args, countAt)] as const;
-    const found = popFromFirst(view, args, keys, parseMultiPop(args, countAt));
-    if (found === undefined) return NO_LIST;
-    const [key, popped] = found;
-    return [key, listOf(popped.length, (i) => pairReply(popped, i))];
+export function multiPop(countAt: number): Omit<Fields, "check"> {
+  const keyOf = (view: WeighedView, args: Args) =>
+    firstKeyIn(view, args, [countAt + 1, countAt + keyCountArg(args, countAt)]);
+  const weigh: Weigh = (view, args) => {
+    const { count } = parseMultiPop(args, countAt);
+    if (view === undefined || count <= TREE_ITEMS_A_STEP) return ITEM_WEIGHT.edited * count;
+    const key = keyOf(view, args);
+    return key === undefined ? 0 : ITEM_WEIGHT.edited * Math.min(count, itemCountAt(view, key));
   };
+  function* pop(view: LastingView, args: Args): Steps {
+    const { count, isHighest } = parseMultiPop(args, countAt);
+    const key = keyOf(view, args);
+    if (key === undefined) return () => NO_LIST;
+    const edit = new SortedSetEdit(view, key);
+    const popped = yield* popping(edit, count, isHighest);
+    return saving(edit, [keyReply(key), pairsReply(popped)]);
+  }
+  return stepwise(weigh, pop);
+}

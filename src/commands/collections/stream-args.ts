@@ -1,11 +1,8 @@
-/** Ids and ranges as commands on streams take them, and entries as they answer them. Source: Redis 7.2, `t_stream.c`. */
+/** Ids and ranges as commands on streams take them. Source: Redis 7.2, `t_stream.c`. */
 
-import type { Span } from "../../collections/node.js";
-import type { Stream } from "../../collections/stream.js";
 import {
   ID_MAX,
   ID_MIN,
-  idText,
   msOf,
   nextId,
   parseId,
@@ -13,15 +10,12 @@ import {
   SEQUENCE_MAX,
   type StreamId,
 } from "../../collections/stream-id.js";
-import { fieldsIn, idOf } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Int64 } from "../../core/int64.js";
 import { listOf } from "../../core/lists.js";
-import type { Reply } from "../reply.js";
 import { isWord } from "../spec.js";
 import type { Args } from "../types.js";
-import { spanArg, spanReply } from "./open.js";
-import type { Portion } from "./stream-portion.js";
+import { spanArg } from "./open.js";
 
 export const invalidId = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "Invalid stream ID specified as stream command argument");
@@ -75,38 +69,4 @@ export function shownArg(args: Args, i: number): string {
   const text = args.text(i);
   const zero = text.indexOf("\0");
   return zero === -1 ? text : text.slice(0, zero);
-}
-
-export const entryReply = (id: StreamId, fields: Span): Reply => [
-  idText(id),
-  fieldsIn(fields).map(spanReply),
-];
-
-export interface EntriesAsked {
-  readonly first: StreamId;
-  readonly last: StreamId;
-  readonly countMax: number;
-  /** They are added to it, and none follows when it is full. */
-  readonly portion?: Portion;
-  readonly direction?: 1 | -1;
-}
-
-/** Calls `onEntry` with the id of each. */
-export function entriesReply(
-  stream: Stream,
-  { first, last, countMax, portion, direction = 1 }: EntriesAsked,
-  onEntry?: (id: StreamId) => void,
-): Reply[] {
-  const entries: Reply[] = [];
-  if (countMax === 0) return entries;
-  for (const walk of stream.entries(first, last, direction)) {
-    if (portion?.isFull === true) break;
-    const id = idOf(walk);
-    const fields = { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd };
-    entries.push(entryReply(id, fields));
-    onEntry?.(id);
-    portion?.add(fields);
-    if (entries.length === countMax) break;
-  }
-  return entries;
 }

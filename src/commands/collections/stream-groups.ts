@@ -7,10 +7,12 @@ import type { Int64 } from "../../core/int64.js";
 import { tooManyArguments } from "../errors.js";
 import { OK, type Reply } from "../reply.js";
 import { integerArg, isWord } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import { ITEM_WEIGHT, saving, stepwise } from "../stepwise.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { type CollectionContainer, collectionContainer } from "./containers.js";
 import { isOption } from "./count-args.js";
+import { counting, type ItemEdit, itemByItem, NO_ITEMS } from "./item-by-item.js";
 import { readStream, StreamEdit, spanArg } from "./open.js";
 import { boundArg, idArg, idArgs, shownArg } from "./stream-args.js";
 
@@ -79,13 +81,13 @@ interface GroupEdit extends StreamEdit {
 }
 
 /** A stream that is there, to be changed. */
-function openStream(view: KeyValueView, args: Args): GroupEdit {
+function openStream(view: WeighedView, args: Args): GroupEdit {
   const edit = new StreamEdit(view, args.key(KEY));
   if (edit.before === undefined) throw noKey();
   return edit as GroupEdit;
 }
 
-function openGroup(view: KeyValueView, args: Args): { readonly edit: GroupEdit; readonly group: Group } {
+function openGroup(view: WeighedView, args: Args): { readonly edit: GroupEdit; readonly group: Group } {
   const edit = openStream(view, args);
   const group = edit.before.group(spanArg(args, GROUP));
   if (group === undefined) throw noGroupOfKey(args);
@@ -124,16 +126,23 @@ function createConsumer(view: KeyValueView, args: Args): Reply {
   return 1;
 }
 
-function removeConsumer(view: KeyValueView, args: Args): Reply {
+function* removeConsumer(view: LastingView, args: Args): Steps {
   const { edit, group } = openGroup(view, args);
   const name = spanArg(args, 4);
   const consumer = edit.before.consumer(group, name);
-  if (consumer === undefined) return 0;
+  if (consumer === undefined) return () => 0;
   const forgotten = edit.before.pendingCount(group, consumer);
-  edit.stream.removeConsumer(group, name, consumer);
-  edit.save();
-  return forgotten;
+  yield* edit.stream.removingConsumer(group, name, consumer);
+  return saving(edit, forgotten);
 }
+
+const weighConsumer: Weigh = (view, args) => {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const stream = readStream(view, args.key(KEY));
+  const group = stream?.group(spanArg(args, GROUP));
+  const consumer = group && stream?.consumer(group, spanArg(args, 4));
+  return ITEM_WEIGHT.edited * ((group && consumer && stream?.pendingCount(group, consumer)) ?? 0);
+};
 
 export const XGROUP: CollectionContainer = collectionContainer(
   {
@@ -189,28 +198,25 @@ export const XGROUP: CollectionContainer = collectionContainer(
       keyAccess: "RW delete",
       takes: "<key> <groupname> <consumer>",
       summary: "Remove a consumer, and forget what it has yet to acknowledge",
-      run: removeConsumer,
+      ...stepwise(weighConsumer, removeConsumer),
     },
   },
 );
 
 // --- XACK ---
 
-function acknowledge(view: KeyValueView, args: Args): Reply {
+function acknowledge(view: LastingView, args: Args): ItemEdit {
   const group = readStream(view, args.key(1))?.group(spanArg(args, 2));
-  if (group === undefined) return 0;
-  const ids = idArgs(args, 3);
+  if (group === undefined) return NO_ITEMS;
+  const first = 3;
+  const ids = idArgs(args, first);
   const edit = new StreamEdit(view, args.key(1));
-  const { stream } = edit;
-  let acknowledged = 0;
-  for (const id of ids) {
-    const pending = stream.pending(group, id);
-    if (pending === undefined) continue;
-    stream.removePending(group, id, pending);
-    acknowledged += 1;
-  }
-  if (acknowledged > 0) edit.save();
-  return acknowledged;
+  const remove = (i: number): boolean => {
+    const pending = edit.stream.pending(group, ids[i - first]);
+    if (pending !== undefined) edit.stream.removePending(group, ids[i - first], pending);
+    return pending !== undefined;
+  };
+  return { ...counting(edit, remove), first };
 }
 
 export const STREAM_GROUP_COMMANDS: readonly CommandSpec[] = [
@@ -222,6 +228,6 @@ export const STREAM_GROUP_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW update",
     summary: "Acknowledge entries that a consumer has got from its group",
-    run: acknowledge,
+    ...itemByItem(1, acknowledge),
   }),
 ];

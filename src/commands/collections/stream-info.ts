@@ -7,8 +7,8 @@ import { MapReply, type Reply } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
 import type { Args, KeyValueView } from "../types.js";
 import { type CollectionContainer, collectionContainer } from "./containers.js";
+import { entriesIn } from "./entry-replies.js";
 import { readStream, spanArg, spanReply } from "./open.js";
-import { entriesReply } from "./stream-args.js";
 import { StreamExtent } from "./stream-extent.js";
 import { noGroupOfKey } from "./stream-groups.js";
 
@@ -54,14 +54,15 @@ function describeStream(view: KeyValueView, args: Args): Reply {
   };
   const all = { first: ID_MIN, last: ID_MAX };
   if (count === undefined) {
-    const [first = null] = entriesReply(stream, { ...all, countMax: 1 });
-    const [last = null] = entriesReply(stream, { ...all, countMax: 1, direction: -1 });
+    const [first, last] = ([1, -1] as const).map(
+      (direction) => entriesIn(stream, { ...all, countMax: 1, direction }).first,
+    );
     return mapOf({ ...facts, groups: stream.groupCount, "first-entry": first, "last-entry": last });
   }
   const countMax = count === 0 ? Number.POSITIVE_INFINITY : count;
   return mapOf({
     ...facts,
-    entries: entriesReply(stream, { ...all, countMax }),
+    entries: entriesIn(stream, { ...all, countMax }).reply,
     groups: Array.from(stream.groups(), (group) => describeFully(stream, group, countMax)),
   });
 }

@@ -7,16 +7,28 @@ import { ID_MIN, idText, largerId, parseId, type StreamId } from "../../collecti
 import type { Consumer, Group, Pending } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type Int64, parseInt64 } from "../../core/int64.js";
+import { countUpTo, TREE_ITEMS_A_STEP, visitWhile, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { NO_LIST, type Reply } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import { stepwise } from "../stepwise.js";
+import type {
+  Args,
+  CommandSpec,
+  KeyValueView,
+  LastingView,
+  Run,
+  Steps,
+  Weigh,
+  WeighedView,
+} from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countArg, isOption } from "./count-args.js";
+import { EntryReplies } from "./entry-replies.js";
 import { readStream, StreamEdit, spanArg, spanReply } from "./open.js";
 import { checkReplyBytes } from "./reply-size.js";
-import { boundArg, entryReply, idArg, shownArg } from "./stream-args.js";
-import { PORTION_ENTRIES, Portion } from "./stream-portion.js";
+import { boundArg, idArg, shownArg } from "./stream-args.js";
+import { PORTION_ENTRIES, Portion, weightOfPortion } from "./stream-portion.js";
 
 const GROUP = 2;
 const CONSUMER = 3;
@@ -81,11 +93,13 @@ function runPending(view: KeyValueView, args: Args): Reply {
   const consumer = consumerAt === 0 ? undefined : stream.consumer(group, spanArg(args, consumerAt));
   const found: Reply[] = [];
   if (countMax === 0 || (consumerAt > 0 && consumer === undefined)) return found;
+  const names = new Map<number, Reply>();
   for (const { id, pending } of stream.pendingFrom(group, first, consumer)) {
     if (id.compare(last) > 0) break;
     const idleMs = view.nowMs - pending.deliveredMs;
     if (idleMsMin !== 0 && idleMs < idleMsMin) continue;
-    const name = spanReply(stream.nameOf(group, pending.consumer));
+    const name = names.get(pending.consumer) ?? spanReply(stream.nameOf(group, pending.consumer));
+    names.set(pending.consumer, name);
     found.push([idText(id), name, Math.max(0, idleMs), pending.deliveries]);
     if (found.length === countMax) break;
   }
@@ -117,6 +131,7 @@ function mayClaim(
 
 /** One consumer that takes over entries of its group. */
 class Claim {
+  readonly #edit: StreamEdit;
   readonly #before: Stream;
   readonly #stream: EditableStream;
   readonly #group: Group;
@@ -124,12 +139,15 @@ class Claim {
   readonly #isNewConsumer: boolean;
   readonly #nowMs: number;
   readonly #terms: ClaimTerms;
-  readonly claimed: Reply[] = [];
+  /** Of what is claimed, the one or the other. */
+  readonly #ids: string[] = [];
+  readonly #entries = new EntryReplies();
   /** Of what is claimed. */
   readonly portion = new Portion();
 
   constructor(edit: StreamEdit, before: Stream, group: Group, args: Args, nowMs: number, terms: ClaimTerms) {
     const name = spanArg(args, CONSUMER);
+    this.#edit = edit;
     this.#before = before;
     this.#stream = edit.stream;
     this.#group = group;
@@ -156,23 +174,32 @@ class Claim {
       deliveredMs,
       deliveries: deliveries ?? (onlyIds ? before : plus(before, 1)),
     };
-    this.#stream.putPending(this.#group, id, pending, old);
-    this.claimed.push(onlyIds ? idText(id) : entryReply(id, fields));
+    this.#stream.putPending(this.#group, id, pending);
+    if (onlyIds) this.#ids.push(idText(id));
+    else this.#entries.add(id, fields);
     this.portion.add(onlyIds ? undefined : fields);
     return true;
   }
 
-  /** Notes when the consumer was there. */
-  finish(view: KeyValueView, args: Args): void {
-    if (this.#isNewConsumer) view.noteStreamEvent?.(args.key(1), "xgroup-createconsumer");
+  get count(): number {
+    return this.#ids.length + this.#entries.length;
+  }
+
+  /** Notes when the consumer was there. `replyOf`: makes the command's reply of what is claimed. */
+  finish(args: Args, replyOf: (claimed: Reply) => Reply): Run {
     const nowMs = this.#nowMs;
-    const activeMs = this.claimed.length > 0 ? nowMs : this.#consumer.activeMs;
+    const activeMs = this.count > 0 ? nowMs : this.#consumer.activeMs;
     const consumer = { ...this.#consumer, seenMs: nowMs, activeMs };
     this.#stream.putConsumer(this.#group, spanArg(args, CONSUMER), consumer);
+    return (view) => {
+      if (this.#isNewConsumer) view.noteStreamEvent?.(args.key(1), "xgroup-createconsumer");
+      this.#edit.save(view);
+      return replyOf(this.#terms.onlyIds ? this.#ids : this.#entries.reply);
+    };
   }
 }
 
-function openGroup(view: KeyValueView, args: Args) {
+function openGroup(view: LastingView, args: Args) {
   const edit = new StreamEdit(view, args.key(1));
   const { before } = edit;
   const group = before?.group(spanArg(args, GROUP));
@@ -238,31 +265,30 @@ function parseClaim(args: Args, nowMs: number): ClaimAsked {
 }
 
 /** XCLAIM has no cursor with which to give a part: it refuses, before the stream is changed. */
-function checkClaimSize(stream: Stream, group: Group, { ids, terms }: ClaimAsked, nowMs: number): void {
+function* checkingSize(stream: Stream, group: Group, { ids, terms }: ClaimAsked, nowMs: number): Work {
   if (terms.onlyIds) return;
   let count = 0;
   let sizeBytes = 0;
-  for (const id of ids) {
-    const fields = mayClaim(terms, stream.pending(group, id), nowMs) ? stream.entry(id) : undefined;
-    if (fields === undefined) continue;
+  const add = (i: number): void => {
+    const fields = mayClaim(terms, stream.pending(group, ids[i]), nowMs) ? stream.entry(ids[i]) : undefined;
+    if (fields === undefined) return;
     count += 1;
     sizeBytes += fields.end - fields.start;
     checkReplyBytes(count, sizeBytes);
-  }
+  };
+  yield* countUpTo(ids.length, add, TREE_ITEMS_A_STEP);
 }
 
-function claim(view: KeyValueView, args: Args): Reply {
+function* claim(view: LastingView, args: Args): Steps {
   const { edit, before, group } = openGroup(view, args);
   const { nowMs } = view;
   const asked = parseClaim(args, nowMs);
-  checkClaimSize(before, group, asked, nowMs);
+  yield* checkingSize(before, group, asked, nowMs);
   const { ids, terms, lastId } = asked;
   edit.stream.putGroup(spanArg(args, GROUP), { ...group, lastId: largerId(group.lastId, lastId) });
   const taker = new Claim(edit, before, group, args, nowMs, terms);
-  for (const id of ids) taker.take(id);
-  taker.finish(view, args);
-  edit.save();
-  return taker.claimed;
+  yield* countUpTo(ids.length, (i) => taker.take(ids[i]), TREE_ITEMS_A_STEP);
+  return taker.finish(args, (claimed) => claimed);
 }
 
 // --- XAUTOCLAIM ---
@@ -289,7 +315,7 @@ function parseAutoClaim(args: Args) {
   return { idleMsMin, first, countMax: Math.min(countMax, PORTION_ENTRIES), onlyIds };
 }
 
-function claimIdle(view: KeyValueView, args: Args): Reply {
+function* claimIdle(view: LastingView, args: Args): Steps {
   const { idleMsMin, first, countMax, onlyIds } = parseAutoClaim(args);
   const { edit, before, group } = openGroup(view, args);
   const { nowMs } = view;
@@ -297,18 +323,27 @@ function claimIdle(view: KeyValueView, args: Args): Reply {
   const deleted: Reply[] = [];
   let attempts = countMax * ATTEMPTS;
   let next = ID_MIN;
-  for (const { id } of before.pendingFrom(group, first)) {
-    if (attempts === 0 || taker.portion.isFull || taker.claimed.length + deleted.length === countMax) {
+  const take = ({ id }: { readonly id: StreamId }): boolean => {
+    if (attempts === 0 || taker.portion.isFull || taker.count + deleted.length === countMax) {
       next = id;
-      break;
+      return false;
     }
     attempts -= 1;
     if (!taker.take(id)) deleted.push(idText(id));
-  }
-  taker.finish(view, args);
-  edit.save();
-  return [idText(next), taker.claimed, deleted];
+    return true;
+  };
+  yield* visitWhile(before.pendingFrom(group, first), take, TREE_ITEMS_A_STEP);
+  return taker.finish(args, (claimed) => [idText(next), claimed, deleted]);
 }
+
+const weighAutoClaim: Weigh = (view, args) => {
+  const countPending = (source: WeighedView): number => {
+    const stream = readStream(source, args.key(1));
+    const group = stream?.group(spanArg(args, GROUP));
+    return stream === undefined || group === undefined ? 0 : stream.pendingCount(group);
+  };
+  return weightOfPortion(parseAutoClaim(args).countMax, view && (() => countPending(view)));
+};
 
 // --- Table ---
 
@@ -336,7 +371,7 @@ export const STREAM_PENDING_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW update",
     tips: MAY_DIFFER,
     summary: "Take over entries that another consumer has yet to acknowledge",
-    run: claim,
+    ...stepwise((_view, args) => weightOfPortion(args.count, undefined), claim),
   }),
   collectionCommand("stream", {
     name: "XAUTOCLAIM",
@@ -349,6 +384,6 @@ export const STREAM_PENDING_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       parseAutoClaim(args);
     },
-    run: claimIdle,
+    ...stepwise(weighAutoClaim, claimIdle),
   }),
 ];

@@ -3,6 +3,7 @@
  * while, and what was delivered in a reply that is too long to be sent would be lost.
  */
 import type { Span } from "../../collections/node.js";
+import { ITEM_WEIGHT } from "../stepwise.js";
 
 export const PORTION_ENTRIES = 100_000;
 const PORTION_BYTES = 8 * 1024 * 1024;
@@ -30,4 +31,13 @@ export class Portion {
     this.#entries += 1;
     if (fields !== undefined) this.#sizeBytes += fields.end - fields.start;
   }
+}
+
+/** To count so few would cost about as much as to deliver them. */
+const UNCOUNTED_MAX = 16;
+
+/** Of up to `countMax` entries that are delivered. `countAvailable`: undefined where the data is not at hand. */
+export function weightOfPortion(countMax: number, countAvailable: (() => number) | undefined): number {
+  const isCounted = countAvailable !== undefined && countMax > UNCOUNTED_MAX;
+  return ITEM_WEIGHT.delivered * (isCounted ? Math.min(countMax, countAvailable()) : countMax);
 }

@@ -2,23 +2,34 @@
  * XREAD and XREADGROUP. With `BLOCK`, connections repeat what has found nothing (`server/resp/blocked-command.ts`).
  * Source: Redis 7.2, `t_stream.c` (`xreadCommand`, `streamReplyWithRange`).
  */
-import type { Span } from "../../collections/node.js";
-import { type EditableStream, plus, type Stream } from "../../collections/stream.js";
-import { compareIds, ID_MAX, ID_MIN, idText, nextId, type StreamId } from "../../collections/stream-id.js";
-import type { Consumer, Group } from "../../collections/stream-layout.js";
-import { assert } from "../../core/assert.js";
+import type { Stream } from "../../collections/stream.js";
+import { ID_MAX, ID_MIN, nextId, type StreamId } from "../../collections/stream-id.js";
 import { MinikeyError } from "../../core/errors.js";
+import { listOf } from "../../core/lists.js";
+import { atOnce, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
-import { MapReply, NO_LIST, ProtocolReply, type Reply, Slice } from "../reply.js";
+import { NO_LIST, PairsReply, type Reply, Slice } from "../reply.js";
 import { isWord, keyReply, numberArg } from "../spec.js";
+import { stepwise } from "../stepwise.js";
 import { timeoutArg } from "../timeout-arg.js";
-import type { Args, CommandSpec, KeyPositions, KeyValueView, Waiting } from "../types.js";
+import type {
+  Args,
+  CommandSpec,
+  KeyPositions,
+  KeyValueView,
+  LastingView,
+  Steps,
+  Waiting,
+  Weigh,
+  WeighedView,
+} from "../types.js";
 import { collectionCommand } from "./command.js";
 import { isOption } from "./count-args.js";
-import { readStream, StreamEdit, spanArg } from "./open.js";
-import { entriesReply, entryReply, idArg, shownArg } from "./stream-args.js";
-import { StreamExtent } from "./stream-extent.js";
-import { Portion } from "./stream-portion.js";
+import { entriesIn } from "./entry-replies.js";
+import { readStream, spanArg } from "./open.js";
+import { idArg, shownArg } from "./stream-args.js";
+import { countDeliverable, type Delivered, type Delivery, delivering, NEW_ONES } from "./stream-delivery.js";
+import { Portion, weightOfPortion } from "./stream-portion.js";
 
 /** Keys follow the word STREAMS, and then an id for each. */
 const streamKeys = (earliest: number): KeyPositions => ({
@@ -85,9 +96,8 @@ function parseRead(args: Args, command: "XREAD" | "XREADGROUP"): ReadOptions {
 
 type StreamEntries = readonly [key: Reply, entries: Reply];
 
-/** Pairs in RESP2, and a map in RESP3. */
 const streamsReply = (found: readonly StreamEntries[]): Reply =>
-  found.length === 0 ? NO_LIST : new ProtocolReply(found, new MapReply(found));
+  found.length === 0 ? NO_LIST : new PairsReply(found);
 
 // --- XREAD ---
 
@@ -111,18 +121,15 @@ function read(view: KeyValueView, args: Args): Reply {
   for (const [i, { stream, after }] of asked.entries()) {
     const from = nextId(after);
     if (stream === undefined || from === undefined) continue;
-    const entries = entriesReply(stream, { first: from, last: ID_MAX, countMax });
-    if (entries.length > 0) found.push([keyReply(args.key(first + i)), entries]);
+    const entries = entriesIn(stream, { first: from, last: ID_MAX, countMax });
+    if (entries.length > 0) found.push([keyReply(args.key(first + i)), entries.reply]);
   }
   return streamsReply(found);
 }
 
 // --- XREADGROUP ---
 
-/** Stands for `>`, what no consumer of the group has got yet, as in Redis. */
-const NEW_ONES = ID_MAX;
-
-function checkGroup(view: KeyValueView, args: Args, i: number, groupAt: number): void {
+function checkGroup(view: WeighedView, args: Args, i: number, groupAt: number): void {
   if (readStream(view, args.key(i))?.group(spanArg(args, groupAt)) !== undefined) return;
   const [key, group] = [shownArg(args, i), shownArg(args, groupAt)];
   throw new MinikeyError(
@@ -141,101 +148,46 @@ function groupAfterArg(args: Args, i: number): StreamId {
   );
 }
 
-/** One consumer at one stream. */
-interface Reader {
-  readonly before: Stream;
-  readonly stream: EditableStream;
-  readonly group: Group;
-  readonly consumer: Consumer;
-  readonly nowMs: number;
-  /** Shared by all streams of the command. */
-  readonly portion: Portion;
-}
-
-/**
- * What the consumer has got already, and has yet to acknowledge: it counts as delivered once more. Undefined when the portion
- * has room for none of it: no entries would say that nothing is pending.
- */
-function readAgain(
-  { before, stream, group, consumer, nowMs, portion }: Reader,
-  after: StreamId,
-  countMax: number,
-): Reply | undefined {
-  const entries: Reply[] = [];
-  for (const { id, pending } of before.pendingFrom(group, nextId(after) ?? ID_MAX, consumer)) {
-    if (portion.isFull) return entries.length === 0 ? undefined : entries;
-    const fields = before.entry(id);
-    portion.add(fields);
-    // An entry that was deleted meanwhile has no fields.
-    if (fields === undefined) entries.push([idText(id), NO_LIST]);
-    else {
-      entries.push(entryReply(id, fields));
-      const again = { ...pending, deliveredMs: nowMs, deliveries: plus(pending.deliveries, 1) };
-      stream.putPending(group, id, again, pending);
-    }
-    if (entries.length === countMax) break;
-  }
-  return entries;
-}
-
-interface NewOnes {
-  readonly name: Span;
-  readonly countMax: number;
-  readonly needsNoAck: boolean;
-}
-
-/** Undefined when there are none, or the portion is full. */
-function readNew(reader: Reader, { name, countMax, needsNoAck }: NewOnes): Reply | undefined {
-  const { before, stream, group, consumer, nowMs, portion } = reader;
-  const first = nextId(group.lastId);
-  if (first === undefined) return undefined;
-  const extent = new StreamExtent(before);
-  let { lastId, entriesRead } = group;
-  const asked = { first, last: ID_MAX, countMax, portion };
-  const entries = entriesReply(before, asked, (id) => {
-    entriesRead = extent.readWith({ entriesRead, lastId }, id);
-    lastId = id;
-    if (needsNoAck) return;
-    // The group may have been set back to before what others have got.
-    const old = before.pending(group, id);
-    stream.putPending(group, id, { consumer: consumer.number, deliveredMs: nowMs, deliveries: 1 }, old);
-  });
-  if (entries.length === 0) return undefined;
-  stream.putGroup(name, { ...group, lastId, entriesRead });
-  return entries;
-}
-
-function readGroup(view: KeyValueView, args: Args): Reply {
+/** The streams' keys, and what is asked of each. */
+function deliveriesOf(view: WeighedView, args: Args): Delivery[] {
   const { countMax, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
-  const after = Array.from({ length: streams }, (_, i) => {
+  const [groupName, consumerName] = [spanArg(args, groupAt), spanArg(args, groupAt + 1)];
+  return listOf(streams, (i) => {
     checkGroup(view, args, first + i, groupAt);
-    return groupAfterArg(args, first + streams + i);
+    const after = groupAfterArg(args, first + streams + i);
+    return { key: args.key(first + i), groupName, consumerName, after, countMax, needsNoAck };
   });
-  const [name, consumerName] = [spanArg(args, groupAt), spanArg(args, groupAt + 1)];
-  const { nowMs } = view;
-  const portion = new Portion();
-  const found: StreamEntries[] = [];
-  for (const [i, id] of after.entries()) {
-    portion.beginStream(i, streams);
-    const key = args.key(first + i);
-    const edit = new StreamEdit(view, key);
-    const { before, stream } = edit;
-    const group = before?.group(name);
-    assert(before !== undefined && group !== undefined, "the group was there");
-    const known = before.consumer(group, consumerName);
-    if (known === undefined) view.noteStreamEvent?.(key, "xgroup-createconsumer");
-    const consumer = known ?? stream.createConsumer(group, consumerName, nowMs);
-    const reader = { before, stream, group, consumer, nowMs, portion };
-    const isNew = compareIds(id, NEW_ONES) === 0;
-    const entries = isNew ? readNew(reader, { name, countMax, needsNoAck }) : readAgain(reader, id, countMax);
-    const isActive = isNew && entries !== undefined && !needsNoAck;
-    const activeMs = isActive ? nowMs : consumer.activeMs;
-    stream.putConsumer(group, consumerName, { ...consumer, seenMs: nowMs, activeMs });
-    edit.save();
-    if (entries !== undefined) found.push([keyReply(key), entries]);
-  }
-  return streamsReply(found);
 }
+
+function* readGroup(view: LastingView, args: Args): Steps {
+  const deliveries = deliveriesOf(view, args);
+  const portion = new Portion();
+  const begin = (on: LastingView, i: number): Work<Delivered> => {
+    portion.beginStream(i, deliveries.length);
+    return delivering(on, deliveries[i], portion);
+  };
+  // A stream that is named twice is to be saved in between.
+  const areApart =
+    deliveries.length === 1 || new Set(deliveries.map(({ key }) => key)).size === deliveries.length;
+  const done: Delivered[] = [];
+  for (let i = 0; areApart && i < deliveries.length; i += 1) done.push(yield* begin(view, i));
+  return (target) => {
+    const found: StreamEntries[] = [];
+    for (const [i, { key }] of deliveries.entries()) {
+      const entries = (done.at(i) ?? atOnce(begin(target, i)))(target);
+      if (entries !== undefined) found.push([keyReply(key), entries]);
+    }
+    return streamsReply(found);
+  };
+}
+
+const weighGroupRead: Weigh = (view, args) => {
+  const countAvailable =
+    view &&
+    (() => deliveriesOf(view, args).reduce((sum, delivery) => sum + countDeliverable(view, delivery), 0));
+  const { countMax, streams } = parseRead(args, "XREADGROUP");
+  return weightOfPortion(countMax * streams, countAvailable);
+};
 
 // --- BLOCK ---
 
@@ -303,7 +255,7 @@ export const STREAM_READS: readonly CommandSpec[] = [
     check: (args) => {
       parseRead(args, "XREADGROUP");
     },
-    run: readGroup,
+    ...stepwise(weighGroupRead, readGroup),
     waits: waitsWith("XREADGROUP"),
   }),
 ];

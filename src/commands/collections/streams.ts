@@ -20,11 +20,13 @@ import { listOf } from "../../core/lists.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply } from "../reply.js";
 import { integerArg, numberArg } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { isOption } from "./count-args.js";
+import { entriesIn } from "./entry-replies.js";
+import { counting, type ItemEdit, itemByItem, NO_ITEMS } from "./item-by-item.js";
 import { readStream, StreamEdit, spanArg } from "./open.js";
-import { boundArg, entriesReply, idArg, idArgs, type WantedId } from "./stream-args.js";
+import { boundArg, idArg, idArgs, type WantedId } from "./stream-args.js";
 import { parseStreamOptions, trimStream } from "./stream-trim.js";
 
 // --- XADD ---
@@ -110,19 +112,18 @@ function range(isReversed: boolean): Pick<CollectionFields, "check" | "run"> {
       if (stream === undefined) return [];
       const { first, last, countMax } = asked(args);
       if (countMax === 0) return NO_LIST;
-      return entriesReply(stream, { first, last, countMax, direction: isReversed ? -1 : 1 });
+      return entriesIn(stream, { first, last, countMax, direction: isReversed ? -1 : 1 }).reply;
     },
   };
 }
 
 // --- Removing ---
 
-function remove(view: KeyValueView, args: Args): Reply {
+function remove(view: LastingView, args: Args): ItemEdit {
   const edit = new StreamEdit(view, args.key(1));
-  if (edit.before === undefined) return 0;
-  const removed = idArgs(args, 2).filter((id) => edit.stream.remove(id)).length;
-  if (removed > 0) edit.save();
-  return removed;
+  if (edit.before === undefined) return NO_ITEMS;
+  const ids = idArgs(args, 2);
+  return counting(edit, (i) => edit.stream.remove(ids[i - 2]));
 }
 
 function runTrim(view: KeyValueView, args: Args): Reply {
@@ -234,7 +235,7 @@ export const STREAM_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Remove entries from a stream",
-    run: remove,
+    ...itemByItem(1, remove),
   }),
   stream({
     name: "XTRIM",

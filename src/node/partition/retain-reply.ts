@@ -1,6 +1,7 @@
 /** Replies that are kept for longer than the turn in which they came. */
 import { ByteWriter } from "../../codec/byte-writer.js";
-import { LongList, type Reply, Slice, Status } from "../../commands/reply.js";
+import { hasLongList } from "../../commands/long-lists.js";
+import { LongList, MapReply, PairsReply, type Reply, Slice, Status } from "../../commands/reply.js";
 import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
 import { allocUnsafeBytes, copyBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -15,10 +16,21 @@ export function retainReply(reply: Reply): Reply {
     return new Slice(copy, 0, copy.length);
   }
   if (isAlone(reply) || (Array.isArray(reply) && reply.every(isAlone))) return reply;
+  if (hasLongList(reply)) return retainParts(reply);
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
   return decodeOwnReply(writer.toBytes());
 }
+
+/** Its long lists need no copy. */
+function retainParts(reply: Reply): Reply {
+  if (reply instanceof PairsReply) return new PairsReply(retainPairs(reply.pairs));
+  if (reply instanceof MapReply) return new MapReply(retainPairs(reply.entries));
+  return (reply as readonly Reply[]).map(retainReply);
+}
+
+const retainPairs = (pairs: MapReply["entries"]): MapReply["entries"] =>
+  pairs.map(([name, value]) => [retainReply(name), retainReply(value)]);
 
 /** It refers to no memory that may change. */
 const isAlone = (reply: Reply): boolean =>

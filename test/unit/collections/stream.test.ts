@@ -18,6 +18,7 @@ import {
 import { type Group, idOf, STREAM_SHAPE } from "../../../src/collections/stream-layout.js";
 import { Tree } from "../../../src/collections/tree.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { atOnce } from "../../../src/core/work.js";
 import { MemoryPages } from "../../support/memory-pages.js";
 
 const span = (text: string) => spanOf(latin1ToBytes(text));
@@ -151,7 +152,7 @@ function busyStream(count: number, pages: MemoryPages): NodeBytes {
           deliveredMs: 1_700_000_000_000 + i,
           deliveries: i,
         };
-        stream.putPending(group, makeId(i, i), pending, undefined);
+        stream.putPending(group, makeId(i, i), pending);
       }
     }
     stream.remove(makeId(5, 5));
@@ -185,7 +186,7 @@ test("a consumer that goes takes what it has yet to acknowledge with it, and a g
     const group = groupOf(stream, "jobs");
     const one = stream.consumer(group, span("one"));
     assert(one !== undefined);
-    stream.removeConsumer(group, span("one"), one);
+    atOnce(stream.removingConsumer(group, span("one"), one));
   });
   const [other, jobs] = contentOf(read(record, pages)).groups;
   assert.deepEqual(

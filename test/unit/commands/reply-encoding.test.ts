@@ -7,6 +7,7 @@ import {
   LongList,
   MapReply,
   OK,
+  PairsReply,
   PONG,
   ProtocolReply,
   type Reply,
@@ -47,6 +48,7 @@ const { reply: anyReply } = fc.letrec<{ reply: Reply }>((tie) => ({
     fc.tuple(tie("reply"), tie("reply")).map(([resp2, resp3]) => new ProtocolReply(resp2, resp3)),
     fc.array(tie("reply"), { maxLength: 5 }).map((items) => new SetReply(items)),
     fc.array(fc.tuple(tie("reply"), tie("reply")), { maxLength: 4 }).map((entries) => new MapReply(entries)),
+    fc.array(fc.tuple(tie("reply"), tie("reply")), { maxLength: 4 }).map((pairs) => new PairsReply(pairs)),
   ),
 }));
 

@@ -7,6 +7,7 @@ import type { SimStore } from "../../../../sim/disk/durable.js";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Entry } from "../../../../src/codec/raft-types.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
+import { ProtocolReply } from "../../../../src/commands/reply.js";
 import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { atOnce } from "../../../../src/core/work.js";
@@ -19,6 +20,11 @@ const items = (make: (i: number) => string | string[], count = 1_500): string[] 
 const MEMBERS = items((i) => `member ${i}`);
 const scored = (factor: number) => items((i) => [`${(i * factor) % 101}`, `member ${i}`]);
 const multi = (...commands: string[][]) => transactionWords(commands, new Map());
+
+function comparable(reply: unknown): unknown {
+  if (reply instanceof ProtocolReply) return comparable(plain(reply.resp2));
+  return Array.isArray(reply) ? reply.map(comparable) : reply;
+}
 
 /** What becomes of a precomputation. `restarted`: the replica goes on from a checkpoint that was taken at its end. */
 const WAYS = ["none", "used", "halfway", "unused", "restarted"] as const;
@@ -77,7 +83,7 @@ class Replica {
     const { replies } = machine.apply(entry, undefined, this.#way === "unused" ? undefined : precomputed);
     machine.view.events = undefined;
     return {
-      reply: plain(replies[0]),
+      reply: comparable(plain(replies[0])),
       events: log.events,
       state: this.#state(true),
       writtenBytes: machine.writtenBytes,
@@ -184,9 +190,39 @@ test("so is each that has much to do by the data, and a new collection's pages a
     assert.deepEqual(apply(words), [reply, true], words[0]);
   }
   assert.deepEqual(apply(["ZPOPMAX", "z", "1500"])[1], true);
+  assert.deepEqual(apply(["ZMPOP", "2", "none", "z", "MIN", "COUNT", "1500"])[1], true);
   assert.deepEqual(apply(["SPOP.SEED", "s", "1500", "7"])[1], true);
   assert.deepEqual(apply(["SINTERSTORE", "t", "s", "none"]), [0, false]);
-  assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "0", "0"]), [50, false]);
+  assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "50", "50"]), [50, false]);
+});
+
+test("so is each that delivers, claims or removes many entries of a stream", async () => {
+  const apply = await allWays();
+  const ids = items((i) => `${i + 1}-0`);
+  for (const key of ["x", "y"]) {
+    for (let from = 0; from < ids.length; from += 300) {
+      apply(multi(...ids.slice(from, from + 300).map((id) => ["XADD", key, id, "field", id])));
+    }
+    apply(["XGROUP", "CREATE", key, "g", "0"]);
+  }
+  const read = (...words: string[]) => ["XREADGROUP", "GROUP", "g", "c", ...words];
+  const countIds = (reply: unknown) => new Set(JSON.stringify(reply).match(/\d+-0/g)).size;
+  for (const [words, count, hasPaused] of [
+    [read("COUNT", "100", "STREAMS", "x", ">"), 100, false],
+    [read("STREAMS", "x", "y", ">", ">"), 1_500, true],
+    [read("STREAMS", "x", ">"), 0, false],
+    [read("STREAMS", "x", "0"), 1_500, true],
+    [read("STREAMS", "x", "x", "0", "0"), 1_500, false],
+    [multi(read("STREAMS", "y", "0"), ["XLEN", "y"]), 1_500, true],
+    [["XCLAIM", "x", "g", "d", "0", ...ids], 1_500, true],
+    [["XAUTOCLAIM", "y", "g", "d", "0", "0", "COUNT", "1200"], 1_201, true],
+  ] as const) {
+    const [reply, paused] = apply(words);
+    assert.deepEqual([countIds(reply), paused], [count, hasPaused], words.slice(0, 8).join(" "));
+  }
+  assert.deepEqual(apply(["XACK", "x", "g", ...ids]), [1_500, true]);
+  assert.deepEqual(apply(["XGROUP", "DELCONSUMER", "y", "g", "d"]), [1_200, true]);
+  assert.deepEqual(apply(["XDEL", "y", ...ids]), [1_500, true]);
 });
 
 test("the pages of what a command replaces again and again go as fast as new ones come", async () => {

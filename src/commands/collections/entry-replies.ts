@@ -1,0 +1,77 @@
+/** Entries of a stream as a reply. Of many, none is an object before it is sent. */
+import { ByteStrings } from "../../collections/byte-strings.js";
+import type { Span } from "../../collections/node.js";
+import type { Stream } from "../../collections/stream.js";
+import { ID_BYTES, idText, type StreamId } from "../../collections/stream-id.js";
+import { fieldsIn, idOf, NO_SPAN, textBytesIn } from "../../collections/stream-layout.js";
+import { LongList, NO_LIST, type Reply } from "../reply.js";
+import { spanReply } from "./open.js";
+
+/** More are copied into one piece of memory, and sent in parts. */
+const SHORT_ENTRIES_MAX = 1_024;
+
+/** No entry is without fields, but one that was deleted. */
+const entryReply = (id: string, fields: Span): Reply => [
+  id,
+  fields.start === fields.end ? NO_LIST : fieldsIn(fields).map(spanReply),
+];
+
+export class EntryReplies {
+  length = 0;
+  readonly #short: (readonly [id: StreamId, fields: Span])[] = [];
+  /** Ids and fields, in turns. */
+  #long: ByteStrings | undefined;
+  #textBytes = 0;
+
+  /** `fields`: undefined for an entry that was deleted. */
+  add(id: StreamId, fields: Span = NO_SPAN): void {
+    this.length += 1;
+    this.#short.push([id, fields]);
+    if (this.length > SHORT_ENTRIES_MAX) this.#copyShort();
+  }
+
+  #copyShort(): void {
+    const long = (this.#long ??= new ByteStrings(4 * SHORT_ENTRIES_MAX));
+    for (const [id, fields] of this.#short) {
+      long.push(id, 0, ID_BYTES);
+      long.push(fields.bytes, fields.start, fields.end);
+      this.#textBytes += textBytesIn(fields);
+    }
+    this.#short.length = 0;
+  }
+
+  /** Of a few; nil for none. */
+  get first(): Reply {
+    const first = this.#short.at(0);
+    return first === undefined ? null : entryReply(idText(first[0]), first[1]);
+  }
+
+  get reply(): Reply {
+    const long = this.#long;
+    if (long === undefined) return this.#short.map(([id, fields]) => entryReply(idText(id), fields));
+    return new LongList(this.length, this.#textBytes, (i) => {
+      const id = long.at(2 * i);
+      return entryReply(idText(id.bytes, id.start), long.at(2 * i + 1));
+    });
+  }
+}
+
+export interface EntriesAsked {
+  readonly first: StreamId;
+  readonly last: StreamId;
+  readonly countMax: number;
+  readonly direction?: 1 | -1;
+}
+
+export function entriesIn(
+  stream: Stream,
+  { first, last, countMax, direction = 1 }: EntriesAsked,
+): EntryReplies {
+  const entries = new EntryReplies();
+  if (countMax === 0) return entries;
+  for (const walk of stream.entries(first, last, direction)) {
+    entries.add(idOf(walk), { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd });
+    if (entries.length === countMax) break;
+  }
+  return entries;
+}
