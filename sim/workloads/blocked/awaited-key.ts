@@ -1,6 +1,8 @@
 /** One key that clients wait for: what was pushed to it, who waits, and what each was given. */
 import assert from "node:assert/strict";
-import { isKnown, isRefused } from "../../cluster/client.js";
+import { MinikeyError } from "../../../src/core/errors.js";
+import { notJoined } from "../../../src/node/protocol/refusal.js";
+import { type Answer, isKnown, isRefused } from "../../cluster/client.js";
 import type { RedisConnection } from "../../library/redis-connection.js";
 import { askHealed } from "../final-read.js";
 import type { SimLoad } from "../workload.js";
@@ -8,6 +10,10 @@ import type { BlockingCommand } from "./blocking-commands.js";
 
 /** A node's clock runs up to so much faster than time. */
 const TEMPO_MAX = 1.1;
+
+/** By a node that knows its cluster, and only has yet to hear from the others. */
+const isSentAwayAtStart = (reply: Answer): boolean =>
+  reply instanceof MinikeyError && reply.code === "NOT_READY" && !reply.message.includes(notJoined().message);
 
 export class AwaitedKey {
   readonly name: string;
@@ -59,6 +65,7 @@ export class AwaitedKey {
     const reply = await connection.send(this.command.wait(this.name, timeoutMs), limitMs * TEMPO_MAX);
     this.waiting.delete(connection);
     if (!isKnown(reply)) {
+      expect(!isSentAwayAtStart(reply), `a client of ${this.name} may not wait: ${String(reply)}`);
       if (!isRefused(reply)) this.#unanswered += 1;
       return undefined;
     }

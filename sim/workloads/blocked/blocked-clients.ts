@@ -3,7 +3,7 @@
  * a calm one, whose clients wait through all faults.
  *
  * No element is given twice. One is lost only with a reply, and none that `BLMOVE` or `XREADGROUP` took. Nobody gets nil before
- * the time is over. After the heal nobody waits while there are elements, and clients are served in order (healed-waits.ts).
+ * the time is over, or is sent away by a node that starts. After the heal nobody waits while there are elements, and clients are served in order (healed-waits.ts).
  */
 import { repeatConnected, type SimLoad, type SimWorkload } from "../workload.js";
 import { AwaitedKey } from "./awaited-key.js";
