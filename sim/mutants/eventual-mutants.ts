@@ -164,7 +164,7 @@ const DELETIONS: readonly Mutant[] = [
     file: "src/eventual/drop-round.ts",
     text: "if (this.#noted === undefined || !vector.has(this.#own)) return false;",
     replacement: "if (this.#noted === undefined) return false;",
-    attack: RACES,
+    attack: { scenario: "eventual-stalls", seedsMax: 100 },
   },
   {
     name: "eventual-late-record-merged",

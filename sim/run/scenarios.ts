@@ -355,5 +355,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       skewMs: 1_000,
     },
   },
+  "eventual-stalls": {
+    about: "a key set at one node just after its deletion at another, while the first one's disk stalls",
+    options: {
+      workloads: ["eventual-stalls"],
+      faults: ["late"],
+      nodes: 3,
+      replicas: 3,
+      durationMs: 16_000,
+      skewMs: 1_000,
+    },
+  },
   documents: { about: "documents and queries", options: { workloads: ["documents", "queries", "formulas"] } },
 };

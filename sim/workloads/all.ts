@@ -12,6 +12,7 @@ import { EventualDeletes } from "./eventual-deletes.js";
 import { EventualExpiring } from "./eventual-expiring.js";
 import { EventualHomes } from "./eventual-homes.js";
 import { EventualRaces } from "./eventual-races.js";
+import { EventualStalls } from "./eventual-stalls.js";
 import { EventualWrites } from "./eventual-writes.js";
 import { Expiring } from "./expiring.js";
 import { Fleeting } from "./fleeting.js";
@@ -100,6 +101,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "eventual-scans", isEventual: true, isSpecial: true, make: () => new EventualScans() },
   { name: "eventual-splits", isEventual: true, isSpecial: true, make: () => new Splits("eventual") },
   { name: "eventual-races", isEventual: true, isSpecial: true, make: () => new EventualRaces() },
+  { name: "eventual-stalls", isEventual: true, isSpecial: true, make: () => new EventualStalls() },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
 ];

@@ -96,6 +96,15 @@ export const ownedKey = (group: number, consumer: number, id?: StreamId): Span =
 export const idOf = ({ bytes, keyEnd }: { readonly bytes: Bytes; readonly keyEnd: number }): StreamId =>
   readId(bytes, keyEnd - ID_BYTES);
 
+/** Of an entry. */
+export const fieldsOf = (
+  item: Pick<Cursor, "valueStart" | "valueEnd"> & { readonly bytes: Bytes },
+): Span => ({
+  bytes: item.bytes,
+  start: item.valueStart,
+  end: item.valueEnd,
+});
+
 // --- Values ---
 
 const FACTS_BYTES = 2 * ID_BYTES + UINT64_BYTES + NUMBER_BYTES;
@@ -195,15 +204,14 @@ export function fieldsIn({ bytes, start, end }: Span): Span[] {
   return texts;
 }
 
-/** What the names and values take, without their sizes. */
-export function textBytesIn({ bytes, start, end }: Span): number {
-  let sizeBytes = 0;
+/** Adds how many names and values there are, and what they take without their sizes. */
+export function countTexts({ bytes, start, end }: Span, total: { count: number; sizeBytes: number }): void {
   const cursor = new Cursor();
   for (let at = start; at < end; at = cursor.next) {
     cursor.readItem(bytes, at, STREAM_SHAPE);
-    sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.valueEnd - cursor.valueStart;
+    total.count += 2;
+    total.sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.valueEnd - cursor.valueStart;
   }
-  return sizeBytes;
 }
 
 // --- From outside ---

@@ -70,9 +70,12 @@ export function valueBytesOf(reply: Reply, itemBytes = 0): number {
   if (reply instanceof Slice) return reply.end - reply.start;
   // As of its `whole`, which a replica has in its place after a restart: this counts towards the limit of a batch.
   if (reply instanceof LongList)
-    return (reply.form === "pairs" ? 2 : 1) * reply.valueBytes + reply.length * itemBytes;
+    return (
+      (reply.form === "pairs" ? 2 : 1) * reply.valueBytes + (reply.length + reply.innerItems) * itemBytes
+    );
   if (reply instanceof SetReply) return valueBytesOf(reply.items, itemBytes);
   if (reply instanceof MapReply) return valueBytesOf(reply.entries, itemBytes);
+  if (reply instanceof PairsReply) return valueBytesOf(reply.pairs, itemBytes);
   if (reply instanceof ProtocolReply) {
     return valueBytesOf(reply.resp2, itemBytes) + valueBytesOf(reply.resp3, itemBytes);
   }

@@ -42,11 +42,20 @@ export class LongList {
   readonly valueBytes: number;
   readonly itemAt: (i: number) => Reply;
   readonly form: ListForm;
-  constructor(length: number, valueBytes: number, itemAt: (i: number) => Reply, form: ListForm = "list") {
+  /** Where its items are lists: the items of those, on all levels. */
+  readonly innerItems: number;
+  constructor(
+    length: number,
+    valueBytes: number,
+    itemAt: (i: number) => Reply,
+    form: ListForm = "list",
+    innerItems = 0,
+  ) {
     this.length = length;
     this.valueBytes = valueBytes;
     this.itemAt = itemAt;
     this.form = form;
+    this.innerItems = innerItems;
   }
 
   /** All items at once, in a row. */

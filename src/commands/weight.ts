@@ -38,13 +38,26 @@ export const goesByData = (spec: CommandSpec): boolean => spec.weigh !== undefin
 export function weightOn(view: WeighedView | undefined, spec: CommandSpec | undefined, args: Args): number {
   if (spec === undefined || !goesByData(spec)) return args.count;
   try {
-    if (spec.weigh === undefined) return weightOfBundle(args, (inner, own) => weightOn(view, inner, own));
+    if (spec.weigh === undefined) return weightOfBundleOn(view, args);
     return args.count + spec.weigh(view, args);
   } catch (error) {
     // The command comes to the same error, and does nothing.
     if (error instanceof MinikeyError) return args.count;
     throw error;
   }
+}
+
+/** Whether it may be light, and leave the next command much more to do than the data shows before it. */
+const mayUncoverWork = ({ name }: CommandSpec): boolean =>
+  name === "XGROUP" || name === "RENAME" || name === "RENAMENX";
+
+function weightOfBundleOn(view: WeighedView | undefined, args: Args): number {
+  let known = view;
+  return weightOfBundle(args, (spec, own) => {
+    const weight = weightOn(known, spec, own);
+    if (spec !== undefined && mayUncoverWork(spec)) known = undefined;
+    return weight;
+  });
 }
 
 function weightOfBundle(args: Args, weightOf: (spec: CommandSpec | undefined, args: Args) => number): number {

@@ -2,8 +2,8 @@
 import { ByteStrings } from "../../collections/byte-strings.js";
 import type { Span } from "../../collections/node.js";
 import type { Stream } from "../../collections/stream.js";
-import { ID_BYTES, idText, type StreamId } from "../../collections/stream-id.js";
-import { fieldsIn, idOf, NO_SPAN, textBytesIn } from "../../collections/stream-layout.js";
+import { ID_BYTES, ID_MAX, ID_MIN, idText, type StreamId } from "../../collections/stream-id.js";
+import { countTexts, fieldsIn, fieldsOf, idOf, NO_SPAN } from "../../collections/stream-layout.js";
 import { LongList, NO_LIST, type Reply } from "../reply.js";
 import { spanReply } from "./open.js";
 
@@ -21,7 +21,7 @@ export class EntryReplies {
   readonly #short: (readonly [id: StreamId, fields: Span])[] = [];
   /** Ids and fields, in turns. */
   #long: ByteStrings | undefined;
-  #textBytes = 0;
+  readonly #texts = { count: 0, sizeBytes: 0 };
 
   /** `fields`: undefined for an entry that was deleted. */
   add(id: StreamId, fields: Span = NO_SPAN): void {
@@ -35,25 +35,33 @@ export class EntryReplies {
     for (const [id, fields] of this.#short) {
       long.push(id, 0, ID_BYTES);
       long.push(fields.bytes, fields.start, fields.end);
-      this.#textBytes += textBytesIn(fields);
+      countTexts(fields, this.#texts);
     }
     this.#short.length = 0;
-  }
-
-  /** Of a few; nil for none. */
-  get first(): Reply {
-    const first = this.#short.at(0);
-    return first === undefined ? null : entryReply(idText(first[0]), first[1]);
   }
 
   get reply(): Reply {
     const long = this.#long;
     if (long === undefined) return this.#short.map(([id, fields]) => entryReply(idText(id), fields));
-    return new LongList(this.length, this.#textBytes, (i) => {
+    const entryAt = (i: number): Reply => {
       const id = long.at(2 * i);
       return entryReply(idText(id.bytes, id.start), long.at(2 * i + 1));
-    });
+    };
+    return new LongList(
+      this.length,
+      this.#texts.sizeBytes,
+      entryAt,
+      "list",
+      2 * this.length + this.#texts.count,
+    );
   }
+}
+
+/** The first entry, or the last; nil when there are none. */
+export function endEntryReply(stream: Stream, direction: 1 | -1): Reply {
+  for (const walk of stream.entries(ID_MIN, ID_MAX, direction))
+    return entryReply(idText(idOf(walk)), fieldsOf(walk));
+  return null;
 }
 
 export interface EntriesAsked {
@@ -70,7 +78,7 @@ export function entriesIn(
   const entries = new EntryReplies();
   if (countMax === 0) return entries;
   for (const walk of stream.entries(first, last, direction)) {
-    entries.add(idOf(walk), { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd });
+    entries.add(idOf(walk), fieldsOf(walk));
     if (entries.length === countMax) break;
   }
   return entries;

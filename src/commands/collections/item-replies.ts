@@ -30,7 +30,15 @@ export const pairReply = (members: Members, i: number): readonly [Slice, DoubleR
 
 /** A list of such pairs, in RESP2 too. */
 export const pairsReply = (members: Members): Reply =>
-  shortOrLong(new LongList(members.length, members.names.sizeBytes, (i) => pairReply(members, i)));
+  shortOrLong(
+    new LongList(
+      members.length,
+      members.names.sizeBytes,
+      (i) => pairReply(members, i),
+      "list",
+      2 * members.length,
+    ),
+  );
 
 /** Some items of a tree in a row, and what is shown of each. */
 export interface ItemRow {

@@ -2,7 +2,7 @@
 import type { Span } from "../../collections/node.js";
 import { type EditableStream, plus, type Stream } from "../../collections/stream.js";
 import { compareIds, ID_MAX, nextId, type StreamId } from "../../collections/stream-id.js";
-import { type Consumer, type Group, idOf } from "../../collections/stream-layout.js";
+import { type Consumer, fieldsOf, type Group, idOf } from "../../collections/stream-layout.js";
 import type { Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
@@ -87,7 +87,7 @@ function* readingNew(reader: Reader, { groupName, countMax, needsNoAck }: Delive
   const deliver = (walk: Walk): boolean => {
     if (portion.isFull) return false;
     const id = idOf(walk);
-    const fields = { bytes: walk.bytes, start: walk.valueStart, end: walk.valueEnd };
+    const fields = fieldsOf(walk);
     entries.add(id, fields);
     portion.add(fields);
     entriesRead = extent.readWith({ entriesRead, lastId }, id);

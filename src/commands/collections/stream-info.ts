@@ -7,7 +7,7 @@ import { MapReply, type Reply } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
 import type { Args, KeyValueView } from "../types.js";
 import { type CollectionContainer, collectionContainer } from "./containers.js";
-import { entriesIn } from "./entry-replies.js";
+import { endEntryReply, entriesIn } from "./entry-replies.js";
 import { readStream, spanArg, spanReply } from "./open.js";
 import { StreamExtent } from "./stream-extent.js";
 import { noGroupOfKey } from "./stream-groups.js";
@@ -52,17 +52,14 @@ function describeStream(view: KeyValueView, args: Args): Reply {
     "entries-added": extent.added,
     "recorded-first-entry-id": idText(extent.firstId),
   };
-  const all = { first: ID_MIN, last: ID_MAX };
   if (count === undefined) {
-    const [first, last] = ([1, -1] as const).map(
-      (direction) => entriesIn(stream, { ...all, countMax: 1, direction }).first,
-    );
+    const [first, last] = [endEntryReply(stream, 1), endEntryReply(stream, -1)];
     return mapOf({ ...facts, groups: stream.groupCount, "first-entry": first, "last-entry": last });
   }
   const countMax = count === 0 ? Number.POSITIVE_INFINITY : count;
   return mapOf({
     ...facts,
-    entries: entriesIn(stream, { ...all, countMax }).reply,
+    entries: entriesIn(stream, { first: ID_MIN, last: ID_MAX, countMax }).reply,
     groups: Array.from(stream.groups(), (group) => describeFully(stream, group, countMax)),
   });
 }

@@ -148,7 +148,7 @@ function groupAfterArg(args: Args, i: number): StreamId {
   );
 }
 
-/** The streams' keys, and what is asked of each. */
+/** What is asked of each stream. Throws `MinikeyError` when one lacks the group. */
 function deliveriesOf(view: WeighedView, args: Args): Delivery[] {
   const { countMax, needsNoAck, groupAt, first, streams } = parseRead(args, "XREADGROUP");
   const [groupName, consumerName] = [spanArg(args, groupAt), spanArg(args, groupAt + 1)];

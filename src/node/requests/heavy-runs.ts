@@ -9,9 +9,9 @@ import type { Clock } from "../../ports/clock.js";
 const RUNS_MAX = 4;
 const TURN_MS = 10;
 
-/** Whose run it is. */
+/** Whose run it is. The same for all runs of one transaction, which begins anew after each fetch. */
 export interface HeavyRunHost {
-  /** It waits for no other run: its keys are locked, or its time is running. */
+  /** It waits for no other run: its keys are locked. */
   readonly isUrgent: boolean;
   nextTurn(): Promise<void>;
 }
@@ -19,8 +19,8 @@ export interface HeavyRunHost {
 export class HeavyRuns {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #turnMs: number;
-  #running = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #running = new Set<HeavyRunHost>();
+  readonly #waiting: { readonly host: HeavyRunHost; readonly goOn: () => void }[] = [];
 
   /** `turnMs`: as `NodeOptions` has it. */
   constructor(clock: Pick<Clock, "monotonicMs">, turnMs = TURN_MS) {
@@ -28,28 +28,31 @@ export class HeavyRuns {
     this.#turnMs = turnMs;
   }
 
-  /** Rejects as the steps and `nextTurn` do. */
+  /** Rejects as the steps and `nextTurn` do. The host has its place among the few until it leaves. */
   async run(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
-    if (host.isUrgent || this.#running < RUNS_MAX) this.#running += 1;
-    else {
-      await new Promise<void>((resolve) => {
-        this.#waiting.push(resolve);
+    if (host.isUrgent || this.#running.size < RUNS_MAX) this.#running.add(host);
+    else if (!this.#running.has(host)) {
+      await new Promise<void>((goOn) => {
+        this.#waiting.push({ host, goOn });
       });
     }
-    try {
-      return await this.#takeSteps(steps, host);
-    } finally {
-      const next = this.#running > RUNS_MAX ? undefined : this.#waiting.shift();
-      if (next === undefined) this.#running -= 1;
-      else next();
-    }
+    return await this.#takeSteps(steps, host);
+  }
+
+  /** It has no run under way, and will have none. */
+  leave(host: HeavyRunHost): void {
+    this.#running.delete(host);
+    const next = this.#running.size < RUNS_MAX ? this.#waiting.shift() : undefined;
+    if (next === undefined) return;
+    this.#running.add(next.host);
+    next.goOn();
   }
 
   async #takeSteps(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
     const clock = this.#clock;
     for (;;) {
       await host.nextTurn();
-      const endMs = clock.monotonicMs() + this.#turnMs / this.#running;
+      const endMs = clock.monotonicMs() + this.#turnMs / this.#running.size;
       do {
         const step = steps.next();
         if (step.done === true) return step.value;

@@ -45,7 +45,7 @@ class NeedsTurns {
 }
 
 /** What keeps a step from running at once. */
-export type Missing = NotAtHand | NotListed | NeedsTurns;
+export type Hindrance = NotAtHand | NotListed | NeedsTurns;
 
 export interface StageHost {
   readonly requests: Requests;
@@ -153,7 +153,7 @@ export class TransactionStage {
   // --- With what is at hand ---
 
   /** Nothing but the step has changed until the view is applied. */
-  run(step: Step): StagedView | Missing {
+  run(step: Step): StagedView | Hindrance {
     const view = new StagedView(this.#terms, this.draft);
     const startMs = this.#clock.monotonicMs();
     try {
@@ -175,8 +175,8 @@ export class TransactionStage {
     view.apply();
   }
 
-  /** Undefined when it has run, and is applied; else what it lacks. */
-  try(step: Step): Missing | undefined {
+  /** Undefined when it has run, and is applied; else what keeps it from that. */
+  try(step: Step): Hindrance | undefined {
     const view = this.run(step);
     if (!(view instanceof StagedView)) return view;
     this.apply(step, view);
@@ -189,7 +189,7 @@ export class TransactionStage {
    * Until it has run. False when something has changed that was read, it lists keys that are not guarded, or the time is over.
    * Rejects with `MinikeyError`.
    */
-  async tryFetching(step: Step, first: Missing, deadlineMs: number): Promise<boolean> {
+  async tryFetching(step: Step, first: Hindrance, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
     // Of all its runs in steps, from the start of the first: it begins again after each fetch.
     let limit: RunLimit | undefined;
@@ -197,21 +197,21 @@ export class TransactionStage {
       await this.nextTurn();
       (limit ??= new RunLimit(this.#clock, this.isHolding)).check();
     };
-    for (let missing: Missing | undefined = first; missing !== undefined; missing = this.try(step)) {
-      if (missing instanceof NeedsTurns) {
-        missing = await this.#takeSteps(step, missing, {
-          isUrgent: this.isHolding || limit !== undefined,
-          nextTurn,
-        });
+    const host = { isUrgent: this.isHolding, nextTurn };
+    try {
+      for (let next: Hindrance | undefined = first; next !== undefined; next = this.try(step)) {
+        const missing = next instanceof NeedsTurns ? await this.#takeSteps(step, next, host) : next;
         if (missing === undefined) return !this.isSplit;
+        const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
+        if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
+        this.source.noteWait();
+        if (!isFetched || this.isSplit) return false;
+        if (limit === undefined && this.#clock.monotonicMs() > deadlineMs) return false;
       }
-      const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
-      if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
-      this.source.noteWait();
-      if (!isFetched || this.isSplit) return false;
-      if (limit === undefined && this.#clock.monotonicMs() > deadlineMs) return false;
+      return true;
+    } finally {
+      this.#heavyRuns.leave(host);
     }
-    return true;
   }
 
   /** As `try`, over as many turns as it takes. */
@@ -264,7 +264,7 @@ export class TransactionStage {
   }
 }
 
-function noteWanted<T extends Missing>(step: Step, view: StagedView, missing: T): T {
+function noteWanted<T extends Hindrance>(step: Step, view: StagedView, missing: T): T {
   const keys = [...step.keys, ...view.touchedKeys];
   if (missing instanceof NeedsTurns) step.isHeavy = true;
   else if (missing instanceof NotAtHand) keys.push(missing.key);

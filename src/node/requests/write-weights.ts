@@ -11,7 +11,7 @@ import type { WritePlaces } from "./write-places.js";
 export class WriteWeights {
   readonly #places: Pick<WritePlaces, "given" | "isSettled">;
   readonly #localView: () => WeighedView | undefined;
-  /** The latest write that may make a large collection of others. Until it is applied, the replica lacks that. */
+  /** The latest write that may make a large collection of others, or give a group a backlog. Until it is applied, the replica lacks that. */
   #lastHeavy = 0;
 
   /** `localView`: undefined when there is no replica here that can be read. */
@@ -32,8 +32,8 @@ export class WriteWeights {
   #weighOnData(spec: CommandSpec, args: Args): number {
     const view = this.#places.isSettled(this.#lastHeavy) ? this.#localView() : undefined;
     const weight = weightOn(view, spec, args);
-    const mayMakeCollection = spec.routing === "transaction";
-    if (view !== undefined && mayMakeCollection && weight > BATCH_WEIGHT_MAX)
+    const mayMakeCollection = spec.routing === "transaction" && weight > BATCH_WEIGHT_MAX;
+    if ((view !== undefined && mayMakeCollection) || spec.name === "XGROUP")
       this.#lastHeavy = this.#places.given + 1;
     return weight;
   }

@@ -10,6 +10,7 @@ import { valueBytesOf } from "../../../src/commands/reply-encoding.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { retainReply } from "../../../src/node/partition/retain-reply.js";
 import { LongReply } from "../../../src/server/resp/long-reply.js";
+import { estimateReplyBytes } from "../../../src/server/resp/reply-size.js";
 import { RespWriter } from "../../../src/server/resp/resp-writer.js";
 
 /** Every tenth was deleted. */
@@ -26,9 +27,16 @@ function manyEntries(): LongList {
 
 const sliceOf = (text: string): Slice => new Slice(latin1ToBytes(text), 0, text.length);
 
-test("entries count as much towards a batch's limit as they do after a restart", () => {
+test("entries count as much towards the limits of a batch and of a transaction as they do after a restart", () => {
   const list = manyEntries();
-  assert.equal(valueBytesOf(list), valueBytesOf(list.whole()));
+  for (const itemBytes of [0, 64])
+    assert.equal(valueBytesOf(list, itemBytes), valueBytesOf(list.whole(), itemBytes));
+});
+
+test("their size on the wire is estimated within a tenth", () => {
+  const [list, writer] = [manyEntries(), new RespWriter(64)];
+  writer.write(list, 2);
+  assert.ok(Math.abs(estimateReplyBytes(list) / writer.length - 1) < 0.1);
 });
 
 test("a reply is retained without a copy of its long list, and with one of all else", () => {

@@ -7,7 +7,7 @@ import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { Walk } from "../../../../src/collections/tree.js";
 import { listOf } from "../../../../src/core/lists.js";
-import { LIGHT_ITEMS_A_STEP } from "../../../../src/core/work.js";
+import { LIGHT_ITEMS_A_STEP, type Work } from "../../../../src/core/work.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { HeavyRuns } from "../../../../src/node/requests/heavy-runs.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
@@ -46,6 +46,11 @@ async function filledCluster(stepMs = 1, options: Partial<SimClusterOptions> = {
   await pass(cluster, 1_000);
   for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
   return cluster;
+}
+
+function* stepsWith(reply: number): Work<number> {
+  yield;
+  return reply;
 }
 
 /** Counts the items that are walked over. Node's mocks would keep each call. */
@@ -149,6 +154,16 @@ test("so does a RENAME over partitions", async (t) => {
   assert.ok(most < 200, `${most} pages in one turn`);
 });
 
+test("so does a read of a group's backlog right behind the command that gives it one", async (t) => {
+  const cluster = await filledCluster();
+  const adding = listOf(SIZE, (i) => ["XADD", NEAR, `${i + 1}`, "field", "value"]);
+  assert.equal(((await ask(cluster, cluster.nodes[0], multi(...adding))) as unknown[]).length, SIZE);
+  await pass(cluster, 1_000);
+  const read = ["XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", NEAR, ">"];
+  await inSteps(t, cluster, [["XGROUP", "CREATE", NEAR, "g", "0"], read]);
+  await inSteps(t, cluster, [multi(["XGROUP", "SETID", NEAR, "g", "0"], read)]);
+});
+
 test("so does a write through a node that has no replica", async (t) => {
   const cluster = await filledCluster(1, { replicas: 1 });
   for (const node of [0, 1]) {
@@ -238,6 +253,19 @@ test("a node has four runs at a time, and the limit of each counts from its star
     reads.flat(),
     reads.map(() => SIZE),
   );
+});
+
+test("one that has to fetch keeps its place among them", async () => {
+  const runs = new HeavyRuns({ monotonicMs: () => 0 });
+  const hosts = listOf(5, () => ({ isUrgent: false, nextTurn: () => Promise.resolve() }));
+  const ended: number[] = [];
+  const run = async (i: number) => ended.push((await runs.run(stepsWith(i), hosts[i])) as number);
+  await Promise.all([0, 1, 2, 3].map(run));
+  const fifth = run(4);
+  await run(0);
+  assert.deepEqual(ended, [0, 1, 2, 3, 0]);
+  runs.leave(hosts[2]);
+  await fifth;
 });
 
 test("a run ends when its node stops", async (t) => {
