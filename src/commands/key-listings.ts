@@ -6,6 +6,7 @@ import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Draft } from "./draft.js";
 import { Glob } from "./glob.js";
+import { nextRandom } from "./random-key.js";
 import { OK, type Reply } from "./reply.js";
 import { parseScan, type ScanRequest } from "./scan.js";
 import { keyReply } from "./spec.js";
@@ -33,8 +34,10 @@ type Filter = (entry: Entry | undefined) => boolean;
 
 const isThere: Filter = (entry) => entry !== undefined;
 
-/** `FLUSHDB` deletes them one by one, in one turn of the event loop. */
-const FLUSHED_KEYS_MAX = 20_000;
+/** So many keys are gone through in one turn of the event loop: to delete them, or to draw among them. */
+const ALL_KEYS_MAX = 20_000;
+/** Of the values that `FLUSHDB` reads to delete them. */
+const FLUSHED_BYTES_MAX = 64 * 1024 * 1024;
 /** Keys that the transaction has deleted may be drawn: after so many of those, all are listed. */
 const DRAWS_IN_VAIN_MAX = 4;
 
@@ -80,19 +83,31 @@ export class KeyListings implements Listings {
   }
 
   #flush(view: StagedView): Reply {
-    if (this.#source.count() > FLUSHED_KEYS_MAX) view.giveUp(tooManyToFlush());
-    for (const key of this.#keys(view, "*")) view.delete(key);
+    if (this.#source.count() > ALL_KEYS_MAX) view.giveUp(tooMuchToFlush());
+    let sizeBytes = 0;
+    for (const key of this.#keys(view, "*")) {
+      const { start, end } = view.get(key) ?? { start: 0, end: 0 };
+      sizeBytes += end - start;
+      if (sizeBytes > FLUSHED_BYTES_MAX) view.giveUp(tooMuchToFlush());
+      view.delete(key);
+    }
     return OK;
   }
 
+  /** Among very many keys, those that the transaction has made have no chance. */
   #randomKey(view: StagedView): Reply {
-    for (let i = 0; i < DRAWS_IN_VAIN_MAX; i += 1) {
+    const isShown = (key: Key): boolean => this.#leftOf(view, [key], isThere).length > 0;
+    for (let i = 0; i < DRAWS_IN_VAIN_MAX && this.#source.count() > ALL_KEYS_MAX; i += 1) {
       const key = this.#source.draw(this.#nextDraw(view));
-      if (key === undefined) break;
-      if (this.#leftOf(view, [key], isThere).length > 0) return keyReply(key);
+      if (key !== undefined && isShown(key)) return keyReply(key);
     }
-    const keys = this.#keys(view, "*");
-    return keys.length === 0 ? null : keyReply(keys[this.#nextDraw(view) % keys.length]);
+    const keys = this.#source.keys("*").concat([...this.#draft.writtenKeys], view.touchedKeys);
+    const first = scrambled(view.nowMs, this.#nextDraw(view));
+    for (let i = 0; i < keys.length; i += 1) {
+      const key = keys[(first + i) % keys.length];
+      if (isShown(key)) return keyReply(key);
+    }
+    return null;
   }
 
   #nextDraw(view: StagedView): number {
@@ -146,8 +161,15 @@ export class KeyListings implements Listings {
   }
 }
 
-const tooManyToFlush = (): MinikeyError =>
+/** A number below 2^32 that looks random, and is the same for the same two. */
+function scrambled(a: number, b: number): number {
+  const mixed = Math.imul(nextRandom(a) + b, 0x9e37_79b1);
+  return nextRandom(mixed ^ (mixed >>> 15));
+}
+
+const tooMuchToFlush = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
-    `nothing is carried out: FLUSHDB inside a transaction or script removes ${FLUSHED_KEYS_MAX} keys at most`,
+    `nothing is carried out: FLUSHDB inside a transaction or script removes ${ALL_KEYS_MAX} keys and ` +
+      `${FLUSHED_BYTES_MAX / 1024 / 1024} MiB of texts at most`,
   );

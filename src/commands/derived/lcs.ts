@@ -38,7 +38,7 @@ function parseOptions(args: Args): Options {
 const bytesOf = (reply: Reply): Bytes =>
   reply instanceof Slice ? reply.bytes.subarray(reply.start, reply.end) : EMPTY_BYTES;
 
-/** Both values are of one moment. `MGET` shows a collection as nothing. */
+/** Both values are of one moment. `MGET` shows a collection as nothing: the types tell those from keys that are not there. */
 export const deriveLcs: Derive = (args, { valueBytesMax }) => {
   const options = parseOptions(args);
   const keys = [args.key(1), args.key(2)];

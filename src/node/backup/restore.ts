@@ -14,8 +14,7 @@ import {
 } from "../../codec/backup-records.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { Reply } from "../../commands/reply.js";
-import type { Args } from "../../commands/types.js";
-import { makeArgs } from "../../commands/types.js";
+import { type Args, makeArgs } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";

@@ -5,8 +5,7 @@
  */
 import { type Reply, Slice } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
-import type { Args, CommandSpec, Entry } from "../../commands/types.js";
-import { makeArgs } from "../../commands/types.js";
+import { type Args, type CommandSpec, type Entry, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { type Key, utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";

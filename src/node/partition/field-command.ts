@@ -25,8 +25,15 @@ import { type EntryLookup, findAll } from "../../commands/look-all.js";
 import { type Reply, Slice } from "../../commands/reply.js";
 import { command, KEY_VALUE_PAIRS } from "../../commands/spec.js";
 import { COMMANDS } from "../../commands/table.js";
-import type { Args, CommandSpec, Entry, Looked, Lookup, ValueType } from "../../commands/types.js";
-import { makeArgs } from "../../commands/types.js";
+import {
+  type Args,
+  type CommandSpec,
+  type Entry,
+  type Looked,
+  type Lookup,
+  makeArgs,
+  type ValueType,
+} from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";

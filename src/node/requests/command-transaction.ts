@@ -58,7 +58,7 @@ export class CommandTransaction implements Transaction {
     this.#log = host.notifications.isOn ? host.notifications.newLog() : undefined;
   }
 
-  get keys(): readonly Key[] {
+  namedKeys(): readonly Key[] {
     const { spec, args } = this.#asked;
     return keyIndexes(spec, args).map((i) => args.key(i));
   }

@@ -12,8 +12,14 @@ import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { cursorOffset, ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
-import type { Args, AskedPaths, CommandSpec, QueryPlan, Resolved } from "../../commands/types.js";
-import { makeArgs } from "../../commands/types.js";
+import {
+  type Args,
+  type AskedPaths,
+  type CommandSpec,
+  makeArgs,
+  type QueryPlan,
+  type Resolved,
+} from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";

@@ -81,7 +81,7 @@ export class FetchedListings implements ListingSource {
     });
   }
 
-  /** Each fetch draws as many as all before it. */
+  /** Each fetch draws as many as all before it, up to a bound. */
   draw(n: number): Key | undefined {
     if (n < this.#drawn.length) return this.#drawn[n];
     throw new NotListed("*", async () => {

@@ -20,8 +20,8 @@ export interface TransactionSink extends ReplySink {
 /** What is carried out as one by the node that was asked. It is told its reply, or why there is none. */
 export interface Transaction extends TransactionSink {
   /** Those that it will be about, as far as that is known. */
-  readonly keys: readonly Key[];
-  /** It may want others than `keys`, as scripts do. */
+  namedKeys(): readonly Key[];
+  /** It may want others, as scripts do. */
   readonly findsKeys: boolean;
   readonly mayWrite: boolean;
   /**

@@ -8,8 +8,7 @@
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { malformedAnswer } from "../../commands/errors.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
-import type { Args, Entry, ValueType } from "../../commands/types.js";
-import { makeArgs } from "../../commands/types.js";
+import { type Args, type Entry, makeArgs, type ValueType } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, NodeId } from "../../core/ids.js";

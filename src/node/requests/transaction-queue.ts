@@ -108,7 +108,7 @@ export class TransactionQueue implements TurnWork {
     this.#queued.push({
       transaction,
       sender: place.sender,
-      keys: distinct(transaction.keys),
+      keys: distinct(transaction.namedKeys()),
       listed: NO_PREFIXES,
       mode: "local",
       isHeavy: false,

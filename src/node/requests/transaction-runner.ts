@@ -114,7 +114,7 @@ export class TransactionRunner {
       const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
       // Commands of this node on the same keys go together once these are free, and do not fight for them.
       if (!commits.areFree(keys)) await commits.untilFree(keys, deadlineMs);
-      const mayShare = failures < SHARED_TRIES_MAX;
+      const mayShare = !isLong && failures < SHARED_TRIES_MAX;
       const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
       let company = companyNow();
       for (; !place.mayBeTried(company); company = companyNow()) await place.change();

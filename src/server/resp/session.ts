@@ -4,6 +4,7 @@ import type { CommandSpec } from "../../commands/types.js";
 import { keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { BlockedCommand } from "./blocked-command.js";
+import { SUBCOMMANDS } from "./local-commands.js";
 import type { Protocol } from "./resp-writer.js";
 import type { Subscriptions } from "./subscriptions.js";
 import { ClientTransaction } from "./transaction.js";
@@ -30,7 +31,7 @@ export class Session {
   replies: ReplyMode = "on";
   noEvict = false;
   noTouch = false;
-  readonly transaction = new ClientTransaction();
+  readonly transaction = new ClientTransaction(SUBCOMMANDS);
   /** What the client listens to; undefined before it has asked for any. */
   subscriptions: Subscriptions | undefined = undefined;
   /** What the client waits with. */

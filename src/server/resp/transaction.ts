@@ -6,7 +6,7 @@
 import type { KeyVersion } from "../../commands/bundle.js";
 import { hasArity } from "../../commands/check.js";
 import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
-import { unsupported, wrongArity } from "../../commands/errors.js";
+import { unknownSubcommand, unsupported, wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
 import { isWord } from "../../commands/spec.js";
 import { outsideTransactions } from "../../commands/transact.js";
@@ -51,35 +51,16 @@ const QUEUED = new Status("QUEUED");
 const AT_ONCE: ReadonlySet<string> = new Set(["MULTI", "EXEC", "DISCARD", "WATCH", "QUIT", "RESET"]);
 
 /** Commands of the node or the connection that can be answered when EXEC is. */
-const ANSWERED_IN_EXEC: ReadonlySet<string> = new Set([
-  ...[
-    "ASKING",
-    "BGREWRITEAOF",
-    "BGSAVE",
-    "CLIENT",
+const ANSWERED_IN_EXEC: ReadonlySet<string> = new Set(
+  `ASKING BGREWRITEAOF BGSAVE CLIENT COMMAND CONFIG ECHO INFO LASTSAVE LATENCY LOLWUT MEMORY MODULE OBJECT PING PUBLISH
+  PUBSUB READONLY READWRITE ROLE SLOWLOG SPUBLISH TIME UNWATCH WAIT`.split(/\s+/),
+);
 
-    "COMMAND",
-    "CONFIG",
-    "ECHO",
-    "INFO",
-    "LASTSAVE",
-  ],
-  ...[
-    "LATENCY",
-    "LOLWUT",
-    "MEMORY",
-    "MODULE",
-    "OBJECT",
-    "PING",
-    "PUBLISH",
-    "PUBSUB",
-    "READONLY",
-    "READWRITE",
-  ],
-  ...["ROLE", "SLOWLOG", "SPUBLISH", "TIME", "UNWATCH", "WAIT"],
-]);
+/** By the name of the command that has them. */
+export type Subcommands = ReadonlyMap<string, readonly CommandSpec[]>;
 
 export class ClientTransaction {
+  readonly #subcommands: Subcommands;
   /** Undefined outside MULTI. */
   #commands: QueuedCommand[] | undefined;
   #queuedBytes = 0;
@@ -90,6 +71,10 @@ export class ClientTransaction {
   #watched = new Map<Key, KeyVersion>();
   #watchedNumber = 0;
   #watchedIn = new Set<KeyspaceId>();
+
+  constructor(subcommands: Subcommands) {
+    this.#subcommands = subcommands;
+  }
 
   get isOpen(): boolean {
     return this.#commands !== undefined;
@@ -127,6 +112,8 @@ export class ClientTransaction {
 
   #refusalOf(spec: CommandSpec, args: Args, selected: Selected): MinikeyError | undefined {
     if (!hasArity(spec, args.count)) return wrongArity(spec.name.toLowerCase());
+    const mistake = mistakeInSubcommand(spec, args, this.#subcommands);
+    if (mistake !== undefined) return mistake;
     if (spec.flags.includes("no_multi")) {
       return new MinikeyError("BAD_REQUEST", "Command not allowed inside a transaction");
     }
@@ -209,6 +196,15 @@ export class ClientTransaction {
     this.#watched = new Map();
     this.#watchedIn = new Set();
   }
+}
+
+function mistakeInSubcommand({ name }: CommandSpec, args: Args, all: Subcommands): MinikeyError | undefined {
+  const subcommands = all.get(name);
+  if (subcommands === undefined || args.count < 2) return undefined;
+  const wanted = `${name}|${args.text(1).toUpperCase()}`;
+  const subcommand = subcommands.find((one) => one.name === wanted);
+  if (subcommand === undefined) return unknownSubcommand(name, args.text(1));
+  return hasArity(subcommand, args.count) ? undefined : wrongArity(wanted.toLowerCase());
 }
 
 function whyOutside(spec: CommandSpec, args: Args, selected: Selected): string | undefined {

@@ -2,8 +2,7 @@
 
 import type { Derive } from "../../../commands/derived/derivation.js";
 import type { Reply } from "../../../commands/reply.js";
-import type { Args } from "../../../commands/types.js";
-import { makeArgs } from "../../../commands/types.js";
+import { type Args, makeArgs } from "../../../commands/types.js";
 import type { Bytes } from "../../../core/bytes.js";
 import { retainReply } from "../../../node/partition/retain-reply.js";
 import type { RequestContext } from "../../../node/protocol/database.js";

@@ -5,8 +5,7 @@
 import { syntaxError } from "../../../commands/errors.js";
 import { MapReply, OK, type Reply } from "../../../commands/reply.js";
 import { bytesReply, integerArg, isWord } from "../../../commands/spec.js";
-import type { Args } from "../../../commands/types.js";
-import { makeArgs } from "../../../commands/types.js";
+import { type Args, makeArgs } from "../../../commands/types.js";
 import { copyBytes } from "../../../core/bytes.js";
 import type { ClusterAccess } from "../../access/cluster-access.js";
 import type { RestoreSummary } from "../../backup/restore-file.js";

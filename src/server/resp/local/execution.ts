@@ -5,7 +5,7 @@ import type { AdmissionRules } from "../../../commands/check.js";
 import type { Derivation } from "../../../commands/derived/derivation.js";
 import { deriverOf } from "../../../commands/derived/table.js";
 import { malformedAnswer } from "../../../commands/errors.js";
-import { NO_LIST, type Reply } from "../../../commands/reply.js";
+import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
@@ -23,6 +23,9 @@ type Answer =
   | { readonly at: number; readonly evaluation: Evaluation | undefined }
   | { readonly from: number; readonly derivation: Derivation }
   | { readonly make: () => Reply; readonly publishes?: boolean };
+
+/** Inside `MULTI` these change nothing. Carried out when the data has answered, they would undo what was sent behind `EXEC`. */
+const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 
 /** Not a command of the node itself. */
 export const isForData = ({ spec, args }: QueuedCommand): boolean =>
@@ -87,6 +90,7 @@ export class Execution {
       const evaluation = new Evaluation(scriptsOf(services), services, this.#asker, queued);
       return this.#bundle({ spec: SCRIPT_RUN, args: evaluation.args }, evaluation);
     }
+    if (WITHOUT_EFFECT.has(spec.name)) return { make: () => OK };
     // Later commands may run the script that is loaded.
     const early =
       spec.name === "SCRIPT" ? this.#runLocal(services, client, queued) : this.#infos?.get(queued);

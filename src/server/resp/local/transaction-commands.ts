@@ -19,8 +19,7 @@ import {
 } from "../../../commands/bundle.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
-import type { Args } from "../../../commands/types.js";
-import { makeArgs } from "../../../commands/types.js";
+import { type Args, makeArgs } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";

@@ -125,8 +125,26 @@ test("RANDOMKEY draws anew in each slice of a long transaction, and nil where th
 test("a transaction that would flush more than 20,000 keys does nothing, and a script's pcall cannot catch that", async () => {
   const { send } = await filled(named("k", 20_001));
   const script = "redis.call('DEL', 'k1') return redis.pcall('FLUSHDB')";
-  assert.match(String(await send("EVAL", script, "0")), /removes 20000 keys at most/);
+  assert.match(String(await send("EVAL", script, "0")), /removes 20000 keys/);
   assert.equal(await send("DBSIZE"), 20_001);
+  const drawn = await send("EVAL", "return {redis.call('RANDOMKEY'), redis.call('RANDOMKEY')}", "0");
+  assert.match(String(drawn), /^k\d+,k\d+$/);
+});
+
+test("nor does one that would read more than 64 MiB to flush them", async () => {
+  const { cluster, sim } = await filled(["k"], { nodes: 1, replicas: 1 });
+  for (const key of named("large", 65)) await ask(cluster, sim, ["SETRANGE", key, `${2 ** 20 - 1}`, "x"]);
+  assert.match(String(await ask(cluster, sim, multi(["FLUSHDB"]))), /64 MiB of texts/);
+});
+
+test("RANDOMKEY draws the keys that its transaction has made, too", async () => {
+  const { cluster, sim } = await filled(["old"]);
+  const drawn = new Set<unknown>();
+  for (let i = 0; i < 40; i += 1) {
+    const words = multi(["MSET", "a", "1", "b", "1"], ["RANDOMKEY"], ["DEL", "a", "b"]);
+    drawn.add(((await ask(cluster, sim, words)) as unknown[])[1]);
+  }
+  assert.deepEqual(sorted([...drawn]), ["a", "b", "old"]);
 });
 
 const SCAN_ALL = `local cursor, keys, longest = '0', 0, 0

@@ -71,7 +71,18 @@ describe("MULTI", () => {
       "*3\r\n-ERR value is not an integer or out of range\r\n-ERR syntax error\r\n+OK\r\n",
     );
     assert.equal(replies[6], "$1\r\n1\r\n");
-    for (const line of ["FLUSHALL", "SELECT 1", "KV.GET a", "SAVE", "SCRIPT FLUSH", "NOSUCH", "GET"]) {
+    for (const line of [
+      "FLUSHALL",
+      "OBJECT ENCODING",
+      "CLIENT NOSUCH",
+      "XINFO NOSUCH a",
+      "SELECT 1",
+      "KV.GET a",
+      "SAVE",
+      "SCRIPT FLUSH",
+      "NOSUCH",
+      "GET",
+    ]) {
       const [, refusal, queued, aborted, value] = await repliesTo("MULTI", line, "SET a 1", "EXEC", "GET a");
       assert.match(refusal, /^-ERR /, line);
       assert.deepEqual([queued, aborted, value], [QUEUED, ABORTED, "$-1\r\n"], line);
@@ -87,6 +98,15 @@ describe("MULTI", () => {
   it("takes WAIT, SLOWLOG, and a SELECT of what is selected", async () => {
     const replies = await repliesTo("MULTI", "SELECT 0", "SET a 1", "WAIT 0 0", "SLOWLOG RESET", "EXEC");
     assert.equal(replies[5], "*4\r\n+OK\r\n+OK\r\n:0\r\n+OK\r\n");
+  });
+
+  it("does not undo, by a SELECT of its own, one that is sent behind it", async () => {
+    const connection = await open();
+    const lines = ["MULTI", "SELECT 0", "SET a 1", "EXEC", "SELECT 1"];
+    connection.send(Buffer.concat(lines.map((line) => encodeRequest(line.split(" ")))));
+    for (const _ of lines) await connection.reply();
+    assert.match(await say(connection, "CLIENT INFO"), / db=1 /);
+    connection.close();
   });
 
   it("takes INFO, and no more than 1,024 of it and SCRIPT", async () => {
