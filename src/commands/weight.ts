@@ -4,6 +4,7 @@
  */
 import { EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
 import { COMMANDS } from "./table.js";
 import { bundleOf, readWatched } from "./transact.js";
@@ -27,6 +28,9 @@ export function guessWeight(spec: CommandSpec | undefined, args: Args): number {
   if (spec === undefined) return args.count;
   if (isBundle(spec)) return weightOfBundle(args, guessWeight);
   if (spec.needs !== "collections") return args.count;
+  if (spec.group === "stream" && hasArity(spec, args.count)) {
+    return Math.max(args.count, Math.min(weightOn(undefined, spec, args), BATCH_WEIGHT_MAX));
+  }
   if (spec.routing === "transaction") return args.count + (spec.name.endsWith("STORE") ? STORE_WEIGHT : 0);
   return args.count + (spec.name === "LREM" || spec.name === "LINSERT" ? SEARCH_WEIGHT : 0);
 }

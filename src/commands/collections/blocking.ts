@@ -8,7 +8,7 @@ import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { formatDouble, parseDouble } from "../double-text.js";
 import { keyArguments } from "../key-positions.js";
-import { DoubleReply, LongList, NO_LIST, type Reply, Slice } from "../reply.js";
+import { DoubleReply, LongList, type Reply, Slice } from "../reply.js";
 import { TWO_KEYS } from "../spec.js";
 import type { Args, CommandSpec, KeyPositions, Waiting } from "../types.js";
 import { collectionCommand } from "./command.js";
@@ -97,10 +97,7 @@ function listPop(name: string, opcode: number, end: End, which: string): Command
     opcode,
     flags: "write blocking",
     summary: `Remove and get the ${which} element in a list, or block until one is available`,
-    run(view, args) {
-      const found = popFromFirst(view, args, [1, args.count - 2], { end, count: 1 });
-      return found === undefined ? NO_LIST : [found[0], found[1][0]];
-    },
+    run: (view, args) => popFromFirst(view, args, [1, args.count - 2], { end }),
     waits: {
       ...LAST_IS_TIMEOUT,
       type: "list",

@@ -17,7 +17,7 @@ import { itemByItem } from "./item-by-item.js";
 import { type ItemRow, rowReply, slicesOf } from "./item-replies.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
-import { checkItemCount, checkReplyBytes, checkReplySize } from "./reply-size.js";
+import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
@@ -68,15 +68,14 @@ function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
 }
 
 /** Takes up to `count` elements away, the outermost first. */
-function popFrom(list: TreeEdit, end: End, count: number): Slice[] {
+function popOne(list: TreeEdit, end: End): Slice {
   assert(list.before !== undefined, "there is a list to pop from");
-  const taken = slicesOf(list.before, atEnd(list.before, end, count));
-  checkReplySize(taken);
-  removeAtEnd(list, end, taken.length);
+  const [taken] = slicesOf(list.before, atEnd(list.before, end, 1));
+  removeAtEnd(list, end, 1);
   return taken;
 }
 
-/** The same as a reply, which may be a long one. */
+/** Up to so many, as a reply, which may be a long one. */
 function popMany(list: TreeEdit, before: Tree, end: End, count: number): Reply {
   const row = atEnd(before, end, count);
   const taken = rowReply(before, row);
@@ -101,7 +100,7 @@ const pop =
     if (list.before === undefined) return hasCount ? NO_LIST : null;
     const count = hasCount ? countArg(args, 2) : 1;
     if (count === 0) return [];
-    const popped = hasCount ? popMany(list, list.before, end, count) : popFrom(list, end, 1)[0];
+    const popped = hasCount ? popMany(list, list.before, end, count) : popOne(list, end);
     list.save();
     return popped;
   };
@@ -118,21 +117,21 @@ export function parseMultiPop(args: Args, countAt: number): { readonly end: End;
   return { end, count };
 }
 
-/** From the first of the keys `first` to `last` that there is: the key, and what was taken. */
+/** From the first of the keys `first` to `last` that there is: the key, and what was taken. Without a count that is no list. */
 export function popFromFirst(
   view: KeyValueView,
   args: Args,
   [first, last]: readonly [first: number, last: number],
-  { end, count }: { readonly end: End; readonly count: number },
-): readonly [key: Slice, popped: readonly Slice[]] | undefined {
+  { end, count }: { readonly end: End; readonly count?: number },
+): Reply {
   for (let i = first; i <= last; i += 1) {
     const list = edit(view, args, i);
     if (list.before === undefined) continue;
-    const popped = popFrom(list, end, count);
+    const popped = count === undefined ? popOne(list, end) : popMany(list, list.before, end, count);
     list.save();
     return [keyReply(args.key(i)), popped];
   }
-  return undefined;
+  return NO_LIST;
 }
 
 /** `countAt`: as `parseMultiPop` has it. */
@@ -140,7 +139,7 @@ export const runMultiPop =
   (countAt: number) =>
   (view: KeyValueView, args: Args): Reply => {
     const keys = [countAt + 1, countAt + keyCountArg(args, countAt)] as const;
-    return popFromFirst(view, args, keys, parseMultiPop(args, countAt)) ?? NO_LIST;
+    return popFromFirst(view, args, keys, parseMultiPop(args, countAt));
   };
 
 /** `LMOVE source destination LEFT|RIGHT LEFT|RIGHT` */
@@ -148,7 +147,7 @@ export function move(view: KeyValueView, args: Args, from: End, to: End): Reply 
   const source = edit(view, args);
   if (source.before === undefined) return null;
   const target = args.key(1) === args.key(2) ? source : edit(view, args, 2);
-  const [moved] = popFrom(source, from, 1);
+  const moved = popOne(source, from);
   pushAt(target, to, moved);
   source.save();
   if (target !== source) target.save();

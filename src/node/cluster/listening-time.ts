@@ -1,23 +1,23 @@
 /** The time that this node has spent listening. While it stands still itself, nobody else grows silent. */
 import type { Clock } from "../../ports/clock.js";
 
-/** Between two readings; more than that was not spent listening. */
-const STEP_MS_MAX = 1_000;
-
 export class ListeningTime {
   readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #stepMsMax: number;
   #readMs: number;
   #listenedMs = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  /** `stepMsMax`: between two readings; more than that was not spent listening. */
+  constructor(clock: Pick<Clock, "monotonicMs">, stepMsMax = 1_000) {
+    this.#stepMsMax = stepMsMax;
     this.#clock = clock;
     this.#readMs = clock.monotonicMs();
   }
 
-  /** To be read more often than once a second. */
+  /** To be read more often than that. */
   nowMs(): number {
     const nowMs = this.#clock.monotonicMs();
-    this.#listenedMs += Math.min(STEP_MS_MAX, nowMs - this.#readMs);
+    this.#listenedMs += Math.min(this.#stepMsMax, nowMs - this.#readMs);
     this.#readMs = nowMs;
     return this.#listenedMs;
   }

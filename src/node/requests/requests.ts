@@ -94,7 +94,7 @@ export class Requests implements WriterHost, ReaderHost {
   readonly #allReplicaAcks: AllReplicaAcks;
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
-  readonly #lost = new LeaderlessGroups();
+  readonly #lost: LeaderlessGroups;
   readonly #rounds: Rounds;
 
   constructor(host: RequestsHost) {
@@ -105,6 +105,7 @@ export class Requests implements WriterHost, ReaderHost {
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
+    this.#lost = new LeaderlessGroups(host.clock);
     this.#rounds = new Rounds(host);
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
@@ -435,7 +436,7 @@ export class Requests implements WriterHost, ReaderHost {
   }
 
   isLost(group: GroupId): boolean {
-    return this.#lost.isLost(group, this.#host.clock.monotonicMs());
+    return this.#lost.isLost(group);
   }
 
   sendBatch(group: GroupId, batch: Bytes): Sending {
@@ -528,9 +529,8 @@ export class Requests implements WriterHost, ReaderHost {
 
   /** Also of groups that nothing was asked of: the first request is to be refused as soon as the next. */
   #noteLost(): void {
-    const nowMs = this.#host.clock.monotonicMs();
-    for (const { id } of this.#host.replicas()) this.#lost.note(id, this.isServed(id), nowMs);
-    for (const id of this.#openGroups()) this.#lost.note(id, this.isServed(id), nowMs);
+    for (const { id } of this.#host.replicas()) this.#lost.note(id, this.isServed(id));
+    for (const id of this.#openGroups()) this.#lost.note(id, this.isServed(id));
   }
 
   /** Whether the group has a leader that can be reached, as far as this node knows. */
