@@ -34,12 +34,15 @@ type Filter = (entry: Entry | undefined) => boolean;
 
 const isThere: Filter = (entry) => entry !== undefined;
 
-/** So many keys are gone through in one turn of the event loop: to delete them, or to draw among them. */
-const ALL_KEYS_MAX = 20_000;
+/** `FLUSHDB` deletes them one by one, in one turn of the event loop. */
+const FLUSHED_KEYS_MAX = 20_000;
 /** Of the values that `FLUSHDB` reads to delete them. */
 const FLUSHED_BYTES_MAX = 64 * 1024 * 1024;
-/** Keys that the transaction has deleted may be drawn: after so many of those, all are listed. */
-const DRAWS_IN_VAIN_MAX = 4;
+/** So many draws of a round are asked of the partitions. Later ones choose from a list of all keys, if that is no longer. */
+const FETCHED_DRAWS = 15;
+const LISTED_KEYS_MAX = 20_000;
+/** Keys that the transaction has deleted may be drawn. After so many, those are listed that are left, however many. */
+const DRAWS_IN_VAIN_MAX = 8;
 
 export class KeyListings implements Listings {
   readonly #source: ListingSource;
@@ -83,7 +86,7 @@ export class KeyListings implements Listings {
   }
 
   #flush(view: StagedView): Reply {
-    if (this.#source.count() > ALL_KEYS_MAX) view.giveUp(tooMuchToFlush());
+    if (this.#source.count() > FLUSHED_KEYS_MAX) view.giveUp(tooMuchToFlush());
     let sizeBytes = 0;
     for (const key of this.#keys(view, "*")) {
       const { start, end } = view.get(key) ?? { start: 0, end: 0 };
@@ -94,20 +97,27 @@ export class KeyListings implements Listings {
     return OK;
   }
 
-  /** Among very many keys, those that the transaction has made have no chance. */
   #randomKey(view: StagedView): Reply {
-    const isShown = (key: Key): boolean => this.#leftOf(view, [key], isThere).length > 0;
-    for (let i = 0; i < DRAWS_IN_VAIN_MAX && this.#source.count() > ALL_KEYS_MAX; i += 1) {
-      const key = this.#source.draw(this.#nextDraw(view));
-      if (key !== undefined && isShown(key)) return keyReply(key);
+    const made = this.#made(view, "*", isThere);
+    for (let i = 0; i < DRAWS_IN_VAIN_MAX; i += 1) {
+      const key = this.#draw(view, made);
+      if (key === undefined) break;
+      if (this.#leftOf(view, [key], isThere).length > 0) return keyReply(key);
     }
-    const keys = this.#source.keys("*").concat([...this.#draft.writtenKeys], view.touchedKeys);
-    const first = scrambled(view.nowMs, this.#nextDraw(view));
-    for (let i = 0; i < keys.length; i += 1) {
-      const key = keys[(first + i) % keys.length];
-      if (isShown(key)) return keyReply(key);
-    }
-    return null;
+    const left = this.#keys(view, "*");
+    return left.length === 0
+      ? null
+      : keyReply(left[scrambled(view.nowMs, this.#nextDraw(view)) % left.length]);
+  }
+
+  /** One of the source's keys, or of those that were made. Undefined when there are none. */
+  #draw(view: StagedView, made: readonly Key[]): Key | undefined {
+    const count = this.#source.count();
+    const draw = this.#nextDraw(view);
+    const place = scrambled(view.nowMs, draw) % Math.max(1, made.length + count);
+    if (place < made.length) return made[place];
+    if (draw < FETCHED_DRAWS || count > LISTED_KEYS_MAX) return this.#source.draw(draw);
+    return this.#source.keys("*").at(place - made.length);
   }
 
   #nextDraw(view: StagedView): number {
@@ -170,6 +180,6 @@ function scrambled(a: number, b: number): number {
 const tooMuchToFlush = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
-    `nothing is carried out: FLUSHDB inside a transaction or script removes ${ALL_KEYS_MAX} keys and ` +
+    `nothing is carried out: FLUSHDB inside a transaction or script removes ${FLUSHED_KEYS_MAX} keys and ` +
       `${FLUSHED_BYTES_MAX / 1024 / 1024} MiB of texts at most`,
   );

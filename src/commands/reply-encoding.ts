@@ -75,7 +75,6 @@ export function valueBytesOf(reply: Reply, itemBytes = 0): number {
     );
   if (reply instanceof SetReply) return valueBytesOf(reply.items, itemBytes);
   if (reply instanceof MapReply) return valueBytesOf(reply.entries, itemBytes);
-  if (reply instanceof PairsReply) return valueBytesOf(reply.pairs, itemBytes);
   if (reply instanceof ProtocolReply) {
     return valueBytesOf(reply.resp2, itemBytes) + valueBytesOf(reply.resp3, itemBytes);
   }

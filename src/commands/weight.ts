@@ -17,7 +17,7 @@ export const TURN_WEIGHT_MAX = 4_096;
 /** Of the commands that one connection has under way: others wait behind them for some tenths of a second. */
 export const CONNECTION_WEIGHT_MAX = 16_384;
 
-/** What is guessed for a write that goes through a whole list, and for one that makes a whole collection. */
+/** What is guessed for a write that goes through a whole list or backlog, and for one that makes a whole collection. */
 const SEARCH_WEIGHT = 64;
 const STORE_WEIGHT = 256;
 
@@ -29,7 +29,8 @@ export function guessWeight(spec: CommandSpec | undefined, args: Args): number {
   if (isBundle(spec)) return weightOfBundle(args, guessWeight);
   if (spec.needs !== "collections") return args.count;
   if (spec.group === "stream" && hasArity(spec, args.count)) {
-    return Math.max(args.count, Math.min(weightOn(undefined, spec, args), BATCH_WEIGHT_MAX));
+    const most = weightOn(undefined, spec, args);
+    return Math.max(args.count, Number.isFinite(most) ? Math.min(most, BATCH_WEIGHT_MAX) : SEARCH_WEIGHT);
   }
   if (spec.routing === "transaction") return args.count + (spec.name.endsWith("STORE") ? STORE_WEIGHT : 0);
   return args.count + (spec.name === "LREM" || spec.name === "LINSERT" ? SEARCH_WEIGHT : 0);

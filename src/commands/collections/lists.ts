@@ -67,7 +67,6 @@ function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
   else tree.removeRange(tree.size - count, tree.size);
 }
 
-/** Takes up to `count` elements away, the outermost first. */
 function popOne(list: TreeEdit, end: End): Slice {
   assert(list.before !== undefined, "there is a list to pop from");
   const [taken] = slicesOf(list.before, atEnd(list.before, end, 1));
@@ -75,7 +74,7 @@ function popOne(list: TreeEdit, end: End): Slice {
   return taken;
 }
 
-/** Up to so many, as a reply, which may be a long one. */
+/** Takes up to `count` elements away, as a reply, which may be a long one. */
 function popMany(list: TreeEdit, before: Tree, end: End, count: number): Reply {
   const row = atEnd(before, end, count);
   const taken = rowReply(before, row);

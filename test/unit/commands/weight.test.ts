@@ -7,7 +7,8 @@ import { guessWeight } from "../../../src/commands/weight.js";
 test("a connection guesses the weight of a read from a group by its count, and of a malformed one by its words", () => {
   const weights = {
     "XREADGROUP GROUP g c COUNT 100 STREAMS s >": 409,
-    "XREADGROUP GROUP g c STREAMS s >": 1_024,
+    "XREADGROUP GROUP g c STREAMS s >": 64,
+    "XREADGROUP GROUP g c COUNT 5000 STREAMS s >": 1_024,
     "XREADGROUP GROUP g c COUNT x STREAMS s >": 9,
     "XAUTOCLAIM s g": 3,
     "XADD s * field value": 5,

@@ -12,6 +12,7 @@ import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { Coordinator } from "../../../../src/node/requests/coordinator.js";
 import { groupOfKey } from "../../../../src/node/requests/local-reads.js";
+import { SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
@@ -120,6 +121,31 @@ test("RANDOMKEY draws anew in each slice of a long transaction, and nil where th
   const drawn = new Set((await ask(cluster, sim, words)) as string[]);
   assert.ok(drawn.size > 50, `${drawn.size} different keys`);
   assert.deepEqual(await ask(cluster, sim, multi(["FLUSHDB"], ["RANDOMKEY"])), ["OK", null]);
+});
+
+test("a script that reads the keys that it draws gets the same each time that it has to fetch", async (t) => {
+  const { send } = await filled(named("k", 2_000), { nodes: 3, replicas: 1 });
+  const script = `local keys = {}
+    for i = 1, 200 do keys[i] = redis.call('RANDOMKEY') end
+    local sum = 0
+    for _, key in ipairs(keys) do sum = sum + (redis.call('GET', key) or 0) end
+    return sum`;
+  const fetches = t.mock.method(SnapshotReads.prototype, "read").mock;
+  assert.equal(await send("EVAL", script, "0"), 200);
+  assert.ok(fetches.callCount() <= 4, `${fetches.callCount()} fetches`);
+});
+
+test("the keys that a script has left are drawn about equally often", async () => {
+  const { send } = await filled(named("k", 100));
+  const script = `for i = 0, 95 do redis.call('DEL', 'k' .. i) end
+    local counts = {0, 0, 0, 0}
+    for _ = 1, 400 do
+      local i = string.sub(redis.call('RANDOMKEY'), 2) - 95
+      counts[i] = counts[i] + 1
+    end
+    return counts`;
+  const counts = (await send("EVAL", script, "0")) as number[];
+  assert.ok(Math.min(...counts) > 60, String(counts));
 });
 
 test("a transaction that would flush more than 20,000 keys does nothing, and a script's pcall cannot catch that", async () => {
