@@ -129,7 +129,7 @@ export class LocalReads {
     return lookThrough(read, (key) => {
       if (this.#host.endingKeys.has(key)) return NOT_HERE;
       const replica = this.#host.replica(groupOfKey(key, read.route));
-      const isHere = replica !== undefined && replica.machine.split.target === undefined;
+      const isHere = replica !== undefined && !replica.isNew && replica.machine.split.target === undefined;
       return isHere ? replica.machine.viewAt(nowMs).get(key) : NOT_HERE;
     });
   }

@@ -126,7 +126,7 @@ export class PartitionReader implements BatchPlaces {
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
     if (guarantee === "stale" && this.writes.isSettled(behind)) {
       const replica = this.#host.replica(this.group);
-      if (replica !== undefined && replica.machine.split.target === undefined) {
+      if (replica !== undefined && !replica.isNew && replica.machine.split.target === undefined) {
         answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
         return;
       }
@@ -440,7 +440,7 @@ export class PartitionReader implements BatchPlaces {
     }
     // What is read here from now on may show more than an answer that is on its way.
     batch.forwarded = undefined;
-    if (batch.guarantee === "stale") {
+    if (batch.guarantee === "stale" && !replica.isNew) {
       this.#run(batch, replica);
       return;
     }
