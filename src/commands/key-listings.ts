@@ -10,7 +10,7 @@ import { nextRandom } from "./random-key.js";
 import { OK, type Reply } from "./reply.js";
 import { parseScan, type ScanRequest } from "./scan.js";
 import { keyReply } from "./spec.js";
-import type { Listings, StagedView } from "./staged-view.js";
+import { type Listings, NO_VERSION, type StagedView } from "./staged-view.js";
 import type { Args, CommandSpec, Entry } from "./types.js";
 
 export interface ScanPage {
@@ -41,7 +41,7 @@ const FLUSHED_BYTES_MAX = 64 * 1024 * 1024;
 /** So many draws of a round are asked of the partitions. Later ones choose from a list of all keys, if that is no longer. */
 const FETCHED_DRAWS = 15;
 const LISTED_KEYS_MAX = 20_000;
-/** Keys that the transaction has deleted may be drawn. After so many, those are listed that are left, however many. */
+/** Keys that the transaction has deleted or written may be drawn in vain. After so many, those are listed that are left, however many. */
 const DRAWS_IN_VAIN_MAX = 8;
 
 export class KeyListings implements Listings {
@@ -98,11 +98,15 @@ export class KeyListings implements Listings {
   }
 
   #randomKey(view: StagedView): Reply {
-    const made = this.#made(view, "*", isThere);
+    // Whether these were there before is not asked: each would have to be fetched.
+    const written = [...this.#touched(view)].filter((key) => view.get(key)?.version === NO_VERSION);
     for (let i = 0; i < DRAWS_IN_VAIN_MAX; i += 1) {
-      const key = this.#draw(view, made);
+      const draw = this.#nextDraw(view);
+      const place = scrambled(view.nowMs, draw) % Math.max(1, written.length + this.#source.count());
+      if (place < written.length) return keyReply(written[place]);
+      const key = this.#sourceKey(draw, place - written.length);
       if (key === undefined) break;
-      if (this.#leftOf(view, [key], isThere).length > 0) return keyReply(key);
+      if (!written.includes(key) && this.#leftOf(view, [key], isThere).length > 0) return keyReply(key);
     }
     const left = this.#keys(view, "*");
     return left.length === 0
@@ -110,14 +114,10 @@ export class KeyListings implements Listings {
       : keyReply(left[scrambled(view.nowMs, this.#nextDraw(view)) % left.length]);
   }
 
-  /** One of the source's keys, or of those that were made. Undefined when there are none. */
-  #draw(view: StagedView, made: readonly Key[]): Key | undefined {
-    const count = this.#source.count();
-    const draw = this.#nextDraw(view);
-    const place = scrambled(view.nowMs, draw) % Math.max(1, made.length + count);
-    if (place < made.length) return made[place];
-    if (draw < FETCHED_DRAWS || count > LISTED_KEYS_MAX) return this.#source.draw(draw);
-    return this.#source.keys("*").at(place - made.length);
+  /** Undefined when there are none. `place`: a random one among them. */
+  #sourceKey(draw: number, place: number): Key | undefined {
+    const isFetched = draw < FETCHED_DRAWS || this.#source.count() > LISTED_KEYS_MAX;
+    return isFetched ? this.#source.draw(draw) : this.#source.keys("*").at(place);
   }
 
   #nextDraw(view: StagedView): number {

@@ -92,7 +92,6 @@ export class GroupReplica {
   /** The node is to hold the partition no more: its replica votes until the group does without it. */
   isRetiring = false;
   #isBlank: boolean;
-  #isNew: boolean;
   #isClosed = false;
   /** A snapshot is in the store, and the next `advance` tells the log. */
   #isInstallUnlogged = false;
@@ -120,7 +119,6 @@ export class GroupReplica {
     this.machine = machine;
     this.store = store;
     this.#isBlank = core.configuration.voters.length === 0;
-    this.#isNew = this.#isBlank;
     this.#host = host;
     const snapshotGroup: SnapshotGroup = {
       groupId: id,
@@ -161,14 +159,6 @@ export class GroupReplica {
   get isServing(): boolean {
     if (this.#isBlank || !this.isRetiring) return !this.#isBlank;
     return this.isLeader || (this.core.leader !== 0 && this.core.configuration.voters.includes(this.replica));
-  }
-
-  /**
-   * It began without data, and may still lack writes that this node's clients were told of meanwhile, which nothing waits for
-   * here. Until it has caught up once, it answers no stale read by itself.
-   */
-  get isNew(): boolean {
-    return this.#isNew;
   }
 
   /** True while a snapshot is replacing the state: reads here would wait for long. */
@@ -392,7 +382,6 @@ export class GroupReplica {
   /** From time to time: snapshots are let go of that nobody waits for any more, and the time is kept right. */
   sweep(): void {
     this.#sender.sweep();
-    if (this.#isNew && !this.#isBlank) this.awaitReadable((isConfirmed) => (this.#isNew &&= !isConfirmed));
     this.#correctTime(this.#host.nowMs());
     if (this.core.hasReady()) this.#host.wake(this);
   }

@@ -69,8 +69,8 @@ export class LoneReplica {
     return this.#engine;
   }
 
-  /** Starts with what the disk holds. `founders`: none for one that joins. */
-  async start(founders = CONFIGURATION): Promise<this> {
+  /** Starts with what the disk holds. */
+  async start(): Promise<this> {
     const process = new SimProcess(this.world, 0);
     this.#process = process;
     this.#engine = new SimEngine("disk", this.durable, process);
@@ -100,7 +100,7 @@ export class LoneReplica {
         throw error;
       },
     };
-    const restored = restore(store, this.durable.recovered().get(GROUP), founders);
+    const restored = restore(store, this.durable.recovered().get(GROUP), CONFIGURATION);
     const machine = new PartitionMachine(store, restored.snapshot.configuration, VALUE_BYTES_MAX, lookup);
     const group = new GroupReplica(GROUP, new Raft(RAFT, restored), machine, store, host);
     store.onCheckpoint(() => group.capture());

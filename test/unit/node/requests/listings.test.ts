@@ -135,6 +135,15 @@ test("a script that reads the keys that it draws gets the same each time that it
   assert.ok(fetches.callCount() <= 4, `${fetches.callCount()} fetches`);
 });
 
+test("a script that writes the keys that it draws does not fetch them one by one", async (t) => {
+  const { send } = await filled(named("k", 2_000), { nodes: 3, replicas: 1 });
+  const script = "for i = 1, 100 do redis.call('SET', redis.call('RANDOMKEY'), 2) end return 1";
+  const fetches = t.mock.method(SnapshotReads.prototype, "read").mock;
+  assert.equal(await send("EVAL", script, "0"), 1);
+  assert.ok(fetches.callCount() <= 4, `${fetches.callCount()} fetches`);
+  assert.equal(await send("DBSIZE"), 2_000);
+});
+
 test("the keys that a script has left are drawn about equally often", async () => {
   const { send } = await filled(named("k", 100));
   const script = `for i = 0, 95 do redis.call('DEL', 'k' .. i) end
@@ -146,6 +155,16 @@ test("the keys that a script has left are drawn about equally often", async () =
     return counts`;
   const counts = (await send("EVAL", script, "0")) as number[];
   assert.ok(Math.min(...counts) > 60, String(counts));
+});
+
+test("a key that a script has written is drawn no more often than another", async () => {
+  const { send } = await filled(named("k", 2));
+  const script = `redis.call('SET', 'k0', 2)
+    local count = 0
+    for _ = 1, 1000 do if redis.call('RANDOMKEY') == 'k0' then count = count + 1 end end
+    return count`;
+  const count = Number(await send("EVAL", script, "0"));
+  assert.ok(count > 420 && count < 580, String(count));
 });
 
 test("a transaction that would flush more than 20,000 keys does nothing, and a script's pcall cannot catch that", async () => {
