@@ -37,6 +37,7 @@ export interface LocalReadsHost {
   readonly replyBudget: ReplyBudget;
   /** Of transactions that are committed, and perhaps not carried out here. */
   readonly endingKeys: { has(key: Key): boolean };
+  readonly writtenElsewhere: { has(group: GroupId): boolean };
   /** Has `flush` called at the end of this turn. */
   wakeReader(reads: LocalReads): void;
 }
@@ -127,9 +128,10 @@ export class LocalReads {
   #lookStale(read: LocalRead): Results | MinikeyError | undefined {
     const nowMs = this.#host.nowMs();
     return lookThrough(read, (key) => {
-      if (this.#host.endingKeys.has(key)) return NOT_HERE;
-      const replica = this.#host.replica(groupOfKey(key, read.route));
-      const isHere = replica !== undefined && !replica.isNew && replica.machine.split.target === undefined;
+      const group = groupOfKey(key, read.route);
+      if (this.#host.endingKeys.has(key) || this.#host.writtenElsewhere.has(group)) return NOT_HERE;
+      const replica = this.#host.replica(group);
+      const isHere = replica !== undefined && replica.machine.split.target === undefined;
       return isHere ? replica.machine.viewAt(nowMs).get(key) : NOT_HERE;
     });
   }

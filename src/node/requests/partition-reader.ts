@@ -38,6 +38,7 @@ import { type SentBatch, WritePlaces } from "./write-places.js";
 export interface ReaderHost {
   readonly requestTimeoutMs: number;
   readonly replyBudget: ReplyBudget;
+  readonly writtenElsewhere: { has(group: GroupId): boolean };
   monotonicMs(): number;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
@@ -124,9 +125,9 @@ export class PartitionReader implements BatchPlaces {
     // A stale read needs no leader: what its connection was told of counts only once it is applied here.
     const order = context?.order;
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
-    if (guarantee === "stale" && this.writes.isSettled(behind)) {
+    if (guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp) {
       const replica = this.#host.replica(this.group);
-      if (replica !== undefined && !replica.isNew && replica.machine.split.target === undefined) {
+      if (replica !== undefined && replica.machine.split.target === undefined) {
         answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
         return;
       }
@@ -219,6 +220,18 @@ export class PartitionReader implements BatchPlaces {
   onReplicaRetired(): void {
     this.writes.onReplicaRetired();
     this.sweep();
+  }
+
+  /** The replica has what this node wrote before it came. The stale reads that have waited for that go ahead of new ones. */
+  onCaughtUp(): void {
+    for (const batch of [...this.#asked]) {
+      if (batch.guarantee === "stale" && batch.isDue && batch.open > 0) this.#ask(batch);
+    }
+    if (this.#gathering?.guarantee === "stale") this.flush();
+  }
+
+  get #isCaughtUp(): boolean {
+    return !this.#host.writtenElsewhere.has(this.group);
   }
 
   /** All reads that came before that write of this node. */
@@ -440,8 +453,8 @@ export class PartitionReader implements BatchPlaces {
     }
     // What is read here from now on may show more than an answer that is on its way.
     batch.forwarded = undefined;
-    if (batch.guarantee === "stale" && !replica.isNew) {
-      this.#run(batch, replica);
+    if (batch.guarantee === "stale") {
+      if (this.#isCaughtUp) this.#run(batch, replica);
       return;
     }
     replica.awaitReadable((confirmed) => {

@@ -34,6 +34,7 @@ import { WriteWeights } from "./write-weights.js";
 /** What a writer needs of its node. */
 export interface WriterHost extends RequestClockHost {
   readonly requestTimeoutMs: number;
+  readonly writtenElsewhere: { add(group: GroupId): void };
   wallMs(): number;
   newSession(): number;
   /** Hands a batch to the leader, here or over the network. */
@@ -460,7 +461,9 @@ export class PartitionWriter {
     if (count === 0) return;
     const last = this.#inFlight[count - 1];
     this.#acked = last.sequence;
-    if (this.#hasPlaces && !this.#host.hasReplica(this.group)) {
+    const isElsewhere = !this.#host.hasReplica(this.group);
+    if (isElsewhere) this.#host.writtenElsewhere.add(this.group);
+    if (isElsewhere && this.#hasPlaces) {
       this.#places.enter(last.session, last.sequence);
       this.#places.onApplied(last.first + last.count - 1);
     }

@@ -38,6 +38,7 @@ import { Proposals, type ProposalsHost } from "./proposals.js";
 import { ReplyBudget } from "./reply-budget.js";
 import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
+import { WrittenElsewhere } from "./written-elsewhere.js";
 
 /** What the requests need of their node. */
 export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost, "versions"> {
@@ -77,6 +78,10 @@ export class Requests implements WriterHost, ReaderHost {
   /** Lookups over partitions that have a replica here, if anybody asks for such. */
   localReads: LocalReads | undefined;
   readonly endingKeys = new EndingKeys();
+  readonly writtenElsewhere = new WrittenElsewhere(
+    (group) => this.replica(group),
+    (group) => this.#readers.get(group)?.onCaughtUp(),
+  );
   /** Keys that were removed at this node's wish, as their time had come. */
   expiredKeys = 0;
   readonly replyBudget: ReplyBudget;
@@ -193,6 +198,7 @@ export class Requests implements WriterHost, ReaderHost {
 
   /** What this node sends to the group is not applied here any more. */
   onReplicaRetired(group: GroupId): void {
+    if (this.#writers.has(group) || this.#ownWriters.has(group)) this.writtenElsewhere.add(group);
     this.#readers.get(group)?.onReplicaRetired();
   }
 
@@ -294,6 +300,7 @@ export class Requests implements WriterHost, ReaderHost {
       this.#allReplicaAcks.forget(group);
       this.#lost.forget(group);
     }
+    this.writtenElsewhere.forget(group);
     for (const each of open) each?.close(this.#ownRefusalOf(group));
     // Some may wait there for commands that have gone on in other partitions.
     reader?.end();
@@ -325,6 +332,7 @@ export class Requests implements WriterHost, ReaderHost {
     for (const writer of this.#allWriters()) writer.sweep();
     for (const reader of this.#readers.values()) reader.sweep();
     this.localReads?.sweep();
+    this.writtenElsewhere.sweep();
     this.#allReplicaAcks.sweep();
   }
 

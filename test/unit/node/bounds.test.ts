@@ -23,6 +23,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost {
     sendBatch: () => "unreachable",
     isLost: () => false,
     hasReplica: () => false,
+    writtenElsewhere: new Set<number>(),
     replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,

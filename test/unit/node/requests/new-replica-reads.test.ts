@@ -1,26 +1,21 @@
 /** A replica that has come to a node may lack what the node's clients have written meanwhile. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LoneReplica, snapshotAt, writeEntry } from "../replication/lone-replica.js";
-import { confirmReads, ScriptedHost } from "./reader-fixture.js";
+import { GROUP } from "../partition/partition-fixture.js";
+import { writeEntry } from "../replication/lone-replica.js";
+import { confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
 
-test("it answers stale reads by itself only when it has caught up once", async () => {
-  const replica = await new LoneReplica().start({ voters: [], votersOutgoing: [], learners: [] });
-  const { meta, first, rest } = await snapshotAt(2);
-  let offsetBytes = 0;
-  for (const [i, chunk] of [first, ...rest].entries()) {
-    replica.snapshotChunk(1, meta, offsetBytes, chunk, i === rest.length);
-    offsetBytes += chunk.length;
-    await replica.pass();
-  }
-  assert.ok(replica.group.isServing);
+test("it answers stale reads when it has caught up, those that have waited first", async () => {
+  const replica = await followerWith(["SET", "k", "v"]);
   const host = new ScriptedHost(replica.group);
-  const early = host.get("key3", "stale");
+  host.writtenElsewhere.add(GROUP);
+  const asked = host.get("key2", "stale");
   host.reader.flush();
-  replica.group.sweep();
-  await confirmReads(replica, 3);
-  assert.deepEqual(early, []);
-  replica.append(1, { index: 2, term: 1 }, [writeEntry(3)], 3);
+  host.writtenElsewhere.sweep();
+  await confirmReads(replica, 2);
+  const gathered = host.get("key2", "stale");
+  assert.deepEqual([asked, gathered], [[], []]);
+  replica.append(1, { index: 1, term: 1 }, [writeEntry(2)], 2);
   await replica.pass();
-  assert.deepEqual([early, host.get("key3", "stale")], [["value3"], ["value3"]]);
+  assert.deepEqual([asked, gathered, host.get("key2", "stale")], [["value2"], ["value2"], ["value2"]]);
 });

@@ -16,6 +16,7 @@ import type { Sending } from "../../../../src/node/protocol/refusal.js";
 import type { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { PartitionReader, type ReaderHost } from "../../../../src/node/requests/partition-reader.js";
 import { ReplyBudget } from "../../../../src/node/requests/reply-budget.js";
+import { WrittenElsewhere } from "../../../../src/node/requests/written-elsewhere.js";
 import { batchOf, commandEntry, encodePreparePart, GROUP, readOf } from "../partition/partition-fixture.js";
 import { LEADER, LoneReplica, OTHER, SELF } from "../replication/lone-replica.js";
 
@@ -31,6 +32,10 @@ export class ScriptedHost implements ReaderHost {
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
+  readonly writtenElsewhere = new WrittenElsewhere(
+    () => this.local,
+    () => this.reader.onCaughtUp(),
+  );
   readonly asked: Asked[] = [];
   readonly purged: { key: string; done: (reply: Reply) => void }[] = [];
   local: GroupReplica | undefined;

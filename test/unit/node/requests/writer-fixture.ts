@@ -40,6 +40,7 @@ function keysOf(batch: Bytes): string[] {
 }
 
 export class ScriptedHost implements WriterHost {
+  readonly writtenElsewhere = new Set<number>();
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly writer: PartitionWriter;
   readonly sent: Sent[] = [];
