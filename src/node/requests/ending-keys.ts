@@ -1,6 +1,6 @@
 /**
- * Keys of this node's transactions. In `Requests` those that are committed, until their partitions have confirmed it:
- * what this node's replicas show of them may be older than what its clients were told. In `TransactionCommits` all that
+ * Keys of this node's transactions. In `Requests` those that are committed, until this node's replicas have applied it:
+ * what they show of these keys may be older than what its clients were told. In `TransactionCommits` all that
  * are under way.
  *
  * Often nobody asks for a key while its transaction lasts. So keys are put into the table only when somebody does.

@@ -14,7 +14,7 @@
 
 import type { Reply } from "../../commands/reply.js";
 import { type Args, Args as ArgsClass, type CommandSpec } from "../../commands/types.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
@@ -29,33 +29,10 @@ import { KeptReplies } from "./kept-replies.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
-import type { ReplyBudget } from "./reply-budget.js";
+import type { ReaderHost } from "./reader-host.js";
 import { RequestClock } from "./request-clock.js";
 import type { Awaited } from "./turn-work.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
-
-/** What a reader needs of its node. */
-export interface ReaderHost {
-  readonly requestTimeoutMs: number;
-  readonly replyBudget: ReplyBudget;
-  readonly writtenElsewhere: { has(group: GroupId): boolean };
-  monotonicMs(): number;
-  /** The cluster's time, in milliseconds since 1970. */
-  nowMs(): number;
-  replica(group: GroupId): GroupReplica | undefined;
-  /** That which applies what this node writes to the group. */
-  applyingReplica(group: GroupId): GroupReplica | undefined;
-  /** It has gathered one more. */
-  onRead(reader: PartitionReader, context: RequestContext | undefined): void;
-  wakeReaderAfter(reader: PartitionReader, delayMs: number): void;
-  /** Asks another node to read. */
-  sendReads(group: GroupId, request: number, guarantee: ReadGuarantee, commands: Bytes): Sending;
-  /** True while this node knows that the group has no leader, and for longer than a fail-over takes. */
-  isLost(group: GroupId): boolean;
-  newRequest(reader: PartitionReader): number;
-  /** Has the leader purge a key if its time has come by its clock, then calls `done`. */
-  purgeKey(group: GroupId, key: Key, done: (reply: Reply) => void): void;
-}
 
 const RETRY_MS = 10;
 /** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
@@ -68,7 +45,7 @@ const OPEN_READS_MAX = 65_536;
 export class PartitionReader implements BatchPlaces {
   readonly group: GroupId;
   isAwake = false;
-  readonly #host: ReaderHost;
+  readonly #host: ReaderHost<PartitionReader>;
   readonly #requestClock: RequestClock;
   /** Those of this node's clients, among which reads have places. */
   readonly writes = new WritePlaces();
@@ -94,7 +71,7 @@ export class PartitionReader implements BatchPlaces {
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
 
-  constructor(group: GroupId, host: ReaderHost) {
+  constructor(group: GroupId, host: ReaderHost<PartitionReader>) {
     this.group = group;
     this.#host = host;
     this.#requestClock = new RequestClock(group, host);

@@ -10,8 +10,6 @@ import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Random } from "../../ports/random.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
 import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
@@ -30,54 +28,32 @@ import { Handover } from "./handover.js";
 import { LeaderlessGroups } from "./leaderless-groups.js";
 import { LocalReads } from "./local-reads.js";
 import { MOVED } from "./moved-commands.js";
-import { PartitionReader, type ReaderHost } from "./partition-reader.js";
+import { PartitionReader } from "./partition-reader.js";
 import { PartitionWriter, type WriterHost } from "./partition-writer.js";
 import { PausedWrites } from "./paused-writes.js";
-import { PeerRequestServer, type PeerRequestServerHost } from "./peer-request-server.js";
-import { Proposals, type ProposalsHost } from "./proposals.js";
+import { PeerRequestServer } from "./peer-request-server.js";
+import { Proposals } from "./proposals.js";
+import type { ReaderHost } from "./reader-host.js";
 import { ReplyBudget } from "./reply-budget.js";
+import type { RequestsHost } from "./requests-host.js";
 import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
+import { UnappliedCommits } from "./unapplied-commits.js";
 import { WrittenElsewhere } from "./written-elsewhere.js";
-
-/** What the requests need of their node. */
-export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost, "versions"> {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly requestTimeoutMs: number;
-  /** The longest value that a transaction may write. */
-  readonly valueBytesMax: number;
-  readonly scripts?: Scripts | undefined;
-  /** The node that leads the group, as far as this one knows. */
-  leaderOf(group: GroupId): NodeId | undefined;
-  /** Nodes that hold the group, for stale reads. */
-  holdersOf(group: GroupId): readonly NodeId[];
-  specOf(opcode: number): CommandSpec | undefined;
-  /** This node's replica, if it applies what is written to the group: also one that requests are not carried out by. */
-  applyingReplica(group: GroupId): GroupReplica | undefined;
-  /** The replicas on this node. */
-  replicas(): IterableIterator<GroupReplica>;
-  /** False for a group of a keyspace that is not (or no longer) in the map. */
-  exists(group: GroupId): boolean;
-  /** Other partitions have taken over from this one (docs/adr/0024). */
-  isReplaced(group: GroupId): boolean;
-  /** The same route in the keyspace's present partitions. */
-  currentRoute(route: Route): Route;
-  scheduleTurn(): void;
-}
 
 type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" }>;
 
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
 
-export class Requests implements WriterHost, ReaderHost {
+export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly scripts: Scripts | undefined;
   /** Lookups over partitions that have a replica here, if anybody asks for such. */
   localReads: LocalReads | undefined;
   readonly endingKeys = new EndingKeys();
+  readonly unappliedCommits: UnappliedCommits;
   readonly writtenElsewhere = new WrittenElsewhere(
     (group) => this.replica(group),
     (group) => this.#readers.get(group)?.onCaughtUp(),
@@ -110,6 +86,7 @@ export class Requests implements WriterHost, ReaderHost {
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
+    this.unappliedCommits = new UnappliedCommits(this, host.clock);
     this.#lost = new LeaderlessGroups(host.clock);
     this.#rounds = new Rounds(host);
     this.#proposals = new Proposals(host);
@@ -371,6 +348,7 @@ export class Requests implements WriterHost, ReaderHost {
     this.#readers.get(group.id)?.onApplied(group);
     this.#writers.get(group.id)?.onApplied();
     this.#rounds.onApplied();
+    this.unappliedCommits.onApplied(group);
     const hasReplies = batch.status === "applied" || batch.status === "blocked";
     if (batch.level === "majority" || !hasReplies) {
       if (group.isLeader || this.#writerOfSession.has(batch.session)) this.#deliver(group.id, batch);

@@ -290,12 +290,15 @@ export class TransactionCommits {
   /** All have voted yes: it is committed, whether or not they can be told in time. */
   async #carryOut(attempt: Attempt): Promise<CommitOutcome> {
     const { id, keys, parts, level, deadlineMs, onCommitted, onOver } = attempt;
-    const onConfirmed = this.#requests.endingKeys.begin(keys);
+    const onShown = this.#requests.endingKeys.begin(keys);
+    const groups = groupsOf(parts);
     // Who has this in its log has what was prepared, too: the level asked for is the level of this step.
-    const telling = this.#tell(TXN_COMMIT, id, groupsOf(parts), level).then((isTold) => {
+    const telling = this.#tell(TXN_COMMIT, id, groups, level).then((isTold) => {
       // Those that could not be told find out by asking the others, who must remember until then.
-      if (isTold) this.#forgetSoon(id, parts);
-      onConfirmed();
+      if (isTold) {
+        this.#forgetSoon(id, parts);
+        this.#requests.unappliedCommits.add(id, groups, onShown);
+      } else onShown();
       onOver();
       return isTold;
     });

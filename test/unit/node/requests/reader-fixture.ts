@@ -14,7 +14,8 @@ import type { RequestContext } from "../../../../src/node/protocol/database.js";
 import type { ReadGuarantee } from "../../../../src/node/protocol/levels.js";
 import type { Sending } from "../../../../src/node/protocol/refusal.js";
 import type { GroupReplica } from "../../../../src/node/replication/group-replica.js";
-import { PartitionReader, type ReaderHost } from "../../../../src/node/requests/partition-reader.js";
+import { PartitionReader } from "../../../../src/node/requests/partition-reader.js";
+import type { ReaderHost } from "../../../../src/node/requests/reader-host.js";
 import { ReplyBudget } from "../../../../src/node/requests/reply-budget.js";
 import { WrittenElsewhere } from "../../../../src/node/requests/written-elsewhere.js";
 import { batchOf, commandEntry, encodePreparePart, GROUP, readOf } from "../partition/partition-fixture.js";
@@ -28,7 +29,7 @@ interface Asked {
   readonly keys: readonly string[];
 }
 
-export class ScriptedHost implements ReaderHost {
+export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));

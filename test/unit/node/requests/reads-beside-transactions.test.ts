@@ -93,3 +93,24 @@ test("a stale read that is tried when its lock has gone confirms no linearizable
   await pass(cluster, 500);
   assert.equal(answers.get("x"), "new");
 });
+
+test("a stale read shows its connection's MSET over partitions, though the disk of its node is slow", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, storage: "model", distanceMs: 0.2 });
+  const leads = ({ id, node }: SimNode) =>
+    node?.status().partitions.some((it) => it.keyspace === 0 && it.leader === id);
+  const follower = cluster.nodes.find((sim) => leads(sim) !== true);
+  assert.ok(follower !== undefined);
+  const [a, b] = keysApart(PARTITIONS, 2);
+  Object.assign(follower.durable, { slowMs: 200, slowUntilMs: Number.POSITIVE_INFINITY });
+  const stale = { readLevel: "stale" } as const;
+  for (const pauseMs of [0, 5, 10, 15, 30, 60]) {
+    const value = String(pauseMs);
+    assert.equal(await ask(cluster, follower, ["MSET", a, value, b, value]), "OK");
+    await pass(cluster, pauseMs);
+    assert.deepEqual(await ask(cluster, follower, ["MGET", a, b], stale), [value, value]);
+  }
+  // Once it has caught up, it needs nobody.
+  await pass(cluster, 1_000);
+  for (const { id } of cluster.nodes) if (id !== follower.id) cluster.world.network.stall(id, follower.id);
+  assert.equal(await ask(cluster, follower, ["GET", a], stale), "60");
+});

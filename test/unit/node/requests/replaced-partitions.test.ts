@@ -5,7 +5,8 @@ import type { Reply } from "../../../../src/commands/reply.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { SPLIT_ASK } from "../../../../src/node/partition/split-commands.js";
-import { Requests, type RequestsHost } from "../../../../src/node/requests/requests.js";
+import { Requests } from "../../../../src/node/requests/requests.js";
+import type { RequestsHost } from "../../../../src/node/requests/requests-host.js";
 import { GROUP } from "../partition/partition-fixture.js";
 
 test("a step of the node itself to a partition that has been replaced and deleted comes to an end", () => {

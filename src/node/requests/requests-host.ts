@@ -1,0 +1,35 @@
+/** What the requests need of their node. */
+import type { Scripts } from "../../commands/script-runner.js";
+import type { CommandSpec } from "../../commands/types.js";
+import type { GroupId, NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Random } from "../../ports/random.js";
+import type { Route } from "../cluster/router.js";
+import type { GroupReplica } from "../replication/group-replica.js";
+import type { PeerRequestServerHost } from "./peer-request-server.js";
+import type { ProposalsHost } from "./proposals.js";
+
+export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost, "versions"> {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly requestTimeoutMs: number;
+  /** The longest value that a transaction may write. */
+  readonly valueBytesMax: number;
+  readonly scripts?: Scripts | undefined;
+  /** The node that leads the group, as far as this one knows. */
+  leaderOf(group: GroupId): NodeId | undefined;
+  /** Nodes that hold the group, for stale reads. */
+  holdersOf(group: GroupId): readonly NodeId[];
+  specOf(opcode: number): CommandSpec | undefined;
+  /** This node's replica, if it applies what is written to the group: also one that requests are not carried out by. */
+  applyingReplica(group: GroupId): GroupReplica | undefined;
+  /** The replicas on this node. */
+  replicas(): IterableIterator<GroupReplica>;
+  /** False for a group of a keyspace that is not (or no longer) in the map. */
+  exists(group: GroupId): boolean;
+  /** Other partitions have taken over from this one (docs/adr/0024). */
+  isReplaced(group: GroupId): boolean;
+  /** The same route in the keyspace's present partitions. */
+  currentRoute(route: Route): Route;
+  scheduleTurn(): void;
+}
