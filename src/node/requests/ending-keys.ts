@@ -14,7 +14,8 @@ interface Ending {
 }
 
 export class EndingKeys {
-  readonly #byKey = new Map<Key, Ending>();
+  /** Oldest first. */
+  readonly #byKey = new Map<Key, Ending[]>();
   /** Not in the table yet, oldest first. */
   readonly #unlisted = new Set<Ending>();
 
@@ -32,7 +33,7 @@ export class EndingKeys {
     this.#unlisted.add(ending);
     return () => {
       if (this.#unlisted.delete(ending)) return;
-      for (const key of keys) if (this.#byKey.get(key) === ending) this.#byKey.delete(key);
+      for (const key of keys) this.#unlist(key, ending);
       for (const run of ending.waiting.splice(0)) run();
     };
   }
@@ -46,9 +47,22 @@ export class EndingKeys {
 
   #find(key: Key): Ending | undefined {
     if (this.#unlisted.size > 0) {
-      for (const ending of this.#unlisted) for (const one of ending.keys) this.#byKey.set(one, ending);
+      for (const ending of this.#unlisted) for (const one of ending.keys) this.#list(one, ending);
       this.#unlisted.clear();
     }
-    return this.#byKey.get(key);
+    return this.#byKey.get(key)?.at(-1);
+  }
+
+  #list(key: Key, ending: Ending): void {
+    const endings = this.#byKey.get(key);
+    if (endings === undefined) this.#byKey.set(key, [ending]);
+    else endings.push(ending);
+  }
+
+  #unlist(key: Key, ending: Ending): void {
+    const endings = this.#byKey.get(key) ?? [];
+    const at = endings.indexOf(ending);
+    if (at !== -1) endings.splice(at, 1);
+    if (endings.length === 0) this.#byKey.delete(key);
   }
 }

@@ -53,7 +53,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Lookups over partitions that have a replica here, if anybody asks for such. */
   localReads: LocalReads | undefined;
   readonly endingKeys = new EndingKeys();
-  readonly unappliedCommits: UnappliedCommits;
+  readonly unappliedCommits = new UnappliedCommits(this);
   readonly writtenElsewhere = new WrittenElsewhere(
     (group) => this.replica(group),
     (group) => this.#readers.get(group)?.onCaughtUp(),
@@ -86,7 +86,6 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
-    this.unappliedCommits = new UnappliedCommits(this, host.clock);
     this.#lost = new LeaderlessGroups(host.clock);
     this.#rounds = new Rounds(host);
     this.#proposals = new Proposals(host);
@@ -310,6 +309,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     for (const reader of this.#readers.values()) reader.sweep();
     this.localReads?.sweep();
     this.writtenElsewhere.sweep();
+    this.unappliedCommits.sweep();
     this.#allReplicaAcks.sweep();
   }
 

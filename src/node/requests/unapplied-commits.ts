@@ -1,83 +1,83 @@
 /**
  * Commits over partitions that their leaders have confirmed, and that a replica on this node may not have applied: a stale read
- * would miss them. As a rule it applies them a moment later. What it does not, or gets in a snapshot, is told by a ReadIndex.
+ * would miss them. As a rule it applies them a moment later. What it gets in a snapshot is told by a ReadIndex.
  */
 import type { GroupId } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
 import type { TransactionId } from "../partition/transactions.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 
 export interface UnappliedCommitsHost {
   readonly requestTimeoutMs: number;
+  monotonicMs(): number;
   applyingReplica(group: GroupId): GroupReplica | undefined;
 }
 
 interface Unapplied {
   readonly id: TransactionId;
-  readonly lacking: Set<GroupReplica>;
+  readonly deadlineMs: number;
   readonly onShown: () => void;
+  /** Replicas that it waits for. */
+  lacking: number;
 }
-
-/** Those that are left after so long share one ReadIndex a partition. */
-const ASK_AFTER_MS = 50;
 
 export class UnappliedCommits {
   readonly #host: UnappliedCommitsHost;
-  readonly #clock: Clock;
-  readonly #unasked = new Set<Unapplied>();
-  #isAskingDue = false;
+  /** Oldest first. */
+  readonly #byReplica = new Map<GroupReplica, Set<Unapplied>>();
 
-  constructor(host: UnappliedCommitsHost, clock: Clock) {
+  constructor(host: UnappliedCommitsHost) {
     this.#host = host;
-    this.#clock = clock;
   }
 
-  /** `onShown`: the replicas here have it, or are waited for no longer. It may be called twice. */
+  /** `onShown`: the replicas here have it, or are waited for no longer. */
   add(id: TransactionId, groups: readonly GroupId[], onShown: () => void): void {
-    const replicas = groups.flatMap((group) => this.#host.applyingReplica(group) ?? []);
-    const lacking = replicas.filter((replica) => !hasApplied(replica, id));
-    if (lacking.length === 0) {
-      onShown();
-      return;
+    const deadlineMs = this.#host.monotonicMs() + this.#host.requestTimeoutMs;
+    const commit = { id, deadlineMs, onShown, lacking: 0 };
+    for (const group of groups) {
+      const replica = this.#host.applyingReplica(group);
+      if (replica === undefined || hasApplied(replica, commit)) continue;
+      commit.lacking += 1;
+      this.#byReplica.set(replica, (this.#byReplica.get(replica) ?? new Set()).add(commit));
     }
-    this.#unasked.add({ id, lacking: new Set(lacking), onShown });
-    if (this.#isAskingDue) return;
-    this.#isAskingDue = true;
-    this.#clock.after(ASK_AFTER_MS, () => this.#ask());
+    if (commit.lacking === 0) onShown();
   }
 
+  /** They come nearly in order: a replica that lags does not look at all of them for each entry. */
   onApplied(replica: GroupReplica): void {
-    if (this.#unasked.size === 0) return;
-    for (const commit of this.#unasked) {
-      const { id, lacking, onShown } = commit;
-      if (lacking.has(replica) && hasApplied(replica, id)) lacking.delete(replica);
-      if (lacking.size > 0) continue;
-      this.#unasked.delete(commit);
-      onShown();
+    const commits = this.#byReplica.get(replica);
+    if (commits === undefined) return;
+    for (const commit of commits) {
+      if (!hasApplied(replica, commit)) return;
+      this.#release(replica, commit);
     }
   }
 
-  #ask(): void {
-    this.#isAskingDue = false;
-    const commits = [...this.#unasked];
-    this.#unasked.clear();
-    if (commits.length === 0) return;
-    const showAll = (): void => {
-      for (const { onShown } of commits) onShown();
-    };
-    const cancelTimer = this.#clock.after(this.#host.requestTimeoutMs, showAll);
-    const behind = new Set<GroupReplica>();
-    for (const { lacking } of commits) for (const replica of lacking) behind.add(replica);
-    for (const replica of [...behind]) {
+  /** From time to time. */
+  sweep(): void {
+    const nowMs = this.#host.monotonicMs();
+    for (const [replica, commits] of this.#byReplica) {
+      const isGone = this.#host.applyingReplica(replica.id) !== replica;
+      for (const commit of commits) {
+        if (isGone || nowMs >= commit.deadlineMs || hasApplied(replica, commit))
+          this.#release(replica, commit);
+      }
+      if (commits.size === 0) continue;
+      const asked = [...commits];
       replica.awaitReadable((isConfirmed) => {
-        if (isConfirmed) behind.delete(replica);
-        if (behind.size > 0) return;
-        cancelTimer();
-        showAll();
+        if (isConfirmed) for (const commit of asked) this.#release(replica, commit);
       });
     }
   }
+
+  #release(replica: GroupReplica, commit: Unapplied): void {
+    const commits = this.#byReplica.get(replica);
+    if (commits?.delete(commit) !== true) return;
+    if (commits.size === 0) this.#byReplica.delete(replica);
+    commit.lacking -= 1;
+    if (commit.lacking === 0) commit.onShown();
+  }
 }
 
-const hasApplied = ({ machine }: GroupReplica, id: TransactionId): boolean =>
+/** False again when it is forgotten. */
+const hasApplied = ({ machine }: GroupReplica, { id }: Unapplied): boolean =>
   machine.transactions.isCommitted(id);
