@@ -198,8 +198,8 @@ const RECOVERY: readonly Mutant[] = [
     name: "forgotten-before-all-know",
     mistake: "A commit is forgotten when all participants were told, also when not all have confirmed it.",
     file: "src/node/requests/transaction-commits.ts",
-    text: "if (isTold) this.#forgetSoon(id, parts);",
-    replacement: "this.#forgetSoon(id, parts);",
+    text: "if (isTold) {\n        this.#forgetSoon(id, parts);",
+    replacement: "this.#forgetSoon(id, parts);\n      if (isTold) {",
     attack: FAR,
   },
   {
