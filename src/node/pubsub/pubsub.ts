@@ -232,9 +232,9 @@ export class PubSub implements PubSubControl {
 }
 
 /** Returns how many get it. */
-function deliver(message: PublishedMessage, { name, glob, subscribers }: Topic): number {
+function deliver(message: PublishedMessage, { name, isPattern, subscribers }: Topic): number {
   let receivers = 0;
-  const pattern = glob && name;
+  const pattern = isPattern ? name : undefined;
   for (const subscriber of subscribers) if (subscriber.onMessage(message, pattern)) receivers += 1;
   return receivers;
 }

@@ -2,16 +2,15 @@
  * Who listens to what: the clients of this node one by one, those of other nodes by their number. Pure: it knows neither
  * connections nor time.
  */
-import { Glob } from "../../commands/glob.js";
 import type { Key } from "../../core/bytes.js";
 import type { NodeId } from "../../core/ids.js";
 import type { ChannelKind, Subscriber, TopicKind } from "../protocol/pubsub-control.js";
+import { PatternIndex } from "./pattern-index.js";
 
 /** Somebody listens to it. */
 export interface Topic {
   readonly name: Key;
-  /** Undefined for a channel. */
-  readonly glob: Glob | undefined;
+  readonly isPattern: boolean;
   readonly subscribers: Set<Subscriber>;
   /** How many clients of each other node. */
   readonly elsewhere: Map<NodeId, number>;
@@ -23,6 +22,7 @@ export class TopicTable {
     pattern: new Map(),
     shard: new Map(),
   };
+  readonly #patterns = new PatternIndex<Topic>();
   #ownCount = 0;
 
   /** Topics that clients of this node listen to, of all kinds. */
@@ -72,9 +72,7 @@ export class TopicTable {
     const exact = this.#topics[kind].get(channel);
     if (exact !== undefined) visit(exact);
     // As in Redis, patterns are for channels that belong to no shard.
-    if (kind === "shard" || this.#topics.pattern.size === 0) return;
-    for (const topic of this.#topics.pattern.values())
-      if (topic.glob?.matches(channel) === true) visit(topic);
+    if (kind !== "shard") this.#patterns.match(channel, visit);
   }
 
   names(kind: TopicKind): Iterable<Key> {
@@ -110,15 +108,17 @@ export class TopicTable {
   #topicOf(kind: TopicKind, name: Key): Topic {
     let topic = this.#topics[kind].get(name);
     if (topic === undefined) {
-      const glob = kind === "pattern" ? new Glob(name) : undefined;
-      topic = { name, glob, subscribers: new Set(), elsewhere: new Map() };
+      topic = { name, isPattern: kind === "pattern", subscribers: new Set(), elsewhere: new Map() };
       this.#topics[kind].set(name, topic);
+      if (topic.isPattern) this.#patterns.add(name, topic);
     }
     return topic;
   }
 
-  #dropUnused(kind: TopicKind, { name, subscribers, elsewhere }: Topic): void {
-    if (subscribers.size === 0 && elsewhere.size === 0) this.#topics[kind].delete(name);
+  #dropUnused(kind: TopicKind, { name, isPattern, subscribers, elsewhere }: Topic): void {
+    if (subscribers.size > 0 || elsewhere.size > 0) return;
+    this.#topics[kind].delete(name);
+    if (isPattern) this.#patterns.delete(name);
   }
 }
 

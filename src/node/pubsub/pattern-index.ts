@@ -1,0 +1,55 @@
+/**
+ * Patterns by the text that they begin with. A channel is held against those only whose beginning it has, so a pattern for each
+ * of many users (`user:17:*`) costs a message nothing. Those that begin with a wildcard are all tried.
+ */
+import { Glob } from "../../commands/glob.js";
+import type { Key } from "../../core/bytes.js";
+
+/** So much of a beginning counts: a channel is looked up once for each length that there is. */
+const PREFIX_LENGTH_MAX = 64;
+
+interface Pattern<T> {
+  readonly glob: Glob;
+  readonly value: T;
+  /** Patterns that were added before it. */
+  readonly number: number;
+}
+
+const prefixOf = (glob: Glob): Key => glob.prefix.slice(0, PREFIX_LENGTH_MAX);
+
+export class PatternIndex<T> {
+  /** By the length of a beginning, by that beginning, and by the whole pattern. None is empty. */
+  readonly #byLength = new Map<number, Map<Key, Map<Key, Pattern<T>>>>();
+  #added = 0;
+
+  add(pattern: Key, value: T): void {
+    const glob = new Glob(pattern);
+    const prefix = prefixOf(glob);
+    const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, Map<Key, Pattern<T>>>();
+    const patterns = byPrefix.get(prefix) ?? new Map<Key, Pattern<T>>();
+    patterns.set(pattern, { glob, value, number: this.#added });
+    this.#added += 1;
+    this.#byLength.set(prefix.length, byPrefix.set(prefix, patterns));
+  }
+
+  delete(pattern: Key): void {
+    const prefix = prefixOf(new Glob(pattern));
+    const byPrefix = this.#byLength.get(prefix.length);
+    const patterns = byPrefix?.get(prefix);
+    patterns?.delete(pattern);
+    if (patterns?.size === 0) byPrefix?.delete(prefix);
+    if (byPrefix?.size === 0) this.#byLength.delete(prefix.length);
+  }
+
+  /** Calls `visit` with the value of each pattern that the channel matches, the oldest first. */
+  match(channel: Key, visit: (value: T) => void): void {
+    if (this.#byLength.size === 0) return;
+    const matching: Pattern<T>[] = [];
+    for (const [length, byPrefix] of this.#byLength) {
+      const patterns = byPrefix.get(channel.slice(0, length));
+      if (patterns === undefined) continue;
+      for (const pattern of patterns.values()) if (pattern.glob.matches(channel)) matching.push(pattern);
+    }
+    for (const { value } of matching.sort((a, b) => a.number - b.number)) visit(value);
+  }
+}
