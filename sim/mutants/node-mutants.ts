@@ -109,8 +109,8 @@ const EXPIRY: readonly Mutant[] = [
     mistake:
       "A read takes a key for gone when its own node's clock says so, without having it removed for all.",
     file: "src/node/requests/partition-reader.ts",
-    text: "if (machine.hasOverdue(spec, this.#args, nowMs)) {",
-    replacement: "if (batch.isPurged && machine.hasOverdue(spec, this.#args, nowMs)) {",
+    text: "if (overdue.length > 0) {",
+    replacement: "if (batch.isPurged && overdue.length > 0) {",
     attack: ANY,
   },
   {

@@ -293,12 +293,7 @@ export class PartitionMachine {
     reader.expectEnd();
   }
 
-  /** True when the command names a key whose time has come, but which is still there. */
-  hasOverdue(spec: CommandSpec, args: Args, nowMs: number): boolean {
-    return !this.#store.isEmpty("expiry") && this.overdueKeys(spec, args, nowMs).length > 0;
-  }
-
-  /** The arguments that name such keys. */
+  /** The arguments of the command that name a key whose time has come, but which is still there. */
   overdueKeys(spec: CommandSpec, args: Args, nowMs: number): number[] {
     this.view.nowMs = Math.max(this.#timeMs, nowMs);
     return keyArguments(spec.keys, args).filter((position) => this.view.isOverdue(args.key(position)));

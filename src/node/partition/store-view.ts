@@ -18,7 +18,7 @@ import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import { dueKeys, expiryKey } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
-import { clampExpiry, readExpiry, readRecord, recordBytes, writeRecord } from "./record.js";
+import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -51,6 +51,8 @@ export class StoreView implements KeyValueView {
   nowMs = 0;
   /** Bytes of all values written so far by this process. */
   writtenBytes = 0;
+  /** How often `get` or `has` has found a key whose time has come, and said that there is none. */
+  dueKeysMet = 0;
   /** Is told of every change, while the partition is copied into others. */
   changes: ChangeListener | undefined;
   /** Undefined while nobody waits. */
@@ -108,7 +110,13 @@ export class StoreView implements KeyValueView {
 
   get(key: Key): Entry | undefined {
     const entry = this.peek(key);
-    return entry === undefined || this.isDue(entry) ? undefined : entry;
+    return entry !== undefined && this.#isShown(entry.expiresAtMs) ? entry : undefined;
+  }
+
+  #isShown(expiresAtMs: number): boolean {
+    if (expiresAtMs === 0 || expiresAtMs > this.nowMs) return true;
+    this.dueKeysMet += 1;
+    return false;
   }
 
   /** What is stored, also when its time has come: then it must be purged before anyone is told that it is gone. */
@@ -135,7 +143,8 @@ export class StoreView implements KeyValueView {
 
   has(key: Key): boolean {
     if (this.#store.isEmpty("expiry")) return this.#store.has("data", key);
-    return this.get(key) !== undefined;
+    const stored = this.#store.peek("data", key);
+    return stored !== undefined && this.#isShown(readExpiry(stored));
   }
 
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
@@ -182,8 +191,9 @@ export class StoreView implements KeyValueView {
   /** What the key holds is replaced, or goes: so do its pages. */
   #releasePages(key: Key): void {
     if (this.pages.made === 0) return;
-    const entry = this.peek(key);
-    if (entry !== undefined && isCollection(entry.type)) dropPages(entry, this.pages);
+    const stored = this.#store.peek("data", key);
+    const entry = stored !== undefined && isCollection(readType(stored)) ? this.peek(key) : undefined;
+    if (entry !== undefined) dropPages(entry, this.pages);
   }
 
   #write(

@@ -41,6 +41,7 @@ const PROMPT_TRIES_MAX = 32;
 const ASK_AGAIN_MS = 400;
 /** Reads gathered and under way at most. */
 const OPEN_READS_MAX = 65_536;
+const NONE: readonly number[] = [];
 
 export class PartitionReader implements BatchPlaces {
   readonly group: GroupId;
@@ -443,12 +444,13 @@ export class PartitionReader implements BatchPlaces {
 
   /**
    * What came before a batch is confirmed with it, and goes first: a read whose own confirmation was lost would show
-   * more than the later ones of its connection.
+   * more than the later ones of its connection. So would a stale one that waits for a new replica.
    */
   #runUpTo(batch: ReadBatch, replica: GroupReplica): void {
     if (this.#asked[0] !== batch) {
       for (const earlier of this.#asked.slice(0, this.#asked.indexOf(batch))) {
-        if (earlier.isDue && earlier.guarantee !== "stale") this.#run(earlier, replica);
+        if (earlier.isDue && (earlier.guarantee !== "stale" || !this.#isCaughtUp))
+          this.#run(earlier, replica);
       }
     }
     this.#run(batch, replica);
@@ -522,11 +524,14 @@ export class PartitionReader implements BatchPlaces {
     batch.load(i, this.#args);
     const spec = batch.specs[i];
     if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
-    if (machine.hasOverdue(spec, this.#args, nowMs)) {
-      this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs));
+    const { dueKeysMet } = machine.view;
+    const reply = this.#read(batch, i, machine, nowMs);
+    const overdue =
+      machine.view.dueKeysMet > dueKeysMet ? machine.overdueKeys(spec, this.#args, nowMs) : NONE;
+    if (overdue.length > 0) {
+      this.#purge(batch, overdue);
       return false;
     }
-    const reply = this.#read(batch, i, machine, nowMs);
     if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else this.#putOff(batch, i);
     return true;

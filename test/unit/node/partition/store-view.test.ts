@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
+import { runCommand } from "../../../../src/commands/run.js";
+import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { allocBytes, type Key, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { dueTime, expiryKey, keyOfExpiry } from "../../../../src/node/partition/expiry-table.js";
 import { readExpiry, readRecord, recordBytes, writeRecord } from "../../../../src/node/partition/record.js";
@@ -191,4 +194,16 @@ test("a key is taken for absent since a revision unless it, or one like it, was 
   assert.deepEqual([view.isAbsentSince("b", 2), view.isAbsentSince("b", 3)], [false, true]);
   view.resumeAt(9);
   assert.deepEqual([view.isAbsentSince("b", 8), view.isAbsentSince("b", 9)], [false, true]);
+});
+
+test("a string is neither copied to be replaced beside large collections, nor to be found beside keys that expire", async (t) => {
+  const store = await newStore();
+  const view = new StoreView(store, 1 << 20);
+  const members = Array.from({ length: 500 }, (_, i) => `member${i}`);
+  runCommand(COMMANDS.byName("SADD") ?? assert.fail(), view, makeArgs(["SADD", "set", ...members]));
+  assert(view.pages.made > 0);
+  set(view, "page", "old", NOW_MS);
+  const copies = t.mock.method(store, "get").mock;
+  set(view, "page", "new", NOW_MS);
+  assert.deepEqual([view.has("page"), view.delete("page"), copies.callCount()], [true, true, 0]);
 });

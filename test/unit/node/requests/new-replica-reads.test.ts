@@ -19,3 +19,13 @@ test("it answers stale reads when it has caught up, those that have waited first
   await replica.pass();
   assert.deepEqual([asked, gathered, host.get("key2", "stale")], [["value2"], ["value2"], ["value2"]]);
 });
+
+test("a stale read that waits for it goes before a later linearizable one", async () => {
+  const replica = await followerWith(["SET", "k", "v"]);
+  const host = new ScriptedHost(replica.group);
+  host.writtenElsewhere.add(GROUP);
+  const answers = [host.get("k", "stale"), host.get("k")];
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assert.deepEqual(answers, [["v"], ["v"]]);
+});

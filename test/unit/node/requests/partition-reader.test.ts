@@ -137,6 +137,19 @@ test("all overdue keys of a turn's reads are purged together, each once", async 
   );
 });
 
+test("a key is purged before it is counted as missing, and no read looks for overdue keys unless it meets one", async (t) => {
+  const replica = await followerWith(["SET", "due", "1", "PX", "100"], ["SET", "lasting", "2", "EX", "60"]);
+  const host = new ScriptedHost(replica.group);
+  const searches = t.mock.method(replica.group.machine, "overdueKeys").mock;
+  host.clockMs = 1_000;
+  const lasting = host.get("lasting");
+  const { spec, args } = readOf("EXISTS", "due");
+  host.reader.submit(spec, args, "linearizable", { onReply: () => assert.fail("answered") }, undefined);
+  host.reader.flush();
+  await confirmReads(replica, 2);
+  assert.deepEqual([lasting, host.purged.map(({ key }) => key), searches.callCount()], [["2"], ["due"], 1]);
+});
+
 test("what is not overdue by the leader's clock is shown", async () => {
   const replica = await followerWith(["SET", "key", "value", "PX", "100"]);
   const host = new ScriptedHost(replica.group);
