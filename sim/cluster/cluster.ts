@@ -178,7 +178,7 @@ export class SimCluster {
       this.#states.lookBack();
       this.eventualSafety.lookBack();
     };
-    this.world.network.onSent = (from, frame) => this.#observe(from, frame);
+    this.world.network.observers.push((from, frame) => this.#observe(from, frame));
     const names = Array.from({ length: options.nodes ?? 3 }, (_, i) => nodeId(`n${i + 1}`));
     const founders = names.slice(0, names.length - (options.newcomers ?? 0));
     this.#founders = founders;

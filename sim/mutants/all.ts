@@ -11,6 +11,7 @@ import { PUBSUB_MUTANTS } from "./pubsub-mutants.js";
 import { RAFT_MUTANTS } from "./raft-mutants.js";
 import { SCRIPT_MUTANTS } from "./script-mutants.js";
 import { SPLIT_MUTANTS } from "./split-mutants.js";
+import { STALE_READ_MUTANTS } from "./stale-read-mutants.js";
 import { STORAGE_MUTANTS } from "./storage-mutants.js";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.js";
 
@@ -23,6 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SPLIT_MUTANTS,
   ...BACKUP_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...STALE_READ_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...BLOCKED_MUTANTS,

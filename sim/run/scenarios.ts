@@ -244,6 +244,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "clients that repeat their writes",
     options: { workloads: ["repeats", "pipelines", "counters", "swaps"] },
   },
+  "own-writes": {
+    about: "connections read their own writes and transactions, mostly at level stale, under all faults",
+    options: { partitions: 4, durationMs: 4_000, workloads: ["own-writes"] },
+  },
+  "own-writes-moves": {
+    about: "the same on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, partitions: 4, durationMs: 6_000, workloads: ["own-writes"] },
+  },
+  "own-writes-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, workloads: ["own-writes", "splits"] },
+  },
   lease: {
     about: "reads by lease, on clocks that drift as far as it allows, while leaders come, go and stand still",
     options: {

@@ -22,6 +22,7 @@ import { Levels } from "./levels.js";
 import { LibraryMethods } from "./library.js";
 import { Listings } from "./listings.js";
 import { Messages } from "./messages.js";
+import { OwnWrites } from "./own-writes.js";
 import { Pipelines } from "./pipelines.js";
 import { Publications } from "./publications.js";
 import { Queries } from "./queries.js";
@@ -84,6 +85,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
   { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
+  { name: "own-writes", isSpecial: true, make: () => new OwnWrites() },
   { name: "messages", isSpecial: true, make: () => new Messages() },
   { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },
   { name: "script-order", isSpecial: true, make: () => new WorkQueues("script-order", "on all keys") },

@@ -95,7 +95,7 @@ class Path {
 
 export class Network {
   /** Told of every frame that is sent. */
-  onSent: ((from: NodeId, frame: Bytes) => void) | undefined;
+  readonly observers: ((from: NodeId, frame: Bytes, to: NodeId) => void)[] = [];
   /** What becomes of each frame on its way; undefined: what was sent. */
   tamper: ((from: NodeId, to: NodeId, frame: Bytes) => Bytes) | undefined;
   readonly #world: World;
@@ -297,7 +297,7 @@ export class Network {
     const hash = fingerprintOf(sent);
     trace.note(SENT, path.number, hash);
     if (trace.isWritten) trace.say(`${from} → ${to}`, frameText(sent));
-    this.onSent?.(from, sent);
+    for (const observe of this.observers) observe(from, sent, to);
     const frame = this.tamper?.(from, to, sent) ?? sent;
     const hand = (events: TransportEvents) => {
       trace.note(DELIVERED, path.number, hash);

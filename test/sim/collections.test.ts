@@ -21,6 +21,7 @@ const LIVES = [
   ["scripts-splits", 2],
   ["listings-splits", 2],
   ["blocked-splits", 2],
+  ["own-writes-splits", 2],
 ] as const;
 
 for (const [scenario, seed] of LIVES) {

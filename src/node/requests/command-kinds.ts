@@ -45,7 +45,8 @@ export class CommandKinds {
       return "slots-write";
     const knowsSlots = route.eventual === undefined && (spec.keys.first > 0 || spec.routing === "query");
     // Where nothing but queries is asked for, nobody need know which slots they are about.
-    const needsSlots = order.hasHadPlaces || spec.routing !== "query";
+    const mayFollowWrite = order.hasHadPlaces || (route.guarantee === "stale" && order.hasWaiting);
+    const needsSlots = mayFollowWrite || spec.routing !== "query";
     if (kind !== "wide-read" || !knowsSlots || !needsSlots) return kind;
     return spec.routing === "query" ? "query" : "slots-read";
   }

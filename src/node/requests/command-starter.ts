@@ -124,10 +124,18 @@ export class CommandStarter {
       });
       return;
     }
-    this.#coordinator.run(spec, kept, route, (reply) => {
+    const onReply = (reply: Reply) => {
       letGo();
       answer(sink, context, kind, reply);
-    });
+    };
+    const run = (isSeen: boolean) => {
+      if (isSeen) this.#coordinator.run(spec, kept, route, onReply);
+      else onReply(refusalError("unreachable"));
+    };
+    // The writes before it are answered, but the replicas here may not have them yet.
+    if (spec.access === "read" && context.order !== undefined)
+      this.#requests.afterWrites(context.order, route.guarantee, run);
+    else run(true);
   }
 
   /** A read in one partition that others of its context wait for. */

@@ -6,21 +6,29 @@
  * Often nobody asks for a key while its transaction lasts. So keys are put into the table only when somebody does.
  */
 import type { Key } from "../../core/bytes.js";
+import type { GroupId } from "../../core/ids.js";
 
 /** One transaction. */
 interface Ending {
   readonly keys: readonly Key[];
+  readonly groups: readonly GroupId[];
   readonly waiting: (() => void)[];
 }
 
 export class EndingKeys {
+  readonly #all = new Set<Ending>();
   /** Oldest first. */
   readonly #byKey = new Map<Key, Ending[]>();
   /** Not in the table yet, oldest first. */
   readonly #unlisted = new Set<Ending>();
 
   get isEmpty(): boolean {
-    return this.#byKey.size + this.#unlisted.size === 0;
+    return this.#all.size === 0;
+  }
+
+  hasAnyIn(group: GroupId): boolean {
+    for (const { groups } of this.#all) if (groups.includes(group)) return true;
+    return false;
   }
 
   has(key: Key): boolean {
@@ -28,11 +36,12 @@ export class EndingKeys {
   }
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
-  begin(keys: readonly Key[]): () => void {
-    const ending: Ending = { keys, waiting: [] };
+  begin(keys: readonly Key[], groups: readonly GroupId[] = []): () => void {
+    const ending: Ending = { keys, groups, waiting: [] };
+    this.#all.add(ending);
     this.#unlisted.add(ending);
     return () => {
-      if (this.#unlisted.delete(ending)) return;
+      if (!this.#all.delete(ending) || this.#unlisted.delete(ending)) return;
       for (const key of keys) this.#unlist(key, ending);
       for (const run of ending.waiting.splice(0)) run();
     };

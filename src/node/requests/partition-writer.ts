@@ -268,6 +268,7 @@ export class PartitionWriter {
     const { commands } = batch;
     this.#requirePossible(batch, result);
     batch.isDone = true;
+    if (this.#host.replica(this.group) === undefined) this.#host.writtenElsewhere.add(this.group);
     if (result.status === "blocked") {
       this.#goOnAfter(batch, result.replies.length);
     } else {
@@ -461,9 +462,7 @@ export class PartitionWriter {
     if (count === 0) return;
     const last = this.#inFlight[count - 1];
     this.#acked = last.sequence;
-    const isElsewhere = !this.#host.hasReplica(this.group);
-    if (isElsewhere) this.#host.writtenElsewhere.add(this.group);
-    if (isElsewhere && this.#hasPlaces) {
+    if (this.#hasPlaces && !this.#host.hasReplica(this.group)) {
       this.#places.enter(last.session, last.sequence);
       this.#places.onApplied(last.first + last.count - 1);
     }

@@ -143,13 +143,16 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     if (reader === undefined) answer(sink, context, "read", this.#refusalOf(group));
     else {
       // A stale read looks past locks, and is not to miss a transaction that was sent before it.
-      const mayMiss = guarantee === "stale" && this.#isEnding(spec, args);
+      const mayMiss = guarantee === "stale" && this.#isEnding(group, spec, args);
       reader.submit(spec, args, mayMiss ? "linearizable" : guarantee, sink, context);
     }
   }
 
-  #isEnding({ keys }: CommandSpec, args: Args): boolean {
-    return !this.endingKeys.isEmpty && keyArguments(keys, args).some((i) => this.endingKeys.has(args.key(i)));
+  /** A command that names no key, as a listing, may be about any. */
+  #isEnding(group: GroupId, { keys }: CommandSpec, args: Args): boolean {
+    if (this.endingKeys.isEmpty) return false;
+    if (keys.first === 0) return this.endingKeys.hasAnyIn(group);
+    return keyArguments(keys, args).some((i) => this.endingKeys.has(args.key(i)));
   }
 
   /** Writes that this node's replica of the group has applied, all of them committed; undefined without one. */

@@ -235,13 +235,10 @@ test("a restarted node numbers what it asks others anew, so that no late answer 
   const cluster = await startedCluster({ partitions: 3, replicas: 1 });
   const [first] = cluster.nodes;
   const numbers: number[] = [];
-  const { network } = cluster.world;
-  const { onSent } = network;
-  network.onSent = (from, bytes) => {
-    onSent?.(from, bytes);
+  cluster.world.network.observers.push((from, bytes) => {
     const frame = decodeFrame(bytes);
     if (from === first.id && frame.type === "read") numbers.push(frame.request);
-  };
+  });
   const readAll = async () => {
     for (const key of keysApart(3, 3)) assert.equal(await ask(cluster, first, ["GET", key]), null);
     return numbers.splice(0);

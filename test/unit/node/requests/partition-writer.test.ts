@@ -406,6 +406,17 @@ test("reads wait for a write until it is answered, or applied by a replica that 
   }
 });
 
+test("a write counts as made elsewhere when it is answered, also one before a lock, and beside a replica that serves no more", () => {
+  for (const status of ["applied", "blocked"] as const) {
+    const host = new ScriptedHost();
+    host.isReplicaHere = status === "applied";
+    host.send("a", "b");
+    assert.equal(host.writtenElsewhere.size, 0);
+    host.result(host.last, status, status === "applied" ? 2 : 1);
+    assert.equal(host.writtenElsewhere.size, 1, status);
+  }
+});
+
 // --- Sinks that wait for the reply to an overdue write ---
 
 /** Sends one batch: a plain write, and one whose sink waits. Returns what that is told. */

@@ -298,7 +298,7 @@ test("ten thousand clients that wait cause no reads, no writes and hardly a byte
   const bytesInTenSeconds = async (): Promise<number> => {
     await pass(cluster, 3_000);
     let bytes = 0;
-    cluster.world.network.onSent = (_from, frame) => void (bytes += frame.length);
+    cluster.world.network.observers.push((_from, frame) => void (bytes += frame.length));
     await pass(cluster, 10_000);
     return bytes;
   };

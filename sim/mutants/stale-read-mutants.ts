@@ -1,0 +1,61 @@
+/** Mistakes by which a read at level `stale` misses what its own connection has written. */
+import type { Attack, Mutant } from "./mutant.js";
+
+/** Replicas lag behind the leaders that their node's clients write to. */
+const LAGGING: Attack = {
+  scenario: "own-writes",
+  options: { nodes: 3, replicas: 3, storage: "model", faults: ["one-way", "reset", "slow-disk", "crash"] },
+  seedsMax: 200,
+};
+const MOVING: Attack = { scenario: "own-writes-moves", options: { storage: "model" }, seedsMax: 200 };
+
+export const STALE_READ_MUTANTS: readonly Mutant[] = [
+  {
+    name: "stale-read-past-own-commit",
+    mistake: "A stale read looks past the locks of a transaction that its node has answered.",
+    file: "src/node/requests/requests.ts",
+    text: 'mayMiss ? "linearizable" : guarantee',
+    replacement: "mayMiss ? guarantee : guarantee",
+    attack: LAGGING,
+  },
+  {
+    name: "commit-shown-when-confirmed",
+    mistake: "A commit that its leaders have confirmed is taken to be in the replicas of this node, too.",
+    file: "src/node/requests/transaction-commits.ts",
+    text: "this.#requests.unappliedCommits.add(id, groups, onShown);",
+    replacement: "onShown();",
+    attack: LAGGING,
+  },
+  {
+    name: "one-entry-shown-when-answered",
+    mistake: "The same, of a transaction in one partition.",
+    file: "src/node/requests/transaction-commits.ts",
+    text: "this.#afterRevision(group, answer, onOver, onShown);",
+    replacement: "onShown();\n    this.#afterRevision(group, answer, onOver, onShown);",
+    attack: LAGGING,
+  },
+  {
+    name: "stale-listing-at-once",
+    mistake: "A stale listing begins when the writes before it are answered, by leaders elsewhere.",
+    file: "src/node/requests/command-starter.ts",
+    text: "this.#requests.afterWrites(context.order, route.guarantee, run);",
+    replacement: "run(true);",
+    attack: LAGGING,
+  },
+  {
+    name: "stale-listing-past-own-commit",
+    mistake: "A stale listing names no key, and so waits for no transaction.",
+    file: "src/node/requests/requests.ts",
+    text: "return this.endingKeys.hasAnyIn(group);",
+    replacement: "return false;",
+    attack: LAGGING,
+  },
+  {
+    name: "new-replica-read-at-once",
+    mistake: "A replica that has just come answers stale reads, without what its node wrote before.",
+    file: "src/node/requests/written-elsewhere.ts",
+    text: "return this.#groups.has(group);",
+    replacement: "return this.#groups.has(group) && false;",
+    attack: MOVING,
+  },
+];
