@@ -24,6 +24,14 @@ const REPLICAS: readonly Mutant[] = [
     attack: EVENTUAL,
   },
   {
+    name: "eventual-quorum-read-overtaken",
+    mistake: "A read that asks other replicas is taken to have its place at once, as one at level one has.",
+    file: "src/node/eventual/coordinator.ts",
+    text: 'if ((spec.access === "read" ? read : write) !== "one" || spec',
+    replacement: 'if ((spec.access === "read" ? "one" : write) !== "one" || read === undefined || spec',
+    attack: { scenario: "eventual-own-writes", seedsMax: 100 },
+  },
+  {
     name: "eventual-numbers-again",
     mistake: "A replica numbers its writes from 1 on when it starts.",
     file: "src/node/eventual/view.ts",

@@ -378,5 +378,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       skewMs: 1_000,
     },
   },
+  "eventual-own-writes": {
+    about:
+      "connections pipeline writes and reads of their own keys, at all levels, on nodes with all replicas",
+    options: {
+      workloads: ["eventual-own-writes"],
+      faults: ["slow-disk", "late", "delay", "partition", "islands", "pause", "crash", "stop"],
+      nodes: 3,
+      replicas: 3,
+      durationMs: 4_000,
+    },
+  },
   documents: { about: "documents and queries", options: { workloads: ["documents", "queries", "formulas"] } },
 };

@@ -85,7 +85,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
   { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
-  { name: "own-writes", isSpecial: true, make: () => new OwnWrites() },
+  { name: "own-writes", isSpecial: true, make: () => new OwnWrites("own-writes") },
   { name: "messages", isSpecial: true, make: () => new Messages() },
   { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },
   { name: "script-order", isSpecial: true, make: () => new WorkQueues("script-order", "on all keys") },
@@ -104,6 +104,12 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "eventual-splits", isEventual: true, isSpecial: true, make: () => new Splits("eventual") },
   { name: "eventual-races", isEventual: true, isSpecial: true, make: () => new EventualRaces() },
   { name: "eventual-stalls", isEventual: true, isSpecial: true, make: () => new EventualStalls() },
+  {
+    name: "eventual-own-writes",
+    isEventual: true,
+    isSpecial: true,
+    make: () => new OwnWrites("eventual-own-writes"),
+  },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
 ];

@@ -1,137 +1,108 @@
 /**
- * Read your writes: a Redis connection alone writes some keys, by every kind of command, and reads them, mostly at level `stale`.
- * Each reply is what one server would give that takes the commands in their order, however far the replicas on the
- * connection's node lag, and whether or not it has any. The keys are given up after a write of unknown outcome, and where stale
- * reads may miss writes (docs/consistency.md, "Levels"): their node has asked a follower, or may have been cut off for long.
+ * Read your writes: a Redis connection alone writes some keys, by every kind of command, and reads them, at any level. Each reply
+ * is what one server would give that takes the commands in their order. The keys are given up after a write of unknown outcome,
+ * and where reads may miss writes (docs/consistency.md).
  */
 import { isDeepStrictEqual } from "node:util";
 import { FollowerReads } from "../checks/follower-reads.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import type { RedisConnection } from "../library/redis-connection.js";
+import {
+  EVENTUAL_OPERATIONS,
+  MISSING,
+  type Operation,
+  type Operations,
+  STRONG_OPERATIONS,
+  type Values,
+} from "./own-operations.js";
 import { repeatConnected, type SimLoad, type SimWorkload } from "./workload.js";
 
 const CLIENTS = 3;
 const KEYS = 3;
 const BURST_MAX = 5;
-const STALE_SHARE = 0.7;
-const ALL_SHARE = 0.15;
 /** Connections whose keys are all in one partition. */
 const TAGGED_SHARE = 0.25;
 const SHOWN_MAX = 12;
 
-const SET_ALL = "for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end return #KEYS";
-const GET_ALL = "return redis.call('MGET', unpack(KEYS))";
-
-/** In place of the errors that say that a key is not there. */
-const MISSING = "missing";
-
-type Values = Map<string, string>;
-
-interface Operation {
-  /** The reply to the last one counts. */
-  readonly commands: readonly (readonly string[])[];
-  /** What an error leaves done: all or nothing, as it says; any of the keys; or nothing. */
-  readonly writes: "atomic" | "each key" | "none";
-  /** Changes the values, and returns the right reply. `answer`: the one that came. */
-  run(values: Values, answer: Answer): unknown;
+/** What differs by the kind of keyspace. */
+interface Terms extends Operations {
+  readonly database: number;
+  /** To be drawn from. */
+  readonly readLevels: readonly string[];
+  readonly writeLevels: readonly string[];
+  /** Whether the promise was kept, or needed not be, for commands that were sent then and have these answers now. */
+  isPromised(own: OwnValues, sentMs: number, answers: readonly Answer[]): boolean;
 }
 
-/** `keys`: one or more, in any order. */
-type Make = (keys: readonly string[], value: string) => Operation;
+/** A stale read may miss writes when its node has asked a follower, or has been cut off for long. */
+function strongTerms({ cluster, world }: SimLoad): Terms {
+  const followerReads = new FollowerReads(cluster);
+  return {
+    ...STRONG_OPERATIONS,
+    database: 0,
+    readLevels: ["stale", "stale", "stale", "default"],
+    writeLevels: ["default", "default", "default", "default", "all"],
+    isPromised({ readLevel, connection }, sentMs, answers) {
+      const mayBeCutOff = world.nowMs - sentMs > cluster.requestTimeoutMs / 2 || !answers.every(isKnown);
+      return (
+        readLevel !== "stale" || !(mayBeCutOff || followerReads.hasAskedSince(connection.sim.id, sentMs))
+      );
+    },
+  };
+}
 
-const inMulti = (commands: readonly (readonly string[])[]) => [["MULTI"], ...commands, ["EXEC"]];
-const valuesOf = (keys: readonly string[], values: Values) => keys.map((key) => values.get(key) ?? null);
-
-const write = (commands: Operation["commands"], run: Operation["run"]): Operation => ({
-  commands,
-  writes: "atomic",
-  run,
-});
-const read = (commands: Operation["commands"], run: Operation["run"]): Operation => ({
-  commands,
-  writes: "none",
-  run,
-});
-
-const setting = (keys: readonly string[], value: string, reply: unknown) => (values: Values) => {
-  for (const key of keys) values.set(key, value);
-  return reply;
-};
-
-const WRITES: readonly Make[] = [
-  ([key], value) => write([["SET", key, value]], setting([key], value, "OK")),
-  (keys, value) => write([["MSET", ...keys.flatMap((key) => [key, value])]], setting(keys, value, "OK")),
-  (keys, value) =>
-    write([["EVAL", SET_ALL, `${keys.length}`, ...keys, value]], setting(keys, value, keys.length)),
-  (keys, value) =>
-    write(inMulti(keys.map((key) => ["GETSET", key, value])), (values) =>
-      setting(keys, value, valuesOf(keys, values))(values),
-    ),
-  ([from, to = `${from}.copy`]) =>
-    write([["COPY", from, to, "REPLACE"]], (values) => {
-      const value = values.get(from);
-      return value === undefined ? 0 : setting([to], value, 1)(values);
-    }),
-  ([from, to = `${from}.copy`]) =>
-    write([["RENAME", from, to]], (values) => {
-      const value = values.get(from);
-      values.delete(from);
-      return value === undefined ? MISSING : setting([to], value, "OK")(values);
-    }),
-  (keys, value) =>
-    write([["MSETNX", ...keys.flatMap((key) => [key, value])]], (values) =>
-      keys.some((key) => values.has(key)) ? 0 : setting(keys, value, 1)(values),
-    ),
-  // `EXEC` may answer nil though nothing has changed (docs/redis-compatibility.md, "Transactions").
-  (keys, value) =>
-    write([["WATCH", ...keys], ...inMulti([["SET", keys[0], value]])], (values, answer) =>
-      answer === null ? null : setting([keys[0]], value, ["OK"])(values),
-    ),
-  (keys) => ({
-    commands: [["DEL", ...keys]],
-    writes: "each key",
-    run: (values) => keys.filter((key) => values.delete(key)).length,
-  }),
-];
-
-const READS: readonly Make[] = [
-  ([key]) => read([["GET", key]], (values) => values.get(key) ?? null),
-  (keys) => read([["MGET", ...keys]], (values) => valuesOf(keys, values)),
-  ([key]) => read([["QUERY", key]], (values) => values.get(key) ?? MISSING),
-  ([key]) => read([["KEYS", key]], (values) => (values.has(key) ? [key] : [])),
-  (keys) => read([["EXISTS", ...keys]], (values) => keys.filter((key) => values.has(key)).length),
-  (keys) => read(inMulti(keys.map((key) => ["GET", key])), (values) => valuesOf(keys, values)),
-  (keys) => read([["EVAL_RO", GET_ALL, `${keys.length}`, ...keys]], (values) => valuesOf(keys, values)),
-];
+/** For lives in which every node has every replica, and keeps it. One that is starting asks others. */
+function eventualTerms(): Terms {
+  const levels = ["one", "one", "quorum", "all"];
+  return {
+    ...EVENTUAL_OPERATIONS,
+    database: 1,
+    readLevels: levels,
+    writeLevels: levels,
+    isPromised: ({ wasNodeReady }) => wasNodeReady,
+  };
+}
 
 /** The keys of one connection, and what it knows of them. */
 class OwnValues {
   readonly connection: RedisConnection;
-  readonly level: "stale" | "default";
+  readonly readLevel: string;
+  readonly wasNodeReady: boolean;
   isCertain = true;
   readonly #load: SimLoad;
+  readonly #terms: Terms;
   readonly #keys: readonly string[];
   readonly #values: Values = new Map();
   readonly #history: string[] = [];
   #drawn = 0;
 
-  constructor(load: SimLoad, connection: RedisConnection, name: string) {
+  constructor(load: SimLoad, terms: Terms, connection: RedisConnection, name: string) {
     const { random } = load.world;
     this.#load = load;
+    this.#terms = terms;
     this.connection = connection;
-    this.level = random.chance(STALE_SHARE) ? "stale" : "default";
+    this.readLevel = random.pick(terms.readLevels);
+    this.wasNodeReady = connection.sim.node?.hasCaughtUp === true;
     const prefix = random.chance(TAGGED_SHARE) ? `{${name}}` : name;
     this.#keys = Array.from({ length: KEYS }, (_, i) => `${prefix}k${i}`);
   }
 
-  async sendBurst(followerReads: FollowerReads): Promise<void> {
-    const { world, cluster } = this.#load;
+  async prepare(): Promise<void> {
+    const commands = [
+      ["SELECT", `${this.#terms.database}`],
+      ["CONSISTENCY", "READ", this.readLevel],
+      ["CONSISTENCY", "WRITE", this.#load.world.random.pick(this.#terms.writeLevels)],
+    ];
+    for (const words of commands) this.#history.push(`\n  ${words.join(" ")}`);
+    this.isCertain = (await this.#sendAll(commands)).every(isKnown);
+  }
+
+  async sendBurst(): Promise<void> {
+    const { world } = this.#load;
     const sentMs = world.nowMs;
     const operations = Array.from({ length: 1 + world.random.below(BURST_MAX) }, () => this.#draw());
     const answers = await Promise.all(operations.map(async (operation) => await this.#send(operation)));
-    const mayBeCutOff = world.nowMs - sentMs > cluster.requestTimeoutMs / 2 || !answers.every(isKnown);
-    const mayMiss = mayBeCutOff || followerReads.hasAskedSince(this.connection.sim.id, sentMs);
-    if (this.level === "stale" && mayMiss) this.isCertain = false;
+    this.isCertain &&= this.#terms.isPromised(this, sentMs, answers);
     operations.forEach((operation, i) => this.#check(operation, answers[i]));
   }
 
@@ -140,13 +111,15 @@ class OwnValues {
     const first = random.below(KEYS);
     const keys = Array.from({ length: 1 + random.below(KEYS) }, (_, i) => this.#keys[(first + i) % KEYS]);
     this.#drawn += 1;
-    return random.pick(random.chance(0.5) ? WRITES : READS)(keys, `${this.#drawn}`);
+    return random.pick(random.chance(0.5) ? this.#terms.writes : this.#terms.reads)(keys, `${this.#drawn}`);
+  }
+
+  async #sendAll(commands: Operation["commands"]): Promise<Answer[]> {
+    return await Promise.all(commands.map(async (words) => await this.connection.send(words)));
   }
 
   async #send({ commands }: Operation): Promise<Answer> {
-    const answer = (await Promise.all(commands.map(async (words) => await this.connection.send(words)))).at(
-      -1,
-    );
+    const answer = (await this.#sendAll(commands)).at(-1);
     return answer instanceof Error && answer.message.includes("no such key") ? MISSING : answer;
   }
 
@@ -160,35 +133,39 @@ class OwnValues {
     }
     const expected = operation.run(this.#values, answer);
     if (isDeepStrictEqual(answer, expected)) return;
-    const heading = `${this.connection.sim.id}, at level ${this.level}, should have said ${JSON.stringify(expected)}:`;
-    this.#load.expect(false, heading + this.#history.slice(-SHOWN_MAX).join(""));
+    const heading = `${this.connection.sim.id} should have said ${JSON.stringify(expected)}:`;
+    this.#load.expect(false, heading + this.#history.filter(isShown).join(""));
   }
 }
 
+/** The commands that set the levels, and the last ones. */
+const isShown = (_line: string, i: number, all: readonly string[]): boolean =>
+  i < 3 || i >= all.length - SHOWN_MAX;
+
 export class OwnWrites implements SimWorkload {
-  readonly name = "own-writes";
+  readonly name: "own-writes" | "eventual-own-writes";
   readonly property = "order of a connection";
   #names = 0;
 
-  start(load: SimLoad): void {
-    const followerReads = new FollowerReads(load.cluster);
-    for (let i = 0; i < CLIENTS; i += 1) this.#runClient(load, followerReads);
+  constructor(name: OwnWrites["name"]) {
+    this.name = name;
   }
 
-  #runClient(load: SimLoad, followerReads: FollowerReads): void {
+  start(load: SimLoad): void {
+    const terms = this.name === "own-writes" ? strongTerms(load) : eventualTerms();
+    for (let i = 0; i < CLIENTS; i += 1) this.#runClient(load, terms);
+  }
+
+  #runClient(load: SimLoad, terms: Terms): void {
     let own: OwnValues | undefined;
     repeatConnected(load, async (connection) => {
-      if (own?.connection !== connection || !own.isCertain) {
-        this.#names += 1;
-        own = new OwnValues(load, connection, `w${this.#names}`);
-        await connection.send(["CONSISTENCY", "READ", own.level]);
-        await connection.send([
-          "CONSISTENCY",
-          "WRITE",
-          load.world.random.chance(ALL_SHARE) ? "all" : "default",
-        ]);
+      if (own?.connection === connection && own.isCertain) {
+        await own.sendBurst();
+        return;
       }
-      await own.sendBurst(followerReads);
+      this.#names += 1;
+      own = new OwnValues(load, terms, connection, `w${this.#names}`);
+      await own.prepare();
     });
   }
 
