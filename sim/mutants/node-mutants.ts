@@ -109,8 +109,8 @@ const EXPIRY: readonly Mutant[] = [
     mistake:
       "A read takes a key for gone when its own node's clock says so, without having it removed for all.",
     file: "src/node/requests/partition-reader.ts",
-    text: "if (overdue.length > 0) {",
-    replacement: "if (batch.isPurged && overdue.length > 0) {",
+    text: "if (hasMetDueKey && this",
+    replacement: "if (batch.isPurged && hasMetDueKey && this",
     attack: ANY,
   },
   {
@@ -243,9 +243,9 @@ const PLACES: readonly Mutant[] = [
   {
     name: "mget-before-own-writes",
     mistake: "A read of several partitions does not wait for the writes sent before it.",
-    file: "src/node/requests/requests.ts",
-    text: "if (writes === undefined) continue;",
-    replacement: "if (writes === undefined || writes.given >= write) continue;",
+    file: "src/node/requests/earlier-commands.ts",
+    text: "if (writes === undefined || (",
+    replacement: "if (writes === undefined || writes.given >= write || (",
     attack: PIPELINES,
   },
   {

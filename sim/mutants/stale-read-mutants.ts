@@ -37,17 +37,17 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "stale-listing-at-once",
     mistake: "A stale listing begins when the writes before it are answered, by leaders elsewhere.",
-    file: "src/node/requests/command-starter.ts",
-    text: "this.#requests.afterWrites(context.order, route.guarantee, run);",
-    replacement: "run(true);",
+    file: "src/node/requests/earlier-commands.ts",
+    text: "const goOn = () => this.afterWrites(order, route, run);",
+    replacement: "const goOn = () => run(true);",
     attack: LAGGING,
   },
   {
     name: "stale-listing-past-own-commit",
     mistake: "A stale listing names no key, and so waits for no transaction.",
-    file: "src/node/requests/requests.ts",
-    text: "return this.endingKeys.hasAnyIn(group);",
-    replacement: "return false;",
+    file: "src/node/requests/earlier-commands.ts",
+    text: "this.#parts.endingKeys.afterAll(goOn);",
+    replacement: "goOn();",
     attack: LAGGING,
   },
   {

@@ -136,8 +136,8 @@ const CONNECTIONS: readonly Mutant[] = [
   {
     name: "transaction-before-own-writes",
     mistake: "A transaction does not wait for what its connection has written before it.",
-    file: "src/node/requests/requests.ts",
-    text: 'this.afterWrites(order, "linearizable", onOver);',
+    file: "src/node/requests/earlier-commands.ts",
+    text: "this.#afterDecided(order, onOver);",
     replacement: "onOver();",
     attack: PUBLICATIONS,
   },

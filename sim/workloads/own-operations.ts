@@ -54,6 +54,8 @@ const PLAIN_READS: readonly Make[] = [
   (keys) => read([["MGET", ...keys]], (values) => valuesOf(keys, values)),
   ([key]) => read([["QUERY", key]], (values) => values.get(key) ?? MISSING),
   ([key]) => read([["KEYS", key]], (values) => (values.has(key) ? [key] : [])),
+  ([key]) =>
+    read([["SCAN", "0", "MATCH", key, "COUNT", "100000"]], (values) => ["0", values.has(key) ? [key] : []]),
   (keys) => read([["EXISTS", ...keys]], (values) => keys.filter((key) => values.has(key)).length),
 ];
 

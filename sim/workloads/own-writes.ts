@@ -3,7 +3,9 @@
  * is what one server would give that takes the commands in their order. The keys are given up after a write of unknown outcome,
  * and where reads may miss writes (docs/consistency.md).
  */
+import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
+import { MinikeyError } from "../../src/core/errors.js";
 import { FollowerReads } from "../checks/follower-reads.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import type { RedisConnection } from "../library/redis-connection.js";
@@ -24,17 +26,27 @@ const BURST_MAX = 5;
 const TAGGED_SHARE = 0.25;
 const SHOWN_MAX = 12;
 
+/** Of what is sent to each node after the faults. */
+const LAST_BURSTS = 5;
+const LAST_LIMIT_MS = 30_000;
+/** Of the error for a listing of an eventual keyspace at another level. */
+const ONLY_AT_ONE = "looks at one replica";
+
+/** No answer, or an error that faults explain. */
+const isFailure = (answer: Answer): boolean =>
+  answer instanceof MinikeyError ? answer.retryable || answer.outcome === "unknown" : !isKnown(answer);
+
 /** What differs by the kind of keyspace. */
 interface Terms extends Operations {
   readonly database: number;
   /** To be drawn from. */
   readonly readLevels: readonly string[];
   readonly writeLevels: readonly string[];
-  /** Whether the promise was kept, or needed not be, for commands that were sent then and have these answers now. */
-  isPromised(own: OwnValues, sentMs: number, answers: readonly Answer[]): boolean;
+  /** Whether anything is promised of commands that were sent then, and are answered now. */
+  isPromised(own: OwnValues, sentMs: number): boolean;
 }
 
-/** A stale read may miss writes when its node has asked a follower, or has been cut off for long. */
+/** A stale read may miss writes when its node has asked a follower, or its replica is far behind: slow answers are the sign. */
 function strongTerms({ cluster, world }: SimLoad): Terms {
   const followerReads = new FollowerReads(cluster);
   return {
@@ -42,11 +54,9 @@ function strongTerms({ cluster, world }: SimLoad): Terms {
     database: 0,
     readLevels: ["stale", "stale", "stale", "default"],
     writeLevels: ["default", "default", "default", "default", "all"],
-    isPromised({ readLevel, connection }, sentMs, answers) {
-      const mayBeCutOff = world.nowMs - sentMs > cluster.requestTimeoutMs / 2 || !answers.every(isKnown);
-      return (
-        readLevel !== "stale" || !(mayBeCutOff || followerReads.hasAskedSince(connection.sim.id, sentMs))
-      );
+    isPromised({ readLevel, connection }, sentMs) {
+      const mayLag = world.nowMs - sentMs > cluster.requestTimeoutMs / 2;
+      return readLevel !== "stale" || !(mayLag || followerReads.hasAskedSince(connection.sim.id, sentMs));
     },
   };
 }
@@ -69,6 +79,7 @@ class OwnValues {
   readonly readLevel: string;
   readonly wasNodeReady: boolean;
   isCertain = true;
+  failures = 0;
   readonly #load: SimLoad;
   readonly #terms: Terms;
   readonly #keys: readonly string[];
@@ -102,7 +113,7 @@ class OwnValues {
     const sentMs = world.nowMs;
     const operations = Array.from({ length: 1 + world.random.below(BURST_MAX) }, () => this.#draw());
     const answers = await Promise.all(operations.map(async (operation) => await this.#send(operation)));
-    this.isCertain &&= this.#terms.isPromised(this, sentMs, answers);
+    this.isCertain &&= this.#terms.isPromised(this, sentMs);
     operations.forEach((operation, i) => this.#check(operation, answers[i]));
   }
 
@@ -127,10 +138,13 @@ class OwnValues {
     if (!this.isCertain) return;
     const told = answer instanceof Error ? answer.message : JSON.stringify(answer);
     this.#history.push(`\n  ${operation.commands.map((words) => words.join(" ")).join("; ")} → ${told}`);
-    if (!isKnown(answer)) {
-      this.isCertain = operation.writes === "none" || (operation.writes === "atomic" && isRefused(answer));
+    if (isFailure(answer)) {
+      this.failures += 1;
+      const isUnchanged = operation.writes === "none" || (operation.writes === "atomic" && isRefused(answer));
+      this.isCertain = isUnchanged && this.readLevel !== "stale";
       return;
     }
+    if (answer instanceof MinikeyError && answer.message.includes(ONLY_AT_ONE)) return;
     const expected = operation.run(this.#values, answer);
     if (isDeepStrictEqual(answer, expected)) return;
     const heading = `${this.connection.sim.id} should have said ${JSON.stringify(expected)}:`;
@@ -145,6 +159,7 @@ const isShown = (_line: string, i: number, all: readonly string[]): boolean =>
 export class OwnWrites implements SimWorkload {
   readonly name: "own-writes" | "eventual-own-writes";
   readonly property = "order of a connection";
+  #terms: Terms | undefined;
   #names = 0;
 
   constructor(name: OwnWrites["name"]) {
@@ -152,25 +167,39 @@ export class OwnWrites implements SimWorkload {
   }
 
   start(load: SimLoad): void {
-    const terms = this.name === "own-writes" ? strongTerms(load) : eventualTerms();
-    for (let i = 0; i < CLIENTS; i += 1) this.#runClient(load, terms);
+    for (let i = 0; i < CLIENTS; i += 1) {
+      let own: OwnValues | undefined;
+      repeatConnected(load, async (connection) => {
+        if (own?.connection === connection && own.isCertain) await own.sendBurst();
+        else own = await this.#prepared(load, connection);
+      });
+    }
   }
 
-  #runClient(load: SimLoad, terms: Terms): void {
-    let own: OwnValues | undefined;
-    repeatConnected(load, async (connection) => {
-      if (own?.connection === connection && own.isCertain) {
-        await own.sendBurst();
-        return;
-      }
-      this.#names += 1;
-      own = new OwnValues(load, terms, connection, `w${this.#names}`);
-      await own.prepare();
-    });
+  async #prepared(load: SimLoad, connection: RedisConnection): Promise<OwnValues> {
+    this.#terms ??= this.name === "own-writes" ? strongTerms(load) : eventualTerms();
+    this.#names += 1;
+    const own = new OwnValues(load, this.#terms, connection, `w${this.#names}`);
+    await own.prepare();
+    return own;
   }
 
-  /** Each reply was checked as it came. */
-  check(): Promise<void> {
-    return Promise.resolve();
+  /** Without faults no command fails. */
+  async check(load: SimLoad): Promise<void> {
+    let failures: number | undefined;
+    const running = this.#sendLast(load).then((count) => (failures = count));
+    assert(await load.world.run(LAST_LIMIT_MS, () => failures !== undefined), "commands are not answered");
+    assert.equal(await running, 0, "commands fail after the faults");
+  }
+
+  async #sendLast(load: SimLoad): Promise<number> {
+    let failures = 0;
+    for (const sim of load.cluster.nodes.filter(({ server }) => server !== undefined)) {
+      const own = await this.#prepared(load, load.connect(sim));
+      for (let i = 0; i < LAST_BURSTS; i += 1) await own.sendBurst();
+      own.connection.close();
+      failures += own.failures;
+    }
+    return failures;
   }
 }

@@ -110,13 +110,17 @@ export class StoreView implements KeyValueView {
 
   get(key: Key): Entry | undefined {
     const entry = this.peek(key);
-    return entry !== undefined && this.#isShown(entry.expiresAtMs) ? entry : undefined;
+    return entry === undefined || this.#countIfDue(entry.expiresAtMs) ? undefined : entry;
   }
 
-  #isShown(expiresAtMs: number): boolean {
-    if (expiresAtMs === 0 || expiresAtMs > this.nowMs) return true;
-    this.dueKeysMet += 1;
-    return false;
+  #countIfDue(expiresAtMs: number): boolean {
+    const isDue = this.#hasCome(expiresAtMs);
+    if (isDue) this.dueKeysMet += 1;
+    return isDue;
+  }
+
+  #hasCome(expiresAtMs: number): boolean {
+    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }
 
   /** What is stored, also when its time has come: then it must be purged before anyone is told that it is gone. */
@@ -132,19 +136,18 @@ export class StoreView implements KeyValueView {
 
   /** Whether the entry's time has come. */
   isDue({ expiresAtMs }: Entry): boolean {
-    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
+    return this.#hasCome(expiresAtMs);
   }
 
   /** True when the key is there but its time has come: it must be purged before anyone is told that it is gone. */
   isOverdue(key: Key): boolean {
-    const expiresAtMs = this.#expiryOf(key);
-    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
+    return this.#hasCome(this.#expiryOf(key));
   }
 
   has(key: Key): boolean {
     if (this.#store.isEmpty("expiry")) return this.#store.has("data", key);
     const stored = this.#store.peek("data", key);
-    return stored !== undefined && this.#isShown(readExpiry(stored));
+    return stored !== undefined && !this.#countIfDue(readExpiry(stored));
   }
 
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {

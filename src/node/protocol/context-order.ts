@@ -69,6 +69,7 @@ const STARTED_KEPT_MAX = 1024;
 const MANY_READS = 8;
 
 export class ContextOrder {
+  hasHadTransactions = false;
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;
@@ -110,6 +111,7 @@ export class ContextOrder {
 
   /** Of a transaction that starts now. */
   newTransactionPlace(): TransactionPlace {
+    this.hasHadTransactions = true;
     this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0);
     return this.#lastTransaction;
   }

@@ -1,24 +1,24 @@
 /**
- * Patterns by the text that they begin with. A channel is held against those only whose beginning it has, so a pattern for each
+ * Patterns by their literal prefix. A channel is matched only against those whose prefix it has, so a pattern for each
  * of many users (`user:17:*`) costs a message nothing. Those that begin with a wildcard are all tried.
  */
 import { Glob } from "../../commands/glob.js";
 import type { Key } from "../../core/bytes.js";
 
-/** So much of a beginning counts: a channel is looked up once for each length that there is. */
+/** Longer prefixes are cut: a message costs one lookup for each length of prefix. */
 const PREFIX_LENGTH_MAX = 64;
 
 interface Pattern<T> {
   readonly glob: Glob;
   readonly value: T;
   /** Patterns that were added before it. */
-  readonly number: number;
+  readonly sequence: number;
 }
 
 const prefixOf = (glob: Glob): Key => glob.prefix.slice(0, PREFIX_LENGTH_MAX);
 
 export class PatternIndex<T> {
-  /** By the length of a beginning, by that beginning, and by the whole pattern. None is empty. */
+  /** By the length of a prefix, by that prefix, and by the whole pattern. None is empty. */
   readonly #byLength = new Map<number, Map<Key, Map<Key, Pattern<T>>>>();
   #added = 0;
 
@@ -27,7 +27,7 @@ export class PatternIndex<T> {
     const prefix = prefixOf(glob);
     const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, Map<Key, Pattern<T>>>();
     const patterns = byPrefix.get(prefix) ?? new Map<Key, Pattern<T>>();
-    patterns.set(pattern, { glob, value, number: this.#added });
+    patterns.set(pattern, { glob, value, sequence: this.#added });
     this.#added += 1;
     this.#byLength.set(prefix.length, byPrefix.set(prefix, patterns));
   }
@@ -50,6 +50,6 @@ export class PatternIndex<T> {
       if (patterns === undefined) continue;
       for (const pattern of patterns.values()) if (pattern.glob.matches(channel)) matching.push(pattern);
     }
-    for (const { value } of matching.sort((a, b) => a.number - b.number)) visit(value);
+    for (const { value } of matching.sort((a, b) => a.sequence - b.sequence)) visit(value);
   }
 }

@@ -143,9 +143,13 @@ export class CommandDispatch {
       return;
     }
     const spec = carriedOutAs(asked, args, admitted);
+    const order = (context.order ??= new ContextOrder());
     const levels = { ...context };
     const kind = kindOf(spec, -1, false);
-    const inOrder = releasing(sink, () => context.order?.finish(kind));
+    const inOrder = releasing(sink, () => {
+      if (spec.access === "write") this.#noteWrite(spec, order, number);
+      order.finish(kind);
+    });
     const command: CommandWithoutKeyspace = {
       spec,
       args: copyArgs(admitted),
@@ -156,10 +160,17 @@ export class CommandDispatch {
         this.#startIn(made, command, levels, inOrder);
       },
     };
-    const order = (context.order ??= new ContextOrder());
     const start = () => this.#submitInOrder(number, command);
     if (order.tryStart(kind)) start();
     else order.defer({ kind, sizeBytes: command.args.bytes.length, start });
+  }
+
+  /** It went by a context of its own, and stale reads of the client's are to show it. */
+  #noteWrite({ routing }: CommandSpec, order: ContextOrder, number: number): void {
+    const keyspace = this.#router.keyspaceByNumber(number);
+    if (keyspace === undefined) return;
+    order.hasHadTransactions ||= routing === "transaction";
+    this.#parts.requests.earlier.noteWrite(order, keyspace.id);
   }
 
   /** Its turn has come, and perhaps a keyspace too. */
@@ -169,14 +180,18 @@ export class CommandDispatch {
     else command.start(keyspace);
   }
 
-  /** `levels`: as they were when the command was sent. */
+  /** `levels`: as they were when the command was sent. No read is stale: it may stand behind the write that made the keyspace. */
   #startIn(
     keyspace: Keyspace,
-    { spec, args }: CommandWithoutKeyspace,
+    { spec, args, isStale }: CommandWithoutKeyspace,
     { readLevel, writeLevel }: RequestContext,
     sink: ReplySink,
   ): void {
-    const context: RequestContext = { keyspace: keyspace.id, readLevel, writeLevel };
+    const context: RequestContext = {
+      keyspace: keyspace.id,
+      readLevel: isStale ? "default" : readLevel,
+      writeLevel,
+    };
     const route = this.#router.route(context);
     // It has its form already: a time to live counts from when it was sent.
     const { valueBytesMax } = this.#parts.rules;

@@ -112,10 +112,11 @@ export class CommandStarter {
 
   /** In several partitions, or in all. */
   #startWide({ spec, args, kind, route, context, sink }: PlacedCommand): void {
+    const { order } = context;
     const kept = copyArgs(args);
     const keptBytes = kept.bytesUsed;
-    context.order?.keep(keptBytes);
-    const letGo = () => context.order?.letGo(keptBytes);
+    order?.keep(keptBytes);
+    const letGo = () => order?.letGo(keptBytes);
     if (kind === "write") {
       // The parts have places, and are counted one by one.
       this.#coordinator.sumInPlaces(spec, kept, route, context, (reply) => {
@@ -126,16 +127,16 @@ export class CommandStarter {
     }
     const onReply = (reply: Reply) => {
       letGo();
+      if (spec.access === "write" && order !== undefined)
+        this.#requests.earlier.noteWrite(order, this.#parts.router.current(route).keyspace.id);
       answer(sink, context, kind, reply);
     };
     const run = (isSeen: boolean) => {
       if (isSeen) this.#coordinator.run(spec, kept, route, onReply);
       else onReply(refusalError("unreachable"));
     };
-    // The writes before it are answered, but the replicas here may not have them yet.
-    if (spec.access === "read" && context.order !== undefined)
-      this.#requests.afterWrites(context.order, route.guarantee, run);
-    else run(true);
+    if (spec.access === "write" || order === undefined) run(true);
+    else this.#requests.earlier.afterWritesAndTransactions(order, route, run);
   }
 
   /** A read in one partition that others of its context wait for. */
@@ -170,7 +171,9 @@ export class CommandStarter {
         this.#requests.read(group, spec, kept, now.guarantee, { onReply, owner: context }, undefined);
       }
     };
-    this.#takeovers.whenOver(route, () => this.#requests.afterWrites(order, route.guarantee, read));
+    this.#takeovers.whenOver(route, () => {
+      this.#requests.earlier.afterWrites(order, this.#parts.router.current(route), read);
+    });
   }
 
   /**
@@ -186,7 +189,9 @@ export class CommandStarter {
     this.#takeovers.whenOver(route, () => {
       const { keyspace, partitionOf } = this.#parts.router.current(route);
       const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
-      this.#requests.afterCommands(context, order, groups, () => this.#coordinator.transact(transaction));
+      this.#requests.earlier.afterCommands(context, order, groups, () =>
+        this.#coordinator.transact(transaction),
+      );
     });
   }
 

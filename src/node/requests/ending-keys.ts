@@ -6,12 +6,10 @@
  * Often nobody asks for a key while its transaction lasts. So keys are put into the table only when somebody does.
  */
 import type { Key } from "../../core/bytes.js";
-import type { GroupId } from "../../core/ids.js";
 
 /** One transaction. */
 interface Ending {
   readonly keys: readonly Key[];
-  readonly groups: readonly GroupId[];
   readonly waiting: (() => void)[];
 }
 
@@ -26,23 +24,18 @@ export class EndingKeys {
     return this.#all.size === 0;
   }
 
-  hasAnyIn(group: GroupId): boolean {
-    for (const { groups } of this.#all) if (groups.includes(group)) return true;
-    return false;
-  }
-
   has(key: Key): boolean {
     return this.#find(key) !== undefined;
   }
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
-  begin(keys: readonly Key[], groups: readonly GroupId[] = []): () => void {
-    const ending: Ending = { keys, groups, waiting: [] };
+  begin(keys: readonly Key[]): () => void {
+    const ending: Ending = { keys, waiting: [] };
     this.#all.add(ending);
     this.#unlisted.add(ending);
     return () => {
-      if (!this.#all.delete(ending) || this.#unlisted.delete(ending)) return;
-      for (const key of keys) this.#unlist(key, ending);
+      if (!this.#all.delete(ending)) return;
+      if (!this.#unlisted.delete(ending)) for (const key of keys) this.#unlist(key, ending);
       for (const run of ending.waiting.splice(0)) run();
     };
   }
@@ -52,6 +45,17 @@ export class EndingKeys {
     const key = keys.find((one) => this.has(one));
     if (key === undefined) run();
     else this.#find(key)?.waiting.push(() => this.after(keys, run));
+  }
+
+  /** Calls `run` when all that are ending now have ended: those that begin later do not count. */
+  afterAll(run: () => void): void {
+    let open = this.#all.size;
+    const onEnded = () => {
+      open -= 1;
+      if (open === 0) run();
+    };
+    if (open === 0) run();
+    else for (const { waiting } of this.#all) waiting.push(onEnded);
   }
 
   #find(key: Key): Ending | undefined {

@@ -41,7 +41,6 @@ const PROMPT_TRIES_MAX = 32;
 const ASK_AGAIN_MS = 400;
 /** Reads gathered and under way at most. */
 const OPEN_READS_MAX = 65_536;
-const NONE: readonly number[] = [];
 
 export class PartitionReader implements BatchPlaces {
   readonly group: GroupId;
@@ -524,14 +523,12 @@ export class PartitionReader implements BatchPlaces {
     batch.load(i, this.#args);
     const spec = batch.specs[i];
     if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
+    // While a purge is under way it is not worked out in vain, at each try.
+    if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
     const { dueKeysMet } = machine.view;
     const reply = this.#read(batch, i, machine, nowMs);
-    const overdue =
-      machine.view.dueKeysMet > dueKeysMet ? machine.overdueKeys(spec, this.#args, nowMs) : NONE;
-    if (overdue.length > 0) {
-      this.#purge(batch, overdue);
-      return false;
-    }
+    const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
+    if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
     if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else this.#putOff(batch, i);
     return true;
@@ -547,8 +544,8 @@ export class PartitionReader implements BatchPlaces {
     return reply;
   }
 
-  /** Of the command that is loaded, the keys at `positions`. */
-  #purge(batch: ReadBatch, positions: readonly number[]): void {
+  /** Of the command that is loaded, the keys at `positions`. False when there are none. */
+  #purge(batch: ReadBatch, positions: readonly number[]): boolean {
     const purging = (batch.purging ??= new Set());
     for (const key of positions.map((position) => this.#args.key(position))) {
       if (purging.has(key)) continue;
@@ -560,6 +557,7 @@ export class PartitionReader implements BatchPlaces {
         if (batch.open > 0 && purging.size === 0) this.#ask(batch);
       });
     }
+    return positions.length > 0;
   }
 
   #answer(batch: ReadBatch, i: number, reply: Reply, when: "now" | "later" = "now"): void {

@@ -23,6 +23,7 @@ import { nodeStopping, refusalError, type Sending } from "../protocol/refusal.js
 import type { GroupReplica } from "../replication/group-replica.js";
 import { AllReplicaAcks } from "./all-replica-acks.js";
 import { AskedRequests } from "./asked-requests.js";
+import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
 import { LeaderlessGroups } from "./leaderless-groups.js";
@@ -64,6 +65,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Of partitions from which others have taken over. */
   readonly handover: Handover;
   readonly paused: PausedWrites;
+  readonly earlier: EarlierCommands;
   isClosed = false;
   readonly #host: RequestsHost;
   readonly #writers = new Map<GroupId, PartitionWriter>();
@@ -88,6 +90,10 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.handover = new Handover(this.#writers, this.#readers);
     this.#lost = new LeaderlessGroups(host.clock);
     this.#rounds = new Rounds(host);
+    this.earlier = new EarlierCommands({
+      ...{ clock: host.clock, requestTimeoutMs: host.requestTimeoutMs },
+      ...{ readers: this.#readers, rounds: this.#rounds, endingKeys: this.endingKeys },
+    });
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
       ...{ transport: host.transport, versions: host.versions },
@@ -143,16 +149,13 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     if (reader === undefined) answer(sink, context, "read", this.#refusalOf(group));
     else {
       // A stale read looks past locks, and is not to miss a transaction that was sent before it.
-      const mayMiss = guarantee === "stale" && this.#isEnding(group, spec, args);
+      const mayMiss = guarantee === "stale" && this.#isEnding(spec, args);
       reader.submit(spec, args, mayMiss ? "linearizable" : guarantee, sink, context);
     }
   }
 
-  /** A command that names no key, as a listing, may be about any. */
-  #isEnding(group: GroupId, { keys }: CommandSpec, args: Args): boolean {
-    if (this.endingKeys.isEmpty) return false;
-    if (keys.first === 0) return this.endingKeys.hasAnyIn(group);
-    return keyArguments(keys, args).some((i) => this.endingKeys.has(args.key(i)));
+  #isEnding({ keys }: CommandSpec, args: Args): boolean {
+    return !this.endingKeys.isEmpty && keyArguments(keys, args).some((i) => this.endingKeys.has(args.key(i)));
   }
 
   /** Writes that this node's replica of the group has applied, all of them committed; undefined without one. */
@@ -193,63 +196,6 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readsHere(group: GroupId): boolean {
     const replica = this.#host.replica(group);
     return replica !== undefined && !replica.isInstalling && !replica.isRetiring;
-  }
-
-  /** Calls `run` once a read of that guarantee sees what has become of all writes of the context; with false if never. */
-  afterWrites(order: ContextOrder, guarantee: ReadGuarantee, run: (isSeen: boolean) => void): void {
-    const isStale = guarantee === "stale";
-    if (!order.hasOpenWrites && !isStale) {
-      run(true);
-      return;
-    }
-    if (order.hasOpenWrites) this.#rounds.hurry();
-    let open = 1;
-    let cancelTimer: (() => void) | undefined;
-    const onSeen = () => {
-      open -= 1;
-      if (open !== 0) return;
-      cancelTimer?.();
-      run(true);
-    };
-    for (const [group, write] of order.lastWrites) {
-      const writes = this.#readers.get(group)?.writes;
-      if (writes === undefined) continue;
-      open += 1;
-      writes.afterWrite(write, isStale, onSeen);
-    }
-    if (isStale && open > 1) {
-      // The replica here may have been cut off since.
-      cancelTimer = this.#host.clock.after(this.requestTimeoutMs, () => {
-        open = Number.POSITIVE_INFINITY;
-        run(false);
-      });
-    }
-    onSeen();
-  }
-
-  /**
-   * Calls `run` once everybody sees what has become of all writes of the context, and its reads of these groups are
-   * answered: those that came before this call.
-   */
-  afterCommands(
-    context: RequestContext,
-    order: ContextOrder,
-    groups: Iterable<GroupId>,
-    run: () => void,
-  ): void {
-    let open = 1;
-    const onOver = () => {
-      open -= 1;
-      if (open === 0) run();
-    };
-    if (order.hasOpenReads) this.#rounds.hurry();
-    for (const group of order.hasOpenReads ? groups : []) {
-      open += 1;
-      const reader = this.#readers.get(group);
-      if (reader === undefined) onOver();
-      else reader.afterReadsOf(context, onOver);
-    }
-    this.afterWrites(order, "linearizable", onOver);
   }
 
   /** Keyspaces may have been dropped: whoever waits for their groups is told. */

@@ -229,7 +229,7 @@ export class TransactionCommits {
     const [{ group, checks, writes }] = parts;
     const keys = keysOf(parts);
     const onOver = this.#underWay.begin(keys);
-    const onShown = this.#requests.endingKeys.begin(keys, [group]);
+    const onShown = this.#requests.endingKeys.begin(keys);
     const part = { participants: [], checks, writes, wantsValues: false, holder: undefined };
     const [answer] = await this.#write(TXN_APPLY, [group], level, () =>
       prepareArgs("", part, this.#writer, TXN_APPLY),
@@ -291,7 +291,7 @@ export class TransactionCommits {
   async #carryOut(attempt: Attempt): Promise<CommitOutcome> {
     const { id, keys, parts, level, deadlineMs, onCommitted, onOver } = attempt;
     const groups = groupsOf(parts);
-    const onShown = this.#requests.endingKeys.begin(keys, groups);
+    const onShown = this.#requests.endingKeys.begin(keys);
     // Who has this in its log has what was prepared, too: the level asked for is the level of this step.
     const telling = this.#tell(TXN_COMMIT, id, groups, level).then((isTold) => {
       // Those that could not be told find out by asking the others, who must remember until then.

@@ -42,7 +42,7 @@ export class UnappliedCommits {
     if (commit.lacking === 0) onShown();
   }
 
-  /** They come nearly in order: a replica that lags does not look at all of them for each entry. */
+  /** Stops at the first commit that is not applied, as they come nearly in order: `sweep` takes the rest. */
   onApplied(replica: GroupReplica): void {
     const commits = this.#byReplica.get(replica);
     if (commits === undefined) return;
@@ -78,6 +78,6 @@ export class UnappliedCommits {
   }
 }
 
-/** False again when it is forgotten. */
+/** False again once the partition has forgotten the commit. */
 const hasApplied = ({ machine }: GroupReplica, { id }: Unapplied): boolean =>
   machine.transactions.isCommitted(id);

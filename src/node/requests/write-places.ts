@@ -129,6 +129,11 @@ export class WritePlaces {
     return write <= this.#decided;
   }
 
+  /** The last write of which that is so. */
+  get decided(): number {
+    return Math.min(this.#decided, this.given);
+  }
+
   /** Calls `run` once a read sees what became of this write: also a stale one, which is carried out here as it is. */
   afterWrite(write: number, isForStale: boolean, run: () => void): void {
     this.#runOrKeep({ write, isForStale, run });

@@ -85,7 +85,10 @@ async function flushEach(services: LocalServices, context: RequestContext): Prom
   if (keyspaces.length === 0) return notJoined();
   let isAnyFlushed = false;
   for (const { id: keyspace } of keyspaces) {
-    const reply = await ask(services, { ...context, keyspace }, "FLUSHDB");
+    const there = { ...context, keyspace };
+    const reply = await ask(services, there, "FLUSHDB");
+    // The connection's stale reads are to show it, also where this is its first command.
+    if (there.order !== undefined) context.order ??= there.order;
     if (reply instanceof MinikeyError) {
       if (!isAnyFlushed) return reply;
       return new MinikeyError("OUTCOME_UNKNOWN", `not every keyspace was flushed: ${reply.message}`);

@@ -1,10 +1,12 @@
-/** Reads at level `stale` that name no key, or many, through a node whose replicas lag behind its connection's writes. */
+/** Reads at level `stale` through a node whose replicas lag behind its connection's writes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newContext } from "../../../../sim/cluster/client.js";
-import { keysApart, pass, startedCluster, until } from "../scenario.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster } from "../scenario.js";
 
 const PARTITIONS = 2;
+/** A keyspace is made within that time. */
+const MAKING_MS = 5_000;
 const [a, b] = keysApart(PARTITIONS, 2);
 
 /** A cluster with a node that leads nothing and has a slow disk, and one connection to that node. */
@@ -14,17 +16,17 @@ async function laggingConnection() {
   const follower = cluster.nodes.find(({ id }) => leaders?.every(({ leader }) => leader !== id));
   assert(follower !== undefined);
   Object.assign(follower.durable, { slowMs: 200, slowUntilMs: Number.POSITIVE_INFINITY });
-  const context = newContext({ readLevel: "stale" });
+  const connection = new RedisConnections(cluster).open(follower);
   /** Sends all at once, and returns the reply to the last. */
   const send = async (...commands: readonly (readonly string[])[]): Promise<unknown> => {
-    const replies = new Map<number, unknown>();
-    commands.forEach((words, i) => {
-      cluster.submissions.submit(follower, words, context, (reply) => replies.set(i, reply));
-    });
-    await until(cluster, "all are answered", () => replies.size === commands.length);
-    return replies.get(commands.length - 1);
+    const replies = Promise.all(commands.map(async (words) => await connection.send(words, MAKING_MS)));
+    return ((await outcomeOf(cluster, "all are answered", replies)) as unknown[]).at(-1);
   };
-  return { cluster, follower, send };
+  await send(["CONSISTENCY", "READ", "stale"]);
+  const cutOff = () => {
+    for (const { id } of cluster.nodes) if (id !== follower.id) cluster.world.network.stall(id, follower.id);
+  };
+  return { cluster, follower, send, cutOff };
 }
 
 test("a listing shows the write and the transaction before it", async () => {
@@ -37,14 +39,45 @@ test("a listing shows the write and the transaction before it", async () => {
 });
 
 test("a listing needs nobody once the replicas here have all", async () => {
-  const { cluster, follower, send } = await laggingConnection();
+  const { cluster, send, cutOff } = await laggingConnection();
   await send(["MSET", a, "1", b, "1"], ["DEL", b]);
   await pass(cluster, 1_000);
-  for (const { id } of cluster.nodes) if (id !== follower.id) cluster.world.network.stall(id, follower.id);
+  cutOff();
   assert.deepEqual(await send(["KEYS", "*"]), [a]);
 });
 
 test("a query shows a write that has waited behind its connection's first command", async () => {
   const { send } = await laggingConnection();
   assert.equal(await send(["FLUSHDB"], ["SET", a, "1"], ["QUERY", a]), "1");
+});
+
+for (const flush of ["FLUSHDB", "FLUSHALL"]) {
+  test(`a read shows the ${flush} before it, also where that was the connection's first command`, async () => {
+    const { cluster, follower, send } = await laggingConnection();
+    await ask(cluster, follower, ["SET", a, "1"]);
+    await pass(cluster, 1_000);
+    assert.equal(await send([flush], ["GET", a]), null);
+  });
+}
+
+test("a read shows the write that has made its keyspace, whether or not it was sent with it", async () => {
+  const { send } = await laggingConnection();
+  await send(["SELECT", "5"], ["SET", a, "5"]);
+  assert.equal(await send(["GET", a]), "5");
+  assert.equal(await send(["SELECT", "6"], ["SET", a, "6"], ["GET", a]), "6");
+  await send(["SELECT", "7"], ["MSET", a, "7", b, "7"]);
+  assert.equal(await send(["DBSIZE"]), 2);
+});
+
+test("a listing waits neither for the transactions of others, nor for writes to another keyspace", async () => {
+  const { cluster, follower, send, cutOff } = await laggingConnection();
+  await ask(cluster, follower, ["SET", "kept", "1"]);
+  await send(["SELECT", "5"], ["SET", a, "1"]);
+  await pass(cluster, 1_000);
+  await send(["SET", a, "2"], ["SELECT", "0"]);
+  await ask(cluster, follower, ["MSET", a, "1", b, "1"]);
+  cutOff();
+  const sentMs = cluster.world.nowMs;
+  assert.deepEqual(await send(["KEYS", "kept"]), ["kept"]);
+  assert(cluster.world.nowMs - sentMs < 100);
 });

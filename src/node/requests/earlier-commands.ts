@@ -1,0 +1,117 @@
+/**
+ * What a command without a place in one partition's log waits for, of the commands that its connection has sent before it.
+ *
+ * A linearizable read sees a write once that is committed. A stale one sees it once the replica on this node has applied it:
+ * it waits for that, and only for what its own connection has written.
+ */
+import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Route } from "../cluster/router.js";
+import type { ContextOrder } from "../protocol/context-order.js";
+import type { RequestContext } from "../protocol/database.js";
+import type { EndingKeys } from "./ending-keys.js";
+import type { PartitionReader } from "./partition-reader.js";
+import type { Rounds } from "./rounds.js";
+
+export interface EarlierCommandsParts {
+  readonly clock: Pick<Clock, "after">;
+  readonly requestTimeoutMs: number;
+  readonly readers: ReadonlyMap<GroupId, PartitionReader>;
+  readonly rounds: Pick<Rounds, "hurry">;
+  readonly endingKeys: EndingKeys;
+}
+
+/** False when the writes have not come to this node in a request's time. */
+type OnSeen = (isSeen: boolean) => void;
+
+export class EarlierCommands {
+  readonly #parts: EarlierCommandsParts;
+
+  constructor(parts: EarlierCommandsParts) {
+    this.#parts = parts;
+  }
+
+  /** The context was answered a write that had no place in its order, as `FLUSHDB`: any partition may have a part of it. */
+  noteWrite(order: ContextOrder, keyspace: KeyspaceId): void {
+    for (const [group, { writes }] of this.#parts.readers) {
+      if (keyspaceOf(group) === keyspace)
+        order.noteWrite(group, Math.max(order.lastWrite(group), writes.decided));
+    }
+  }
+
+  /** Calls `run` once a read on that route sees what has become of all writes of the context. */
+  afterWrites(order: ContextOrder, { guarantee, keyspace }: Route, run: OnSeen): void {
+    if (guarantee === "stale") this.#afterApplied(order, keyspace.id, run);
+    else this.#afterDecided(order, () => run(true));
+  }
+
+  /** The same for a read that names no key, and so may be about those of any transaction that the context has had. */
+  afterWritesAndTransactions(order: ContextOrder, route: Route, run: OnSeen): void {
+    const goOn = () => this.afterWrites(order, route, run);
+    if (route.guarantee === "stale" && order.hasHadTransactions) this.#parts.endingKeys.afterAll(goOn);
+    else goOn();
+  }
+
+  /**
+   * Calls `run` once everybody sees what has become of all writes of the context, and its reads of these groups are
+   * answered: those that came before this call.
+   */
+  afterCommands(
+    context: RequestContext,
+    order: ContextOrder,
+    groups: Iterable<GroupId>,
+    run: () => void,
+  ): void {
+    let open = 1;
+    const onOver = () => {
+      open -= 1;
+      if (open === 0) run();
+    };
+    if (order.hasOpenReads) this.#parts.rounds.hurry();
+    for (const group of order.hasOpenReads ? groups : []) {
+      open += 1;
+      const reader = this.#parts.readers.get(group);
+      if (reader === undefined) onOver();
+      else reader.afterReadsOf(context, onOver);
+    }
+    this.#afterDecided(order, onOver);
+  }
+
+  #afterDecided(order: ContextOrder, run: () => void): void {
+    if (order.hasOpenWrites) this.#awaitLastWrites(order, undefined, run);
+    else run();
+  }
+
+  /** The replica here may have been cut off since the writes were answered. */
+  #afterApplied(order: ContextOrder, keyspace: KeyspaceId, run: OnSeen): void {
+    let waiting: OnSeen | undefined = run;
+    let cancelTimer: (() => void) | undefined;
+    const finish = (isSeen: boolean) => {
+      const told = waiting;
+      waiting = undefined;
+      cancelTimer?.();
+      told?.(isSeen);
+    };
+    this.#awaitLastWrites(order, keyspace, () => finish(true));
+    if (waiting !== undefined)
+      cancelTimer = this.#parts.clock.after(this.#parts.requestTimeoutMs, () => finish(false));
+  }
+
+  /** Until those to the keyspace `appliedIn` are applied here; without one, until all are decided. */
+  #awaitLastWrites(order: ContextOrder, appliedIn: KeyspaceId | undefined, run: () => void): void {
+    if (order.hasOpenWrites) this.#parts.rounds.hurry();
+    const isForStale = appliedIn !== undefined;
+    let open = 1;
+    const onSeen = () => {
+      open -= 1;
+      if (open === 0) run();
+    };
+    for (const [group, write] of order.lastWrites) {
+      const writes = this.#parts.readers.get(group)?.writes;
+      if (writes === undefined || (isForStale && keyspaceOf(group) !== appliedIn)) continue;
+      open += 1;
+      writes.afterWrite(write, isForStale, onSeen);
+    }
+    onSeen();
+  }
+}
