@@ -44,7 +44,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: "reply-before-its-turn",
     mistake: "A reply that is there is sent, also before those of commands that came earlier.",
     file: "src/server/resp/connection.ts",
-    text: `    if (this.#head !== undefined) {
+    text: `    if (this.#pending.head !== undefined) {
       this.#enqueue().onReply(reply);
       return;
     }

@@ -152,7 +152,7 @@ const CONNECTIONS: readonly Mutant[] = [
   {
     name: "transaction-before-own-reads",
     mistake: "A read shows what a transaction writes that its connection has sent after it.",
-    file: "src/node/requests/requests.ts",
+    file: "src/node/requests/earlier-commands.ts",
     text: "else reader.afterReadsOf(context, onOver);",
     replacement: "else onOver();",
     attack: { ...PIPELINES, options: { ...PIPELINES.options, isFar: true } },

@@ -92,12 +92,7 @@ export class Bundle {
 
   /** Nothing would come of carrying it out. */
   get isEmpty(): boolean {
-    return !this.#isStaged && this.#commandCount === 0 && this.#keys.size === 0;
-  }
-
-  /** It is to be carried out by the node that is asked, and so behind all that its connection has sent before. */
-  stage(): void {
-    this.#isStaged = true;
+    return this.#commandCount === 0 && this.#keys.size === 0;
   }
 
   /** Of a complete one: it goes to the log after all when slices would gain nothing, and only fetch all of its values. */

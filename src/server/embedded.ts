@@ -14,7 +14,7 @@ import { Transfers } from "./backup/transfers.js";
 import { ClientLimit } from "./client-limit.js";
 import { Measures } from "./metrics/measures.js";
 import { type OpenNode, openNode } from "./open-node.js";
-import type { LocalReply } from "./resp/local/services.js";
+import { type LocalReply, withoutConnection } from "./resp/local/services.js";
 import { LocalCommands } from "./resp/local-commands.js";
 import { PushEncoder } from "./resp/push-encoder.js";
 import { Session } from "./resp/session.js";
@@ -80,8 +80,6 @@ const OF_CONNECTIONS: ReadonlySet<string> = new Set([
   ...["MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH"],
 ]);
 
-const doNothing = (): void => {};
-
 /** The commands of routing `local`, as the RESP server answers them, as far as they mean something here. */
 export class EmbeddedCommands {
   readonly #commands: LocalCommands;
@@ -119,7 +117,6 @@ export class EmbeddedCommands {
     const session = new Session(0, "", "", 0);
     session.principal = this.#access.program;
     Object.assign(session.context, { keyspace, number, unusedNumber });
-    const nothing = { inputBytes: 0, outputBytes: 0, push: doNothing, finish: doNothing, close: doNothing };
-    return this.#commands.runAtOnce({ session, ...nothing }, spec, args);
+    return this.#commands.runAtOnce(withoutConnection(session), spec, args);
   }
 }

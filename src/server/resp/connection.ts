@@ -29,6 +29,7 @@ import { type Client, Forwarded } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import { OwedTasks } from "./owed-tasks.js";
 import { type RequestHandler, RequestParser } from "./parser.js";
+import { PendingReplies } from "./pending-replies.js";
 import { PendingReply, type ReplyQueue } from "./pending-reply.js";
 import { estimateReplyBytes } from "./reply-size.js";
 import type { RespWriter } from "./resp-writer.js";
@@ -54,10 +55,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #isSecure = false;
   readonly #parser: RequestParser;
 
-  /** Commands without a reply sent, oldest first. */
-  #head: PendingReply | undefined = undefined;
-  #tail: PendingReply | undefined = undefined;
-  #pendingCount = 0;
+  readonly #pending = new PendingReplies();
   /** Copied replies that wait for those before them. */
   #heldBytes = 0;
   /** At least this much more may be written: what the client took since it was last looked at is not in it. */
@@ -150,7 +148,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   /** It begins to wait when those before it have taken effect: they may put something else at its key. */
   #block(spec: CommandSpec, args: Args): void {
     const measure = this.#measureOf(spec);
-    const turn = this.#head === undefined ? undefined : this.#append(new PendingReply(this, 0));
+    const turn = this.#reserveTurn();
     const blocked = block(
       this.#host,
       this,
@@ -160,6 +158,27 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     );
     if (turn === undefined) blocked.begin();
     else turn.task = new InTurn(() => blocked.begin());
+  }
+
+  /** A place for a task behind all commands so far; undefined when there are none. */
+  #reserveTurn(): PendingReply | undefined {
+    return this.#pending.count === 0 ? undefined : this.#pending.append(new PendingReply(this, 0));
+  }
+
+  awaitEarlier(): Promise<void> {
+    const turn = this.#reserveTurn();
+    if (turn === undefined) return Promise.resolve();
+    return new Promise((resolve) => (turn.task = InTurn.owed(resolve)));
+  }
+
+  runInTurn(pending: PendingReply, run: () => void): void {
+    if (pending === this.#pending.head) run();
+    else if (this.#owed !== undefined) this.#owed.addBehind(pending, InTurn.owed(run));
+    else
+      this.#pending.insertBehind(
+        pending,
+        Object.assign(new PendingReply(this, 0), { task: InTurn.owed(run) }),
+      );
   }
 
   #deny(spec: CommandSpec, error: MinikeyError): void {
@@ -272,7 +291,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #beginTasks(): void {
     if (this.#isBeginning) return;
     this.#isBeginning = true;
-    while (this.#head?.tryBegin() === true);
+    while (this.#pending.head?.tryBegin() === true);
     this.#isBeginning = false;
   }
 
@@ -284,20 +303,12 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     pending.measure = measure;
     pending.arrivedUs = this.#arrivedUs;
     pending.args = args;
-    return this.#append(pending);
-  }
-
-  #append(pending: PendingReply): PendingReply {
-    if (this.#tail === undefined) this.#head = pending;
-    else this.#tail.next = pending;
-    this.#tail = pending;
-    this.#pendingCount += 1;
-    return pending;
+    return this.#pending.append(pending);
   }
 
   /** Answers the command at hand, behind those that came before it. */
   #reply(reply: Reply): void {
-    if (this.#head !== undefined) {
+    if (this.#pending.head !== undefined) {
       this.#enqueue().onReply(reply);
       return;
     }
@@ -330,7 +341,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       this.#owed?.advance();
       return;
     }
-    if (pending !== this.#head) {
+    if (pending !== this.#pending.head) {
       // Nothing is flushed for it: the next answer may be much later.
       this.#host.requests.endTurn();
       this.#heldBytes += pending.hold(reply, this.#host.scratch);
@@ -346,24 +357,19 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const before = writer.length;
     if (pending.protocol !== 0) writer.write(reply, pending.protocol);
     this.#load.noteReplyBytes(writer.length - before);
-    this.#releaseBehind(pending, writer);
+    this.#releaseHeld(writer);
   }
 
-  /** The reply to `answered` is written: those held behind it follow. */
-  #releaseBehind(answered: PendingReply, writer: RespWriter): void {
-    let next = answered.takeNext();
-    const before = this.#pendingCount;
-    this.#pendingCount -= 1;
-    while (next?.isHeld === true && next.long === undefined) {
+  /** The reply to the oldest is written: those held behind it follow. */
+  #releaseHeld(writer: RespWriter): void {
+    const before = this.#pending.count;
+    let next = this.#pending.shift();
+    for (; next?.isHeld === true && next.long === undefined; next = this.#pending.shift()) {
       this.#heldBytes -= next.release(writer);
-      next = next.takeNext();
-      this.#pendingCount -= 1;
     }
-    this.#gathered.add(before - this.#pendingCount);
-    this.#head = next;
-    if (next === undefined) this.#tail = undefined;
-    else if (next.long !== undefined) this.#beginLong(next.long);
-    else if (next.task !== undefined) this.#beginTasks();
+    this.#gathered.add(before - this.#pending.count);
+    if (next?.long !== undefined) this.#beginLong(next.long);
+    else if (next?.task !== undefined) this.#beginTasks();
   }
 
   // --- Long replies ---
@@ -385,8 +391,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #writePart(): void {
     this.#partIsDue = false;
     const long = this.#long;
-    const head = this.#head;
-    if (long === undefined || head === undefined) return;
+    if (long === undefined) return;
     const writer = this.#writer();
     const before = long.leftBytes;
     const isLast = long.writePart(writer);
@@ -394,7 +399,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     // The next one follows when this one is sent.
     if (!isLast) return;
     this.#long = undefined;
-    this.#releaseBehind(head, writer);
+    this.#releaseHeld(writer);
   }
 
   push(bytes: Bytes): void {
@@ -475,7 +480,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #mustPause(): boolean {
     return (
       this.#held ||
-      this.#load.isTooHigh(this.#pendingCount) ||
+      this.#load.isTooHigh(this.#pending.count) ||
       this.#gathered.count >= ANSWERS_PAUSE ||
       (this.session.context.order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       this.outputBytes >= OUTPUT_BYTES_PAUSE ||
@@ -508,7 +513,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   }
 
   get pendingCount(): number {
-    return this.#pendingCount;
+    return this.#pending.count;
   }
 
   get isPaused(): boolean {
@@ -550,10 +555,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.#closed = true;
     this.#gathered.clear();
     this.session.blocked?.abandon();
-    this.#owed ??= new OwedTasks(this.#head);
-    this.#head = undefined;
-    this.#tail = undefined;
-    this.#pendingCount = 0;
+    this.#owed ??= new OwedTasks(this.#pending.head);
+    this.#pending.clear();
     this.#heldBytes = 0;
     this.#long = undefined;
     this.#output = undefined;
@@ -562,7 +565,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   /** What the client still sends is read and thrown away for a while: else it might not get the last reply. */
   #endWhenDone(): void {
-    if (this.#head !== undefined || !this.#socket.writable) return;
+    if (this.#pending.head !== undefined || !this.#socket.writable) return;
     this.#socket.resume();
     const lingerMs = this.#departure?.lingerMs ?? LINGER_MS;
     this.#socket.end(() => {

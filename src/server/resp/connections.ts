@@ -27,7 +27,7 @@ import type { RemoteClients } from "../remote-clients.js";
 import { ByteBudget } from "./byte-budget.js";
 import { type ClientSocket, Connection, type ConnectionHost, type ConnectionLimits } from "./connection.js";
 import type { InTurn } from "./in-turn.js";
-import type { Forwarded, LocalReply, Settings } from "./local/services.js";
+import { type Forwarded, type LocalReply, type Settings, withoutConnection } from "./local/services.js";
 import { LocalCommands } from "./local-commands.js";
 import { PushEncoder } from "./push-encoder.js";
 import { PutBack } from "./put-back.js";
@@ -74,8 +74,6 @@ export interface Unconnected {
   readonly principal: Principal | undefined;
   readonly context: RequestContext;
 }
-
-const doNothing = (): void => undefined;
 
 /** The two ends of a connection, as `host:port` or `[IPv6]:port`. */
 export interface Ends {
@@ -368,8 +366,7 @@ export class Connections implements ConnectionHost {
     session.principal = client.principal;
     session.protocol = 3;
     Object.assign(session.context, client.context);
-    const nothing = { inputBytes: 0, outputBytes: 0, push: doNothing, finish: doNothing, close: doNothing };
-    return this.#local.runAtOnce({ session, ...nothing }, spec, args);
+    return this.#local.runAtOnce(withoutConnection(session), spec, args);
   }
 
   // --- For connections ---

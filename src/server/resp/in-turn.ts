@@ -24,6 +24,11 @@ export class InTurn {
     ready?.then(begin, begin);
   }
 
+  /** A task without a reply, which is done also when the connection is gone by then. */
+  static owed(task: () => void): InTurn {
+    return new InTurn(() => void task(), undefined, task);
+  }
+
   get isReady(): boolean {
     return this.#isReady;
   }

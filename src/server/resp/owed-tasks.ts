@@ -23,6 +23,11 @@ export class OwedTasks {
     this.#steps.reverse();
   }
 
+  /** Of a command that is answered only now. Without that command here, it is behind all tasks. */
+  addBehind(pending: PendingReply, task: InTurn): void {
+    this.#steps.splice(Math.max(0, this.#steps.indexOf(pending)), 0, task);
+  }
+
   /** Does those whose turn has come. To be called with each answer. */
   advance(): void {
     for (let step = this.#steps.at(-1); step !== undefined; step = this.#steps.at(-1)) {

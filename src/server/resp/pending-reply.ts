@@ -12,13 +12,15 @@ import type { ReplySink } from "../../node/protocol/database.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
 import type { CommandMeasure } from "../metrics/request-meter.js";
 import type { InTurn } from "./in-turn.js";
-import { type Forwarded } from "./local/services.js";
+import type { Forwarded, Outbox } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
 export interface ReplyQueue {
   /** `pending` has its reply. */
   onReply(pending: PendingReply, reply: Reply): void;
+  /** `pending` is about to get its reply. `run` is called behind the tasks before it, and before those behind it. */
+  runInTurn(pending: PendingReply, run: () => void): void;
 }
 
 export class PendingReply implements ReplySink {
@@ -61,11 +63,18 @@ export class PendingReply implements ReplySink {
 
   onReply(reply: Reply): void {
     assert(this.#state === "waiting", "a command was answered twice");
-    // While it still waits: what stands behind a script must not overtake what that publishes.
-    const finished = this.forwarded === undefined ? reply : this.forwarded.finish(reply);
-    this.forwarded = undefined;
+    const finished = this.forwarded === undefined ? reply : this.#finish(this.forwarded, reply);
     this.#state = "done";
     this.#queue.onReply(this, finished);
+  }
+
+  /** While it still waits: what stands behind a script must not overtake what that publishes. */
+  #finish(forwarded: Forwarded, reply: Reply): Reply {
+    this.forwarded = undefined;
+    const outbox: Outbox = [];
+    const finished = forwarded.finish(reply, outbox);
+    if (outbox.length > 0) this.#queue.runInTurn(this, () => outbox.forEach((send) => send()));
+    return finished;
   }
 
   /** For one that is sent. Linked on, one that has become old would keep all later ones from being collected while young. */

@@ -15,6 +15,7 @@ import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import { isSelected, type Selected } from "../../node/protocol/select-number.js";
+import { setsInCluster } from "./local/config-command.js";
 import { isEvaluation } from "./local/script-commands.js";
 
 export interface QueuedCommand {
@@ -212,6 +213,7 @@ function whyOutside(spec: CommandSpec, args: Args, selected: Selected): string |
   if (spec.name === "SELECT")
     return isSelected(args.key(1), selected) ? undefined : "EXEC is about one keyspace";
   if (spec.name === "SCRIPT") return isWord(args, 1, "FLUSH") ? "its scripts run at one moment" : undefined;
+  if (spec.name === "CONFIG" && setsInCluster(args)) return "that setting is the whole cluster's";
   if (ANSWERED_IN_EXEC.has(spec.name) || DERIVED_COMMANDS.has(spec.name) || isEvaluation(spec))
     return undefined;
   return "it is carried out by steps of its own, or changes the connection";

@@ -5,6 +5,7 @@
 import { syntaxError } from "../../../commands/errors.js";
 import { Glob } from "../../../commands/glob.js";
 import { MapReply, OK, type Reply } from "../../../commands/reply.js";
+import { isWord } from "../../../commands/spec.js";
 import type { Args } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { CONFIG_PARAMETERS, type Parameter } from "./config-parameters.js";
@@ -35,7 +36,7 @@ const notSet = (name: string, why: string): MinikeyError =>
   new MinikeyError("BAD_REQUEST", `CONFIG SET failed (possibly related to argument '${name}') - ${why}`);
 
 /** `CONFIG SET name value [name value …]`: all or none. */
-const set: LocalHandler = (services, _client, args) => {
+const set: LocalHandler = (services, client, args) => {
   if (args.count % 2 === 1) throw syntaxError();
   const settings = parseSettings(args);
   const values = new Map(
@@ -48,12 +49,21 @@ const set: LocalHandler = (services, _client, args) => {
     }
     return OK;
   };
-  const shared = [...values].flatMap(
-    ([name, value]) => settings.get(name)?.parameter.setInCluster?.(services, value) ?? [],
-  );
+  const setInCluster = async (): Promise<void> => {
+    for (const [name, value] of values) await settings.get(name)?.parameter.setInCluster?.(services, value);
+  };
   // The cluster may refuse: then this node's own settings stay as they are.
-  return shared.length === 0 ? setOnNode() : Promise.all(shared).then(setOnNode);
+  return setsInCluster(args) ? client.awaitEarlier().then(setInCluster).then(setOnNode) : setOnNode();
 };
+
+/** Of any `CONFIG`: whether it changes what the cluster keeps. */
+export function setsInCluster(args: Args): boolean {
+  if (!isWord(args, 1, "SET")) return false;
+  for (let i = 2; i < args.count; i += 2) {
+    if (CONFIG_PARAMETERS.get(args.text(i).toLowerCase())?.setInCluster !== undefined) return true;
+  }
+  return false;
+}
 
 interface Setting {
   readonly parameter: Parameter;

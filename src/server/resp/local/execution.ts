@@ -13,7 +13,7 @@ import type { QueuedCommand } from "../transaction.js";
 import { Evaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
-import type { Client, LocalServices } from "./services.js";
+import type { Client, LocalServices, Outbox } from "./services.js";
 
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
@@ -31,7 +31,11 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 export const isForData = ({ spec, args }: QueuedCommand): boolean =>
   spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
 
-export const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
+const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
+
+/** Carried out when the data has answered, it could undo what was sent behind `EXEC`, or not be seen by that. */
+export const changesSettings = ({ spec }: QueuedCommand): boolean =>
+  spec.name === "CLIENT" || spec.name === "CONFIG";
 
 /** It takes steps of its own, before the others are carried out. */
 export const isInfo = ({ spec }: QueuedCommand): boolean => spec.name === "INFO";
@@ -114,8 +118,8 @@ export class Execution {
   }
 
   /** The reply to `EXEC`. `reply`: of the data, to the bundle. */
-  finish(reply: Reply): Reply {
-    return repliesOf(this.#answers, reply);
+  finish(reply: Reply, outbox?: Outbox): Reply {
+    return repliesOf(this.#answers, reply, outbox);
   }
 
   /** In the place of `finish`, when the client has gone: what has been written is told to others all the same. */
@@ -132,7 +136,7 @@ export class Execution {
   }
 }
 
-function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
+function repliesOf(answers: readonly Answer[], reply: Reply, outbox?: Outbox): Reply {
   if (!Array.isArray(reply)) {
     abandon(answers);
     if (reply === null) return NO_LIST;
@@ -146,7 +150,7 @@ function repliesOf(answers: readonly Answer[], reply: Reply): Reply {
       return derivation.answer(replies.slice(from, from + derivation.asks.length));
     }
     const own = replies[answer.at];
-    return answer.evaluation === undefined ? own : answer.evaluation.finish(own);
+    return answer.evaluation === undefined ? own : answer.evaluation.finish(own, outbox);
   });
 }
 

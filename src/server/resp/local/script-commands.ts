@@ -22,7 +22,7 @@ const evaluate =
     if (scripts.isReady) return new Evaluation(scripts, services, client.session, { spec, args });
     // Once in a node's life.
     const own = copyArgs(args);
-    return scripts.prepare().then(async () => {
+    return Promise.all([scripts.prepare(), client.awaitEarlier()]).then(async () => {
       const evaluation = new Evaluation(scripts, services, client.session, { spec, args: own });
       return evaluation.finish(await askThis(services, client.session.context, evaluation.args));
     });

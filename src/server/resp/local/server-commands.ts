@@ -74,10 +74,10 @@ const lastSave: LocalHandler = ({ clock }) => Math.floor(clock.wallMs() / 1000);
 
 // --- FLUSHALL ---
 
-/** `FLUSHALL [ASYNC|SYNC]`: one keyspace after the other, each behind what this connection asked for before. */
+/** `FLUSHALL [ASYNC|SYNC]`: one keyspace after the other, behind the connection's earlier commands, which may make one. */
 const flushAll: LocalHandler = (services, client, args) => {
   checkFlush(args);
-  return flushEach(services, client.session.context);
+  return client.awaitEarlier().then(async () => await flushEach(services, client.session.context));
 };
 
 async function flushEach(services: LocalServices, context: RequestContext): Promise<Reply> {

@@ -23,11 +23,21 @@ export interface Client {
   readonly outputBytes: number;
   /** Sends what is no reply, between two of them. `bytes` may be sent to others, too, and never change. */
   push(bytes: Bytes): void;
+  /** For a command's handler, before it returns its promise: resolves when the commands before it are answered. */
+  awaitEarlier(): Promise<void>;
   /** Takes no more commands; ends the connection when those taken are answered. */
   finish(): void;
   /** Ends the connection at once. */
   close(): void;
 }
+
+const doNothing = (): void => undefined;
+
+/** Of a single command, over HTTP or from the program that the node is in. */
+export const withoutConnection = (session: Session): Client => ({
+  ...{ session, inputBytes: 0, outputBytes: 0, push: doNothing, finish: doNothing, close: doNothing },
+  awaitEarlier: () => Promise.resolve(),
+});
 
 /** What `CONFIG SET` changes, until the node ends. */
 export interface Settings {
@@ -63,11 +73,14 @@ export interface LocalServices {
 /** Undefined when the client gets no reply. A promise holds up the connection's later commands. */
 export type LocalReply = Reply | undefined | Promise<Reply>;
 
+/** Each sends a message that a script has published. */
+export type Outbox = (() => void)[];
+
 /** A command of the data that is carried out in place of the local one: later commands of the connection go on. */
 export abstract class Forwarded {
   abstract readonly args: Args;
-  /** Makes the reply of what the data has answered. */
-  abstract finish(reply: Reply): Reply;
+  /** Makes the reply of what the data has answered. Without an `outbox`, messages leave at once. */
+  abstract finish(reply: Reply, outbox?: Outbox): Reply;
   /** In the place of `finish`, when it is not carried out after all. */
   abstract abandon(): void;
 }

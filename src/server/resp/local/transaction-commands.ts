@@ -3,7 +3,7 @@
  * command (`commands/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait when it is long, has an `INFO`, or a watched key was not there.
+ * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG`, or a watched key was not there.
  *
  * A version tells whether a key has changed, and one that is not there has none. So it is asked first whether it has been
  * absent all the time: what the client has read of it since WATCH then holds, and in the transaction it must still be absent.
@@ -30,9 +30,9 @@ import { PARTITIONS_MAX } from "../../../sharding/partitions.js";
 import { InTurn } from "../in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { Execution, isForData, isInfo, publishes, type RunLocal } from "./execution.js";
+import { changesSettings, Execution, isForData, isInfo, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
-import { Forwarded, type LocalHandler, type LocalServices } from "./services.js";
+import { type Client, Forwarded, type LocalHandler, type LocalServices, type Outbox } from "./services.js";
 
 const multi: LocalHandler = (_services, client) => {
   client.session.transaction.begin();
@@ -99,12 +99,14 @@ const exec =
     const { bundle } = execution;
     for (const [key, version] of watched) bundle.expect(key, version);
     const waits =
-      absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || commands.some(isInfo);
-    if (isLong || waits) return execInSteps(services, context, transaction, execution);
+      absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || commands.some(holdsUp);
+    if (isLong || waits) return execInSteps(services, client, transaction, execution);
     for (const command of commands) execution.add(command);
     if (forData.length < commands.length) return execInTurn(services, context, execution);
     return bundle.isEmpty ? execution.finish([]) : new ForwardedExec(execution);
   };
+
+const holdsUp = (command: QueuedCommand): boolean => isInfo(command) || changesSettings(command);
 
 /** Of commands that are all the data's. */
 class ForwardedExec extends Forwarded {
@@ -117,8 +119,8 @@ class ForwardedExec extends Forwarded {
     this.#execution = execution;
   }
 
-  finish(reply: Reply): Reply {
-    return this.#execution.finish(reply);
+  finish(reply: Reply, outbox?: Outbox): Reply {
+    return this.#execution.finish(reply, outbox);
   }
 
   abandon(): void {
@@ -129,9 +131,9 @@ class ForwardedExec extends Forwarded {
 /** Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it. */
 function execInTurn(services: LocalServices, context: RequestContext, execution: Execution): InTurn {
   const { bundle } = execution;
-  if (bundle.isEmpty) return new InTurn(() => execution.finish([]));
-  let reply: Reply = null;
-  const ready = askThis(services, context, makeArgs(bundle.words)).then((replies) => {
+  let reply: Reply = [];
+  const asked = bundle.isEmpty ? undefined : askThis(services, context, makeArgs(bundle.words));
+  const ready = asked?.then((replies) => {
     reply = replies;
   });
   return new InTurn(
@@ -144,10 +146,12 @@ function execInTurn(services: LocalServices, context: RequestContext, execution:
 /** Later commands of the connection wait. Rejects with `MinikeyError`. */
 async function execInSteps(
   services: LocalServices,
-  context: RequestContext,
+  client: Client,
   transaction: Transaction,
   execution: Execution,
 ): Promise<Reply> {
+  const { context } = client.session;
+  const earlier = client.awaitEarlier();
   if (awaitsScripts(services, transaction)) await services.database.scripts?.prepare();
   const { commands } = transaction;
   for (const command of commands.filter(isInfo)) {
@@ -156,18 +160,26 @@ async function execInSteps(
   }
   const absent = absentOf(transaction);
   if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
-  const { bundle, isLong } = execution;
   await addInTurns(services.clock, commands, execution);
-  // What it tells others is to come behind all earlier writes of the connection.
-  if (commands.some(publishes)) bundle.stage();
-  if (bundle.isEmpty) return execution.finish([]);
+  const reply = execution.bundle.isEmpty ? [] : await askForBundle(services, context, transaction, execution);
+  // What it tells others is to come behind all earlier writes and messages of the connection.
+  await earlier;
+  return execution.finish(reply);
+}
+
+async function askForBundle(
+  services: LocalServices,
+  context: RequestContext,
+  transaction: Transaction,
+  { bundle, isLong }: Execution,
+): Promise<Reply> {
   if (isLong)
     bundle.considerLog(services.database.keyspaceById(context.keyspace)?.partitions ?? PARTITIONS_MAX);
   const args = makeArgs(bundle.words);
   if (isLong) await pause(services.clock, 0);
   const reply = isReplaced(services, transaction) ? null : await askThis(services, context, args);
   if (isLong) await pause(services.clock, 0);
-  return execution.finish(reply);
+  return reply;
 }
 
 /** Without a pause from the first script to the last: they are looked up at one moment. */

@@ -7,7 +7,10 @@ import { PendingReply } from "../../../../src/server/resp/pending-reply.js";
 
 test("a command is waited for until its reply is made, and its arguments are not kept beyond that", () => {
   const replies: Reply[] = [];
-  const pending = new PendingReply({ onReply: (_, reply) => void replies.push(reply) }, 2);
+  const pending = new PendingReply(
+    { runInTurn: () => assert.fail(), onReply: (_, reply) => void replies.push(reply) },
+    2,
+  );
   pending.forwarded = {
     args: makeArgs(["EXEC"]),
     // A script publishes here, and what stands behind it must not begin meanwhile.
