@@ -11,6 +11,7 @@ import type { ClusterAccess } from "../../access/cluster-access.js";
 import type { RestoreSummary } from "../../backup/restore-file.js";
 import { setSchedule } from "../../backup/schedule.js";
 import type { Session } from "../session.js";
+import { behindEarlier } from "./services.js";
 import { ADMIN, container } from "./subcommands.js";
 
 const describe = ({ keyspaces, users, takenAtMs }: RestoreSummary): Reply =>
@@ -44,11 +45,11 @@ export const backupCommand = container("BACKUP", {
     countMax: 4,
     help: "[KEYSPACE <name>] -- Take a backup as of now, and return the id that it is read by.",
     ...ADMIN,
-    run: async ({ transfers }, _client, args) => {
+    run: behindEarlier(async ({ transfers }, _client, args) => {
       if (args.count === 2) return await transfers.beginBackup(undefined);
       if (args.count !== 4 || !isWord(args, 2, "KEYSPACE")) throw syntaxError();
       return await transfers.beginBackup(args.text(3));
-    },
+    }),
   },
   READ: {
     arity: 4,

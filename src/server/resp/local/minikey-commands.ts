@@ -13,7 +13,7 @@ import {
   WRITE_LEVELS,
 } from "../../../node/protocol/database.js";
 import { publicKeyspace } from "../../public-keyspaces.js";
-import type { LocalServices } from "./services.js";
+import { behindEarlier, type LocalServices } from "./services.js";
 import { ADMIN, container } from "./subcommands.js";
 
 function levelArg<Level extends string>(args: Args, what: string, levels: readonly Level[]): Level {
@@ -159,6 +159,6 @@ export const keyspaceCommand = container("KEYSPACE", {
     arity: 3,
     help: "<name> -- Remove one with all its keys.",
     ...ADMIN,
-    run: (services, _client, args) => services.database.dropKeyspace(args.text(2)).then(() => OK),
+    run: behindEarlier(({ database }, _client, args) => database.dropKeyspace(args.text(2)).then(() => OK)),
   },
 });

@@ -16,7 +16,7 @@ import { presentId } from "../../public-keyspaces.js";
 import type { Written } from "../session.js";
 import { presentPeers } from "../topology.js";
 import { ask } from "./ask.js";
-import type { LocalHandler, LocalServices } from "./services.js";
+import { behindEarlier, type LocalHandler, type LocalServices } from "./services.js";
 
 /** Every node is a master, and the others copy what it leads. */
 const role: LocalHandler = (services) => {
@@ -75,10 +75,10 @@ const lastSave: LocalHandler = ({ clock }) => Math.floor(clock.wallMs() / 1000);
 // --- FLUSHALL ---
 
 /** `FLUSHALL [ASYNC|SYNC]`: one keyspace after the other, behind the connection's earlier commands, which may make one. */
-const flushAll: LocalHandler = (services, client, args) => {
+const flushAll = behindEarlier(async (services, client, args) => {
   checkFlush(args);
-  return client.awaitEarlier().then(async () => await flushEach(services, client.session.context));
-};
+  return await flushEach(services, client.session.context);
+});
 
 async function flushEach(services: LocalServices, context: RequestContext): Promise<Reply> {
   const { keyspaces } = services.database.status();

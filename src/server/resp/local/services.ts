@@ -1,6 +1,6 @@
 /** What the commands answered without the data may use, and how they are written. */
 import type { Reply } from "../../../commands/reply.js";
-import type { Args } from "../../../commands/types.js";
+import { type Args, copyArgs } from "../../../commands/types.js";
 import type { Bytes } from "../../../core/bytes.js";
 import type { Database } from "../../../node/protocol/database.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -91,3 +91,12 @@ export type LocalHandler = (
   client: Client,
   args: Args,
 ) => LocalReply | InTurn | Forwarded;
+
+/** For a command that is about the data, and so must not overtake those before it. Later ones wait for it. */
+export const behindEarlier =
+  (run: (services: LocalServices, client: Client, args: Args) => Promise<Reply>): LocalHandler =>
+  async (services, client, args) => {
+    const own = copyArgs(args);
+    await client.awaitEarlier();
+    return await run(services, client, own);
+  };

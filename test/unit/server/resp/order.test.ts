@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { Transfers } from "../../../../src/server/backup/transfers.js";
 import { outcomeOf, pass, startedCluster } from "../../node/scenario.js";
 
 /** A keyspace is made within that time. */
@@ -81,6 +82,19 @@ test("a transaction that only publishes does so also when its connection breaks"
 test("FLUSHALL empties a keyspace that the write before it has made", async () => {
   const { ask } = await started();
   assert.deepEqual(await ask("SELECT 10", "SET k v", "FLUSHALL", "GET k"), ["OK", "OK", "OK", null]);
+});
+
+test("a keyspace is dropped behind the commands before that", async () => {
+  const { ask } = await started();
+  await ask("KEYSPACE CREATE doomed NUMBER 3", "SELECT 3", "SET k v");
+  const writes = Array.from({ length: 5 }, () => ["KEYS k", "SET k v"]).flat();
+  assert.deepEqual((await ask(...writes, "KEYSPACE DROP doomed")).slice(-3), [["k"], "OK", "OK"]);
+});
+
+test("a backup begins behind the writes before it", async (t) => {
+  const { ask, heard } = await started();
+  t.mock.method(Transfers.prototype, "beginBackup", () => Promise.resolve(heard.join()));
+  assert.equal((await ask("SET a 1", "PUBLISH c written", "BACKUP START")).at(-1), "written");
 });
 
 test("notifications are switched off behind the writes before that, and not inside a transaction", async () => {
