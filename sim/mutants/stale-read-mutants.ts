@@ -46,7 +46,7 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
     name: "stale-listing-past-own-commit",
     mistake: "A stale listing names no key, and so waits for no transaction.",
     file: "src/node/requests/earlier-commands.ts",
-    text: "this.#parts.endingKeys.afterAll(goOn);",
+    text: "this.#parts.endingKeys.afterAllUpTo(order.lastCommit, goOn);",
     replacement: "goOn();",
     attack: LAGGING,
   },

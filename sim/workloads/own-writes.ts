@@ -126,7 +126,9 @@ class OwnValues {
   }
 
   async #sendAll(commands: Operation["commands"]): Promise<Answer[]> {
-    return await Promise.all(commands.map(async (words) => await this.connection.send(words)));
+    const answers = await Promise.all(commands.map(async (words) => await this.connection.send(words)));
+    this.failures += answers.filter(isFailure).length;
+    return answers;
   }
 
   async #send({ commands }: Operation): Promise<Answer> {
@@ -139,7 +141,6 @@ class OwnValues {
     const told = answer instanceof Error ? answer.message : JSON.stringify(answer);
     this.#history.push(`\n  ${operation.commands.map((words) => words.join(" ")).join("; ")} → ${told}`);
     if (isFailure(answer)) {
-      this.failures += 1;
       const isUnchanged = operation.writes === "none" || (operation.writes === "atomic" && isRefused(answer));
       this.isCertain = isUnchanged && this.readLevel !== "stale";
       return;

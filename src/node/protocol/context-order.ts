@@ -69,7 +69,8 @@ const STARTED_KEPT_MAX = 1024;
 const MANY_READS = 8;
 
 export class ContextOrder {
-  hasHadTransactions = false;
+  /** Of the node's commits (requests/ending-keys.ts), the latest that may be one of the context's. */
+  lastCommit = 0;
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;
@@ -111,7 +112,6 @@ export class ContextOrder {
 
   /** Of a transaction that starts now. */
   newTransactionPlace(): TransactionPlace {
-    this.hasHadTransactions = true;
     this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0);
     return this.#lastTransaction;
   }

@@ -147,7 +147,7 @@ export class CommandDispatch {
     const levels = { ...context };
     const kind = kindOf(spec, -1, false);
     const inOrder = releasing(sink, () => {
-      if (spec.access === "write") this.#noteWrite(spec, order, number);
+      if (spec.access === "write") this.#noteWrite(order, number);
       order.finish(kind);
     });
     const command: CommandWithoutKeyspace = {
@@ -165,12 +165,10 @@ export class CommandDispatch {
     else order.defer({ kind, sizeBytes: command.args.bytes.length, start });
   }
 
-  /** It went by a context of its own, and stale reads of the client's are to show it. */
-  #noteWrite({ routing }: CommandSpec, order: ContextOrder, number: number): void {
+  /** A write that waits for a keyspace is carried out in a context of its own, which the client's order does not see. */
+  #noteWrite(order: ContextOrder, number: number): void {
     const keyspace = this.#router.keyspaceByNumber(number);
-    if (keyspace === undefined) return;
-    order.hasHadTransactions ||= routing === "transaction";
-    this.#parts.requests.earlier.noteWrite(order, keyspace.id);
+    if (keyspace !== undefined) this.#parts.requests.earlier.noteWideWrite(order, keyspace.id);
   }
 
   /** Its turn has come, and perhaps a keyspace too. */

@@ -44,10 +44,9 @@ export class CommandKinds {
     if (spec.routing === "transaction" && partition === -1 && route.eventual === undefined)
       return "slots-write";
     const knowsSlots = route.eventual === undefined && (spec.keys.first > 0 || spec.routing === "query");
-    // A write that waits has had no place yet, and a stale query would begin before it is applied here.
-    const mayFollowWrite = order.hasHadPlaces || (route.guarantee === "stale" && order.hasWaiting);
-    // Where nothing but queries is asked for, nobody need know which slots they are about.
-    const needsSlots = mayFollowWrite || spec.routing !== "query";
+    // Where nothing but queries is asked for, nobody need know which slots they are about. A stale one has to wait until
+    // earlier writes are applied here, also those that had no place.
+    const needsSlots = order.hasHadPlaces || spec.routing !== "query" || route.guarantee === "stale";
     if (kind !== "wide-read" || !knowsSlots || !needsSlots) return kind;
     return spec.routing === "query" ? "query" : "slots-read";
   }

@@ -128,7 +128,7 @@ export class CommandStarter {
     const onReply = (reply: Reply) => {
       letGo();
       if (spec.access === "write" && order !== undefined)
-        this.#requests.earlier.noteWrite(order, this.#parts.router.current(route).keyspace.id);
+        this.#requests.earlier.noteWideWrite(order, this.#parts.router.current(route).keyspace.id);
       answer(sink, context, kind, reply);
     };
     const run = (isSeen: boolean) => {
@@ -185,7 +185,7 @@ export class CommandStarter {
     const order = (context.order ??= new ContextOrder());
     const slots = slotsTakenBy(spec, args);
     order.takeSlots("slots-write", slots);
-    const transaction = new OrderedTransaction(command, order, slots);
+    const transaction = new OrderedTransaction(command, order, this.#requests.earlier, slots);
     this.#takeovers.whenOver(route, () => {
       const { keyspace, partitionOf } = this.#parts.router.current(route);
       const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
@@ -198,7 +198,7 @@ export class CommandStarter {
   /** All that came before it is answered, but for other scripts. */
   #startScript(command: PlacedCommand): void {
     const order = (command.context.order ??= new ContextOrder());
-    const transaction = new OrderedTransaction(command, order);
+    const transaction = new OrderedTransaction(command, order, this.#requests.earlier);
     this.#takeovers.whenOver(command.route, () => this.#coordinator.transact(transaction));
   }
 }

@@ -2,7 +2,7 @@
  * What a command without a place in one partition's log waits for, of the commands that its connection has sent before it.
  *
  * A linearizable read sees a write once that is committed. A stale one sees it once the replica on this node has applied it:
- * it waits for that, and only for what its own connection has written.
+ * it waits for that, and not for what others have written since.
  */
 import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -31,11 +31,17 @@ export class EarlierCommands {
     this.#parts = parts;
   }
 
-  /** The context was answered a write that had no place in its order, as `FLUSHDB`: any partition may have a part of it. */
-  noteWrite(order: ContextOrder, keyspace: KeyspaceId): void {
+  /** A transaction of the context is committed, or has failed. */
+  noteTransaction(order: ContextOrder): void {
+    order.lastCommit = this.#parts.endingKeys.begun;
+  }
+
+  /** A write of the context is answered that its order has not seen, as `FLUSHDB`: any partition may have a part of it. */
+  noteWideWrite(order: ContextOrder, keyspace: KeyspaceId): void {
+    this.noteTransaction(order);
     for (const [group, { writes }] of this.#parts.readers) {
       if (keyspaceOf(group) === keyspace)
-        order.noteWrite(group, Math.max(order.lastWrite(group), writes.decided));
+        order.noteWrite(group, Math.max(order.lastWrite(group), writes.confirmed));
     }
   }
 
@@ -48,7 +54,7 @@ export class EarlierCommands {
   /** The same for a read that names no key, and so may be about those of any transaction that the context has had. */
   afterWritesAndTransactions(order: ContextOrder, route: Route, run: OnSeen): void {
     const goOn = () => this.afterWrites(order, route, run);
-    if (route.guarantee === "stale" && order.hasHadTransactions) this.#parts.endingKeys.afterAll(goOn);
+    if (route.guarantee === "stale") this.#parts.endingKeys.afterAllUpTo(order.lastCommit, goOn);
     else goOn();
   }
 

@@ -9,11 +9,16 @@ import type { Key } from "../../core/bytes.js";
 
 /** One transaction. */
 interface Ending {
+  /** From 1 on, in the order in which they began. */
+  readonly sequence: number;
   readonly keys: readonly Key[];
   readonly waiting: (() => void)[];
 }
 
 export class EndingKeys {
+  /** The sequence number of the latest. */
+  begun = 0;
+  /** Oldest first. */
   readonly #all = new Set<Ending>();
   /** Oldest first. */
   readonly #byKey = new Map<Key, Ending[]>();
@@ -30,7 +35,8 @@ export class EndingKeys {
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
   begin(keys: readonly Key[]): () => void {
-    const ending: Ending = { keys, waiting: [] };
+    this.begun += 1;
+    const ending: Ending = { sequence: this.begun, keys, waiting: [] };
     this.#all.add(ending);
     this.#unlisted.add(ending);
     return () => {
@@ -47,15 +53,11 @@ export class EndingKeys {
     else this.#find(key)?.waiting.push(() => this.after(keys, run));
   }
 
-  /** Calls `run` when all that are ending now have ended: those that begin later do not count. */
-  afterAll(run: () => void): void {
-    let open = this.#all.size;
-    const onEnded = () => {
-      open -= 1;
-      if (open === 0) run();
-    };
-    if (open === 0) run();
-    else for (const { waiting } of this.#all) waiting.push(onEnded);
+  /** Calls `run` when all up to that sequence number have ended. */
+  afterAllUpTo(sequence: number, run: () => void): void {
+    const [oldest] = this.#all;
+    if (this.isEmpty || oldest.sequence > sequence) run();
+    else oldest.waiting.push(() => this.afterAllUpTo(sequence, run));
   }
 
   #find(key: Key): Ending | undefined {

@@ -7,6 +7,7 @@ import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink } from "../protocol/database.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import type { AskedTransaction } from "./command-transaction.js";
+import type { EarlierCommands } from "./earlier-commands.js";
 import type { PlacedCommand } from "./placed-command.js";
 
 export class OrderedTransaction implements AskedTransaction {
@@ -15,17 +16,24 @@ export class OrderedTransaction implements AskedTransaction {
   readonly route: Route;
   readonly place: TransactionPlace;
   readonly #order: ContextOrder;
+  readonly #earlier: EarlierCommands;
   readonly #slots: ReadonlySet<number> | undefined;
   readonly #sink: ReplySink;
   #isWaitedFor = true;
 
   /** `slots`: that it has taken; undefined for one that counts as a script. */
-  constructor({ spec, args, route, sink }: PlacedCommand, order: ContextOrder, slots?: ReadonlySet<number>) {
+  constructor(
+    { spec, args, route, sink }: PlacedCommand,
+    order: ContextOrder,
+    earlier: EarlierCommands,
+    slots?: ReadonlySet<number>,
+  ) {
     this.spec = spec;
     this.args = copyArgs(args, pooledCopy);
     this.route = route;
     this.place = order.newTransactionPlace();
     this.#order = order;
+    this.#earlier = earlier;
     this.#slots = slots;
     this.#sink = sink;
     order.keep(this.args.bytesUsed);
@@ -44,6 +52,7 @@ export class OrderedTransaction implements AskedTransaction {
   #letOthersGoOn(): void {
     if (!this.#isWaitedFor) return;
     this.#isWaitedFor = false;
+    this.#earlier.noteTransaction(this.#order);
     this.place.end();
     if (this.#slots === undefined) this.#order.finish("script");
     else this.#order.finishSlots("slots-write", this.#slots);

@@ -44,6 +44,8 @@ export class WritePlaces {
   sent = 0;
   /** Writes up to this one are applied here, or never will be. */
   applied = 0;
+  /** The latest write that a leader has answered. */
+  confirmed = 0;
   /** Of writes up to this one it is decided what has become: they are committed, or were given up. */
   #decided = 0;
   /** Given up, while others before them are not decided. */
@@ -129,11 +131,6 @@ export class WritePlaces {
     return write <= this.#decided;
   }
 
-  /** The last write of which that is so. */
-  get decided(): number {
-    return Math.min(this.#decided, this.given);
-  }
-
   /** Calls `run` once a read sees what became of this write: also a stale one, which is carried out here as it is. */
   afterWrite(write: number, isForStale: boolean, run: () => void): void {
     this.#runOrKeep({ write, isForStale, run });
@@ -148,6 +145,7 @@ export class WritePlaces {
 
   /** The leader has answered: writes up to this one are committed. */
   onConfirmed(last: number): void {
+    this.confirmed = Math.max(this.confirmed, last);
     if (last > this.#decided) this.#decide(last);
   }
 

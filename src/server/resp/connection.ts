@@ -72,7 +72,6 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   readonly #load = new ExpectedLoad();
 
   #paused = false;
-  #isBeginning = false;
   /** A local command that takes time holds up the ones behind it. */
   #held = false;
   /** Nothing more is read or sent. */
@@ -148,7 +147,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   /** It begins to wait when those before it have taken effect: they may put something else at its key. */
   #block(spec: CommandSpec, args: Args): void {
     const measure = this.#measureOf(spec);
-    const turn = this.#reserveTurn();
+    const turn = this.#pending.count === 0 ? undefined : this.#pending.append(new PendingReply(this, 0));
     const blocked = block(
       this.#host,
       this,
@@ -160,25 +159,21 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     else turn.task = new InTurn(() => blocked.begin());
   }
 
-  /** A place for a task behind all commands so far; undefined when there are none. */
-  #reserveTurn(): PendingReply | undefined {
-    return this.#pending.count === 0 ? undefined : this.#pending.append(new PendingReply(this, 0));
-  }
-
   awaitEarlier(): Promise<void> {
-    const turn = this.#reserveTurn();
-    if (turn === undefined) return Promise.resolve();
-    return new Promise((resolve) => (turn.task = InTurn.owed(resolve)));
+    return new Promise((resolve) => {
+      if (this.#pending.firstWaiting === undefined) resolve();
+      else this.#pending.append(this.#owing(resolve));
+    });
   }
 
   runInTurn(pending: PendingReply, run: () => void): void {
-    if (pending === this.#pending.head) run();
-    else if (this.#owed !== undefined) this.#owed.addBehind(pending, InTurn.owed(run));
-    else
-      this.#pending.insertBehind(
-        pending,
-        Object.assign(new PendingReply(this, 0), { task: InTurn.owed(run) }),
-      );
+    if (this.#owed !== undefined) this.#owed.addBehind(pending, InTurn.owed(run));
+    else if (pending === this.#pending.firstWaiting) run();
+    else this.#pending.insertBehind(pending, this.#owing(run));
+  }
+
+  #owing(task: () => void): PendingReply {
+    return Object.assign(new PendingReply(this, 0), { task: InTurn.owed(task) });
   }
 
   #deny(spec: CommandSpec, error: MinikeyError): void {
@@ -257,7 +252,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const reply = this.#host.runLocal(this, spec, args);
     if (reply instanceof InTurn) {
       this.#enqueue(measure, keptArgs).task = reply;
-      reply.whenReady(() => this.#beginTasks());
+      reply.whenReady(() => this.#pending.beginTasks());
       return;
     }
     if (reply instanceof Forwarded) {
@@ -285,14 +280,6 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       if (pending.protocol !== 0) pending.protocol = reply === undefined ? 0 : this.session.protocol;
       pending.onReply(reply ?? null);
     };
-  }
-
-  /** Does what waited until all before it were answered. Each answer may be followed by the next. */
-  #beginTasks(): void {
-    if (this.#isBeginning) return;
-    this.#isBeginning = true;
-    while (this.#pending.head?.tryBegin() === true);
-    this.#isBeginning = false;
   }
 
   // --- Replies ---
@@ -345,6 +332,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       // Nothing is flushed for it: the next answer may be much later.
       this.#host.requests.endTurn();
       this.#heldBytes += pending.hold(reply, this.#host.scratch);
+      if (this.#long !== undefined) this.#pending.beginTasks();
       return;
     }
     const long = pending.protocol === 0 ? undefined : LongReply.of(reply, pending.protocol);
@@ -369,7 +357,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     }
     this.#gathered.add(before - this.#pending.count);
     if (next?.long !== undefined) this.#beginLong(next.long);
-    else if (next?.task !== undefined) this.#beginTasks();
+    else if (next?.task !== undefined) this.#pending.beginTasks();
   }
 
   // --- Long replies ---
@@ -378,6 +366,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.#long = long;
     this.#load.noteReplyBytes(long.leftBytes);
     this.#awaitNextPart();
+    this.#pending.beginTasks();
   }
 
   /** In a turn of its own, and once the client has taken most of what was written. */

@@ -23,7 +23,7 @@ export class OwedTasks {
     this.#steps.reverse();
   }
 
-  /** Of a command that is answered only now. Without that command here, it is behind all tasks. */
+  /** The task of a command that is answered only now. It comes last when no other task stood behind that command. */
   addBehind(pending: PendingReply, task: InTurn): void {
     this.#steps.splice(Math.max(0, this.#steps.indexOf(pending)), 0, task);
   }

@@ -56,7 +56,7 @@ for (const flush of ["FLUSHDB", "FLUSHALL"]) {
     const { cluster, follower, send } = await laggingConnection();
     await ask(cluster, follower, ["SET", a, "1"]);
     await pass(cluster, 1_000);
-    assert.equal(await send([flush], ["GET", a]), null);
+    assert.match(String(await send([flush], ["QUERY", a])), /no such key/);
   });
 }
 
@@ -72,7 +72,7 @@ test("a read shows the write that has made its keyspace, whether or not it was s
 test("a listing waits neither for the transactions of others, nor for writes to another keyspace", async () => {
   const { cluster, follower, send, cutOff } = await laggingConnection();
   await ask(cluster, follower, ["SET", "kept", "1"]);
-  await send(["SELECT", "5"], ["SET", a, "1"]);
+  await send(["SELECT", "5"], ["SET", a, "1"], ["MSET", a, "1", b, "1"]);
   await pass(cluster, 1_000);
   await send(["SET", a, "2"], ["SELECT", "0"]);
   await ask(cluster, follower, ["MSET", a, "1", b, "1"]);

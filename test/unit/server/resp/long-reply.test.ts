@@ -44,3 +44,44 @@ test("a long list is sent part by part, a part a turn, and others are answered i
   assert.equal(scanned, `*2\r\n$1\r\n0\r\n${keys}`);
   assert.ok(parts >= 5, `${parts} parts`);
 });
+
+for (const isKeysLast of [false, true]) {
+  test(`messages and a FLUSHALL do not wait until a long reply is taken, answered ${isKeysLast ? "last" : "first"}`, async (t) => {
+    // While it stands still, no part of the reply is written.
+    const clock = new HandClock();
+    const waiting: (() => void)[] = [];
+    let isDeferring = true;
+    const database = new MemoryDatabase({
+      clock,
+      defer: (reply) => (isDeferring ? waiting.push(reply) : reply()),
+    });
+    const value = latin1ToBytes("x");
+    for (let i = 0; i < KEYS; i += 1) database.view().set(`key:${i}`, "string", value, 0, 1, 0);
+    await database.scripts.prepare();
+    const heard: string[] = [];
+    await database.pubsub.subscribe("channel", ["c"], {
+      onMessage: ({ bytes, start, end }) => heard.push(bytes.latin1Slice(start, end)) > 0,
+    });
+    const server = await startMemoryServer(0, database, clock);
+    const asking = await RawConnection.open(Number(server.address.split(":")[1]));
+    t.after(async () => {
+      asking.close();
+      await server.stop();
+    });
+    const script = ["EVAL", "redis.call('PUBLISH', 'c', '2')", "0"];
+    asking.send(
+      Buffer.concat([["KEYS", "*"], ["PUBLISH", "c", "1"], script, ["FLUSHALL"]].map(encodeRequest)),
+    );
+    await waitFor("KEYS and the script are under way", () => waiting.length === 2);
+    isDeferring = false;
+    for (const answer of isKeysLast ? waiting.toReversed() : waiting) answer();
+    assert.deepEqual(heard, ["1", "2"]);
+    await waitFor("it is flushed", () => database.view().count() === 0);
+    let received = 0;
+    for (let i = 0; i < 4; i += 1) void asking.reply().then(() => (received += 1));
+    await waitFor("all replies come once time goes on", () => {
+      clock.advance(0);
+      return received === 4;
+    });
+  });
+}
