@@ -408,6 +408,8 @@ export interface Waiting {
     readonly read: readonly string[];
     readonly of: (reply: Reply) => string;
   }[];
+  /** How many elements it takes at most; absent for one. */
+  readonly countOf?: (args: Args) => number;
   /** 0: for ever. */
   readonly timeoutMs: (args: Args) => number;
   /**

@@ -200,6 +200,7 @@ export const BLOCKING_COMMANDS: readonly CommandSpec[] = [
     waits: {
       ...FIRST_IS_TIMEOUT,
       type: "list",
+      countOf: (args) => parseMultiPop(args, 2).count,
       putBack(args, reply) {
         const [key, taken] = listOf(reply);
         return pushBack(parseMultiPop(args, 2).end, key, listOf(taken));
@@ -221,6 +222,7 @@ export const BLOCKING_COMMANDS: readonly CommandSpec[] = [
     waits: {
       ...FIRST_IS_TIMEOUT,
       type: "zset",
+      countOf: (args) => parseMultiPopOfSet(args, 2).count,
       putBack(_args, reply) {
         const [key, taken] = listOf(reply);
         return addBack(key, listOf(taken));

@@ -8,6 +8,8 @@ export interface WaitedFor {
   readonly type: ValueType;
   /** Of streams: it is called, too, when a key gets another type. */
   readonly mindsType?: boolean | undefined;
+  /** How many elements it takes at most; absent for one. */
+  readonly count?: number | undefined;
   /** To any of these keys of the context's keyspace. */
   readonly keys: readonly Key[];
 }

@@ -12,6 +12,7 @@
  *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     └──────┘
  *  └──────┴────────────┘
  * ```
+ * Behind the key of a client that takes more than one element stands their number, as a varint.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -25,6 +26,7 @@ const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew"] as
 /** Added to the type. */
 const IS_NEW = 0x80;
 const MINDS_TYPE = 0x40;
+const HAS_COUNT = 0x20;
 
 export interface WaitNews {
   readonly kind: "wait";
@@ -35,6 +37,8 @@ export interface WaitNews {
   readonly isNew: boolean;
   /** It is to find that out at any time. */
   readonly mindsType: boolean;
+  /** Elements that it takes at most. */
+  readonly count: number;
   readonly sinceMs: number;
   readonly key: Key;
 }
@@ -61,9 +65,12 @@ function encodeOne(writer: ByteWriter, news: WaitingNews): void {
   writer.u48(news.number);
   if (news.kind !== "wait") return;
   writer.u32(news.group);
-  writer.u8(typeNumber(news.type) | (news.isNew ? IS_NEW : 0) | (news.mindsType ? MINDS_TYPE : 0));
+  const flags =
+    (news.isNew ? IS_NEW : 0) | (news.mindsType ? MINDS_TYPE : 0) | (news.count > 1 ? HAS_COUNT : 0);
+  writer.u8(typeNumber(news.type) | flags);
   writer.u48(news.sinceMs);
   writer.latin1(news.key);
+  if (news.count > 1) writer.varint(news.count);
 }
 
 /** Throws `MinikeyError` for a malformed body. */
@@ -82,10 +89,12 @@ function decodeOne(reader: ByteReader): WaitingNews {
   if (kind !== "wait") return { kind, number };
   const group = groupId(reader.u32());
   const flagged = reader.u8();
-  const type = typeOfNumber(flagged & ~(IS_NEW | MINDS_TYPE));
+  const type = typeOfNumber(flagged & ~(IS_NEW | MINDS_TYPE | HAS_COUNT));
   if (type === undefined) throw reader.error("an unknown type");
   const [isNew, mindsType] = [(flagged & IS_NEW) !== 0, (flagged & MINDS_TYPE) !== 0];
-  return { kind, number, group, type, isNew, mindsType, sinceMs: reader.u48(), key: reader.latin1() };
+  const [sinceMs, key] = [reader.u48(), reader.latin1()];
+  const count = (flagged & HAS_COUNT) === 0 ? 1 : reader.varint();
+  return { kind, number, group, type, isNew, mindsType, count, sinceMs, key };
 }
 
 /** As a body. */

@@ -10,6 +10,8 @@ export interface Waiter {
   readonly number: number;
   /** Since when, by the cluster's time. */
   readonly sinceMs: number;
+  /** Elements that it takes at most. */
+  readonly count: number;
 }
 
 /** Whoever has been called and does nothing does not keep up the others for longer. */
@@ -29,6 +31,8 @@ export class Line {
   readonly #late = new Set<Waiter>();
   /** Of those who were called, who cannot have found what has come since. */
   readonly #missed = new Set<Waiter>();
+  /** Elements for which somebody has been called, who is not late. */
+  #promised = 0;
 
   get size(): number {
     return this.#waiting.length + this.#called.size;
@@ -52,17 +56,22 @@ export class Line {
 
   /** One who was called has found nothing. Returns whether `callAll` has been called since. */
   takeBack(waiter: Waiter): boolean {
-    this.#late.delete(waiter);
-    if (this.#called.delete(waiter)) this.add(waiter);
+    if (this.#endCall(waiter)) this.add(waiter);
     return this.#missed.delete(waiter);
   }
 
   remove(waiter: Waiter): void {
-    this.#late.delete(waiter);
     this.#missed.delete(waiter);
-    if (this.#called.delete(waiter)) return;
+    if (this.#endCall(waiter)) return;
     const at = this.#placeOf(waiter);
     if (this.#waiting[at] === waiter) this.#waiting.splice(at, 1);
+  }
+
+  /** False when it had not been called. */
+  #endCall(waiter: Waiter): boolean {
+    if (!this.#called.delete(waiter)) return false;
+    if (!this.#late.delete(waiter)) this.#promised -= waiter.count;
+    return true;
   }
 
   #placeOf(waiter: Waiter): number {
@@ -84,16 +93,22 @@ export class Line {
 
   /** There are `available` things to take: whose turn it is, beside those who have been called for them. */
   call(available: number, nowMs: number): readonly Waiter[] {
-    const expected = this.#called.size - this.#late.size;
-    if (this.#waiting.length === 0 || available <= expected) return [];
-    const next = this.#waiting.splice(0, available - expected);
+    let count = 0;
+    for (; count < this.#waiting.length && this.#promised < available; count += 1) {
+      this.#promised += this.#waiting[count].count;
+    }
+    const next = this.#waiting.splice(0, count);
     for (const waiter of next) this.#called.set(waiter, nowMs);
     return next;
   }
 
   /** From time to time: waits no more for those who were called long ago. Returns them: the call may have been lost. */
   review(nowMs: number): Iterable<Waiter> {
-    for (const [waiter, sinceMs] of this.#called) if (nowMs - sinceMs >= CALLED_MS) this.#late.add(waiter);
+    for (const [waiter, sinceMs] of this.#called) {
+      if (nowMs - sinceMs < CALLED_MS || this.#late.has(waiter)) continue;
+      this.#late.add(waiter);
+      this.#promised -= waiter.count;
+    }
     return this.#late;
   }
 }

@@ -16,6 +16,7 @@ import { streamProgress } from "./stream-progress.js";
 
 export interface LinesHost {
   monotonicMs(): number;
+  after(delayMs: number, run: () => void): void;
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
   /** A transaction is about to change the key. */
@@ -35,6 +36,9 @@ interface Place extends Waiter {
   readonly mindsType: boolean;
 }
 
+/** For so long a new leader hears from the nodes who has been waiting, before it calls the first. */
+const GATHERING_MS = 100;
+
 /** By type, as `BLPOP` and `BZPOPMIN` may wait for the same key. */
 type KeyLines = Map<ValueType, Line>;
 
@@ -43,6 +47,7 @@ class GroupLines implements AwaitedKeys {
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   written = new Set<Key>();
+  isGathering = false;
   /** Keys for which nobody was called as they were locked: should their transaction be given up, nothing is written. */
   readonly passedOver = new Set<Key>();
   /** Of the keys that readers of streams wait for: as it was when they were called last. */
@@ -110,14 +115,15 @@ export class Lines {
     return digestOf(this.#places.get(node)?.keys() ?? []);
   }
 
-  add(node: NodeId, { number, group: id, type, isNew, mindsType, sinceMs, key }: WaitNews): void {
+  add(node: NodeId, { number, group: id, type, isNew, mindsType, count, sinceMs, key }: WaitNews): void {
     this.remove(node, number);
     const group = this.#groupOf(id);
     if (group === undefined) {
-      this.#host.sendAway({ node, number, sinceMs });
+      this.#host.sendAway({ node, number, sinceMs, count });
       return;
     }
-    const place: Place = { node, number, sinceMs, group, key, type, mindsType };
+    if (!isNew && group.keys.size === 0) this.#gather(group);
+    const place: Place = { node, number, sinceMs, count, group, key, type, mindsType };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));
     places.set(number, place);
@@ -127,6 +133,15 @@ export class Lines {
     if (type === "stream" && (isNew || mindsType || (holds ?? type) === type)) this.#host.call(place);
     else if (holds === type) this.#callFor(group, key);
     else if (holds !== undefined && isNew) this.#host.call(place);
+  }
+
+  /** The first that is told of has waited at another leader: so may others have, and for longer. */
+  #gather(group: GroupLines): void {
+    group.isGathering = true;
+    this.#host.after(GATHERING_MS, () => {
+      group.isGathering = false;
+      group.noteAllWritten();
+    });
   }
 
   #groupOf(id: GroupId): GroupLines | undefined {
@@ -201,8 +216,8 @@ export class Lines {
     for (const waiter of called) this.#host.call(waiter);
   }
 
-  #callFor({ id, view, keys }: GroupLines, key: Key): void {
-    const lines = this.#host.viewOf(id) === view ? keys.get(key) : undefined;
+  #callFor({ id, view, keys, isGathering }: GroupLines, key: Key): void {
+    const lines = !isGathering && this.#host.viewOf(id) === view ? keys.get(key) : undefined;
     const entry = lines && view.get(key);
     if (entry === undefined || !isCollection(entry.type) || entry.type === "stream") return;
     const line = lines?.get(entry.type);

@@ -14,6 +14,7 @@
  * Nobody is forgotten: where another leads, where a connection was lost, or where a node knows of others than it should, it is
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
  */
+import { REPLY_ITEMS_MAX } from "../../commands/collections/reply-size.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
@@ -60,6 +61,7 @@ interface Place {
   readonly key: Key;
   readonly type: ValueType;
   readonly mindsType: boolean;
+  readonly count: number;
   readonly sinceMs: number;
   readonly context: WaitContext;
   readonly onTurn: (key: Key) => void;
@@ -98,6 +100,7 @@ export class Waits implements WaitControl {
     this.#host = host;
     this.#lines = new Lines({
       monotonicMs: () => host.clock.monotonicMs(),
+      after: (delayMs, run) => host.clock.after(delayMs, run),
       viewOf: (group) => host.machineOf(group)?.view,
       isLocked: (group, key) => host.machineOf(group)?.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
@@ -109,7 +112,7 @@ export class Waits implements WaitControl {
   // --- Clients of this node ---
 
   wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
-    const { type, mindsType = false, keys } = waitedFor;
+    const { type, mindsType = false, count = 1, keys } = waitedFor;
     const { keyspace, unusedNumber } = context;
     const where: WaitContext = { keyspace, unusedNumber };
     if (keys.some((key) => this.#host.groupOf(where, key) === undefined)) return undefined;
@@ -123,6 +126,7 @@ export class Waits implements WaitControl {
         key,
         type,
         mindsType,
+        count: Math.min(count, REPLY_ITEMS_MAX),
         sinceMs,
         context: where,
         onTurn,
@@ -135,6 +139,9 @@ export class Waits implements WaitControl {
       this.#places.set(place.number, place);
       this.#settle(place);
     }
+    // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
+    const isUnled = type === "stream" && this.#host.groupOf(where, keys[0]) === "none";
+    if (isUnled) this.#tell(this.#host.self, { kind: "turn", number: places[0].number });
     return {
       again: () => {
         for (const place of places) this.#again(place);
@@ -166,11 +173,11 @@ export class Waits implements WaitControl {
   }
 
   #introduce(place: Place, to: NodeId): void {
-    const { number, key, type, mindsType, sinceMs, isNew, group } = place;
+    const { number, key, type, mindsType, count, sinceMs, isNew, group } = place;
     if (group === undefined) return;
     place.isNew = false;
     place.isCalled = false;
-    this.#tell(to, { kind: "wait", number, group: group.id, type, isNew, mindsType, sinceMs, key });
+    this.#tell(to, { kind: "wait", number, group: group.id, type, isNew, mindsType, count, sinceMs, key });
   }
 
   #leave(place: Place): void {

@@ -143,7 +143,8 @@ export class BlockedCommand {
       );
       return;
     }
-    const waitedFor = { type: waits.type, mindsType: waits.mindsType, keys: this.#keys };
+    const count = waits.countOf?.(this.#args);
+    const waitedFor = { type: waits.type, mindsType: waits.mindsType, count, keys: this.#keys };
     this.#wait = this.#host.database.waits.wait(context, waitedFor, (key) => this.#onTurn(key));
     // The data says why.
     if (this.#wait === undefined) this.#ask(this.#args);

@@ -7,6 +7,7 @@ const waiter = (sinceMs: number, number = sinceMs, node = "n1"): Waiter => ({
   node: nodeId(node),
   number,
   sinceMs,
+  count: 1,
 });
 
 const numbers = (waiters: readonly Waiter[]): number[] => waiters.map(({ number }) => number);
@@ -67,4 +68,19 @@ test("one who does not come when called does not keep up the others, and is call
   assert.deepEqual(numbers(line.call(1, 999)), []);
   assert.deepEqual(numbers([...line.review(1_000)]), [1]);
   assert.deepEqual(numbers(line.call(1, 1_000)), [2]);
+});
+
+test("nobody is called for elements that one before it will take, unless that one is late or has gone", () => {
+  const line = new Line();
+  const [first, second, third] = [1, 2, 3].map((since) => Object.assign(waiter(since), { count: 10 }));
+  for (const each of [first, second, third]) line.add(each);
+  assert.deepEqual(numbers(line.call(10, 0)), [1]);
+  assert.deepEqual(numbers(line.call(11, 500)), [2]);
+  line.review(1_000);
+  line.review(1_001);
+  assert.deepEqual(numbers(line.call(10, 1_001)), []);
+  line.remove(first);
+  assert.deepEqual(numbers(line.call(10, 1_001)), []);
+  line.remove(second);
+  assert.deepEqual(numbers(line.call(1, 1_001)), [3]);
 });

@@ -1,0 +1,70 @@
+/** Who is served first, where a later client is nearer to the key's leader. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { Lines } from "../../../../src/node/waiting/lines.js";
+import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
+
+const leaderIn = (cluster: SimCluster, { node }: SimNode): SimNode | undefined =>
+  cluster.nodes.find(({ id }) =>
+    node?.status().partitions.some((it) => it.keyspace === 0 && it.leader === id),
+  );
+
+async function started() {
+  const cluster = await startedCluster({ partitions: 1, storage: "model", distanceMs: 10, skewMs: 0 });
+  const leader = leaderIn(cluster, cluster.nodes[0]) ?? assert.fail();
+  const followers = cluster.nodes.filter((sim) => sim !== leader);
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  /** The nodes of those that have got something. */
+  const served: SimNode[] = [];
+  const wait = async (sim: SimNode, command: string) => {
+    const reply = connections.open(sim).send(command.split(" "), Number.POSITIVE_INFINITY);
+    reply.then(() => served.push(sim), assert.ifError);
+    await pass(cluster, 1_200);
+  };
+  return { cluster, leader, followers, connections, served, wait };
+}
+
+for (const [pop, push] of [
+  ["BLMPOP 0 1 q LEFT COUNT 10", "RPUSH q a b c"],
+  ["BZMPOP 0 1 q MIN COUNT 10", "ZADD q 1 a 2 b 3 c"],
+]) {
+  test(`the first that waits in ${pop} gets all that it asks for`, async () => {
+    const { cluster, leader, followers, served, wait } = await started();
+    for (const sim of [followers[0], leader]) await wait(sim, pop);
+    await ask(cluster, leader, push.split(" "));
+    await pass(cluster, 3_000);
+    assert.deepEqual(
+      served.map(({ id }) => id),
+      [followers[0].id],
+    );
+  });
+}
+
+test("a new leader calls its own client only when it has heard of those that waited longer", async (t) => {
+  const { cluster, leader, followers, served, wait } = await started();
+  // Whichever of the two leads next: the client of the other one has waited longer for one of the keys.
+  for (const [i, sim] of followers.entries()) await wait(sim, `BLPOP q${i} 0`);
+  for (const [i, sim] of followers.entries()) await wait(sim, `BLPOP q${1 - i} 0`);
+  // The elements are there when the next leader begins, and the old one has called nobody.
+  t.mock.method(Lines.prototype, "callNext", () => undefined);
+  for (const key of ["q0", "q1"]) await ask(cluster, leader, ["RPUSH", key, "x"]);
+  await pass(cluster, 100);
+  cluster.crash(leader);
+  t.mock.restoreAll();
+  await until(cluster, "two are served", () => served.length === 2);
+  assert.deepEqual(new Set(served), new Set(followers));
+});
+
+test("a consumer that waits in a database without a keyspace is told at once that there is no group", async () => {
+  const { cluster, leader, connections } = await started();
+  const connection = connections.open(leader);
+  await outcomeOf(cluster, "it is selected", connection.send(["SELECT", "7"]));
+  const reply = connection.send("XREADGROUP GROUP g c BLOCK 0 STREAMS s >".split(" "));
+  assert.match(
+    String(await outcomeOf(cluster, "it is answered", reply)),
+    /No such key 's' or consumer group/,
+  );
+});
