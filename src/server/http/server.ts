@@ -6,7 +6,6 @@
  * logging.
  */
 
-import type { ServerResponse } from "node:http";
 import { type AddressInfo, type Socket, Server as SocketServer } from "node:net";
 import type { FastifyError, FastifyReply, FastifyRequest, FastifyServerOptions } from "fastify";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../commands/check.js";
@@ -23,8 +22,8 @@ import { toListenError } from "../listen-error.js";
 import { Measures } from "../metrics/measures.js";
 import type { RemoteClients } from "../remote-clients.js";
 import { Connections as RespConnections } from "../resp/connections.js";
-import { type ClientTls, TLS_HANDSHAKE } from "../tls/client-tls.js";
-import { HANDSHAKE_FAILURE, MissingCertificate } from "../tls/no-certificate.js";
+import type { ClientTls } from "../tls/client-tls.js";
+import { MissingCertificate } from "../tls/no-certificate.js";
 import { admitClients } from "./admit-clients.js";
 import { HeldBytes } from "./body.js";
 import { BrowserGuard } from "./browser-guard.js";
@@ -35,7 +34,7 @@ import { Connections } from "./connections.js";
 import { AllowedOrigins } from "./cross-origin.js";
 import { registerDashboard } from "./dashboard.js";
 import { Entrance } from "./entrance.js";
-import { answerFailure, fromParserError, toAnswer, toMinikeyError, toRawResponse } from "./errors.js";
+import { answerFailure, toAnswer, toMinikeyError } from "./errors.js";
 import type { Answer, Headers } from "./exchange.js";
 import { registerFrontPage } from "./front-page.js";
 import { registerKeyRoutes } from "./key-routes.js";
@@ -48,6 +47,7 @@ import { registerQueryRoutes } from "./query-routes.js";
 import { type App, type HttpLimits, type HttpServices, urlOf } from "./services.js";
 import { openShortWay } from "./short-way.js";
 import { percentDecode } from "./text.js";
+import { UnreadableRequests } from "./unreadable-requests.js";
 
 export interface HttpServerOptions {
   /** An IP address or `localhost`. */
@@ -178,6 +178,7 @@ const DOCUMENTATION_ONLY: Compilers = {
 
 async function createApp(missingCertificate?: MissingCertificate): Promise<App> {
   const { default: fastify } = await import("fastify");
+  const unreadable = new UnreadableRequests(missingCertificate);
   const app = fastify({
     logger: false,
     bodyLimit: Number.MAX_SAFE_INTEGER,
@@ -192,7 +193,7 @@ async function createApp(missingCertificate?: MissingCertificate): Promise<App> 
     frameworkErrors: (error, request, reply) => {
       sendAnswer(reply, toAnswer(badUrl(urlOf(request.raw), error), request.method));
     },
-    clientErrorHandler: (error, socket) => onClientError(error, socket, missingCertificate),
+    clientErrorHandler: (error, socket) => unreadable.refuse(error, socket),
   });
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (_request, _payload, done) => done(null));
@@ -215,22 +216,6 @@ function badUrl(url: string, error: FastifyError): MinikeyError {
 
 function sendAnswer(reply: FastifyReply, { status, headers, body }: Answer): void {
   void reply.code(status).headers(headers).send(body);
-}
-
-function onClientError(
-  error: NodeJS.ErrnoException & { reason?: string; rawPacket?: unknown },
-  socket: Socket,
-  missingCertificate: MissingCertificate | undefined,
-): void {
-  const answering = (socket as Socket & { _httpMessage?: ServerResponse })._httpMessage;
-  if (!socket.writable || error.code === "ECONNRESET" || answering?.headersSent === true) {
-    socket.destroy();
-    return;
-  }
-  if (error.rawPacket instanceof Uint8Array && error.rawPacket[0] === TLS_HANDSHAKE) {
-    missingCertificate?.onHello(socket.remoteAddress);
-    socket.end(HANDSHAKE_FAILURE);
-  } else socket.end(toRawResponse(fromParserError(error.code, error.reason)));
 }
 
 /** Whatever the router takes passes the entrance before and after. */

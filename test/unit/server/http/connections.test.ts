@@ -47,6 +47,18 @@ describe("pipelined requests", () => {
     assert.deepEqual(bodies(wire.text), expected);
   });
 
+  for (const [what, bad, status] of [
+    ["a space in its path", get("a b"), "400"],
+    ["too many headers", `GET /kv/k HTTP/1.1\r\nHost: x\r\nX: ${"x".repeat(20_000)}\r\n\r\n`, "431"],
+  ]) {
+    it(`are answered before one with ${what} ends the connection`, async (t) => {
+      const wire = open(t, await startHarness(t));
+      wire.socket.write(put("a", '{"value":1}') + put("b", '{"value":2}') + bad + get("a"));
+      await until(() => wire.closed);
+      assert.deepEqual(statuses(wire.text), ["201", "201", status]);
+    });
+  }
+
   it("run side by side while they only read, and wait for a write", async (t) => {
     const harness = await startHarness(t);
     harness.database.holding = true;

@@ -1,0 +1,39 @@
+/** What the HTTP parser cannot read ends its connection, with an answer that says why. */
+import type { ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { TLS_HANDSHAKE } from "../tls/client-tls.js";
+import { HANDSHAKE_FAILURE, type MissingCertificate } from "../tls/no-certificate.js";
+import { fromParserError, toRawResponse } from "./errors.js";
+
+type ParserError = NodeJS.ErrnoException & { reason?: string; rawPacket?: unknown };
+
+export class UnreadableRequests {
+  readonly #missingCertificate: MissingCertificate | undefined;
+  /** Earlier requests are still being answered on these. */
+  readonly #waiting = new WeakSet<Socket>();
+
+  constructor(missingCertificate: MissingCertificate | undefined) {
+    this.#missingCertificate = missingCertificate;
+  }
+
+  refuse(error: ParserError, socket: Socket): void {
+    if (!socket.writable || error.code === "ECONNRESET") socket.destroy();
+    else if (!this.#waiting.has(socket)) this.#answerInTurn(error, socket);
+  }
+
+  /** In the place of an earlier request's answer, it would tell of a write that is done that it was refused. */
+  #answerInTurn(error: ParserError, socket: Socket): void {
+    const answering = (socket as Socket & { _httpMessage?: ServerResponse })._httpMessage;
+    if (answering?.req.complete === true) {
+      this.#waiting.add(socket);
+      answering.once("close", () => {
+        this.#waiting.delete(socket);
+        this.refuse(error, socket);
+      });
+    } else if (answering?.headersSent === true) socket.destroy();
+    else if (error.rawPacket instanceof Uint8Array && error.rawPacket[0] === TLS_HANDSHAKE) {
+      this.#missingCertificate?.onHello(socket.remoteAddress);
+      socket.end(HANDSHAKE_FAILURE);
+    } else socket.end(toRawResponse(fromParserError(error.code, error.reason)));
+  }
+}
