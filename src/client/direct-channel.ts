@@ -1,5 +1,6 @@
 /**
- * A channel inside the process: commands go straight to the node, without a socket or a protocol between.
+ * A channel inside the process: commands go straight to the node, without a socket or a protocol between. They keep their
+ * order as those of a connection do (server/resp/connection.ts).
  */
 
 import { isUint8Array } from "node:util/types";
@@ -21,7 +22,9 @@ import { type Bytes, copyInto } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { keyspaceId } from "../core/ids.js";
 import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
-import { type Selected, selectNumber } from "../node/protocol/select-number.js";
+import { selectNumber } from "../node/protocol/select-number.js";
+import { InTurn } from "../server/resp/in-turn.js";
+import { Forwarded, type LocalHandler, type Outbox } from "../server/resp/local/services.js";
 import { DirectListening } from "./direct-listening.js";
 import { EarlierRequests } from "./earlier-requests.js";
 import {
@@ -38,11 +41,13 @@ import {
 
 /** Answers what a node's servers answer without the data: `PING`, `KEYSPACE` … */
 export interface LocalAnswers {
-  run(spec: CommandSpec, args: Args, selected: Selected): Reply | undefined | Promise<Reply>;
+  run(
+    spec: CommandSpec,
+    args: Args,
+    context: RequestContext,
+    awaitEarlier: () => Promise<void>,
+  ): ReturnType<LocalHandler>;
 }
-
-/** They leave behind the writes before them, which subscribers then read. */
-const PUBLISHING: ReadonlySet<string> = new Set(["PUBLISH", "SPUBLISH"]);
 
 /** No object literal, as requests are none (request.ts). */
 class Sink implements ReplySink {
@@ -60,6 +65,8 @@ export class DirectChannel implements Channel {
   readonly #context: RequestContext;
   readonly #listening: DirectListening;
   readonly #earlier = new EarlierRequests();
+  /** Calls behind a local command that takes time; undefined while there is no such command. */
+  #held: (readonly [Args, WireRequest])[] | undefined;
   #open = 0;
   #whenIdle: (() => void) | undefined;
   /** What `close` waits for. */
@@ -79,43 +86,63 @@ export class DirectChannel implements Channel {
   }
 
   submit(request: WireRequest): void {
-    if (this.#isClosed || !this.#select()) {
-      const unknown = new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${this.#keyspace}`);
-      request.onReply(this.#isClosed ? clientClosed() : unknown);
+    if (this.#isClosed) {
+      request.onReply(clientClosed());
       return;
     }
     this.#open += 1;
-    const args = toArgs(request.args.map(wordOf));
-    const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
-    if (spec?.routing !== "local") this.#submitToNode(args, request);
-    else if (PUBLISHING.has(spec.name)) this.#earlier.whenEnded(() => this.#submitLocal(spec, args, request));
-    else this.#submitLocal(spec, args, request);
+    this.#take(toArgs(request.args.map(wordOf)), request);
   }
 
-  #submitToNode(args: Args, request: WireRequest): void {
-    const context = this.#context;
+  #take(args: Args, request: WireRequest): void {
+    if (this.#held !== undefined) this.#held.push([args, request]);
+    else if (this.#select()) this.#begin(args, request);
+    else this.#answer(request, new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${this.#keyspace}`));
+  }
+
+  #begin(args: Args, request: WireRequest): void {
     // The node reads the levels before `submit` returns.
-    context.readLevel = request.readLevel ?? "default";
-    context.writeLevel = request.writeLevel ?? "default";
+    this.#context.readLevel = request.readLevel ?? "default";
+    this.#context.writeLevel = request.writeLevel ?? "default";
+    const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+    if (spec?.routing === "local") this.#runLocal(spec, args, request);
+    else this.#submitToNode(args, request);
+  }
+
+  #submitToNode(args: Args, request: WireRequest, finish?: (reply: Reply) => Reply): void {
     const stretch = this.#earlier.begin();
     const onReply = (reply: Reply): void => {
-      this.#answer(request, reply);
+      this.#answer(request, finish === undefined ? reply : finish(reply));
       this.#earlier.end(stretch);
     };
-    this.#database.submit(args, context, new Sink(onReply));
+    this.#database.submit(args, this.#context, new Sink(onReply));
   }
 
-  #submitLocal(spec: CommandSpec, args: Args, request: WireRequest): void {
-    const reply = this.#local.run(spec, args, this.#context);
-    if (!(reply instanceof Promise)) {
-      this.#answer(request, reply ?? null);
-      return;
-    }
-    reply.then(
-      (later) => this.#answer(request, later),
-      (error: unknown) =>
-        this.#answer(request, new MinikeyError("INTERNAL", String(error), { cause: error })),
-    );
+  #runLocal(spec: CommandSpec, args: Args, request: WireRequest): void {
+    const awaitEarlier = () => new Promise<void>((resolve) => this.#earlier.whenEnded(resolve));
+    const reply = this.#local.run(spec, args, this.#context, awaitEarlier);
+    if (reply instanceof InTurn) this.#earlier.whenEnded(() => this.#answer(request, reply.run() ?? null));
+    else if (reply instanceof Forwarded) this.#forward(reply, request);
+    else if (reply instanceof Promise) this.#hold(reply, request);
+    else this.#answer(request, reply ?? null);
+  }
+
+  /** A script: what it publishes leaves in its turn. */
+  #forward(forwarded: Forwarded, request: WireRequest): void {
+    const outbox: Outbox = [];
+    this.#submitToNode(forwarded.args, request, (reply) => forwarded.finish(reply, outbox));
+    this.#earlier.whenEnded(() => outbox.forEach((send) => send()));
+  }
+
+  #hold(reply: Promise<Reply>, request: WireRequest): void {
+    const held: (readonly [Args, WireRequest])[] = [];
+    this.#held = held;
+    const goOn = (answer: Reply): void => {
+      this.#answer(request, answer);
+      this.#held = undefined;
+      for (const [args, next] of held) this.#take(args, next);
+    };
+    reply.then(goOn, (error: unknown) => goOn(new MinikeyError("INTERNAL", String(error), { cause: error })));
   }
 
   #answer(request: WireRequest, reply: Reply): void {

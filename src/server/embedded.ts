@@ -5,7 +5,8 @@ import { wrongArity } from "../commands/errors.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
 import type { NodeId } from "../core/ids.js";
-import type { Selected } from "../node/protocol/select-number.js";
+import type { RequestContext } from "../node/protocol/database.js";
+import { inOrderOf } from "../node/protocol/same-order.js";
 import { silentLogger } from "../platform/logger.js";
 import type { Logger } from "../ports/logger.js";
 import type { ClusterAccess } from "./access/cluster-access.js";
@@ -14,7 +15,7 @@ import { Transfers } from "./backup/transfers.js";
 import { ClientLimit } from "./client-limit.js";
 import { Measures } from "./metrics/measures.js";
 import { type OpenNode, openNode } from "./open-node.js";
-import { type LocalReply, withoutConnection } from "./resp/local/services.js";
+import { type LocalHandler, withoutConnection } from "./resp/local/services.js";
 import { LocalCommands } from "./resp/local-commands.js";
 import { PushEncoder } from "./resp/push-encoder.js";
 import { Session } from "./resp/session.js";
@@ -109,14 +110,19 @@ export class EmbeddedCommands {
     });
   }
 
-  run(spec: CommandSpec, args: Args, { keyspace, number, unusedNumber }: Selected): LocalReply {
+  run(
+    spec: CommandSpec,
+    args: Args,
+    context: RequestContext,
+    awaitEarlier: () => Promise<void>,
+  ): ReturnType<LocalHandler> {
     if (!hasArity(spec, args.count)) return wrongArity(spec.name.toLowerCase());
     if (OF_CONNECTIONS.has(spec.name)) {
       return new MinikeyError("UNSUPPORTED", `${spec.name} is about a connection, and there is none here`);
     }
     const session = new Session(0, "", "", 0);
     session.principal = this.#access.program;
-    Object.assign(session.context, { keyspace, number, unusedNumber });
-    return this.#commands.runAtOnce(withoutConnection(session), spec, args);
+    Object.assign(session.context, inOrderOf(context, context));
+    return this.#commands.run({ ...withoutConnection(session), awaitEarlier }, spec, args);
   }
 }

@@ -11,6 +11,8 @@ import {
 } from "../wire.js";
 import type { Keyspace, SharedConnections } from "./shared-connections.js";
 
+const CHANGING_CONNECTION = /^(?:reset|quit|auth|hello|consistency)$/i;
+
 export class SharedChannel implements Channel {
   readonly #connections: SharedConnections;
   #keyspace: Keyspace;
@@ -27,6 +29,13 @@ export class SharedChannel implements Channel {
   submit(request: WireRequest): void {
     if (this.#isClosed) {
       request.onReply(clientClosed());
+      return;
+    }
+    const name = String(request.args[0]);
+    if (CHANGING_CONNECTION.test(name)) {
+      request.onReply(
+        new MinikeyError("UNSUPPORTED", `${name} is about a connection, and clients here share theirs`),
+      );
       return;
     }
     this.#open += 1;

@@ -10,7 +10,8 @@ import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import { toArgs } from "../../commands/words.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { KeyspaceInfo } from "../../node/protocol/database.js";
+import type { KeyspaceInfo, RequestContext } from "../../node/protocol/database.js";
+import { inOrderOf } from "../../node/protocol/same-order.js";
 import { replyTooLong } from "../execute.js";
 import { familyOf } from "../metrics/family.js";
 import { unknownCommand } from "../resp/bad-requests.js";
@@ -71,7 +72,7 @@ async function answer(parts: Parts, named: boolean, exchange: Exchange): Promise
   const body = await readJsonRequest(exchange, services, ["command", "commands"], REQUEST_BYTES_MAX);
   const { isOne, commands } = readCommands(body);
   const replies: Json[] = [];
-  const sender: Sender = { isInRefusedBlock: false };
+  const sender: Terms["sender"] = { isInRefusedBlock: false };
   let leftBytes = REPLY_BYTES_MAX;
   for (const words of commands) {
     try {
@@ -94,7 +95,7 @@ async function answer(parts: Parts, named: boolean, exchange: Exchange): Promise
 interface Terms {
   readonly keyspace: KeyspaceInfo;
   readonly level: string | undefined;
-  readonly sender: Sender;
+  readonly sender: Sender & Pick<RequestContext, "order">;
   /** What the reply may take; nothing more is carried out when there is no room. */
   readonly bytesMax: number;
 }
@@ -114,7 +115,7 @@ async function carryOut(
   if (spec === undefined || spec.internal) throw unknownCommand(args);
   if (ABOUT_CONNECTIONS.has(spec.name)) throw needsConnection(spec.name);
   const family = familyOf(spec);
-  const context = (family === "write" ? writeContext : readContext)(keyspace, level);
+  const context = inOrderOf(sender, (family === "write" ? writeContext : readContext)(keyspace, level));
   // A write is done by the time that it is answered: its reply is told, however long it is.
   const boundBytes = family === "write" || family === "other" ? undefined : bytesMax;
   if (spec.routing !== "local") return await askArgs(services, request, context, args, boundBytes);

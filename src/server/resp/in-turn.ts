@@ -26,7 +26,10 @@ export class InTurn {
 
   /** A task without a reply, which is done also when the connection is gone by then. */
   static owed(task: () => void): InTurn {
-    return new InTurn(() => void task(), undefined, task);
+    const run = (): undefined => {
+      task();
+    };
+    return new InTurn(run, undefined, run);
   }
 
   get isReady(): boolean {

@@ -127,6 +127,14 @@ test("a SELECT holds for the client that has sent it, and for no other", async (
   assert.deepEqual([await selecting.get("k"), await other.get("k")], ["second", "default"]);
 });
 
+test("no client resets the connection that it shares with others", async (t) => {
+  const { node } = await start(t, { respPort: 0 });
+  const [one, other] = [node.client().keyspace(5), node.client().keyspace(5)];
+  await other.put("k", "five");
+  await assert.rejects(one.command("reset"), { code: "UNSUPPORTED", message: /clients here share/ });
+  assert.equal(await other.get("k"), "five");
+});
+
 test("a client over a socket keeps its keyspace: one that it has selected, and one that is made again", async (t) => {
   const [respPort] = await freePorts(1);
   const { node, dataDir } = await start(t, { respPort });

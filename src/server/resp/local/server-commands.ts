@@ -12,6 +12,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { KeyspaceId } from "../../../core/ids.js";
 import { type ClusterStatus, DEFAULT_LEVELS, type RequestContext } from "../../../node/protocol/database.js";
 import { notJoined } from "../../../node/protocol/refusal.js";
+import { inOrderOf } from "../../../node/protocol/same-order.js";
 import { presentId } from "../../public-keyspaces.js";
 import type { Written } from "../session.js";
 import { presentPeers } from "../topology.js";
@@ -85,10 +86,7 @@ async function flushEach(services: LocalServices, context: RequestContext): Prom
   if (keyspaces.length === 0) return notJoined();
   let isAnyFlushed = false;
   for (const { id: keyspace } of keyspaces) {
-    const there = { ...context, keyspace };
-    const reply = await ask(services, there, "FLUSHDB");
-    // The connection's stale reads are to show it, also where this is its first command.
-    if (there.order !== undefined) context.order ??= there.order;
+    const reply = await ask(services, inOrderOf(context, { ...context, keyspace }), "FLUSHDB");
     if (reply instanceof MinikeyError) {
       if (!isAnyFlushed) return reply;
       return new MinikeyError("OUTCOME_UNKNOWN", `not every keyspace was flushed: ${reply.message}`);

@@ -25,6 +25,17 @@ describe("POST /command", () => {
     assert.deepEqual(await run({ command: ["INCR", "big"] }), { reply: "9223372036854775807" });
   });
 
+  it("has one order for the commands of a request, by which a stale read waits for the write before it", async (t) => {
+    const { send, database } = await startHarness(t);
+    const commands = [
+      ["SET", "k", "v"],
+      ["GET", "k"],
+    ];
+    await send("POST", "/command?consistency=one", { body: { commands } });
+    const [write, read] = database.contexts.slice(-2);
+    assert.ok(write.order !== undefined && read.order === write.order && read.readLevel === "one");
+  });
+
   it("tells a map as pairs where the object would look like an error, or like bytes", async (t) => {
     const { send } = await startHarness(t);
     const told = async (...fields: string[]) => {

@@ -78,7 +78,7 @@ for (const isKeysLast of [false, true]) {
     assert.deepEqual(heard, ["1", "2"]);
     await waitFor("it is flushed", () => database.view().count() === 0);
     let received = 0;
-    for (let i = 0; i < 4; i += 1) void asking.reply().then(() => (received += 1));
+    for (let i = 0; i < 4; i += 1) asking.reply().then(() => (received += 1), assert.ifError);
     await waitFor("all replies come once time goes on", () => {
       clock.advance(0);
       return received === 4;

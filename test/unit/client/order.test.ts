@@ -1,0 +1,49 @@
+/** Calls that are not awaited keep their order, also those that the node answers by itself, wherever it runs. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { startNode } from "../../support/library.js";
+import { makeTempDir } from "../../support/temp-dir.js";
+import { waitFor } from "../../support/wait.js";
+
+for (const [where, options] of [
+  ["in the program's thread", {}],
+  ["in a thread of its own", { respPort: 0 }],
+] as const) {
+  const start = async (t: TestContext) => {
+    const node = await startNode({ dataDir: makeTempDir(t), partitions: 4, ...options });
+    t.after(() => node.stop());
+    return node.client();
+  };
+
+  test(`a write comes behind the script before it, the first script or a later one, ${where}`, async (t) => {
+    const db = await start(t);
+    for (let i = 0; i < 2; i += 1) {
+      await Promise.all([db.command("EVAL", "redis.call('SET', 'k', 'script')", 0), db.put("k", "later")]);
+      assert.equal(await db.get("k"), "later");
+    }
+  });
+
+  test(`FLUSHALL takes what was written before it, and nothing behind it, ${where}`, async (t) => {
+    const db = (await start(t)).keyspace(7);
+    await Promise.all([db.put("before", "1"), db.command("FLUSHALL"), db.put("behind", "2")]);
+    assert.deepEqual([await db.get("before"), await db.get("behind")], [null, "2"]);
+  });
+
+  test(`messages leave in their order, those of scripts too, ${where}`, async (t) => {
+    const db = await start(t);
+    const heard: string[] = [];
+    await db.subscribe("c", (message) => heard.push(message));
+    const publishing = (message: string) =>
+      db.command("EVAL", "redis.call('INCR', 'n') redis.call('PUBLISH', 'c', ARGV[1])", 0, message);
+    await publishing("0");
+    await Promise.all([db.put("k", "v"), db.publish("c", "1"), publishing("2"), db.publish("c", "3")]);
+    await waitFor("all are heard", () => heard.length === 4);
+    assert.equal(heard.join(""), "0123");
+  });
+
+  test(`a keyspace is dropped once it is made, ${where}`, async (t) => {
+    const db = await start(t);
+    await Promise.all([db.createKeyspace("brief", { partitions: 1 }), db.dropKeyspace("brief")]);
+    assert.equal((await db.keyspaces()).length, 1);
+  });
+}
