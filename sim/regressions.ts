@@ -220,4 +220,11 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a client was called for an element that BLMOVE had taken, and overtook another (node/waiting/lines)",
   },
+  {
+    seed: 3,
+    scenario: "any",
+    durationMs: 8_000,
+    about:
+      "a stale read showed later writes of its connection, which came in a snapshot (node/requests/partition-reader)",
+  },
 ];

@@ -33,7 +33,7 @@ export class EarlierCommands {
 
   /** A transaction of the context is committed, or has failed. */
   noteTransaction(order: ContextOrder): void {
-    order.lastCommit = this.#parts.endingKeys.begun;
+    order.lastCommit = this.#parts.endingKeys.lastSequence;
   }
 
   /** A write of the context is answered that its order has not seen, as `FLUSHDB`: any partition may have a part of it. */

@@ -16,8 +16,7 @@ interface Ending {
 }
 
 export class EndingKeys {
-  /** The sequence number of the latest. */
-  begun = 0;
+  lastSequence = 0;
   /** Oldest first. */
   readonly #all = new Set<Ending>();
   /** Oldest first. */
@@ -35,8 +34,8 @@ export class EndingKeys {
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
   begin(keys: readonly Key[]): () => void {
-    this.begun += 1;
-    const ending: Ending = { sequence: this.begun, keys, waiting: [] };
+    this.lastSequence += 1;
+    const ending: Ending = { sequence: this.lastSequence, keys, waiting: [] };
     this.#all.add(ending);
     this.#unlisted.add(ending);
     return () => {

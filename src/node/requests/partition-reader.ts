@@ -183,14 +183,16 @@ export class PartitionReader implements BatchPlaces {
       const isCut = session.closed && sequence === session.lastSequence;
       return isCut ? (session.replies.get(sequence)?.length ?? 0) : Number.POSITIVE_INFINITY;
     });
-    for (const batch of [...this.#asked]) {
+    const batches = [...this.#asked];
+    for (const batch of batches) {
       for (let i = 0; i < batch.sinks.length; i += 1) {
         const isApplied = this.writes.applied > batch.places[i];
         if (isApplied && batch.isOvertaken(i, this.group))
           this.#answer(batch, i, refusalError("unreachable"));
       }
-      this.#forgetIfDone(batch);
     }
+    // Only now: a batch that is done has those behind it tried again.
+    for (const batch of batches) this.#forgetIfDone(batch);
   }
 
   /** There is no replica here any more: what was sent and is committed counts as applied, wherever it is read. */

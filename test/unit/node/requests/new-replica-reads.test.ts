@@ -1,9 +1,11 @@
 /** A replica that has come to a node may lack what the node's clients have written meanwhile. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import { ContextOrder } from "../../../../src/node/protocol/context-order.js";
 import { GROUP } from "../partition/partition-fixture.js";
 import { writeEntry } from "../replication/lone-replica.js";
-import { confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
+import { bytesReply, codeOf, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
 
 test("it answers stale reads when it has caught up, those that have waited first", async () => {
   const replica = await followerWith(["SET", "k", "v"]);
@@ -28,4 +30,25 @@ test("a stale read that waits for it goes before a later linearizable one", asyn
   host.reader.flush();
   await confirmReads(replica, 1);
   assert.deepEqual(answers, [["v"], ["v"]]);
+});
+
+test("a read that a snapshot has overtaken is refused, also where it was held back behind another", async () => {
+  const replica = await followerWith(["SET", "k", "later"]);
+  const host = new ScriptedHost();
+  const { reader } = host;
+  const order = new ContextOrder();
+  const context = { ...newContext(), order };
+  const answers = [1, 2].map(() => {
+    const answer = host.get("k", "stale", context);
+    reader.flush();
+    return answer;
+  });
+  reader.onRemoteResult(2, [bytesReply("earlier")]);
+  // The write that `followerWith` has applied is this connection's, and came behind both reads.
+  reader.writes.given = 1;
+  order.noteWrite(GROUP, 1);
+  reader.writes.onSent(5, 1, 1, 1);
+  host.local = replica.group;
+  reader.onInstalled(replica.group);
+  assert.deepEqual(answers.map(codeOf), ["NO_QUORUM", "NO_QUORUM"]);
 });
