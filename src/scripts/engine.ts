@@ -31,11 +31,13 @@ export const RUN_MS_MAX = 1_000;
 /** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
 const INSTRUCTIONS_A_LOOK = 200;
 const MASK_COUNT = 8;
+/** What `lua_pcall` returns. */
+const STATUS = { done: 0, outOfMemory: 4 } as const;
 /** What `lua_gc` is asked for. */
 const GC = { collect: 2, kilobytes: 3 } as const;
 /** Lua does not look for memory to free when it has none left: so it never comes near that. */
 const GARBAGE_KILOBYTES_MAX = 32 * 1024;
-/** Of the scripts that are kept: what is compiled takes about ten times as much. */
+/** Of the scripts that are kept compiled, which takes about ten times as much. */
 const SOURCE_BYTES_MAX = 4 * 1024 * 1024;
 /** What any script takes beside its source. */
 const SCRIPT_BYTES = 256;
@@ -226,8 +228,10 @@ export class LuaEngine {
       this.#setList("ARGV", args);
       lua.lua_rawgeti(stack.state, REGISTRY, this.#handler);
       lua.lua_rawgeti(stack.state, REGISTRY, script.place);
-      const isDone = lua.lua_pcall(stack.state, 0, 1, 1) === 0;
-      const reply = isDone ? popReply(stack, this.#protocol) : this.#failure(name);
+      const status = lua.lua_pcall(stack.state, 0, 1, 1);
+      // It is stopped, as when its time is over: where that happens is no decision of the script's.
+      if (status === STATUS.outOfMemory) throw new Thrown(this.#failure(name));
+      const reply = status === STATUS.done ? popReply(stack, this.#protocol) : this.#failure(name);
       stack.top = 0;
       return reply;
     } catch (error) {

@@ -23,6 +23,8 @@ import type { RunOptions } from "./engine.js";
 /** A script from when it is begun until it is answered. */
 export interface Run {
   readonly asked: ScriptRun;
+  /** It is carried out also when the node forgets the script meanwhile. */
+  readonly source: Bytes;
   readonly isReadOnly: boolean;
   /** The same each time that it is carried out. */
   readonly seed: number;
@@ -114,6 +116,7 @@ export class ScriptTry implements RunOptions {
     }
     const kind = PUBLISHING.get(name);
     if (kind !== undefined) {
+      if (this.#run.isReadOnly) return notReadOnly();
       check?.(args);
       (this.#run.publications ??= []).push({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
       return this.#run.asked.receiverCount(kind, args.key(1));

@@ -8,6 +8,7 @@ import type { Bytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { LuaEngine } from "./engine.js";
 import { type Run, ScriptTry, SEEDS } from "./script-try.js";
+import { Sources } from "./sources.js";
 import { LuaEnded } from "./wasm.js";
 
 const NEXT_SEED = 48_271;
@@ -16,6 +17,7 @@ const NO_PUBLICATIONS: readonly Publication[] = [];
 export class LuaScripts implements Scripts {
   #engine: LuaEngine | undefined;
   #loading: Promise<LuaEngine> | undefined;
+  readonly #sources = new Sources();
   readonly #runs = new Map<number, Run>();
   #latest = 0;
   #seed: number;
@@ -57,27 +59,37 @@ export class LuaScripts implements Scripts {
   }
 
   load(source: Bytes): string {
-    return this.#use((lua) => lua.load(source));
+    const name = this.#use((lua) => lua.load(source));
+    this.#sources.add(name, source);
+    return name;
   }
 
   has(name: string): boolean {
-    return this.#lua.has(name);
+    return this.#sources.has(name);
   }
 
   flush(): void {
+    this.#sources.clear();
     this.#use((lua) => lua.flush());
   }
 
+  /** The engine, which may have forgotten the script since it was loaded. */
+  #luaWith(name: string, source: Bytes): LuaEngine {
+    if (!this.#lua.has(name)) this.#use((lua) => lua.load(source));
+    return this.#lua;
+  }
+
   begin(asked: ScriptRun): number {
-    if (!this.has(asked.name)) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
-    const mayWrite = this.#lua.mayWrite(asked.name);
+    const source = this.#sources.get(asked.name);
+    if (source === undefined) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
+    const mayWrite = this.#luaWith(asked.name, source).mayWrite(asked.name);
     if (asked.isReadOnly && mayWrite === true) {
       throw new MinikeyError("BAD_REQUEST", "Can not execute a script with write flag using *_ro command.");
     }
     const isReadOnly = asked.isReadOnly || mayWrite === false;
     this.#latest += 1;
     this.#seed = (this.#seed * NEXT_SEED) % SEEDS;
-    this.#runs.set(this.#latest, { asked, isReadOnly, seed: this.#seed, publications: undefined });
+    this.#runs.set(this.#latest, { asked, source, isReadOnly, seed: this.#seed, publications: undefined });
     return this.#latest;
   }
 
@@ -93,7 +105,7 @@ export class LuaScripts implements Scripts {
       return giveUp(view, new MinikeyError("BAD_REQUEST", "the script's client has gone"));
     run.publications = undefined;
     try {
-      return this.#lua.run(new ScriptTry(run, view, args));
+      return this.#luaWith(run.asked.name, run.source).run(new ScriptTry(run, view, args));
     } catch (error) {
       // A script that was stopped has said and written nothing, and neither has the transaction that it stands in.
       run.publications = undefined;

@@ -82,8 +82,8 @@ describe("Lua", () => {
       assert.throws(() => run(source), /ran for longer than/);
     }
     stopClock(t);
-    assert.match(errorOf("local s = 'x' while true do s = s .. s end"), /not enough memory/);
-    assert.match(errorOf("return string.rep('x', 2000000000)"), /not enough memory|too large/);
+    assert.throws(() => run("local s = 'x' while true do s = s .. s end"), /not enough memory/);
+    assert.throws(() => run("return string.rep('x', 2000000000)"), /not enough memory|too large/);
     assert.equal(run("return 'well'"), "well");
   });
 
@@ -158,7 +158,7 @@ describe("Lua", () => {
   it("has its memory again after a script that filled it, or told the collector to stop", (t) => {
     stopClock(t);
     const filling = "local a = {} for i = 1, 14 do a[i] = string.rep(i .. 'x', 5000000) end";
-    assert.match(errorOf(filling), /not enough memory/);
+    assert.throws(() => run(filling), /not enough memory/);
     const piling =
       "collectgarbage('stop') for i = 1, 100 do local t = string.rep(i .. 'x', 50000) end return 'well'";
     for (let i = 0; i < 24; i += 1) assert.equal(run(`${piling} .. ''`), "well");
