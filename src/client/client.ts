@@ -298,8 +298,10 @@ export class Client {
   }
 
   /** Any command, its reply as the wire gave it. Rejects when the reply is an error. */
-  async request(args: readonly Argument[], options: CommandOptions = {}): Promise<WireReply> {
-    if (args.length === 0) throw new MinikeyError("BAD_REQUEST", "a command needs a name");
+  async request(words: readonly Argument[], options: CommandOptions = {}): Promise<WireReply> {
+    if (words.length === 0) throw new MinikeyError("BAD_REQUEST", "a command needs a name");
+    // Channels tell commands by their names, which may come as bytes.
+    const args = typeof words[0] === "object" ? words.with(0, Buffer.from(words[0]).toString()) : words;
     // They are about the connection, which all calls of this client share.
     if (/^(?:multi|watch)$/i.test(String(args[0]))) {
       throw new MinikeyError("UNSUPPORTED", "MULTI and WATCH are not supported here: use a Redis client");

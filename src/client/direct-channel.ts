@@ -27,6 +27,8 @@ import { InTurn } from "../server/resp/in-turn.js";
 import { Forwarded, type LocalHandler, type Outbox } from "../server/resp/local/services.js";
 import { DirectListening } from "./direct-listening.js";
 import { EarlierRequests } from "./earlier-requests.js";
+import type { Holds } from "./holds.js";
+import { Queue } from "./queue.js";
 import {
   type Argument,
   type Channel,
@@ -61,21 +63,24 @@ class Sink implements ReplySink {
 export class DirectChannel implements Channel {
   readonly #database: Database;
   readonly #local: LocalAnswers;
+  readonly #holds: Holds;
   readonly #keyspace: string | number;
   readonly #context: RequestContext;
   readonly #listening: DirectListening;
   readonly #earlier = new EarlierRequests();
-  /** Calls behind a local command that takes time; undefined while there is no such command. */
-  #held: (readonly [Args, WireRequest])[] | undefined;
+  /** Calls behind a command that is carried out alone, as `FLUSHALL` is. */
+  readonly #held = new Queue<readonly [Args, WireRequest]>();
+  #isHolding = false;
   #open = 0;
   #whenIdle: (() => void) | undefined;
   /** What `close` waits for. */
   #idle: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(database: Database, local: LocalAnswers, keyspace: string | number = 0) {
+  constructor(database: Database, local: LocalAnswers, holds: Holds, keyspace: string | number = 0) {
     this.#database = database;
     this.#local = local;
+    this.#holds = holds;
     this.#listening = new DirectListening(database.pubsub);
     this.#keyspace = keyspace;
     this.#context = { keyspace: keyspaceId(0), readLevel: "default", writeLevel: "default" };
@@ -91,16 +96,16 @@ export class DirectChannel implements Channel {
       return;
     }
     this.#open += 1;
-    this.#take(toArgs(request.args.map(wordOf)), request);
-  }
-
-  #take(args: Args, request: WireRequest): void {
-    if (this.#held !== undefined) this.#held.push([args, request]);
-    else if (this.#select()) this.#begin(args, request);
-    else this.#answer(request, new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${this.#keyspace}`));
+    const args = toArgs(request.args.map(wordOf));
+    if (this.#isHolding) this.#held.push([args, request]);
+    else this.#begin(args, request);
   }
 
   #begin(args: Args, request: WireRequest): void {
+    if (!this.#select()) {
+      this.#answer(request, new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${this.#keyspace}`));
+      return;
+    }
     // The node reads the levels before `submit` returns.
     this.#context.readLevel = request.readLevel ?? "default";
     this.#context.writeLevel = request.writeLevel ?? "default";
@@ -119,11 +124,15 @@ export class DirectChannel implements Channel {
   }
 
   #runLocal(spec: CommandSpec, args: Args, request: WireRequest): void {
-    const awaitEarlier = () => new Promise<void>((resolve) => this.#earlier.whenEnded(resolve));
+    let isAlone = false;
+    const awaitEarlier = (): Promise<void> => {
+      isAlone = true;
+      return new Promise((resolve) => this.#earlier.whenEnded(resolve));
+    };
     const reply = this.#local.run(spec, args, this.#context, awaitEarlier);
     if (reply instanceof InTurn) this.#earlier.whenEnded(() => this.#answer(request, reply.run() ?? null));
     else if (reply instanceof Forwarded) this.#forward(reply, request);
-    else if (reply instanceof Promise) this.#hold(reply, request);
+    else if (reply instanceof Promise) this.#await(reply, request, isAlone);
     else this.#answer(request, reply ?? null);
   }
 
@@ -134,15 +143,33 @@ export class DirectChannel implements Channel {
     this.#earlier.whenEnded(() => outbox.forEach((send) => send()));
   }
 
-  #hold(reply: Promise<Reply>, request: WireRequest): void {
-    const held: (readonly [Args, WireRequest])[] = [];
-    this.#held = held;
-    const goOn = (answer: Reply): void => {
+  /** A command that has waited for those before it is waited for by those behind it. */
+  #await(reply: Promise<Reply>, request: WireRequest, isAlone: boolean): void {
+    const stretch = this.#earlier.begin();
+    const onReply = (answer: Reply): void => {
       this.#answer(request, answer);
-      this.#held = undefined;
-      for (const [args, next] of held) this.#take(args, next);
+      this.#earlier.end(stretch);
+      if (isAlone) this.#goOn();
     };
-    reply.then(goOn, (error: unknown) => goOn(new MinikeyError("INTERNAL", String(error), { cause: error })));
+    const answered = reply.then(onReply, (error: unknown) => onReply(internal(error)));
+    this.#isHolding = isAlone;
+    if (isAlone) this.#holds.add(answered);
+  }
+
+  #goOn(): void {
+    this.#isHolding = false;
+    for (
+      let next = this.#held.shift();
+      next !== undefined;
+      next = this.#isHolding ? undefined : this.#held.shift()
+    ) {
+      const [args, request] = next;
+      try {
+        this.#begin(args, request);
+      } catch (error) {
+        this.#answer(request, internal(error));
+      }
+    }
   }
 
   #answer(request: WireRequest, reply: Reply): void {
@@ -153,7 +180,7 @@ export class DirectChannel implements Channel {
   }
 
   forKeyspace(keyspace: string | number): Channel {
-    return new DirectChannel(this.#database, this.#local, keyspace);
+    return new DirectChannel(this.#database, this.#local, this.#holds, keyspace);
   }
 
   async ready(): Promise<void> {
@@ -182,6 +209,8 @@ export class DirectChannel implements Channel {
     return named !== undefined;
   }
 }
+
+const internal = (cause: unknown): MinikeyError => new MinikeyError("INTERNAL", String(cause), { cause });
 
 const wordOf = (word: Argument): Word =>
   typeof word === "string" || isUint8Array(word) ? word : String(word);

@@ -8,6 +8,7 @@ import { nodeId } from "../core/ids.js";
 import type { NodeConfig } from "../server/config/node-config.js";
 import { Client } from "./client.js";
 import { DirectChannel } from "./direct-channel.js";
+import { Holds } from "./holds.js";
 import { LOG_LEVELS, type LogLevel, type LogLine, type LogWish, openProgramLogger } from "./log-lines.js";
 
 /**
@@ -96,7 +97,11 @@ async function startAlone(options: StartNodeOptions): Promise<EmbeddedNode> {
     onFatal: options.onFatal ?? throwLater,
   });
   const local = new EmbeddedCommands(opened, valueBytesMax);
-  return { client: () => new Client(new DirectChannel(opened.node, local)), stop: () => opened.stop() };
+  const holds = new Holds();
+  return {
+    client: () => new Client(new DirectChannel(opened.node, local, holds)),
+    stop: () => holds.afterAll(() => opened.stop()),
+  };
 }
 
 /** A node with peers must not stand still when the program does. */

@@ -312,7 +312,7 @@ export class MinikeyNode implements Database {
       epoch: () => this.#reconciler.map.epoch,
       groupOf: (context, key) => groupForWaiting(this.#router, versions, context, key),
       leaderOf: (group) => this.#leaderOf(group),
-      machineOf: (group) => this.#groups.serving(group)?.machine,
+      groups: this.#groups,
     });
     this.#messages = new PeerMessages({
       ...{ logger, bootstrap: this.#bootstrap, peerRegistry: this.#peerRegistry },

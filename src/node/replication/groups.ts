@@ -68,6 +68,7 @@ export class Groups implements GroupHost {
   readonly #pace: SnapshotPace;
   readonly #groups = new Map<GroupId, GroupReplica>();
   readonly #elections = new Map<GroupId, number>();
+  readonly #electedMs = new Map<GroupId, number>();
   /** Won by replicas that have gone since: the sum of a keyspace never falls. */
   readonly formerElections = new Map<KeyspaceId, number>();
   readonly #turnMs: number;
@@ -123,6 +124,11 @@ export class Groups implements GroupHost {
     return this.#elections.get(id) ?? 0;
   }
 
+  /** Since the replica here has last won one; infinite when it never has. */
+  ledForMs(id: GroupId): number {
+    return this.#clock.monotonicMs() - (this.#electedMs.get(id) ?? Number.NEGATIVE_INFINITY);
+  }
+
   add(group: GroupReplica): void {
     this.#groups.set(group.id, group);
     // All count alike, so that they send their heartbeats in one tick.
@@ -136,6 +142,7 @@ export class Groups implements GroupHost {
     const won = (this.formerElections.get(keyspace) ?? 0) + this.electionsWon(id);
     this.formerElections.set(keyspace, won);
     this.#elections.delete(id);
+    this.#electedMs.delete(id);
   }
 
   tick(): void {
@@ -236,7 +243,10 @@ export class Groups implements GroupHost {
   }
 
   onRoleChange(group: GroupReplica): void {
-    if (group.isLeader) this.#elections.set(group.id, this.electionsWon(group.id) + 1);
+    if (group.isLeader) {
+      this.#elections.set(group.id, this.electionsWon(group.id) + 1);
+      this.#electedMs.set(group.id, this.#clock.monotonicMs());
+    }
     this.#events.onRoleChange(group);
   }
 

@@ -12,7 +12,7 @@
  *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     └──────┘
  *  └──────┴────────────┘
  * ```
- * Behind the key of a client that takes more than one element stands their number, as a varint.
+ * With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";

@@ -93,11 +93,11 @@ export class Line {
 
   /** There are `available` things to take: whose turn it is, beside those who have been called for them. */
   call(available: number, nowMs: number): readonly Waiter[] {
-    let count = 0;
-    for (; count < this.#waiting.length && this.#promised < available; count += 1) {
-      this.#promised += this.#waiting[count].count;
+    let turns = 0;
+    for (; turns < this.#waiting.length && this.#promised < available; turns += 1) {
+      this.#promised += this.#waiting[turns].count;
     }
-    const next = this.#waiting.splice(0, count);
+    const next = this.#waiting.splice(0, turns);
     for (const waiter of next) this.#called.set(waiter, nowMs);
     return next;
   }

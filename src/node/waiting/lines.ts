@@ -19,6 +19,8 @@ export interface LinesHost {
   after(delayMs: number, run: () => void): void;
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
+  /** Since the replica here has last won an election. */
+  ledForMs(group: GroupId): number;
   /** A transaction is about to change the key. */
   isLocked(group: GroupId, key: Key): boolean;
   /** It is the waiter's turn. */
@@ -122,7 +124,7 @@ export class Lines {
       this.#host.sendAway({ node, number, sinceMs, count });
       return;
     }
-    if (!isNew && group.keys.size === 0) this.#gather(group);
+    if (group.keys.size === 0 && (!isNew || this.#host.ledForMs(id) < GATHERING_MS)) this.#gather(group);
     const place: Place = { node, number, sinceMs, count, group, key, type, mindsType };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));
@@ -135,7 +137,7 @@ export class Lines {
     else if (holds !== undefined && isNew) this.#host.call(place);
   }
 
-  /** The first that is told of has waited at another leader: so may others have, and for longer. */
+  /** Clients may have waited at another leader for longer than the first one that this node hears of. */
   #gather(group: GroupLines): void {
     group.isGathering = true;
     this.#host.after(GATHERING_MS, () => {

@@ -20,10 +20,10 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
-import type { PartitionMachine } from "../partition/partition-machine.js";
 import type { RequestContext } from "../protocol/database.js";
 import { encodeWaitingFrame } from "../protocol/peer-frames.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
+import type { Groups } from "../replication/groups.js";
 import { decodeWaitingNews, digestOf, encodeWaitingNews, type WaitingNews } from "./frames.js";
 import { Lines } from "./lines.js";
 
@@ -51,8 +51,8 @@ export interface WaitsHost {
    */
   groupOf(context: WaitContext, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
-  /** Of the partition's replica here. */
-  machineOf(group: GroupId): Pick<PartitionMachine, "view" | "transactions"> | undefined;
+  /** The replicas here. */
+  readonly groups: Pick<Groups, "serving" | "ledForMs">;
 }
 
 /** For one key. */
@@ -101,8 +101,9 @@ export class Waits implements WaitControl {
     this.#lines = new Lines({
       monotonicMs: () => host.clock.monotonicMs(),
       after: (delayMs, run) => host.clock.after(delayMs, run),
-      viewOf: (group) => host.machineOf(group)?.view,
-      isLocked: (group, key) => host.machineOf(group)?.transactions.holderOf(key) !== undefined,
+      viewOf: (group) => host.groups.serving(group)?.machine.view,
+      ledForMs: (group) => host.groups.ledForMs(group),
+      isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
       sendAway: ({ node, number }) => this.#tell(node, { kind: "elsewhere", number }),
       onWritten: () => this.#flushSoon(),
@@ -140,8 +141,8 @@ export class Waits implements WaitControl {
       this.#settle(place);
     }
     // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
-    const isUnled = type === "stream" && this.#host.groupOf(where, keys[0]) === "none";
-    if (isUnled) this.#tell(this.#host.self, { kind: "turn", number: places[0].number });
+    const hasNoKeyspace = type === "stream" && this.#host.groupOf(where, keys[0]) === "none";
+    if (hasNoKeyspace) this.#tell(this.#host.self, { kind: "turn", number: places[0].number });
     return {
       again: () => {
         for (const place of places) this.#again(place);

@@ -21,10 +21,13 @@ export class UnreadableRequests {
     else if (!this.#waiting.has(socket)) this.#answerInTurn(error, socket);
   }
 
-  /** In the place of an earlier request's answer, it would tell of a write that is done that it was refused. */
+  /** The refusal waits for the answers to earlier requests: the client would take it for that to a write which is done. */
   #answerInTurn(error: ParserError, socket: Socket): void {
     const answering = (socket as Socket & { _httpMessage?: ServerResponse })._httpMessage;
-    if (answering?.req.complete === true) {
+    const isBehindOthers = answering?.req.complete === true;
+    // A request that is merely late may yet come whole, and its client may not be reading at all.
+    if (isBehindOthers && error.code === "ERR_HTTP_REQUEST_TIMEOUT") socket.destroy();
+    else if (isBehindOthers) {
       this.#waiting.add(socket);
       answering.once("close", () => {
         this.#waiting.delete(socket);

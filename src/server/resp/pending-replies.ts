@@ -16,7 +16,10 @@ export class PendingReplies {
     return next;
   }
 
-  /** Does the tasks whose turn has come. What is owed to others does not wait until the client has taken earlier replies. */
+  /**
+   * Does the tasks whose turn has come. One that is owed to others needs earlier commands answered, not their replies sent.
+   * One that writes to the client, as `SUBSCRIBE` does, waits for that, and so do those behind it.
+   */
   beginTasks(): void {
     if (this.#isBeginning) return;
     this.#isBeginning = true;

@@ -47,3 +47,11 @@ for (const [where, options] of [
     assert.equal((await db.keyspaces()).length, 1);
   });
 }
+
+test("a node in the program's thread stops when the calls behind a FLUSHALL are answered", async (t) => {
+  const node = await startNode({ dataDir: makeTempDir(t), partitions: 1 });
+  const db = node.client().keyspace(0);
+  const calls = [db.command("FLUSHALL"), db.command("FLUSHALL"), db.put("k", "v")];
+  const [replies] = await Promise.all([Promise.all(calls), node.stop()]);
+  assert.deepEqual(replies, ["OK", "OK", true]);
+});

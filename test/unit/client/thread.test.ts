@@ -131,7 +131,10 @@ test("no client resets the connection that it shares with others", async (t) => 
   const { node } = await start(t, { respPort: 0 });
   const [one, other] = [node.client().keyspace(5), node.client().keyspace(5)];
   await other.put("k", "five");
-  await assert.rejects(one.command("reset"), { code: "UNSUPPORTED", message: /clients here share/ });
+  await assert.rejects(one.command(new TextEncoder().encode("reset")), {
+    code: "UNSUPPORTED",
+    message: /clients here share/,
+  });
   assert.equal(await other.get("k"), "five");
 });
 

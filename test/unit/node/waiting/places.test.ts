@@ -58,6 +58,21 @@ test("a new leader calls its own client only when it has heard of those that wai
   assert.deepEqual(new Set(served), new Set(followers));
 });
 
+for (const i of [0, 1]) {
+  test(`a client that comes while there is no leader is behind one that waits on follower ${i}`, async (t) => {
+    const { cluster, leader, followers, served, wait } = await started();
+    await wait(followers[i], "BLPOP q 0");
+    t.mock.method(Lines.prototype, "callNext", () => undefined);
+    await ask(cluster, leader, ["RPUSH", "q", "x"]);
+    await pass(cluster, 100);
+    cluster.crash(leader);
+    t.mock.restoreAll();
+    await pass(cluster, 30);
+    await wait(followers[1 - i], "BLPOP q 0");
+    assert(served.length === 1 && served[0] === followers[i]);
+  });
+}
+
 test("a consumer that waits in a database without a keyspace is told at once that there is no group", async () => {
   const { cluster, leader, connections } = await started();
   const connection = connections.open(leader);
