@@ -300,13 +300,13 @@ export class Client {
   /** Any command, its reply as the wire gave it. Rejects when the reply is an error. */
   async request(words: readonly Argument[], options: CommandOptions = {}): Promise<WireReply> {
     if (words.length === 0) throw new MinikeyError("BAD_REQUEST", "a command needs a name");
-    // Channels tell commands by their names, which may come as bytes.
-    const args = typeof words[0] === "object" ? words.with(0, Buffer.from(words[0]).toString()) : words;
+    // Commands are told by their names, which may come as bytes.
+    const args = words.with(0, textOf(words[0]));
     // They are about the connection, which all calls of this client share.
     if (/^(?:multi|watch)$/i.test(String(args[0]))) {
       throw new MinikeyError("UNSUPPORTED", "MULTI and WATCH are not supported here: use a Redis client");
     }
-    if (/^client$/i.test(String(args[0])) && /^reply$/i.test(String(args[1]))) {
+    if (/^client$/i.test(String(args[0])) && /^reply$/i.test(textOf(args[1] ?? ""))) {
       throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
     }
     return requestOf(this.#channel, args, {
@@ -370,3 +370,6 @@ export class Client {
 function globOfPrefix(prefix: string): string {
   return `${prefix.replaceAll(/[\\*?[\]]/g, String.raw`\$&`)}*`;
 }
+
+const textOf = (word: Argument): string =>
+  typeof word === "object" ? Buffer.from(word).toString() : String(word);

@@ -4,6 +4,7 @@
  */
 
 import { isUint8Array } from "node:util/types";
+import { deriverOf } from "../commands/derived/table.js";
 import {
   DoubleReply,
   LongList,
@@ -22,6 +23,7 @@ import { type Bytes, copyInto } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { keyspaceId } from "../core/ids.js";
 import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
+import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
 import { InTurn } from "../server/resp/in-turn.js";
 import { Forwarded, type LocalHandler, type Outbox } from "../server/resp/local/services.js";
@@ -68,7 +70,7 @@ export class DirectChannel implements Channel {
   readonly #context: RequestContext;
   readonly #listening: DirectListening;
   readonly #earlier = new EarlierRequests();
-  /** Calls behind a command that is carried out alone, as `FLUSHALL` is. */
+  /** Calls behind a local command that takes time, as `FLUSHALL` does. */
   readonly #held = new Queue<readonly [Args, WireRequest]>();
   #isHolding = false;
   #open = 0;
@@ -91,13 +93,13 @@ export class DirectChannel implements Channel {
   }
 
   submit(request: WireRequest): void {
-    if (this.#isClosed) {
-      request.onReply(clientClosed());
+    if (this.#isClosed || this.#holds.isStopping) {
+      request.onReply(this.#isClosed ? clientClosed() : nodeStopping());
       return;
     }
     this.#open += 1;
     const args = toArgs(request.args.map(wordOf));
-    if (this.#isHolding) this.#held.push([args, request]);
+    if (this.#isHolding || this.#held.length > 0) this.#held.push([args, request]);
     else this.#begin(args, request);
   }
 
@@ -124,15 +126,11 @@ export class DirectChannel implements Channel {
   }
 
   #runLocal(spec: CommandSpec, args: Args, request: WireRequest): void {
-    let isAlone = false;
-    const awaitEarlier = (): Promise<void> => {
-      isAlone = true;
-      return new Promise((resolve) => this.#earlier.whenEnded(resolve));
-    };
+    const awaitEarlier = () => new Promise<void>((resolve) => this.#earlier.whenEnded(resolve));
     const reply = this.#local.run(spec, args, this.#context, awaitEarlier);
     if (reply instanceof InTurn) this.#earlier.whenEnded(() => this.#answer(request, reply.run() ?? null));
     else if (reply instanceof Forwarded) this.#forward(reply, request);
-    else if (reply instanceof Promise) this.#await(reply, request, isAlone);
+    else if (reply instanceof Promise) this.#await(reply, request, deriverOf(spec, args) === undefined);
     else this.#answer(request, reply ?? null);
   }
 
@@ -143,7 +141,7 @@ export class DirectChannel implements Channel {
     this.#earlier.whenEnded(() => outbox.forEach((send) => send()));
   }
 
-  /** A command that has waited for those before it is waited for by those behind it. */
+  /** Later calls wait for a local command, unless it is derived from commands of the data: those have their places. */
   #await(reply: Promise<Reply>, request: WireRequest, isAlone: boolean): void {
     const stretch = this.#earlier.begin();
     const onReply = (answer: Reply): void => {
@@ -151,23 +149,21 @@ export class DirectChannel implements Channel {
       this.#earlier.end(stretch);
       if (isAlone) this.#goOn();
     };
-    const answered = reply.then(onReply, (error: unknown) => onReply(internal(error)));
+    const answered = reply.then(onReply, (error: unknown) => onReply(toInternalError(error)));
     this.#isHolding = isAlone;
     if (isAlone) this.#holds.add(answered);
   }
 
   #goOn(): void {
     this.#isHolding = false;
-    for (
-      let next = this.#held.shift();
-      next !== undefined;
-      next = this.#isHolding ? undefined : this.#held.shift()
-    ) {
+    while (!this.#isHolding) {
+      const next = this.#held.shift();
+      if (next === undefined) return;
       const [args, request] = next;
       try {
         this.#begin(args, request);
       } catch (error) {
-        this.#answer(request, internal(error));
+        this.#answer(request, toInternalError(error));
       }
     }
   }
@@ -210,7 +206,8 @@ export class DirectChannel implements Channel {
   }
 }
 
-const internal = (cause: unknown): MinikeyError => new MinikeyError("INTERNAL", String(cause), { cause });
+const toInternalError = (cause: unknown): MinikeyError =>
+  new MinikeyError("INTERNAL", String(cause), { cause });
 
 const wordOf = (word: Argument): Word =>
   typeof word === "string" || isUint8Array(word) ? word : String(word);

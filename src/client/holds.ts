@@ -1,5 +1,7 @@
-/** The commands for which a node's clients hold later calls back. The node has not seen these, and must not stop before them. */
+/** The commands for which a node's clients hold later calls back. The node must not stop before it has seen those calls. */
 export class Holds {
+  /** No client takes a new call. */
+  isStopping = false;
   readonly #open = new Set<Promise<void>>();
 
   /** `answered` never rejects. When it resolves, the calls behind the command have begun, or wait for the next such one. */
@@ -8,9 +10,10 @@ export class Holds {
     this.#open.add(over);
   }
 
-  /** Calls `run` when there are none: at once, as a rule. */
-  async afterAll(run: () => Promise<void>): Promise<void> {
+  /** Calls `stopNode` when no call is held back; without any, before this returns. */
+  async stop(stopNode: () => Promise<void>): Promise<void> {
+    this.isStopping = true;
     while (this.#open.size > 0) await Promise.all(this.#open);
-    await run();
+    await stopNode();
   }
 }

@@ -100,7 +100,7 @@ async function startAlone(options: StartNodeOptions): Promise<EmbeddedNode> {
   const holds = new Holds();
   return {
     client: () => new Client(new DirectChannel(opened.node, local, holds)),
-    stop: () => holds.afterAll(() => opened.stop()),
+    stop: () => holds.stop(() => opened.stop()),
   };
 }
 

@@ -38,7 +38,7 @@ const GC = { collect: 2, kilobytes: 3 } as const;
 /** Lua does not look for memory to free when it has none left: so it never comes near that. */
 const GARBAGE_KILOBYTES_MAX = 32 * 1024;
 /** Of the scripts that are kept compiled, which takes about ten times as much. */
-const SOURCE_BYTES_MAX = 4 * 1024 * 1024;
+const COMPILED_SOURCE_BYTES_MAX = 4 * 1024 * 1024;
 /** What any script takes beside its source. */
 const SCRIPT_BYTES = 256;
 /** Compiled code begins so. It could be anything. */
@@ -163,9 +163,10 @@ export class LuaEngine {
     this.#noteUse(name, { place, sizeBytes, mayWrite });
     this.#sourceBytes += sizeBytes;
     for (const oldest of this.#scripts.keys()) {
-      if (this.#sourceBytes <= SOURCE_BYTES_MAX || oldest === name) break;
+      if (this.#sourceBytes <= COMPILED_SOURCE_BYTES_MAX || oldest === name) break;
       this.#forget(oldest);
     }
+    this.#collect();
     return name;
   }
 

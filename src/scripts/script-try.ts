@@ -23,7 +23,7 @@ import type { RunOptions } from "./engine.js";
 /** A script from when it is begun until it is answered. */
 export interface Run {
   readonly asked: ScriptRun;
-  /** It is carried out also when the node forgets the script meanwhile. */
+  /** Kept here, since the node may forget the script before it runs. */
   readonly source: Bytes;
   readonly isReadOnly: boolean;
   /** The same each time that it is carried out. */

@@ -124,8 +124,8 @@ export class Groups implements GroupHost {
     return this.#elections.get(id) ?? 0;
   }
 
-  /** Since the replica here has last won one; infinite when it never has. */
-  ledForMs(id: GroupId): number {
+  /** Infinite when the replica here has never won an election. */
+  sinceElectedMs(id: GroupId): number {
     return this.#clock.monotonicMs() - (this.#electedMs.get(id) ?? Number.NEGATIVE_INFINITY);
   }
 

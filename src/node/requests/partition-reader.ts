@@ -183,6 +183,11 @@ export class PartitionReader implements BatchPlaces {
       const isCut = session.closed && sequence === session.lastSequence;
       return isCut ? (session.replies.get(sequence)?.length ?? 0) : Number.POSITIVE_INFINITY;
     });
+    this.#refuseOvertaken();
+  }
+
+  /** Writes count as applied, and the reads before them were not carried out at their places. */
+  #refuseOvertaken(): void {
     const batches = [...this.#asked];
     for (const batch of batches) {
       for (let i = 0; i < batch.sinks.length; i += 1) {
@@ -198,6 +203,7 @@ export class PartitionReader implements BatchPlaces {
   /** There is no replica here any more: what was sent and is committed counts as applied, wherever it is read. */
   onReplicaRetired(): void {
     this.writes.onReplicaRetired();
+    this.#refuseOvertaken();
     this.sweep();
   }
 

@@ -20,7 +20,7 @@ export interface LinesHost {
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
   /** Since the replica here has last won an election. */
-  ledForMs(group: GroupId): number;
+  sinceElectedMs(group: GroupId): number;
   /** A transaction is about to change the key. */
   isLocked(group: GroupId, key: Key): boolean;
   /** It is the waiter's turn. */
@@ -124,7 +124,8 @@ export class Lines {
       this.#host.sendAway({ node, number, sinceMs, count });
       return;
     }
-    if (group.keys.size === 0 && (!isNew || this.#host.ledForMs(id) < GATHERING_MS)) this.#gather(group);
+    if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
+      this.#gather(group);
     const place: Place = { node, number, sinceMs, count, group, key, type, mindsType };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));

@@ -52,7 +52,7 @@ export interface WaitsHost {
   groupOf(context: WaitContext, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
   /** The replicas here. */
-  readonly groups: Pick<Groups, "serving" | "ledForMs">;
+  readonly groups: Pick<Groups, "serving" | "sinceElectedMs">;
 }
 
 /** For one key. */
@@ -102,7 +102,7 @@ export class Waits implements WaitControl {
       monotonicMs: () => host.clock.monotonicMs(),
       after: (delayMs, run) => host.clock.after(delayMs, run),
       viewOf: (group) => host.groups.serving(group)?.machine.view,
-      ledForMs: (group) => host.groups.ledForMs(group),
+      sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
       isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
       sendAway: ({ node, number }) => this.#tell(node, { kind: "elsewhere", number }),

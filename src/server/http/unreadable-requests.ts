@@ -21,11 +21,11 @@ export class UnreadableRequests {
     else if (!this.#waiting.has(socket)) this.#answerInTurn(error, socket);
   }
 
-  /** The refusal waits for the answers to earlier requests: the client would take it for that to a write which is done. */
+  /** The refusal waits for the answers to earlier requests: sent sooner, it would read as the answer to one of them. */
   #answerInTurn(error: ParserError, socket: Socket): void {
     const answering = (socket as Socket & { _httpMessage?: ServerResponse })._httpMessage;
     const isBehindOthers = answering?.req.complete === true;
-    // A request that is merely late may yet come whole, and its client may not be reading at all.
+    // A timeout cannot wait: the client may not be reading at all, or its request may yet come whole. Earlier answers are lost.
     if (isBehindOthers && error.code === "ERR_HTTP_REQUEST_TIMEOUT") socket.destroy();
     else if (isBehindOthers) {
       this.#waiting.add(socket);

@@ -41,10 +41,11 @@ for (const [where, options] of [
     assert.equal(heard.join(""), "0123");
   });
 
-  test(`a keyspace is dropped once it is made, ${where}`, async (t) => {
+  test(`a keyspace is listed and dropped once it is made, ${where}`, async (t) => {
     const db = await start(t);
-    await Promise.all([db.createKeyspace("brief", { partitions: 1 }), db.dropKeyspace("brief")]);
-    assert.equal((await db.keyspaces()).length, 1);
+    const making = db.createKeyspace("brief", { partitions: 1 });
+    const [, listed] = await Promise.all([making, db.keyspaces(), db.dropKeyspace("brief")]);
+    assert.deepEqual([listed.length, (await db.keyspaces()).length], [2, 1]);
   });
 }
 
@@ -52,6 +53,19 @@ test("a node in the program's thread stops when the calls behind a FLUSHALL are 
   const node = await startNode({ dataDir: makeTempDir(t), partitions: 1 });
   const db = node.client().keyspace(0);
   const calls = [db.command("FLUSHALL"), db.command("FLUSHALL"), db.put("k", "v")];
-  const [replies] = await Promise.all([Promise.all(calls), node.stop()]);
+  const stopping = node.stop();
+  const late = assert.rejects(db.command("FLUSHALL"), { code: "STOPPING" });
+  const [replies] = await Promise.all([Promise.all(calls), stopping, late]);
   assert.deepEqual(replies, ["OK", "OK", true]);
+});
+
+test("a listener's call comes behind the calls that are held back", async (t) => {
+  const node = await startNode({ dataDir: makeTempDir(t), partitions: 1 });
+  t.after(() => node.stop());
+  const db = node.client();
+  const calls: Promise<unknown>[] = [];
+  await db.subscribe("c", () => calls.push(db.put("k", "second")));
+  await Promise.all([db.command("FLUSHALL"), db.publish("c", "m"), db.put("k", "first")]);
+  await Promise.all(calls);
+  assert.equal(await db.get("k"), "second");
 });

@@ -20,7 +20,7 @@ const evaluate =
   (services, client, args) => {
     const scripts = scriptsOf(services);
     if (scripts.isReady) return new Evaluation(scripts, services, client.session, { spec, args });
-    // Once in a node's life.
+    // The first script of a node, or of a new engine.
     const own = copyArgs(args);
     return Promise.all([scripts.prepare(), client.awaitEarlier()]).then(async () => {
       const evaluation = new Evaluation(scripts, services, client.session, { spec, args: own });

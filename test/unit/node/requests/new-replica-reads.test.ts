@@ -52,3 +52,18 @@ test("a read that a snapshot has overtaken is refused, also where it was held ba
   reader.onInstalled(replica.group);
   assert.deepEqual(answers.map(codeOf), ["NO_QUORUM", "NO_QUORUM"]);
 });
+
+test("a read is refused whose later write is confirmed when the replica here retires", async () => {
+  const replica = await followerWith(["SET", "k", "earlier"]);
+  const host = new ScriptedHost(replica.group);
+  const { reader } = host;
+  const order = new ContextOrder();
+  const answers = host.get("k", "linearizable", { ...newContext(), order });
+  reader.flush();
+  reader.writes.given = 1;
+  order.noteWrite(GROUP, 1);
+  reader.writes.onSent(7, 1, 1, 1);
+  reader.writes.onConfirmed(1);
+  reader.onReplicaRetired();
+  assert.equal(codeOf(answers), "NO_QUORUM");
+});
