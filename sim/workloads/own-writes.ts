@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { MinikeyError } from "../../src/core/errors.js";
+import { awaitConvergence } from "../checks/eventual-convergence.js";
 import { FollowerReads } from "../checks/follower-reads.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
 import type { RedisConnection } from "../library/redis-connection.js";
@@ -191,6 +192,8 @@ export class OwnWrites implements SimWorkload {
     const running = this.#sendLast(load).then((count) => (failures = count));
     assert(await load.world.run(LAST_LIMIT_MS, () => failures !== undefined), "commands are not answered");
     assert.equal(await running, 0, "commands fail after the faults");
+    // The checks that follow expect replicas that have all writes.
+    if (this.name === "eventual-own-writes") await awaitConvergence(load.cluster, load.world.nowMs);
   }
 
   async #sendLast(load: SimLoad): Promise<number> {

@@ -6,6 +6,7 @@
  * one and all at once (own-keys.ts).
  */
 import assert from "node:assert/strict";
+import { FollowerReads } from "../checks/follower-reads.js";
 import { isKnown, isRefused, newContext, SimClient } from "../cluster/client.js";
 import type { SimNode } from "../cluster/cluster.js";
 import type { SimProcess } from "../world/world.js";
@@ -46,8 +47,10 @@ export class Pipelines implements SimWorkload {
   readonly #lists: List[] = [];
   readonly #ownKeys: OwnKeys[] = [];
   readonly #seen: { key: string; text: string; invokedMs: number; returnedMs: number }[] = [];
+  #followerReads: FollowerReads | undefined;
 
   start(load: SimLoad): void {
+    this.#followerReads = new FollowerReads(load.cluster);
     for (let i = 0; i < 2; i += 1) this.#runWriter(load);
     const reader = new SimClient(load.cluster, {}, 0.3);
     repeat(load, (next) => this.#readSome(load, reader, next));
@@ -129,14 +132,21 @@ export class Pipelines implements SimWorkload {
     }
   }
 
-  /** It keeps the order of its connection, too, and must not make the reads around it stale. */
+  /**
+   * It keeps the order of its connection, too, and must not make the reads around it stale. Passed on to a follower, it may miss
+   * earlier writes (docs/consistency.md, "Levels").
+   */
   #readStale(load: SimLoad, list: List, context: Connection["context"]): void {
     const lastSent = list.sent;
+    const sentMs = load.world.nowMs;
     const { process } = list.sim;
     process?.deliver(() => (context.readLevel = "stale"));
     load.cluster.submissions.submit(list.sim, ["GET", list.key], context, (answer) => {
       list.open -= 1;
-      if (isKnown(answer)) this.#checkLocalRead(load, list, lastSent, (answer as string | null) ?? "");
+      if (!isKnown(answer)) return;
+      const mayMiss = this.#followerReads?.hasAskedSince(list.sim.id, sentMs) === true;
+      const known = mayMiss ? { ...list, acknowledged: new Set<number>() } : list;
+      this.#checkLocalRead(load, known, lastSent, (answer as string | null) ?? "");
     });
     process?.deliver(() => (context.readLevel = "default"));
   }
