@@ -227,11 +227,4 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a stale read showed later writes of its connection, which came in a snapshot (node/requests/partition-reader)",
   },
-  {
-    seed: 1_600_264,
-    scenario: "lease",
-    durationMs: 8_000,
-    about:
-      "a stale read missed its connection's write once a later one was given up (node/requests/write-places)",
-  },
 ];

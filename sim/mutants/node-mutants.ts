@@ -205,7 +205,7 @@ const PLACES: readonly Mutant[] = [
     mistake:
       "A read is carried out as soon as a ReadIndex allows, also before the writes of its own connection.",
     file: "src/node/requests/partition-reader.ts",
-    text: "if (batch.sinks[i] === undefined || batch.awaitsWrite(i, this.writes)) continue;",
+    text: "if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;",
     replacement: "if (batch.sinks[i] === undefined) continue;",
     attack: PIPELINES,
   },

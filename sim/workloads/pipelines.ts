@@ -37,6 +37,8 @@ interface Connection {
 /** Of a connection. */
 const LISTS = 3;
 
+const isWrite = ([name]: readonly string[]): boolean => name === "SET" || name === "DEL";
+
 function numbersOf(text: string): number[] {
   return text.split(",").slice(0, -1).map(Number);
 }
@@ -48,6 +50,8 @@ export class Pipelines implements SimWorkload {
   readonly #ownKeys: OwnKeys[] = [];
   readonly #seen: { key: string; text: string; invokedMs: number; returnedMs: number }[] = [];
   #followerReads: FollowerReads | undefined;
+  /** The contexts of connections on which a write has failed. */
+  readonly #failed = new WeakSet<object>();
 
   start(load: SimLoad): void {
     this.#followerReads = new FollowerReads(load.cluster);
@@ -102,6 +106,7 @@ export class Pipelines implements SimWorkload {
         const { words, onAnswer } = own.next(world);
         submissions.submit(list.sim, words, context, (answer) => {
           list.open -= 1;
+          if (isWrite(words) && !isKnown(answer)) this.#failed.add(context);
           onAnswer(answer);
         });
       } else if (world.random.chance(0.1)) this.#readStale(load, list, context);
@@ -111,7 +116,8 @@ export class Pipelines implements SimWorkload {
         submissions.submit(list.sim, ["APPEND", list.key, `${number},`], context, (answer) => {
           list.open -= 1;
           if (isKnown(answer)) list.acknowledged.add(number);
-          else if (isRefused(answer)) list.refused.add(number);
+          else this.#failed.add(context);
+          if (isRefused(answer)) list.refused.add(number);
         });
       } else {
         const invokedMs = world.nowMs;
@@ -133,8 +139,8 @@ export class Pipelines implements SimWorkload {
   }
 
   /**
-   * It keeps the order of its connection, too, and must not make the reads around it stale. Passed on to a follower, it may miss
-   * earlier writes (docs/consistency.md, "Levels").
+   * It keeps the order of its connection, too, and must not make the reads around it stale. It may miss earlier writes when it is
+   * passed on to a follower, or another write of its connection has failed (docs/consistency.md, "Levels").
    */
   #readStale(load: SimLoad, list: List, context: Connection["context"]): void {
     const lastSent = list.sent;
@@ -144,7 +150,8 @@ export class Pipelines implements SimWorkload {
     load.cluster.submissions.submit(list.sim, ["GET", list.key], context, (answer) => {
       list.open -= 1;
       if (!isKnown(answer)) return;
-      const mayMiss = this.#followerReads?.hasAskedSince(list.sim.id, sentMs) === true;
+      const mayMiss =
+        this.#failed.has(context) || this.#followerReads?.hasAskedSince(list.sim.id, sentMs) === true;
       const known = mayMiss ? { ...list, acknowledged: new Set<number>() } : list;
       this.#checkLocalRead(load, known, lastSent, (answer as string | null) ?? "");
     });

@@ -141,7 +141,7 @@ export class DirectChannel implements Channel {
     this.#earlier.whenEnded(() => outbox.forEach((send) => send()));
   }
 
-  /** Later calls wait for a local command, unless it is derived from commands of the data: those have their places. */
+  /** Later calls wait for a local command. A derived one submits its commands of the data at once, so none need wait for it. */
   #await(reply: Promise<Reply>, request: WireRequest, isAlone: boolean): void {
     const stretch = this.#earlier.begin();
     const onReply = (answer: Reply): void => {

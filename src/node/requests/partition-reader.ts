@@ -102,7 +102,7 @@ export class PartitionReader implements BatchPlaces {
     // A stale read needs no leader: what its connection was told of counts only once it is applied here.
     const order = context?.order;
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
-    if (guarantee === "stale" && this.writes.isShown(behind) && this.#isCaughtUp) {
+    if (guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp) {
       const replica = this.#host.replica(this.group);
       if (replica !== undefined && replica.machine.split.target === undefined) {
         answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
@@ -518,7 +518,7 @@ export class PartitionReader implements BatchPlaces {
     for (let i = 0; i < batch.sinks.length; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) batch.prefetch(i, machine, this.#spans);
       // One that is to see a write waits for that: it is carried out here soon.
-      if (batch.sinks[i] === undefined || batch.awaitsWrite(i, this.writes)) continue;
+      if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;
       if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
       else if (!this.#tryRead(batch, i, machine, nowMs)) isBlocked = true;
     }

@@ -113,11 +113,6 @@ export class ReadBatch {
     return hasReadIndex && this.isDue && this.open > 0 && this.refusal === "locked";
   }
 
-  /** Whether the read is to see a write that it cannot see yet. */
-  awaitsWrite(i: number, writes: WritePlaces): boolean {
-    return !(this.guarantee === "stale" ? writes.isShown(this.behind[i]) : writes.isSettled(this.behind[i]));
-  }
-
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */
   isOvertaken(i: number, group: GroupId): boolean {
     return (this.contexts[i]?.order?.lastWrite(group) ?? 0) > this.places[i];

@@ -126,11 +126,6 @@ export class WritePlaces {
     return write <= this.applied || this.#givenUp.some(({ first, last }) => first <= write && write <= last);
   }
 
-  /** The same of a stale read, which asks nobody: before a write that was given up, others may be confirmed and not here. */
-  isShown(write: number): boolean {
-    return this.isSettled(write) && Math.min(write, this.confirmed) <= this.applied;
-  }
-
   /** Whoever reads from now on, wherever, sees what became of this write and those before it. */
   isDecided(write: number): boolean {
     return write <= this.#decided;
@@ -179,7 +174,7 @@ export class WritePlaces {
 
   #runOrKeep(waiting: Waiting): void {
     const { write, isForStale, run } = waiting;
-    if (isForStale ? this.isShown(write) : this.isDecided(write)) run();
+    if (isForStale ? this.isSettled(write) : this.isDecided(write)) run();
     else this.#waiting.push(waiting);
   }
 }

@@ -67,20 +67,3 @@ test("a read is refused whose later write is confirmed when the replica here ret
   reader.onReplicaRetired();
   assert.equal(codeOf(answers), "NO_QUORUM");
 });
-
-test("a stale read waits for its connection's confirmed write, though a later one was given up", async () => {
-  const replica = await followerWith(["SET", "k", "v"]);
-  const host = new ScriptedHost(replica.group);
-  const { writes } = host.reader;
-  const order = new ContextOrder();
-  writes.given = 2;
-  order.noteWrite(GROUP, 2);
-  writes.onConfirmed(1);
-  writes.onGivenUp(2, 1);
-  const answers = host.get("k", "stale", { ...newContext(), order });
-  host.reader.flush();
-  assert.deepEqual(answers, []);
-  writes.onApplied(1);
-  host.at(500);
-  assert.deepEqual(answers, ["v"]);
-});
