@@ -50,8 +50,10 @@ export class Pipelines implements SimWorkload {
   readonly #ownKeys: OwnKeys[] = [];
   readonly #seen: { key: string; text: string; invokedMs: number; returnedMs: number }[] = [];
   #followerReads: FollowerReads | undefined;
-  /** The contexts of connections on which a write has failed. */
-  readonly #failed = new WeakSet<object>();
+  /** By the context of a connection, when a write of it has failed first. */
+  readonly #failedMs = new Map<object, number>();
+  /** Judged at the end: a stale read is answered just before the failure that excuses it is. */
+  readonly #misses: { readonly context: object; readonly atMs: number; readonly message: string }[] = [];
 
   start(load: SimLoad): void {
     this.#followerReads = new FollowerReads(load.cluster);
@@ -106,7 +108,7 @@ export class Pipelines implements SimWorkload {
         const { words, onAnswer } = own.next(world);
         submissions.submit(list.sim, words, context, (answer) => {
           list.open -= 1;
-          if (isWrite(words) && !isKnown(answer)) this.#failed.add(context);
+          if (isWrite(words) && !isKnown(answer)) this.#noteFailure(context, world.nowMs);
           onAnswer(answer);
         });
       } else if (world.random.chance(0.1)) this.#readStale(load, list, context);
@@ -116,7 +118,7 @@ export class Pipelines implements SimWorkload {
         submissions.submit(list.sim, ["APPEND", list.key, `${number},`], context, (answer) => {
           list.open -= 1;
           if (isKnown(answer)) list.acknowledged.add(number);
-          else this.#failed.add(context);
+          else this.#noteFailure(context, world.nowMs);
           if (isRefused(answer)) list.refused.add(number);
         });
       } else {
@@ -130,7 +132,9 @@ export class Pipelines implements SimWorkload {
           const texts = (Array.isArray(answer) ? answer : [answer]) as (string | null)[];
           asked.forEach((each, i) => {
             const text = texts[i] ?? "";
-            this.#checkLocalRead(load, each, lastSent[i], text);
+            const missed = missedIn(each, lastSent[i], text);
+            load.expect(missed === undefined, missed ?? "");
+            checkNothingLater(load, each, lastSent[i], text);
             this.#seen.push({ key: each.key, text, invokedMs, returnedMs: world.nowMs });
           });
         });
@@ -150,27 +154,17 @@ export class Pipelines implements SimWorkload {
     load.cluster.submissions.submit(list.sim, ["GET", list.key], context, (answer) => {
       list.open -= 1;
       if (!isKnown(answer)) return;
-      const mayMiss =
-        this.#failed.has(context) || this.#followerReads?.hasAskedSince(list.sim.id, sentMs) === true;
-      const known = mayMiss ? { ...list, acknowledged: new Set<number>() } : list;
-      this.#checkLocalRead(load, known, lastSent, (answer as string | null) ?? "");
+      const text = (answer as string | null) ?? "";
+      checkNothingLater(load, list, lastSent, text);
+      const message = missedIn(list, lastSent, text);
+      if (message === undefined || this.#followerReads?.hasAskedSince(list.sim.id, sentMs) === true) return;
+      this.#misses.push({ context, atMs: load.world.nowMs, message });
     });
     process?.deliver(() => (context.readLevel = "default"));
   }
 
-  /** All that the connection had been told of before it asked is there, and nothing that it sent later. */
-  #checkLocalRead(load: SimLoad, list: List, lastSent: number, text: string): void {
-    const numbers = new Set(numbersOf(text));
-    for (const number of list.acknowledged) {
-      if (number > lastSent) continue;
-      load.expect(numbers.has(number), `${list.key}: ${number} was acknowledged and is not in ${text}`);
-    }
-    for (const number of numbers) {
-      load.expect(
-        number <= lastSent,
-        `${list.key}: ${number} was sent after the read that shows it, ${text}`,
-      );
-    }
+  #noteFailure(context: object, nowMs: number): void {
+    if (!this.#failedMs.has(context)) this.#failedMs.set(context, nowMs);
   }
 
   #readSome(load: SimLoad, client: SimClient, next: () => void): void {
@@ -201,6 +195,9 @@ export class Pipelines implements SimWorkload {
   async check(load: SimLoad): Promise<void> {
     const { world } = load.cluster;
     const client = new SimClient(load.cluster);
+    for (const { context, atMs, message } of this.#misses) {
+      assert((this.#failedMs.get(context) ?? Number.POSITIVE_INFINITY) <= atMs, message);
+    }
     for (const own of this.#ownKeys) own.check(load.cluster.partitionsNow);
     for (const list of this.#lists) {
       for (const key of [list.key, `c${list.key}`]) {
@@ -233,6 +230,19 @@ export class Pipelines implements SimWorkload {
       }
       assert(text.length >= longest.length, `${key}: ${longest} was read, and later ${text}`);
     }
+  }
+}
+
+/** Says which write a read lacks, of those that its connection had sent before it and was told of. */
+function missedIn({ key, acknowledged }: List, lastSent: number, text: string): string | undefined {
+  const numbers = new Set(numbersOf(text));
+  const missed = [...acknowledged].find((number) => number <= lastSent && !numbers.has(number));
+  return missed === undefined ? undefined : `${key}: ${missed} was acknowledged and is not in ${text}`;
+}
+
+function checkNothingLater(load: SimLoad, { key }: List, lastSent: number, text: string): void {
+  for (const number of numbersOf(text)) {
+    load.expect(number <= lastSent, `${key}: ${number} was sent after the read that shows it, ${text}`);
   }
 }
 
