@@ -416,9 +416,9 @@ export class SimCluster {
         logBytesKept:
           this.#options.logBytesKept ?? LOG_BYTES_KEPT[this.#options.seed % LOG_BYTES_KEPT.length],
         unsavedBytesMax: this.#options.unsavedBytesMax ?? UNSAVED_BYTES_MAX,
-        ...(this.eventual?.settings.hintsMax === undefined
-          ? {}
-          : { hintsMax: this.eventual.settings.hintsMax }),
+        hintsMax: this.eventual?.settings.hintsMax,
+        // In one life of three every node counts as busy.
+        busyRequestsMin: this.#options.seed % 3 === 0 ? 0 : undefined,
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,
         // With no time to spend, each group, each entry and each step of a heavy command has a turn of its own.
         turnMs: process.turnGapMs > 0 ? 0 : undefined,

@@ -40,11 +40,13 @@ export interface NodeOptions extends Silences {
   /** Of writes that the disk engine has not saved yet, in memory: beyond, writes wait for it. */
   readonly unsavedBytesMax: number;
   /** Own writes to each eventual partition that are remembered for replicas that are away; left out: 100,000. */
-  readonly hintsMax?: number;
+  readonly hintsMax?: number | undefined;
   /** Own writes to eventual keyspaces in a tenth of a second: with more, they are sent together; left out: 500. */
   readonly calmWritesMax?: number;
   /** That the consensus groups, or a heavy transaction, may take of one turn of the event loop; left out: 10. */
   readonly turnMs?: number | undefined;
+  /** Requests under way, from which on a follower is kept in reserve; left out: 8. */
+  readonly busyRequestsMin?: number | undefined;
   readonly version: string;
 }
 

@@ -154,7 +154,7 @@ export class MinikeyNode implements Database {
     const founders = () => foundersIn(map());
     const versions = new LogVersions({ self: this.#self, clock, transport, map, founders });
     this.#time = new ClusterTime({ clock, logger, versions, nodes });
-    this.#groups = new Groups({ ...parts, notifications: publisher, turnMs: options.turnMs }, this.#time, {
+    this.#groups = new Groups({ ...parts, ...options, notifications: publisher }, this.#time, {
       onApplied: (group, batch, index) => this.#onApplied(group, batch, index),
       placesIn: (group) => this.#requests.placesIn(group),
       onProgress: (group) => this.#requests.onProgress(group),
@@ -162,6 +162,7 @@ export class MinikeyNode implements Database {
       onInstalled: (group) => this.#onInstalled(group),
       onDiskFailure: (error) => parts.onFatal(error),
       scheduleTurn: () => this.#scheduleTurn(),
+      pendingRequests: () => this.pendingRequests,
       nodeOfMember: (number) => this.#membership.listenerOf(number),
       replicasOf: (group) => this.#reconciler.wantedOn(group).length,
       hasLostReplicas: () => hasLostDisks(this.#reconciler.map),

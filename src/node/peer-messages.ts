@@ -69,7 +69,10 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "pubsub") this.#parts.pubsub.onFrame(from, frame.body);
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
-      else requests.onFrame(from, frame);
+      else {
+        if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
+        requests.onFrame(from, frame);
+      }
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
       logger.warn("a peer sent what cannot be understood", { from, error: error.message });
@@ -134,7 +137,11 @@ export class PeerMessages implements TransportEvents {
     // Nobody speaks for others.
     if (sender?.id !== from) return;
     if (peerRegistry.incarnationOf(from) < sender.incarnation) readmission.onReplaced(sender);
-    else if (!this.#mustDrop(message)) group.step(message);
+    else if (!this.#mustDrop(message)) {
+      if (message.type === "read-index") groups.reserve.onAsked(from);
+      else groups.reserve.onMessage(group, message);
+      group.step(message);
+    }
   }
 
   /**

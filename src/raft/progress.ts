@@ -80,6 +80,8 @@ export class Progress {
   state: ProgressState = "probe";
   /** In `probe`: an append is under way, or the member is not heard of; nothing is sent until it answers. */
   paused = false;
+  /** Entries and read rounds wait until the host has them sent (reserve.ts). */
+  isInReserve = false;
   /** The highest commit index sent. */
   commitSent: LogIndex = logIndex(0);
   /** `match` at the last heartbeat's answer, if it lacked something then: the same after another heartbeat means loss. */
@@ -103,6 +105,7 @@ export class Progress {
     this.match = logIndex(0);
     this.next = next;
     this.#enter("probe");
+    this.isInReserve = false;
     this.commitSent = logIndex(0);
     this.matchWhenBehind = NOT_BEHIND;
     this.readRound = 0;

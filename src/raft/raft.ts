@@ -18,6 +18,7 @@ import { hearQuietly, quietHeartbeats } from "./quiet.js";
 import { areReadsDue, askRead, startReads, tickReads } from "./reads.js";
 import { Replica } from "./replica.js";
 import { appendOwn, onOwnEntriesDurable, replicate, tickLeader } from "./replication.js";
+import { keepInReserve, laggardBehind } from "./reserve.js";
 import { restartElectionTimer } from "./roles.js";
 import { onChunkFailed, onChunkRead, onChunkRejected, onChunkStored } from "./snapshots.js";
 import { dispatch, enterTerm, onOldTerm } from "./step.js";
@@ -25,6 +26,7 @@ import { transferLeadership } from "./transfer.js";
 import type {
   FollowerProgress,
   Heartbeat,
+  Output,
   ProposeResult,
   RaftCore,
   RaftOptions,
@@ -142,7 +144,16 @@ export class Raft implements RaftCore {
     askRead(this.#replica, context);
   }
 
+  keepInReserve(member: ReplicaId): void {
+    keepInReserve(this.#replica, member);
+  }
+
+  laggardBehind(answer: Message): ReplicaId {
+    return laggardBehind(this.#replica, answer);
+  }
+
   transferLeadership(to: ReplicaId): void {
+    keepInReserve(this.#replica, NOBODY);
     transferLeadership(this.#replica, to);
   }
 
@@ -162,6 +173,7 @@ export class Raft implements RaftCore {
     const replica = this.#replica;
     if (replica.role === "leader") {
       replica.members.get(member)?.loseContact();
+      keepInReserve(replica, NOBODY);
     } else if (member === replica.leader) onLeaderUnreachable(replica);
   }
 
@@ -180,13 +192,19 @@ export class Raft implements RaftCore {
     );
   }
 
-  ready(): Ready {
+  output(): Output {
     const replica = this.#replica;
     if (replica.isReplicationDue) replicate(replica);
     if (areReadsDue(replica)) startReads(replica);
+    return { append: replica.persistence.take(replica), messages: takeMessages(replica) };
+  }
+
+  ready(): Ready {
+    const replica = this.#replica;
+    const { append, messages } = this.output();
     return {
-      append: replica.persistence.take(replica),
-      messages: takeMessages(replica),
+      append,
+      messages,
       committed: takeCommitted(replica),
       readStates: takeReadStates(replica),
       snapshotReads: takeSnapshotReads(replica),

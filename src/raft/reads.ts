@@ -106,7 +106,7 @@ export function startReads(replica: Replica): void {
   reads.waitingRemote = [];
   openRound(replica);
   for (const member of replica.members.others) {
-    if (member.isVoter) sendHeartbeat(replica, member, reads.round);
+    if (member.isVoter && !member.isInReserve) sendHeartbeat(replica, member, reads.round);
   }
 }
 

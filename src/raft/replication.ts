@@ -16,6 +16,7 @@ import { onConfigurationCommitted } from "./membership.js";
 import { NOT_BEHIND, type Progress } from "./progress.js";
 import { onReadRoundConfirmed, renewLease } from "./reads.js";
 import type { Replica } from "./replica.js";
+import { isHeldBack } from "./reserve.js";
 import { becomeFollower } from "./roles.js";
 import { onSnapshotAnswered, requestChunk, resendChunk } from "./snapshots.js";
 import { continueTransfer, tickTransfer } from "./transfer.js";
@@ -38,7 +39,7 @@ export function appendOwn(replica: Replica, kind: EntryKind, data: Bytes): LogIn
 /** Sends every member what it lacks, as far as its window allows. */
 export function replicate(replica: Replica): void {
   replica.isReplicationDue = false;
-  for (const member of replica.members.others) sendMissing(replica, member);
+  for (const member of replica.members.others) if (!isHeldBack(replica, member)) sendMissing(replica, member);
 }
 
 /**
@@ -134,7 +135,7 @@ function onRefused(replica: Replica, member: Progress, response: AppendResponse)
   if (member.refuse(response.index, agreement)) replica.isReplicationDue = true;
 }
 
-function sendMissing(replica: Replica, member: Progress): void {
+export function sendMissing(replica: Replica, member: Progress): void {
   if (member.state === "snapshot" || member.paused || beginSnapshot(replica, member)) return;
   if (member.state === "probe") {
     sendEntries(replica, member);

@@ -96,6 +96,9 @@ export interface Ready {
   readonly roleChange: { readonly role: Role; readonly leader: ReplicaId; readonly term: Term } | undefined;
 }
 
+/** The part of a `Ready` that others wait for: the disk, and the members. */
+export type Output = Pick<Ready, "append" | "messages">;
+
 export type ProposeResult =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term }
   | {
@@ -160,6 +163,13 @@ export interface RaftCore {
    * that arrive meanwhile share the next. `context` must be unique among the unanswered reads of this replica.
    */
   readIndex(context: number): void;
+  /**
+   * A leader sends the follower in reserve what it lacks. Until the next call, which must come soon, `member` is sent no entries
+   * and no read rounds, if it is one of two followers that keep up; 0 for none.
+   */
+  keepInReserve(member: ReplicaId): void;
+  /** Before `answer` is stepped: the other of two followers, if that has yet to confirm what this one does; else 0. */
+  laggardBehind(answer: Message): ReplicaId;
   /** Hands leadership over (§3.10), when `to` is a voter. Gives up after an election time-out. */
   transferLeadership(to: ReplicaId): void;
   /** Starts an election now, as if the time-out had passed. */
@@ -178,6 +188,8 @@ export interface RaftCore {
   reportUnreachable(member: ReplicaId): void;
   hasReady(): boolean;
   ready(): Ready;
+  /** Takes only that of the next `Ready`, so that the host can apply entries while others work. */
+  output(): Output;
   /** The next `Append` is to say what is committed, so that a restart knows; there will be one. */
   recordCommit(): void;
   /** The `Append` with this number is durable. */

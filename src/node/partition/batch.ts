@@ -76,6 +76,8 @@ export function timeCorrectionIn(data: Bytes): number | undefined {
   return isCorrection ? readU48(data, 2) : undefined;
 }
 
+export const levelOf = (batch: Bytes): BatchLevel => (batch[1] === 1 ? "all" : "majority");
+
 export function readBatchHeader(batch: Bytes): BatchHeader {
   if (batch.length < BATCH_HEADER_BYTES || batch[0] !== FORMAT) {
     throw new MinikeyError(
@@ -84,7 +86,7 @@ export function readBatchHeader(batch: Bytes): BatchHeader {
     );
   }
   return {
-    level: batch[1] === 1 ? "all" : "majority",
+    level: levelOf(batch),
     timeMs: readU48(batch, 2),
     session: readU48(batch, 8),
     sequence: batch.readUInt32LE(14),

@@ -27,9 +27,10 @@ import {
 } from "../../core/ids.js";
 import type { Logger } from "../../ports/logger.js";
 import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
-import type { Append, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
+import { NOBODY } from "../../raft/configuration.js";
+import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
-import { makeTimeCorrection, stampBatch } from "../partition/batch.js";
+import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { ApplyQueue } from "./apply-queue.js";
@@ -195,11 +196,18 @@ export class GroupReplica {
     if (this.core.hasReady()) this.#host.wake(this);
   }
 
+  /** As `RaftCore` has it. */
+  keepInReserve(member: ReplicaId): void {
+    this.core.keepInReserve(member);
+    if (this.core.hasReady()) this.#host.wake(this);
+  }
+
   /** Proposes a batch with the time that it is now. */
   propose(batch: Bytes): ProposeResult {
     const nowMs = this.#host.nowMs();
     this.#correctTime(nowMs);
     stampBatch(batch, nowMs);
+    if (levelOf(batch) === "all") this.core.keepInReserve(NOBODY);
     const result = this.core.propose(batch);
     this.#host.wake(this);
     return result;
@@ -241,6 +249,11 @@ export class GroupReplica {
     this.#unconfirmed.set(context, ready);
     this.core.readIndex(context);
     this.#host.wake(this);
+  }
+
+  /** The first part of `advance` alone: sends, and hands to the log. */
+  sendAhead(): void {
+    this.#putOut(this.core.output());
   }
 
   /** Carries out what the core asks for, until it asks for nothing more in this turn. Entries are applied until `endMs`. */
@@ -367,9 +380,13 @@ export class GroupReplica {
     for (const { ready } of waiting) ready(false);
   }
 
+  #putOut({ messages, append }: Output): void {
+    for (const message of messages) this.#host.sendMessage(this, message);
+    if (append !== undefined) this.#append(append);
+  }
+
   #handle(ready: Ready, endMs: number): void {
-    for (const message of ready.messages) this.#host.sendMessage(this, message);
-    if (ready.append !== undefined) this.#append(ready.append);
+    this.#putOut(ready);
     this.#committed.add(ready.committed);
     if (ready.committed.length > 0 && !this.hasBacklog) this.applyUntil(endMs);
     if (ready.snapshotWrites.length > 0 && this.hasBacklog) this.applyUntil(NEVER);

@@ -22,6 +22,7 @@ import { encodeRaftFrame } from "../protocol/peer-frames.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { GroupHost, GroupReplica } from "./group-replica.js";
 import { HEARTBEAT_TICKS } from "./raft-options.js";
+import { Reserve } from "./reserve.js";
 import { SharedHeartbeats } from "./shared-heartbeats.js";
 import { SnapshotPace } from "./snapshot-pace.js";
 
@@ -34,6 +35,7 @@ export interface GroupEvents {
   onDiskFailure(error: unknown): void;
   /** Something is to be done at the end of this turn. */
   scheduleTurn(): void;
+  pendingRequests(): number;
   nodeOfMember(memberNumber: number): NodeId | undefined;
   /** How many replicas the group is to have. */
   replicasOf(group: GroupId): number;
@@ -48,6 +50,7 @@ export interface GroupsParts {
   readonly transport: Transport;
   readonly notifications: EventSink;
   readonly turnMs?: number | undefined;
+  readonly busyRequestsMin?: number | undefined;
 }
 
 /** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
@@ -55,12 +58,15 @@ const TURN_MS = 10;
 /** Backlogs get as long as all else has had since their last turn, within these multiples of that time. */
 const BACKLOG_TURNS_MIN = 0.5;
 const BACKLOG_TURNS_MAX = 10;
+/** With so many requests under way, a node keeps a follower in reserve. */
+const BUSY_REQUESTS_MIN = 8;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
   readonly notifications: EventSink;
   readonly heartbeats: SharedHeartbeats;
+  readonly reserve: Reserve;
   readonly #clock: Clock;
   readonly #time: ClusterTime;
   readonly #transport: Transport;
@@ -92,6 +98,11 @@ export class Groups implements GroupHost {
     this.#transport = transport;
     this.#events = events;
     this.#pace = new SnapshotPace(clock);
+    this.reserve = new Reserve({
+      clock,
+      isBusy: () => events.pendingRequests() >= (parts.busyRequestsMin ?? BUSY_REQUESTS_MIN),
+      nodeOfMember: (number) => events.nodeOfMember(number),
+    });
     this.heartbeats = new SharedHeartbeats({
       transport,
       group: (id) => this.#groups.get(id),
@@ -150,12 +161,14 @@ export class Groups implements GroupHost {
     const isHeartbeatDue = this.#ticks % HEARTBEAT_TICKS === 0;
     for (const group of this.#groups.values()) group.tick(isHeartbeatDue && this.heartbeats.take(group));
     if (isHeartbeatDue) this.heartbeats.send();
+    this.reserve.tick();
   }
 
   /** Lets the groups that have something to do do it, then writes the log. */
   advance(): void {
     const awake = this.#awake;
     const endMs = this.#clock.monotonicMs() + this.#turnMs;
+    this.#sendAhead(endMs);
     let done = 0;
     while (done < awake.length) {
       const group = awake[done++];
@@ -171,6 +184,16 @@ export class Groups implements GroupHost {
     this.log.flush();
     if (this.#backlogTurn === "due") this.#applyBacklogs();
     if (this.#behind.size > 0 && this.#backlogTurn === "none") this.#awaitBacklogTurn();
+  }
+
+  /** The disk and the other nodes work while this one applies. */
+  #sendAhead(endMs: number): void {
+    for (const group of this.#awake) {
+      if (this.#groups.get(group.id) === group) group.sendAhead();
+      if (this.#clock.monotonicMs() >= endMs) break;
+    }
+    this.log.flush();
+    this.#transport.flush();
   }
 
   #awaitBacklogTurn(): void {

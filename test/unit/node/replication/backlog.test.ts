@@ -174,7 +174,14 @@ test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => 
     givenMs.push(endMs - nowMs);
     nowMs = endMs;
   };
-  groups.add({ id: 1, hasBacklog: true, advance: () => undefined, applyUntil } as unknown as GroupReplica);
+  const idle = () => undefined;
+  groups.add({
+    id: 1,
+    hasBacklog: true,
+    sendAhead: idle,
+    advance: idle,
+    applyUntil,
+  } as unknown as GroupReplica);
   groups.advance();
   for (const othersMs of [1, 40, 500]) {
     nowMs += othersMs;
