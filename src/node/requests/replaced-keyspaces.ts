@@ -36,9 +36,7 @@ export class ReplacedKeyspaces {
 
   /** Commands that wait for one. */
   get pending(): number {
-    let pending = 0;
-    for (const takeover of this.#all()) pending += takeover.pending;
-    return pending;
+    return this.#underWay.size === 0 ? 0 : this.#all().reduce((sum, { pending }) => sum + pending, 0);
   }
 
   isUnderWay({ keyspace }: Route): boolean {

@@ -23,9 +23,10 @@ export class HeldBytes {
   open(response: ServerResponse): RequestBytes {
     let own = 0;
     let closed = response.destroyed;
-    response.once("close", () => {
+    response.on("close", () => {
       closed = true;
       this.#held -= own;
+      own = 0;
     });
     const count = (sizeBytes: number): void => {
       if (closed) return;

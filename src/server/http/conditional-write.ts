@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Reply } from "../../commands/reply.js";
-import type { Bytes } from "../../core/bytes.js";
+import type { Word } from "../../commands/words.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceInfo, RequestContext } from "../../node/protocol/database.js";
 import {
@@ -24,7 +24,7 @@ export interface ConditionalWrite {
   readonly request: IncomingMessage;
   readonly keyspace: KeyspaceInfo;
   readonly context: RequestContext;
-  readonly key: Bytes;
+  readonly key: Word;
   readonly preconditions: Preconditions;
   readonly write: (condition: WriteCondition) => Promise<Reply>;
   /** The answer when there is no key, whatever the preconditions; undefined for a write that may create one. */

@@ -26,7 +26,7 @@ interface Connection {
   /** One of them is a write; then it is the only one. */
   writing: boolean;
   /** Of all requests, waiting ones too, in their order. */
-  readonly open: Set<ServerResponse>;
+  readonly open: ServerResponse[];
   readonly waiting: { readonly safe: boolean; readonly response: ServerResponse; readonly run: () => void }[];
   /** When the last answer had been sent, or the connection came. */
   quietSinceMs: number;
@@ -56,7 +56,7 @@ export class Connections {
         writtenBytes: 0,
         running: 0,
         writing: false,
-        open: new Set(),
+        open: [],
         waiting: [],
         quietSinceMs: clock.monotonicMs(),
         isOver: false,
@@ -92,9 +92,9 @@ export class Connections {
       return;
     }
     const safe = SAFE_METHODS.has(method);
-    if (connection.open.size === 1) connection.writtenBytes = socket.bytesWritten;
-    connection.open.add(response);
-    response.once("close", () => this.#onClosed(connection, response));
+    if (connection.open.length === 1) connection.writtenBytes = socket.bytesWritten;
+    connection.open.push(response);
+    response.on("close", () => this.#onClosed(connection, response));
     connection.waiting.push({ safe, response, run });
     if (connection.waiting.length === 1) this.#startNext(connection);
   }
@@ -144,19 +144,27 @@ export class Connections {
   }
 
   #onClosed(connection: Connection, response: ServerResponse): void {
-    connection.open.delete(response);
+    if (!removeFrom(connection.open, response)) return;
     const at = connection.waiting.findIndex((one) => one.response === response);
     if (at >= 0) {
       connection.waiting.splice(at, 1);
       return;
     }
     // Alone, and with nothing behind it, a request says nothing of a pipeline.
-    if (connection.open.size > 0) adjustWindow(connection, response);
+    if (connection.open.length > 0) adjustWindow(connection, response);
     connection.running -= 1;
     connection.quietSinceMs = this.#clock.monotonicMs();
     connection.writing = false;
     this.#startNext(connection);
   }
+}
+
+/** False when it is not there. Mostly it is the first, and `splice` would make a list of it. */
+function removeFrom(open: ServerResponse[], response: ServerResponse): boolean {
+  const at = open.indexOf(response);
+  if (at === 0) open.shift();
+  else if (at > 0) open.splice(at, 1);
+  return at >= 0;
 }
 
 /** An answer of a pipeline has been sent. */
@@ -173,7 +181,7 @@ function adjustWindow(connection: Connection, { statusCode }: ServerResponse): v
  * for good. The last go first, so that none of them starts now.
  */
 function closeQueued({ open }: Connection): void {
-  for (const response of [...open].toReversed()) {
+  for (const response of open.toReversed()) {
     if (response.socket !== null) continue;
     response.destroy();
     response.emit("close");

@@ -84,7 +84,7 @@ export class JsonScanner {
   #lineStart = 0;
   #state: State = "value";
   /** 1 for an array, 0 for an object, from the outermost in. */
-  readonly #isArray = new Uint8Array(DEPTH_MAX);
+  readonly #isArray: number[] = [];
   #depth = 0;
   #stringIsName = false;
   #escaped = false;

@@ -8,7 +8,8 @@
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import type { Reply } from "../../commands/reply.js";
-import { asBytes, type Bytes, type Key, latin1ToBytes, utf8ToBytes } from "../../core/bytes.js";
+import type { Word } from "../../commands/words.js";
+import { asBytes, type Key, latin1ToBytes, utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import { OCTETS, prefersOctets, readValue } from "./body-values.js";
@@ -32,6 +33,8 @@ import { pathAfterSlash, percentDecode } from "./text.js";
 
 const LIST_LIMIT_DEFAULT = 100;
 const LIST_LIMIT_MAX = 1000;
+/** Without these, each character is one byte of the key. */
+const NEEDS_DECODING = /[^ -$&-~]/;
 
 export function registerKeyRoutes(app: App, services: HttpServices): void {
   for (const named of [false, true]) {
@@ -157,8 +160,9 @@ export class KeyRoutes {
   };
 
   /** The key in the path: everything after `/kv/`, so that `/` needs no encoding. */
-  #key(request: IncomingMessage): Bytes {
-    const key = percentDecode(pathAfterSlash(urlOf(request), this.#named ? 4 : 2), "the key");
+  #key(request: IncomingMessage): Word {
+    const encoded = pathAfterSlash(urlOf(request), this.#named ? 4 : 2);
+    const key = NEEDS_DECODING.test(encoded) ? percentDecode(encoded, "the key") : encoded;
     const { keyBytesMax } = this.#services.limits;
     if (key.length === 0) throw new MinikeyError("KEY_EMPTY", "the key is empty");
     if (key.length > keyBytesMax) {
@@ -173,7 +177,8 @@ export class KeyRoutes {
 
 function toStored(reply: Reply): StoredValue {
   const [type, version, expiresAtMs, value] = itemsOf(reply) as [Reply, number, number, Reply];
-  return { type: bytesOf(type).latin1Slice() as ValueType, version, expiresAtMs, value: bytesOf(value) };
+  const name = typeof type === "string" ? type : bytesOf(type).latin1Slice();
+  return { type: name as ValueType, version, expiresAtMs, value: bytesOf(value) };
 }
 
 function listLimit(text: string | undefined): number {

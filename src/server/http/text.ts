@@ -7,6 +7,7 @@ import { type Bytes, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 const PERCENT = 0x25;
+const NO_PARAMETERS: ReadonlyMap<string, string> = new Map();
 /** U+FFFD, which decoding puts where bytes are not UTF-8, and which may itself be there. */
 const REPLACEMENT_BYTES = "\u00EF\u00BF\u00BD";
 
@@ -61,9 +62,9 @@ export function pathAfterSlash(url: string, nth: number): string {
 
 /** The query's parameters. `BAD_REQUEST` for one that is not `known`, is given twice or is badly encoded. */
 export function parseQuery(url: string, known: readonly string[]): ReadonlyMap<string, string> {
-  const parameters = new Map<string, string>();
   const start = url.indexOf("?");
-  if (start < 0) return parameters;
+  if (start < 0) return NO_PARAMETERS;
+  const parameters = new Map<string, string>();
   for (const pair of url.slice(start + 1).split("&")) {
     if (pair === "") continue;
     const [name, value] = decodePair(pair);
