@@ -77,15 +77,33 @@ export function asBytes(array: Uint8Array): Bytes {
 
 export const concatBytes = (parts: readonly Uint8Array[]): Bytes => buffers.concat(parts);
 
-/** Up to here a loop is faster than a view of the source and a call into native code. */
-const LOOP_BYTES_MAX = 32;
+/** Up to here a loop is faster than a view of the source and a call into native code; from there on, one of long steps. */
+const LOOP_BYTES_MAX = 96;
+const STEPPED_BYTES_MIN = 16;
 /** V8 copies to and from shared memory byte by byte. `fill` does not: it is faster from here on, six times at 4 KiB. */
 const FILL_BYTES_MIN = 256;
 
 /** Copies `source[start, end)` to `target` at `at`. Both ranges lie within their bytes, and do not overlap. */
 export function copyInto(target: Bytes, at: number, source: Uint8Array, start: number, end: number): void {
   if (end - start > LOOP_BYTES_MAX) copyNatively(target, at, source, start, end - start);
+  else if (end - start >= STEPPED_BYTES_MIN) copyInSteps(target, at, source, start, end);
   else for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = source[from];
+}
+
+/** V8 checks both arrays anew in each step of a loop. The last step begins early enough to end with the bytes. */
+function copyInSteps(target: Bytes, at: number, source: Uint8Array, start: number, end: number): void {
+  for (let next = start; next < end; next += 8) {
+    const from = Math.min(next, end - 8);
+    const to = at + from - start;
+    target[to] = source[from];
+    target[to + 1] = source[from + 1];
+    target[to + 2] = source[from + 2];
+    target[to + 3] = source[from + 3];
+    target[to + 4] = source[from + 4];
+    target[to + 5] = source[from + 5];
+    target[to + 6] = source[from + 6];
+    target[to + 7] = source[from + 7];
+  }
 }
 
 /** A plain view is made faster than a `subarray`; and to ask whether memory is shared costs more than `fill` does. */

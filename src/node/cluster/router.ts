@@ -27,6 +27,8 @@ interface RoutedKeyspace {
   readonly partitionOf: PartitionOf;
   /** By read level, then write level; made once: a route is the same object for every command that needs it. */
   readonly routes: Map<RequestContext["readLevel"], Map<RequestContext["writeLevel"], Route>>;
+  /** That of nearly all commands, without the two searches. */
+  byDefault: Route | undefined;
 }
 
 export function groupIn(keyspace: Keyspace, partition: number): GroupId {
@@ -51,7 +53,7 @@ export class Router {
     for (const keyspace of map.keyspaces) {
       const partitionOf = this.#partitionOf.get(keyspace.partitions) ?? makePartitionOf(keyspace.partitions);
       this.#partitionOf.set(keyspace.partitions, partitionOf);
-      const routed: RoutedKeyspace = { keyspace, partitionOf, routes: new Map() };
+      const routed: RoutedKeyspace = { keyspace, partitionOf, routes: new Map(), byDefault: undefined };
       this.#byId[keyspace.id] = routed;
       if (!isPublic(keyspace)) continue;
       this.#byName.set(keyspace.name, routed);
@@ -97,6 +99,9 @@ export class Router {
   route(context: RequestContext): Route | undefined {
     const routed = this.#routed(context.keyspace);
     if (routed === undefined) return undefined;
+    if (context.readLevel === "default" && context.writeLevel === "default") {
+      return (routed.byDefault ??= makeRoute(routed, context));
+    }
     return routed.routes.get(context.readLevel)?.get(context.writeLevel) ?? makeRoute(routed, context);
   }
 
@@ -114,7 +119,7 @@ export class Router {
   }
 
   #routed(id: number): RoutedKeyspace | undefined {
-    return this.#byFormerId.get(id) ?? this.#byId[id];
+    return (this.#byFormerId.size === 0 ? undefined : this.#byFormerId.get(id)) ?? this.#byId[id];
   }
 }
 

@@ -12,7 +12,7 @@
  * A collection's value are the roots of its trees (collections/record.ts).
  */
 import type { Entry } from "../../commands/types.js";
-import { type Bytes, copyInto, readU48 } from "../../core/bytes.js";
+import { type Bytes, copyInto, readU48, writeU48 } from "../../core/bytes.js";
 import { typeNumber, VALUE_TYPES, type ValueType } from "../../core/value-types.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 
@@ -61,7 +61,7 @@ export function writeRecord(
   end: number,
 ): void {
   target[at] = typeNumber(type) | (expiresAtMs === 0 ? 0 : HAS_EXPIRY);
-  target.writeUIntLE(version, at + 1, 6);
+  writeU48(target, at + 1, version);
   if (expiresAtMs !== 0) target.writeDoubleLE(expiresAtMs, at + 7);
   copyInto(target, at + headBytes(expiresAtMs), bytes, start, end);
 }

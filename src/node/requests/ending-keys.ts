@@ -40,7 +40,7 @@ export class EndingKeys {
     this.#unlisted.add(ending);
     return () => {
       if (!this.#all.delete(ending)) return;
-      if (!this.#unlisted.delete(ending)) for (const key of keys) this.#unlist(key, ending);
+      if (!this.#unlisted.delete(ending)) this.#unlist(ending);
       for (const run of ending.waiting.splice(0)) run();
     };
   }
@@ -73,10 +73,16 @@ export class EndingKeys {
     else endings.push(ending);
   }
 
-  #unlist(key: Key, ending: Ending): void {
-    const endings = this.#byKey.get(key) ?? [];
-    const at = endings.indexOf(ending);
-    if (at !== -1) endings.splice(at, 1);
-    if (endings.length === 0) this.#byKey.delete(key);
+  #unlist(ending: Ending): void {
+    if (this.#all.size === this.#unlisted.size) {
+      this.#byKey.clear();
+      return;
+    }
+    for (const key of ending.keys) {
+      const endings = this.#byKey.get(key) ?? [];
+      const at = endings.indexOf(ending);
+      if (at !== -1) endings.splice(at, 1);
+      if (endings.length === 0) this.#byKey.delete(key);
+    }
   }
 }

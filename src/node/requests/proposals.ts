@@ -96,7 +96,8 @@ export class Proposals {
     for (const voter of voters) {
       const node = this.#host.nodeOf(voter);
       if (node !== undefined && (node === this.#host.self || this.#host.transport.isUp(node))) reached += 1;
+      if (reached > voters.length / 2) return true;
     }
-    return reached > voters.length / 2;
+    return false;
   }
 }

@@ -9,7 +9,7 @@
  *
  * Invariant: what is read is what the tree holds, or hidden by a newer write in `#saved`.
  */
-import { copyInto, type Key } from "../../core/bytes.js";
+import { type Bytes, copyInto, type Key } from "../../core/bytes.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 import { BELOW_ABSENT, Overlay, type OverlayParts, TOMBSTONE } from "../../storage/overlay/overlay.js";
 
@@ -39,6 +39,11 @@ export class ReadCache {
     if (older === TOMBSTONE) this.addAbsent(key);
     else if (older !== undefined) this.#keep(key, older);
     return older;
+  }
+
+  /** As `Overlay.prefetch`. The generations are small, and hardly wait for memory. */
+  prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
+    this.#saved?.prefetch(bytes, spans, from, to);
   }
 
   /** As `get`, without the value. */

@@ -67,6 +67,8 @@ export class LmdbTable {
   };
   readonly #belowFrozen = { has: (key: Key): boolean => this.#hasInTree(key) };
   #writes = 0;
+  /** Values asked of the tree, or of its cache, since the last `prefetch`. */
+  #treeReads = 0;
   /**
    * No key is smaller. A table that is taken from at its front, as that of expiries, has tombstones there until the next
    * checkpoint: ranges pass them once.
@@ -144,6 +146,9 @@ export class LmdbTable {
 
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
     this.#active.prefetch(bytes, spans, from, to);
+    // Keys that are only written are not looked for there.
+    if (2 * this.#treeReads >= to - from) this.#cache.prefetch(bytes, spans, from, to);
+    this.#treeReads = 0;
   }
 
   reserve(key: Key, sizeBytes: number): StoredValue {
@@ -278,6 +283,7 @@ export class LmdbTable {
   }
 
   #getInTree(key: Key): StoredValue | undefined {
+    this.#treeReads += 1;
     const known = this.#cache.get(key);
     if (known !== undefined) return valueOf(known);
     const found = this.#reader.get(this.#tree, key, this.#pinned);

@@ -15,7 +15,7 @@ import type { Connection } from "./connection.js";
 import type { InTurn } from "./in-turn.js";
 import type { Forwarded, LocalReply } from "./local/services.js";
 import { type ParserLimits } from "./parser.js";
-import type { RespWriter } from "./resp-writer.js";
+import type { ReplyCopies } from "./reply-copies.js";
 import type { WriterPool } from "./writer-pool.js";
 
 /** What a connection uses of its socket, which is one of `node:net` or does as they do. */
@@ -42,7 +42,7 @@ export interface ConnectionHost extends BlockedHost {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly limits: ConnectionLimits;
-  readonly scratch: RespWriter;
+  readonly copies: ReplyCopies;
   readonly writers: WriterPool;
   readonly requests: RequestMeter;
   readonly slowLog: SlowLog;

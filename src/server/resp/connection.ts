@@ -319,6 +319,8 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const fits = this.#closed || pending.protocol === 0 || this.#hasRoomFor(answer);
     // Disconnected for it, or not.
     const reply = fits || this.#closed || !pending.isRead ? answer : tooMuchAtOnce();
+    // One that others have waited for may be much later than these, also in one turn.
+    if (pending === this.#pending.head && pending.next?.isHeld === true) this.#host.requests.endTurn();
     if (measure !== undefined) this.#count(measure, pending.arrivedUs, reply, pending.args);
     if (reply instanceof MinikeyError) this.#host.onError(reply);
     else if (measure?.countFound !== undefined) {
@@ -329,9 +331,9 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       return;
     }
     if (pending !== this.#pending.head) {
-      // Nothing is flushed for it: the next answer may be much later.
-      this.#host.requests.endTurn();
-      this.#heldBytes += pending.hold(reply, this.#host.scratch);
+      // Nothing may be sent then, but answers of a later turn must not share this turn's reading of the clock.
+      this.#flushLater();
+      this.#heldBytes += pending.hold(reply, this.#host.copies);
       if (this.#long !== undefined) this.#pending.beginTasks();
       return;
     }
@@ -419,12 +421,14 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   /** Where to write to; it will be flushed. */
   #writer(): RespWriter {
-    if (!this.#flushIsDue) {
-      this.#flushIsDue = true;
-      this.#host.flushLater(this);
-    }
+    this.#flushLater();
     this.#output ??= this.#host.writers.take();
     return this.#output;
+  }
+
+  #flushLater(): void {
+    if (!this.#flushIsDue) this.#host.flushLater(this);
+    this.#flushIsDue = true;
   }
 
   /** Sends what has been written, and goes on reading or ends the connection where that was waited for. */

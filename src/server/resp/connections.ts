@@ -31,7 +31,7 @@ import { type Forwarded, type LocalReply, type Settings, withoutConnection } fro
 import { LocalCommands } from "./local-commands.js";
 import { PushEncoder } from "./push-encoder.js";
 import { PutBack } from "./put-back.js";
-import { RespWriter } from "./resp-writer.js";
+import { ReplyCopies } from "./reply-copies.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
 import { WriterPool } from "./writer-pool.js";
@@ -97,7 +97,6 @@ const READ_BYTES = 64 * 1024;
 /** In front of what is read, for the start of a command that came with the chunk before. */
 const ROOM_BYTES = 4 * 1024;
 
-const SCRATCH_BYTES = 16 * 1024;
 /** Commands between two counts of the requests under way, while there is much room. */
 const UNCOUNTED_MAX = 64;
 /** What one command may well add to them, when it is about many partitions. */
@@ -133,7 +132,7 @@ export class Connections implements ConnectionHost {
   readonly access: ClusterAccess;
   readonly #ownsAccess: boolean;
   readonly writers = new WriterPool();
-  readonly scratch = new RespWriter(SCRATCH_BYTES);
+  readonly copies = new ReplyCopies();
   readonly #local: LocalCommands;
   readonly #transfers: Transfers;
   readonly #putBack: PutBack;

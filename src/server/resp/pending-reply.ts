@@ -6,7 +6,6 @@
 
 import { type Reply, Slice, Status } from "../../commands/reply.js";
 import { assert } from "../../core/assert.js";
-import { type Bytes, pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { ReplySink } from "../../node/protocol/database.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
@@ -14,6 +13,7 @@ import type { CommandMeasure } from "../metrics/request-meter.js";
 import type { InTurn } from "./in-turn.js";
 import type { Forwarded, Outbox } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
+import type { ReplyCopies } from "./reply-copies.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
 export interface ReplyQueue {
@@ -44,7 +44,7 @@ export class PendingReply implements ReplySink {
   forwarded: Forwarded | undefined = undefined;
   #state: "waiting" | "held" | "done" = "waiting";
   #reply: Reply = null;
-  #encoded: Bytes | undefined = undefined;
+  #encoded: Slice | undefined = undefined;
   /** What is held is to be written part by part, in place of `release`. */
   long: LongReply | undefined = undefined;
 
@@ -96,7 +96,7 @@ export class PendingReply implements ReplySink {
   }
 
   /** Keeps a reply until its turn. Returns the bytes that this takes, where they are worth counting. */
-  hold(reply: Reply, scratch: RespWriter): number {
+  hold(reply: Reply, copies: ReplyCopies): number {
     this.#state = "held";
     if (this.protocol === 0) return 0;
     if (isSmall(reply)) {
@@ -105,27 +105,23 @@ export class PendingReply implements ReplySink {
     }
     this.long = LongReply.of(reply, this.protocol);
     if (this.long !== undefined) return this.long.leftBytes;
-    if (reply instanceof Slice) {
-      const value = pooledCopy(reply.bytes, reply.start, reply.end);
-      this.#reply = new Slice(value, 0, value.length);
-      return value.length;
-    }
-    scratch.clear();
-    scratch.write(reply, this.protocol);
-    this.#encoded = pooledCopy(scratch.bytes, 0, scratch.length);
-    return scratch.length;
+    if (reply instanceof Slice) this.#reply = copies.of(reply.bytes, reply.start, reply.end);
+    else this.#encoded = copies.encode(reply, this.protocol);
+    return this.#heldBytes;
   }
 
   /** Sends what was held. Returns what `hold` did. */
   release(writer: RespWriter): number {
     this.#state = "done";
     if (this.protocol === 0) return 0;
-    if (this.#encoded === undefined) {
-      writer.write(this.#reply, this.protocol);
-      return this.#reply instanceof Slice ? this.#reply.bytes.length : 0;
-    }
-    writer.raw(this.#encoded, 0, this.#encoded.length);
-    return this.#encoded.length;
+    if (this.#encoded === undefined) writer.write(this.#reply, this.protocol);
+    else writer.raw(this.#encoded.bytes, this.#encoded.start, this.#encoded.end);
+    return this.#heldBytes;
+  }
+
+  get #heldBytes(): number {
+    const held = this.#encoded ?? this.#reply;
+    return held instanceof Slice ? held.end - held.start : 0;
   }
 }
 

@@ -1,6 +1,7 @@
 /** SLOWLOG and LATENCY, with a clock and a database that take as long as the test says. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { type MemoryServer, startMemoryServer } from "../../../support/memory-server.js";
@@ -67,6 +68,21 @@ describe("the log of slow commands", () => {
     first();
     await Promise.all(replies);
     assert.match(await call("SLOWLOG GET"), /:50000\r\n\*2\r\n\$3\r\nGET\r\n\$5\r\nfirst/);
+  });
+
+  it("times one that waits for others by the turn in which it came", async (t) => {
+    const { call, clock, waiting } = await start(t);
+    await call("CONFIG SET slowlog-log-slower-than 999");
+    const replies = [call("GET first"), call("GET second"), call("GET third")];
+    await waitFor("the commands have arrived", () => waiting.length === 3);
+    const [first, second, third] = waiting;
+    third();
+    await nextTurn();
+    clock.advance(50);
+    second();
+    first();
+    await Promise.all(replies);
+    assert.match(await call("SLOWLOG GET"), /:50000\r\n\*2\r\n\$3\r\nGET\r\n\$6\r\nsecond/);
   });
 
   it("looks at one in 64 that come together, and at all when the threshold is low", async (t) => {
