@@ -6,21 +6,20 @@ import { assert } from "../../core/assert.js";
 import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
-import { listOf } from "../../core/lists.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
 import { OK, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { integerArg, isWord, seedOf } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
-import { counting, itemByItem } from "./item-by-item.js";
+import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, rowReply } from "./item-replies.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
-const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
+const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
 
 const valueReply = (value: Span | undefined): Reply => (value === undefined ? null : spanReply(value));
 
@@ -244,10 +243,10 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     flags: "readonly fast",
     keyAccess: "RO access",
     summary: "Get the values of all the given hash fields",
-    run: (view, args) => {
+    ...answeringEach((view, args) => {
       const tree = read(view, args);
-      return listOf(args.count - 2, (i) => valueReply(valueOf(tree, spanArg(args, i + 2))));
-    },
+      return (i) => valueReply(valueOf(tree, spanArg(args, i)));
+    }),
   }),
   hash({
     name: "HEXISTS",

@@ -1,4 +1,6 @@
-/** Writes that do the same for each of any number of items, as `SADD` does: at once, or in steps (docs/adr/0041). */
+/** Commands that do the same for each of any number of items, as `SADD` and `HMGET` do: at once, or in steps (docs/adr/0041). */
+import { listOf } from "../../core/lists.js";
+import { countUpTo } from "../../core/work.js";
 import type { Reply } from "../reply.js";
 import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 
@@ -35,6 +37,22 @@ export const itemByItem = (
       if (taken % ITEMS_A_STEP === 0) yield;
     }
     return finish;
+  },
+});
+
+/** Of a read `… key item [item …]` with one answer for each. `begin` returns what answers for argument `i`. */
+export const answeringEach = (
+  begin: (view: LastingView, args: Args) => (i: number) => Reply,
+): Pick<CommandSpec, "run" | "steps"> => ({
+  run(view, args) {
+    const answer = begin(view, args);
+    return listOf(args.count - 2, (i) => answer(i + 2));
+  },
+  *steps(view, args) {
+    const answer = begin(view, args);
+    const replies: Reply[] = [];
+    yield* countUpTo(args.count - 2, (i) => replies.push(answer(i + 2)), ITEMS_A_STEP);
+    return () => replies;
   },
 });
 

@@ -18,7 +18,7 @@ import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from 
 import { combinedCount, type KeyArgs, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
-import { counting, itemByItem } from "./item-by-item.js";
+import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, rowReply, slicesOf, stringsReply } from "./item-replies.js";
 import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
@@ -30,7 +30,7 @@ const NO_VALUE = spanOf(EMPTY_BYTES);
 /** Walking over so many members costs no more than a search from the root. */
 const NEAR = 64;
 
-const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
+const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
 
 const hasMember = (set: Tree | undefined, member: Span): boolean => set?.seek(member).isFound === true;
 
@@ -49,10 +49,10 @@ const REMOVE = itemByItem(1, (view, args) => {
   return counting(edit, (i) => edit.tree.remove(spanArg(args, i)));
 });
 
-function areMembers(view: KeyValueView, args: Args): Reply {
+const ARE_MEMBERS = answeringEach((view, args) => {
   const set = read(view, args);
-  return listOf(args.count - 2, (i) => (hasMember(set, spanArg(args, i + 2)) ? 1 : 0));
-}
+  return (i) => (hasMember(set, spanArg(args, i)) ? 1 : 0);
+});
 
 /** `SMOVE source destination member` */
 function move(view: KeyValueView, args: Args): Reply {
@@ -256,7 +256,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     flags: "readonly fast",
     keyAccess: "RO access",
     summary: "Returns the membership associated with the given elements for a set",
-    run: areMembers,
+    ...ARE_MEMBERS,
   }),
   set({
     name: "SCARD",

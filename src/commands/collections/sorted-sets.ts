@@ -4,7 +4,6 @@ import { Members } from "../../collections/members.js";
 import type { SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
-import { listOf } from "../../core/lists.js";
 import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError } from "../errors.js";
 import { DoubleReply, NO_LIST, type Reply } from "../reply.js";
@@ -13,7 +12,7 @@ import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
 import { storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
-import { counting, type ItemEdit, itemByItem } from "./item-by-item.js";
+import { answeringEach, counting, type ItemEdit, itemByItem } from "./item-by-item.js";
 import { membersReply } from "./item-replies.js";
 import { readSortedSet, SortedSetEdit, spanArg, spanReply } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
@@ -32,7 +31,7 @@ import {
 } from "./sorted-set-ranges.js";
 import { popCommand, removal } from "./sorted-set-removal.js";
 
-const read = (view: KeyValueView, args: Args) => readSortedSet(view, args.key(1));
+const read = (view: LastingView, args: Args) => readSortedSet(view, args.key(1));
 
 const scoreReply = (score: number | undefined): Reply =>
   score === undefined ? null : new DoubleReply(score);
@@ -384,10 +383,10 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     opcode: 410,
     arity: -3,
     summary: "Get the score associated with the given members in a sorted set",
-    run: (view, args) => {
+    ...answeringEach((view, args) => {
       const set = read(view, args);
-      return listOf(args.count - 2, (i) => scoreReply(set?.scoreOf(spanArg(args, i + 2))));
-    },
+      return (i) => scoreReply(set?.scoreOf(spanArg(args, i)));
+    }),
   }),
   sortedSet({
     ...READ,

@@ -25,12 +25,12 @@ export class CommandKinds {
   }
 
   /**
-   * As `partitionFor`. A read of several keys that is too heavy for one turn goes to the coordinator, which takes it in steps,
-   * as if they lay in several partitions.
+   * As `partitionFor`. A read that is too heavy for one turn goes to the coordinator, which takes it in steps, as if its keys
+   * lay in several partitions.
    */
   partitionOf(spec: CommandSpec, args: Args, route: Route): number {
     const partition = partitionFor(spec, args, route);
-    if (spec.weigh === undefined || spec.access !== "read" || partition === -1) return partition;
+    if (spec.steps === undefined || spec.access !== "read" || partition === -1) return partition;
     const machine = this.#parts.requests.replica(groupIn(route.keyspace, partition))?.readable;
     if (machine === undefined || route.guarantee === "stale") return partition;
     return weightOn(machine.view, spec, args) > TURN_WEIGHT_MAX ? -1 : partition;
@@ -41,8 +41,8 @@ export class CommandKinds {
     if (spec.isStaged) return "script";
     if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
     const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
-    if (spec.routing === "transaction" && partition === -1 && route.eventual === undefined)
-      return "slots-write";
+    const mayBeTransaction = spec.routing === "transaction" || spec.steps !== undefined;
+    if (mayBeTransaction && partition === -1 && route.eventual === undefined) return "slots-write";
     const knowsSlots = route.eventual === undefined && (spec.keys.first > 0 || spec.routing === "query");
     // Where nothing but queries is asked for, nobody need know which slots they are about. A stale one has to wait until
     // earlier writes are applied here, also those that had no place.

@@ -78,7 +78,7 @@ export function readBody(request: IncomingMessage, maxBytes: number, held: Reque
       finish(() => resolve(joinParts(parts)));
     };
     const onCut = (): void => {
-      finish(() => reject(new MinikeyError("BAD_REQUEST", "the request ended before its body was complete")));
+      finish(() => reject(incomplete()));
     };
     if (Number(request.headers["content-length"]) > maxBytes) {
       reject(tooLarge(maxBytes));
@@ -87,6 +87,17 @@ export function readBody(request: IncomingMessage, maxBytes: number, held: Reque
     request.on("data", onData).on("end", onEnd).on("error", onCut).on("close", onCut);
   });
 }
+
+/** Resolves when a body that nobody needs has come whole. Rejects as `readBody` when it does not. */
+export function skipBody(request: IncomingMessage): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const onCut = (): void => reject(incomplete());
+    request.on("end", resolve).on("error", onCut).on("close", onCut).resume();
+  });
+}
+
+const incomplete = (): MinikeyError =>
+  new MinikeyError("BAD_REQUEST", "the request ended before its body was complete");
 
 function joinParts(parts: readonly Uint8Array[]): Bytes {
   if (parts.length === 0) return EMPTY_BYTES;

@@ -25,7 +25,7 @@ import { Connections as RespConnections } from "../resp/connections.js";
 import type { ClientTls } from "../tls/client-tls.js";
 import { MissingCertificate } from "../tls/no-certificate.js";
 import { admitClients } from "./admit-clients.js";
-import { HeldBytes } from "./body.js";
+import { HeldBytes, skipBody } from "./body.js";
 import { BrowserGuard } from "./browser-guard.js";
 import { PROBE_ROUTES, registerClusterRoutes } from "./cluster-routes.js";
 import { registerCommandRoute } from "./command-route.js";
@@ -228,6 +228,11 @@ function routeThrough(app: App, entrance: Entrance, logger: Logger): void {
       if (preflight === undefined) done(refused);
       else sendAnswer(reply, preflight);
     });
+  });
+  // A chunk that cannot be read is answered with 400, which says that nothing was done.
+  app.addHook("preHandler", ({ raw }, _reply, done) => {
+    if (raw.method !== "DELETE" || raw.headers["transfer-encoding"] === undefined) done();
+    else skipBody(raw).then(() => done(), done);
   });
   app.addHook("onSend", (request, reply, payload, done) => {
     const given = reply.getHeaders() as Headers;

@@ -5,7 +5,8 @@ import { checkAllPages, differences, openTransactions } from "../../../../sim/ch
 import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
-import { Walk } from "../../../../src/collections/tree.js";
+import { Tree, Walk } from "../../../../src/collections/tree.js";
+import { DoubleReply } from "../../../../src/commands/reply.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../../../../src/core/work.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
@@ -139,6 +140,40 @@ for (const [what, commands, expected] of CASES) {
     assert.deepEqual(await inSteps(t, await filledCluster(), commands), expected);
   });
 }
+
+const MEMBERS = listOf(SIZE, (i) => `member ${i}`);
+const EVERY_OTHER = MEMBERS.filter((_, i) => i % 2 === 0);
+
+for (const [name, fill, answerOf] of [
+  [
+    "HMGET",
+    ["HSET", NEAR, ...EVERY_OTHER.flatMap((field) => [field, field])],
+    (i: number) => (i % 2 === 0 ? MEMBERS[i] : null),
+  ],
+  ["SMISMEMBER", ["SADD", NEAR, ...EVERY_OTHER], (i: number) => 1 - (i % 2)],
+] as const) {
+  test(`so does ${name} of many items, which sees the write before it and not the one behind it`, async (t) => {
+    const cluster = await filledCluster();
+    const answers = pipeline(cluster, 0, [fill, [name, NEAR, ...MEMBERS], ["DEL", NEAR]]);
+    await until(cluster, "the collection is filled", () => answers.length === 1);
+    const seeks = t.mock.method(Tree.prototype, "seek").mock;
+    const [most] = await mostInOneTurn(cluster, [seeks], () => answers.length === 3);
+    assert.deepEqual(answers, [SIZE / 2, listOf<unknown>(SIZE, answerOf), 1]);
+    assert.ok(most > 0 && most < 200, `${most} items in one turn`);
+  });
+}
+
+test("so does ZMSCORE of many members", async (t) => {
+  const cluster = await filledCluster();
+  const seeks = t.mock.method(Tree.prototype, "seek").mock;
+  const answers = pipeline(cluster, 0, [["ZMSCORE", A, ...MEMBERS]]);
+  const [most] = await mostInOneTurn(cluster, [seeks], () => answers.length === 1);
+  assert.deepEqual(
+    answers[0],
+    listOf(SIZE, (i) => new DoubleReply(i)),
+  );
+  assert.ok(most > 0 && most < 200, `${most} items in one turn`);
+});
 
 test("so does a RENAME over partitions", async (t) => {
   const cluster = await filledCluster();

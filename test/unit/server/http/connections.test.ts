@@ -381,6 +381,17 @@ describe("bytes that are not HTTP", () => {
     });
   }
 
+  it("delete nothing when they are the body of a DELETE", async (t) => {
+    const { raw, send } = await startHarness(t);
+    const head =
+      "DELETE /kv/k HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n";
+    await send("PUT", "/kv/k", { body: { value: "v" } });
+    assert.deepEqual(statuses(await raw(Buffer.from(`${head}zz\r\n`))), ["400"]);
+    assert.equal((await send("GET", "/kv/k")).status, 200);
+    assert.deepEqual(statuses(await raw(Buffer.from(`${head}1\r\nz\r\n0\r\n\r\n`))), ["200"]);
+    assert.equal((await send("GET", "/kv/k")).status, 404);
+  });
+
   it("never crash the server or disturb a neighbour, however requests are mutated", async (t) => {
     const harness = await startHarness(t);
     await harness.send("PUT", "/kv/steady", { body: { value: "v" } });
