@@ -417,8 +417,6 @@ export class SimCluster {
           this.#options.logBytesKept ?? LOG_BYTES_KEPT[this.#options.seed % LOG_BYTES_KEPT.length],
         unsavedBytesMax: this.#options.unsavedBytesMax ?? UNSAVED_BYTES_MAX,
         hintsMax: this.eventual?.settings.hintsMax,
-        // In one life of three every node counts as busy.
-        busyRequestsMin: this.#options.seed % 3 === 0 ? 0 : undefined,
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,
         // With no time to spend, each group, each entry and each step of a heavy command has a turn of its own.
         turnMs: process.turnGapMs > 0 ? 0 : undefined,
@@ -435,6 +433,8 @@ export class SimCluster {
         diskEngine,
         memoryEngine,
         scripts: new NodeScripts(process),
+        // In one life of three no node is ever idle, so that each keeps a follower in reserve.
+        idleMs: this.#options.seed % 3 === 0 ? () => 0 : undefined,
         onFatal,
         onReplica: (replica) => this.#transactions.observe(sim.id, replica),
       },

@@ -77,8 +77,9 @@ export function asBytes(array: Uint8Array): Bytes {
 
 export const concatBytes = (parts: readonly Uint8Array[]): Bytes => buffers.concat(parts);
 
-/** Up to here a loop is faster than a view of the source and a call into native code; from there on, one of long steps. */
+/** Up to here a loop is faster than a view of the source and a call into native code. */
 const LOOP_BYTES_MAX = 96;
+/** From here on one that takes eight bytes a step is faster still. */
 const STEPPED_BYTES_MIN = 16;
 /** V8 copies to and from shared memory byte by byte. `fill` does not: it is faster from here on, six times at 4 KiB. */
 const FILL_BYTES_MIN = 256;

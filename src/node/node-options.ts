@@ -45,8 +45,6 @@ export interface NodeOptions extends Silences {
   readonly calmWritesMax?: number;
   /** That the consensus groups, or a heavy transaction, may take of one turn of the event loop; left out: 10. */
   readonly turnMs?: number | undefined;
-  /** Requests under way, from which on a follower is kept in reserve; left out: 8. */
-  readonly busyRequestsMin?: number | undefined;
   readonly version: string;
 }
 
@@ -64,6 +62,8 @@ export interface NodeParts {
   readonly memoryEngine: StorageEngine;
   /** Absent: EVAL is refused. */
   readonly scripts?: Scripts;
+  /** For how long the thread has had nothing to do, all times together. Left out: the node is never short of time. */
+  readonly idleMs?: (() => number) | undefined;
   /** The node cannot go on: its disk failed, or it must not. */
   readonly onFatal: (error: unknown) => void;
   /** Told how long each checkpoint took. */

@@ -162,7 +162,6 @@ export class MinikeyNode implements Database {
       onInstalled: (group) => this.#onInstalled(group),
       onDiskFailure: (error) => parts.onFatal(error),
       scheduleTurn: () => this.#scheduleTurn(),
-      pendingRequests: () => this.pendingRequests,
       nodeOfMember: (number) => this.#membership.listenerOf(number),
       replicasOf: (group) => this.#reconciler.wantedOn(group).length,
       hasLostReplicas: () => hasLostDisks(this.#reconciler.map),
@@ -390,6 +389,7 @@ export class MinikeyNode implements Database {
       this.#requests.isIdle && this.#coordinator.isIdle && this.#eventual.commands.pending === 0;
     logger.info("stopping", await this.#lastHandOver.run(isIdle));
     this.#ticker.stop();
+    this.#groups.reserve.stop();
     this.#dispatch.close();
     this.backups.close();
     this.#requests.close();

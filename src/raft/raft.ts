@@ -18,7 +18,7 @@ import { hearQuietly, quietHeartbeats } from "./quiet.js";
 import { areReadsDue, askRead, startReads, tickReads } from "./reads.js";
 import { Replica } from "./replica.js";
 import { appendOwn, onOwnEntriesDurable, replicate, tickLeader } from "./replication.js";
-import { keepInReserve, laggardBehind } from "./reserve.js";
+import { keepInReserve, laggardBehind, releaseReserve } from "./reserve.js";
 import { restartElectionTimer } from "./roles.js";
 import { onChunkFailed, onChunkRead, onChunkRejected, onChunkStored } from "./snapshots.js";
 import { dispatch, enterTerm, onOldTerm } from "./step.js";
@@ -144,8 +144,12 @@ export class Raft implements RaftCore {
     askRead(this.#replica, context);
   }
 
-  keepInReserve(member: ReplicaId): void {
-    keepInReserve(this.#replica, member);
+  keepInReserve(member: ReplicaId, heldBytesMax: number): void {
+    keepInReserve(this.#replica, member, heldBytesMax);
+  }
+
+  releaseReserve(): void {
+    releaseReserve(this.#replica);
   }
 
   laggardBehind(answer: Message): ReplicaId {
@@ -153,7 +157,7 @@ export class Raft implements RaftCore {
   }
 
   transferLeadership(to: ReplicaId): void {
-    keepInReserve(this.#replica, NOBODY);
+    releaseReserve(this.#replica);
     transferLeadership(this.#replica, to);
   }
 
@@ -173,7 +177,7 @@ export class Raft implements RaftCore {
     const replica = this.#replica;
     if (replica.role === "leader") {
       replica.members.get(member)?.loseContact();
-      keepInReserve(replica, NOBODY);
+      releaseReserve(replica);
     } else if (member === replica.leader) onLeaderUnreachable(replica);
   }
 

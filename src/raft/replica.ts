@@ -75,6 +75,8 @@ export class Replica {
   uncommittedBytes = 0;
   /** On a leader: followers may have to be sent something. */
   isReplicationDue = false;
+  /** On a leader: of the entries that wait for the follower in reserve. */
+  heldBytesMax = 0;
   /** On a leader: whom leadership is being handed to, and since when. */
   transferTo: ReplicaId = NOBODY;
   transferTick = 0;

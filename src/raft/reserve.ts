@@ -4,7 +4,7 @@
  * "There Is More Consensus in Egalitarian Parliaments", 2013).
  *
  * - Messages are only put off, as a slow network would. Nothing that is safe depends on this file.
- * - Progress depends on the host: it calls `keepInReserve` again soon, whether or not the other follower answers.
+ * - Progress depends on the host: it calls `releaseReserve` soon, whether or not the other follower answers.
  * - Heartbeats by the tick are not put off.
  */
 import type { Message } from "../codec/raft-types.js";
@@ -14,27 +14,29 @@ import type { Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
 import { sendHeartbeat, sendMissing } from "./replication.js";
 
-/** So much is worth a message of its own. */
-const HELD_BYTES_MAX = 128 * 1024;
-
-/** Sends the follower in reserve what it lacks. From then on `id` is in reserve, if the group can do without it. */
-export function keepInReserve(replica: Replica, id: ReplicaId): void {
-  if (replica.role !== "leader") return;
-  const { members, reads } = replica;
-  const mayKeep = hasTwoFollowers(replica);
-  for (const member of members.others) {
-    if (member.isInReserve) {
-      sendMissing(replica, member);
-      if (reads.isRoundOpen) sendHeartbeat(replica, member, reads.round);
-    }
-    member.isInReserve = mayKeep && member.id === id;
-  }
+/** Nothing unless `id` is one of two followers that both take entries. With `heldBytesMax` or more it is sent what it lacks. */
+export function keepInReserve(replica: Replica, id: ReplicaId, heldBytesMax: number): void {
+  releaseReserve(replica);
+  if (replica.role !== "leader" || !hasTwoFollowers(replica)) return;
+  replica.heldBytesMax = heldBytesMax;
+  for (const member of replica.members.others) member.isInReserve = member.id === id;
 }
 
-/** Whether what the member lacks of the log waits for the next `keepInReserve`. */
-export function isHeldBack({ log }: Replica, member: Progress): boolean {
+/** The follower in reserve is sent what it lacks, and all that follows at once. */
+export function releaseReserve(replica: Replica): void {
+  const { members, reads, role } = replica;
+  const member = role === "leader" ? members.others.find(({ isInReserve }) => isInReserve) : undefined;
+  if (member === undefined) return;
+  member.isInReserve = false;
+  sendMissing(replica, member);
+  if (reads.isRoundOpen) sendHeartbeat(replica, member, reads.round);
+}
+
+/** Whether what the member lacks of the log waits for its release. */
+export function isHeldBack({ heldBytesMax, log }: Replica, member: Progress): boolean {
   if (!member.isInReserve || member.state !== "replicate" || member.next <= log.startIndex) return false;
-  return log.bytesBetween(member.next, log.lastIndex) < HELD_BYTES_MAX;
+  // One that has stalled is sent nothing anyway, and lacks more with each count.
+  return !member.inflight.isFull && log.bytesBetween(member.next, log.lastIndex) < heldBytesMax;
 }
 
 /** The follower that has yet to confirm what the other confirms by `answer`, which is not stepped yet; else `NOBODY`. */
@@ -49,7 +51,7 @@ export function laggardBehind(replica: Replica, answer: Message): ReplicaId {
   return answer.from === a.id ? b.id : a.id;
 }
 
-/** Both keep up, and either is a majority with the leader. */
+/** Both take entries, and either is a majority with the leader. */
 function hasTwoFollowers({ configuration, members, transferTo }: Replica): boolean {
   const { voters, votersOutgoing } = configuration;
   const isPlain = voters.length === 3 && votersOutgoing.length === 0 && members.others.length === 2;

@@ -164,10 +164,12 @@ export interface RaftCore {
    */
   readIndex(context: number): void;
   /**
-   * A leader sends the follower in reserve what it lacks. Until the next call, which must come soon, `member` is sent no entries
-   * and no read rounds, if it is one of two followers that keep up; 0 for none.
+   * Until `releaseReserve`, which must come soon, a leader sends `member` no read rounds, and no entries until they have
+   * `heldBytesMax`. Ignored unless it is one of two followers that both take entries.
    */
-  keepInReserve(member: ReplicaId): void;
+  keepInReserve(member: ReplicaId, heldBytesMax: number): void;
+  /** The follower in reserve is sent what it lacks, and is in reserve no more. */
+  releaseReserve(): void;
   /** Before `answer` is stepped: the other of two followers, if that has yet to confirm what this one does; else 0. */
   laggardBehind(answer: Message): ReplicaId;
   /** Hands leadership over (§3.10), when `to` is a voter. Gives up after an election time-out. */

@@ -3,6 +3,7 @@
  */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { performance } from "node:perf_hooks";
 import { MinikeyError } from "../core/errors.js";
 import type { NodeId } from "../core/ids.js";
 import { greetingOf } from "../node/cluster/bootstrap.js";
@@ -231,6 +232,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
         logger,
         transport,
         trust: security,
+        idleMs: () => performance.nodeTiming.idleTime,
         scripts: new LuaScripts(1 + random.below(2 ** 30)),
       },
       ...{ log, recovery: report, diskEngine, memoryEngine, onFatal, onCheckpoint: measures.onCheckpoint },

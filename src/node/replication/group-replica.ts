@@ -27,7 +27,6 @@ import {
 } from "../../core/ids.js";
 import type { Logger } from "../../ports/logger.js";
 import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
-import { NOBODY } from "../../raft/configuration.js";
 import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
@@ -197,8 +196,8 @@ export class GroupReplica {
   }
 
   /** As `RaftCore` has it. */
-  keepInReserve(member: ReplicaId): void {
-    this.core.keepInReserve(member);
+  releaseReserve(): void {
+    this.core.releaseReserve();
     if (this.core.hasReady()) this.#host.wake(this);
   }
 
@@ -207,7 +206,8 @@ export class GroupReplica {
     const nowMs = this.#host.nowMs();
     this.#correctTime(nowMs);
     stampBatch(batch, nowMs);
-    if (levelOf(batch) === "all") this.core.keepInReserve(NOBODY);
+    // Its answer waits for both followers.
+    if (levelOf(batch) === "all") this.core.releaseReserve();
     const result = this.core.propose(batch);
     this.#host.wake(this);
     return result;

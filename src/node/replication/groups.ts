@@ -35,7 +35,6 @@ export interface GroupEvents {
   onDiskFailure(error: unknown): void;
   /** Something is to be done at the end of this turn. */
   scheduleTurn(): void;
-  pendingRequests(): number;
   nodeOfMember(memberNumber: number): NodeId | undefined;
   /** How many replicas the group is to have. */
   replicasOf(group: GroupId): number;
@@ -50,7 +49,8 @@ export interface GroupsParts {
   readonly transport: Transport;
   readonly notifications: EventSink;
   readonly turnMs?: number | undefined;
-  readonly busyRequestsMin?: number | undefined;
+  readonly logBytesKept: number;
+  readonly idleMs?: (() => number) | undefined;
 }
 
 /** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
@@ -58,8 +58,10 @@ const TURN_MS = 10;
 /** Backlogs get as long as all else has had since their last turn, within these multiples of that time. */
 const BACKLOG_TURNS_MIN = 0.5;
 const BACKLOG_TURNS_MAX = 10;
-/** With so many requests under way, a node keeps a follower in reserve. */
-const BUSY_REQUESTS_MIN = 8;
+/** So much is worth a message to the follower in reserve. */
+const HELD_BYTES_MAX = 128 * 1024;
+/** Of what the other follower keeps of a group's log: should it come to lead, the reserve must need no snapshot. */
+const HELD_SHARE = 1 / 4;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
@@ -100,7 +102,8 @@ export class Groups implements GroupHost {
     this.#pace = new SnapshotPace(clock);
     this.reserve = new Reserve({
       clock,
-      isBusy: () => events.pendingRequests() >= (parts.busyRequestsMin ?? BUSY_REQUESTS_MIN),
+      idleMs: parts.idleMs ?? (() => clock.monotonicMs()),
+      heldBytesMax: () => Math.min(HELD_BYTES_MAX, (HELD_SHARE * parts.logBytesKept) / this.#groups.size),
       nodeOfMember: (number) => events.nodeOfMember(number),
     });
     this.heartbeats = new SharedHeartbeats({
@@ -164,7 +167,7 @@ export class Groups implements GroupHost {
     this.reserve.tick();
   }
 
-  /** Lets the groups that have something to do do it, then writes the log. */
+  /** Lets the groups that have something to do do it. What they append is written together. */
   advance(): void {
     const awake = this.#awake;
     const endMs = this.#clock.monotonicMs() + this.#turnMs;

@@ -1,6 +1,6 @@
 /**
- * Which peer a busy node keeps in reserve in the groups that it leads (raft/reserve.ts, docs/adr/0043). A round costs a follower
- * a wake-up, a write of its log and a message, however little it carries. The one in reserve pays that once a period.
+ * Which peer a busy node keeps in reserve in the groups that it leads (raft/reserve.ts, docs/adr/0043). A round costs both sides
+ * a message each way, and the follower a write of its log, however little it carries. The reserve has one round a period.
  *
  * ```
  *   the faster follower   ▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏▏
@@ -8,105 +8,145 @@
  *                         ◀ period ▶           ◀  race  ▶
  * ```
  *
+ * - Only a node that is short of processor time keeps a reserve. One that mostly waits asks both followers, which hides
+ *   the pauses of either. So a reserve that makes the node wait ends by that.
  * - A race is a period with nobody in reserve. The peer that loses it in most groups is the next reserve.
- * - It is so in the groups where it was the slower one in the period before. When the other follower stalls, the reserve answers
- *   first at the period's end, and a race follows.
- * - One follows after a second, too: the other may only have become slower.
+ * - A group does without the reserve only if the other follower was ahead in the period before. When that one stalls, the
+ *   reserve answers first at the period's end, and a race follows.
+ * - Races also come from time to time: soon after the reserve has changed, since a pause may have decided that.
  * - A peer whose own clients ask needs its replicas up to date, and is no reserve.
  */
 import type { Message } from "../../codec/raft-types.js";
 import { META_GROUP, memberNumberOf, type NodeId, type ReplicaId } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
+import type { CancelTimer, Clock } from "../../ports/clock.js";
 import { NOBODY } from "../../raft/configuration.js";
 import type { GroupReplica } from "./group-replica.js";
 
-/** The longest that a follower which stalls holds up a round, and that the third replica lags by this. */
+/** How long messages to the reserve are put off. */
 export const RESERVE_PERIOD_MS = 20;
-const PERIODS_A_RACE = 50;
-/** A node counts as busy for so many periods after one at whose beginning it was. */
-const BUSY_PERIODS = 5;
-
-export type LedGroup = Pick<GroupReplica, "id" | "keepInReserve"> & {
-  readonly core: Pick<GroupReplica["core"], "laggardBehind">;
-};
+/** Between two races: twice as many each time that the same peer loses. */
+const PERIODS_MIN = 8;
+const PERIODS_MAX = 64;
+/** A node is busy that has worked for so much of about the last `MEASURED_MS`. */
+const BUSY_SHARE_MIN = 0.6;
+const MEASURED_MS = 100;
+/** A peer that has asked is expected to ask again for so long. */
+const ASKING_MS = 1_000;
 
 export interface ReserveHost {
-  readonly clock: Pick<Clock, "after">;
-  isBusy(): boolean;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
+  /** As `NodeParts` has it. */
+  idleMs(): number;
+  /** Of one group's log. */
+  heldBytesMax(): number;
   nodeOfMember(memberNumber: number): NodeId | undefined;
 }
 
+/** The follower that was behind the other in a group. */
+type Laggard = readonly [GroupReplica, ReplicaId];
+
 export class Reserve {
   readonly #host: ReserveHost;
-  /** Who was the slower one at the latest write, and at the latest read, of this period. */
-  readonly #slowerAtWrite = new Map<LedGroup, ReplicaId>();
-  readonly #slowerAtRead = new Map<LedGroup, ReplicaId>();
-  /** Peers that have asked something in this period. */
-  readonly #askers = new Set<NodeId>();
+  /** At the latest write, and at the latest read, of this period. */
+  readonly #behindAtWrite = new Map<GroupReplica, ReplicaId>();
+  readonly #behindAtRead = new Map<GroupReplica, ReplicaId>();
+  readonly #askedMs = new Map<NodeId, number>();
+  /** Has lost the last race. */
   #peer: NodeId | undefined;
-  /** In which that peer is in reserve. */
-  #groups: LedGroup[] = [];
-  #periods = 0;
-  #busyPeriodsLeft = 0;
+  /** Where that peer is in reserve now; empty in a race. */
+  #kept: readonly Laggard[] = [];
+  #periods = PERIODS_MIN;
+  #periodsLeft = 0;
+  #busyShare = 0;
+  #measured = { atMs: 0, idleMs: 0 };
+  #cancelPeriod: CancelTimer | undefined;
 
   constructor(host: ReserveHost) {
     this.#host = host;
   }
 
   /** Before the message is stepped. */
-  onMessage(group: LedGroup, message: Message): void {
-    const slower = group.core.laggardBehind(message);
+  onMessage(group: GroupReplica, message: Message): void {
+    const laggard = group.core.laggardBehind(message);
     // Everyone goes by the map, and it is seldom written.
-    if (slower === NOBODY || group.id === META_GROUP) return;
-    (message.type === "append-response" ? this.#slowerAtWrite : this.#slowerAtRead).set(group, slower);
+    if (laggard === NOBODY || group.id === META_GROUP) return;
+    (message.type === "append-response" ? this.#behindAtWrite : this.#behindAtRead).set(group, laggard);
   }
 
-  /** The peer passes on a request of its clients, or asks where it may read. */
+  /** The peer passes on a write of its clients, or asks where it may read. */
   onAsked(peer: NodeId): void {
-    this.#askers.add(peer);
+    this.#askedMs.set(peer, this.#host.clock.monotonicMs());
     if (peer === this.#peer) this.#release();
   }
 
   tick(): void {
-    if (this.#busyPeriodsLeft === 0) this.#beginPeriod();
+    if (this.#cancelPeriod === undefined) this.#beginPeriod();
+  }
+
+  /** No tick follows. */
+  stop(): void {
+    this.#cancelPeriod?.();
+    this.#release();
   }
 
   #beginPeriod(): void {
-    const former = this.#peer;
+    const wasRace = this.#kept.length === 0;
     this.#release();
-    const hasRounds = this.#slowerAtWrite.size + this.#slowerAtRead.size > 0;
-    const isBusy = hasRounds && this.#host.isBusy();
-    this.#busyPeriodsLeft = isBusy ? BUSY_PERIODS : Math.max(0, this.#busyPeriodsLeft - 1);
-    if (this.#busyPeriodsLeft > 0) {
-      this.#host.clock.after(RESERVE_PERIOD_MS, () => this.#beginPeriod());
-      this.#periods += 1;
-      if (this.#periods % PERIODS_A_RACE !== 0) this.#choose(former);
+    this.#cancelPeriod = undefined;
+    const hasRounds = this.#behindAtWrite.size + this.#behindAtRead.size > 0;
+    if (this.#measureBusyShare() >= BUSY_SHARE_MIN && hasRounds) {
+      this.#cancelPeriod = this.#host.clock.after(RESERVE_PERIOD_MS, () => this.#beginPeriod());
+      const laggards = this.#laggardsByPeer();
+      if (wasRace) this.#choose(laggards);
+      if (this.#peer !== undefined && this.#periodsLeft > 0) this.#keep(laggards.get(this.#peer) ?? []);
     }
-    this.#slowerAtWrite.clear();
-    this.#slowerAtRead.clear();
-    this.#askers.clear();
+    this.#behindAtWrite.clear();
+    this.#behindAtRead.clear();
   }
 
-  /** `former`: the reserve of the period that ends; undefined after a race. */
-  #choose(former: NodeId | undefined): void {
+  #measureBusyShare(): number {
+    const before = this.#measured;
+    const now = { atMs: this.#host.clock.monotonicMs(), idleMs: this.#host.idleMs() };
+    this.#measured = now;
+    const passedMs = now.atMs - before.atMs;
+    const busyMs = passedMs - (now.idleMs - before.idleMs);
+    this.#busyShare += (busyMs - this.#busyShare * passedMs) / Math.max(passedMs, MEASURED_MS);
+    return this.#busyShare;
+  }
+
+  #laggardsByPeer(): ReadonlyMap<NodeId, readonly Laggard[]> {
+    const byPeer = new Map<NodeId, Laggard[]>();
     // Writes say more: a follower whose disk is slow confirms reads as fast as ever.
-    const slower = new Map([...this.#slowerAtRead, ...this.#slowerAtWrite]);
-    const groupsOf = new Map<NodeId, LedGroup[]>();
-    for (const [group, replica] of slower) {
-      const peer = this.#host.nodeOfMember(memberNumberOf(replica));
-      if (peer === undefined || peer !== (former ?? peer) || this.#askers.has(peer)) continue;
-      const groups = groupsOf.get(peer) ?? [];
-      groupsOf.set(peer, groups);
-      if (groups.push(group) < this.#groups.length) continue;
-      this.#peer = peer;
-      this.#groups = groups;
+    for (const laggard of new Map([...this.#behindAtRead, ...this.#behindAtWrite])) {
+      const peer = this.#host.nodeOfMember(memberNumberOf(laggard[1]));
+      if (peer === undefined || this.#isAsking(peer)) continue;
+      const known = byPeer.get(peer);
+      if (known === undefined) byPeer.set(peer, [laggard]);
+      else known.push(laggard);
     }
-    for (const group of this.#groups) group.keepInReserve(slower.get(group) ?? NOBODY);
+    return byPeer;
+  }
+
+  #isAsking(peer: NodeId): boolean {
+    return this.#measured.atMs - (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < ASKING_MS;
+  }
+
+  #choose(laggards: ReadonlyMap<NodeId, readonly Laggard[]>): void {
+    const [loser] = [...laggards].toSorted(([, a], [, b]) => b.length - a.length).at(0) ?? [];
+    this.#periods = loser === this.#peer ? Math.min(2 * this.#periods, PERIODS_MAX) : PERIODS_MIN;
+    this.#periodsLeft = this.#periods;
+    this.#peer = loser;
+  }
+
+  #keep(laggards: readonly Laggard[]): void {
+    this.#periodsLeft -= 1;
+    this.#kept = laggards;
+    const heldBytesMax = this.#host.heldBytesMax();
+    for (const [group, replica] of laggards) group.core.keepInReserve(replica, heldBytesMax);
   }
 
   #release(): void {
-    for (const group of this.#groups) group.keepInReserve(NOBODY);
-    this.#peer = undefined;
-    this.#groups = [];
+    for (const [group] of this.#kept) group.releaseReserve();
+    this.#kept = [];
   }
 }

@@ -319,7 +319,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const fits = this.#closed || pending.protocol === 0 || this.#hasRoomFor(answer);
     // Disconnected for it, or not.
     const reply = fits || this.#closed || !pending.isRead ? answer : tooMuchAtOnce();
-    // One that others have waited for may be much later than these, also in one turn.
+    // An answer that held ones have waited for may have taken long, also within this turn.
     if (pending === this.#pending.head && pending.next?.isHeld === true) this.#host.requests.endTurn();
     if (measure !== undefined) this.#count(measure, pending.arrivedUs, reply, pending.args);
     if (reply instanceof MinikeyError) this.#host.onError(reply);
@@ -331,7 +331,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       return;
     }
     if (pending !== this.#pending.head) {
-      // Nothing may be sent then, but answers of a later turn must not share this turn's reading of the clock.
+      // There is nothing to send yet, but the flush ends this turn's reading of the clock.
       this.#flushLater();
       this.#heldBytes += pending.hold(reply, this.#host.copies);
       if (this.#long !== undefined) this.#pending.beginTasks();

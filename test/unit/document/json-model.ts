@@ -135,7 +135,8 @@ export function put(document: Json, way: PathCursor, value: Json): Json {
 /** Removes places, outermost ones, from `document`, which is changed. */
 export function remove(document: Json, ways: readonly PathCursor[]): void {
   // What is deeper and what is further back first, so that positions stay what they are.
-  const order = ways.toSorted((a, b) => b.length - a.length || Number(b.at(-1)) - Number(a.at(-1)));
+  const positionOf = (way: PathCursor): number => (typeof way.at(-1) === "number" ? Number(way.at(-1)) : -1);
+  const order = ways.toSorted((a, b) => b.length - a.length || positionOf(b) - positionOf(a));
   for (const way of order) {
     const parent = valueAt(document, way.slice(0, -1));
     const last = way[way.length - 1];

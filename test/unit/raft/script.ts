@@ -6,7 +6,7 @@
  *           [pre-vote=off] [check-quorum=off] [reads=lease] [disk=manual] [chunk=100]
  *   replica 2 term=3 log=1,1,2 [commit=1]   begins with this log instead of an empty one
  *   campaign 1    lead-alone 1 after=3    tick 1 5    tick all 5    propose 1 x y    read 1 7    transfer 1 2    unreachable 1 2
- *   change 1 voters=1,2,4 [learners=5]      compact 1 3      reserve 1 3
+ *   change 1 voters=1,2,4 [learners=5]      compact 1 3      reserve 1 3 [bytes=1000]
  *   deliver [1->2] [append]    what is under way, once    settle    until nothing happens    lose [1->2] [append]
  *   stall 1 20    stands still for so many ticks, which its clock shows
  *   run 5    a tick of everyone, then settle, so many times
@@ -82,7 +82,7 @@ export class Script {
       case "transfer":
         return raft.transferLeadership(replicaId(Number(args[1])));
       case "reserve":
-        return raft.keepInReserve(replicaId(Number(args[1])));
+        return raft.keepInReserve(replicaId(Number(args[1])), Number(options.get("bytes") ?? 1000));
       case "unreachable":
         return raft.reportUnreachable(replicaId(Number(args[1])));
       case "change":

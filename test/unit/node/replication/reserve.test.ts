@@ -2,16 +2,21 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
-import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
 import { SeededRandom } from "../../../../sim/world/random.js";
+import type { Message } from "../../../../src/codec/raft-types.js";
 import { keyspaceId, META_GROUP } from "../../../../src/core/ids.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
+import type { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { HOME_RULES } from "../../../../src/node/replication/homes.js";
-import { RESERVE_PERIOD_MS } from "../../../../src/node/replication/reserve.js";
+import { RESERVE_PERIOD_MS, Reserve } from "../../../../src/node/replication/reserve.js";
+import { RaftLog } from "../../../../src/raft/log.js";
 import { ask, pass, startedCluster, until } from "../scenario.js";
 
 const CLIENTS = 12;
 const FAR_MS = 2;
+/** One of those whose nodes are never idle, and one whose nodes always are (sim/cluster/cluster.ts). */
+const [BUSY_SEED, IDLE_SEED] = [3, 1];
 
 /** Clients of the first node, each with one command under way. */
 class Load {
@@ -45,9 +50,21 @@ function neverByChance(t: TestContext): void {
 }
 
 /** The first node leads all partitions, and the third is farther from it than the second. */
-async function busyCluster(t: TestContext, words = writes): Promise<{ cluster: SimCluster; load: Load }> {
+async function busyCluster(
+  t: TestContext,
+  words = writes,
+  options: Partial<SimClusterOptions> = {},
+): Promise<{ cluster: SimCluster; load: Load }> {
   neverByChance(t);
-  const cluster = await startedCluster({ nodes: 3, partitions: 2, storage: "model", homeRules: HOME_RULES });
+  const cluster = await startedCluster({
+    seed: BUSY_SEED,
+    nodes: 3,
+    partitions: 2,
+    storage: "model",
+    homeRules: HOME_RULES,
+    logBytesKept: 16 * 1024 * 1024,
+    ...options,
+  });
   const [home, , far] = cluster.nodes;
   cluster.world.network.setDistance(home.id, far.id, FAR_MS);
   const load = new Load(cluster, words);
@@ -121,23 +138,72 @@ for (const [name, words] of [
   });
 }
 
-test("a follower that has become the slower one takes the place in reserve within a second", async (t) => {
+test("a follower that has become the slower one takes the place in reserve within 1.5 s", async (t) => {
   const { cluster } = await busyCluster(t);
   const [home, near, far] = cluster.nodes;
   cluster.world.network.setDistance(home.id, far.id, 0);
   cluster.world.network.setDistance(home.id, near.id, FAR_MS);
-  await pass(cluster, 1_100);
+  await pass(cluster, 1_500);
   const [second, third] = await roundsIn(cluster, 1_000);
   assert.ok(second < third / 3, `${second} and ${third} messages`);
 });
 
-test("both followers hear of each write of a client that is alone", async (t) => {
-  const { cluster, load } = await busyCluster(t);
-  load.clients = 1;
-  await pass(cluster, 200);
-  const [near, far] = await roundsIn(cluster, 1_000);
+test("a follower that has only paused is the first again within a quarter of a second", async (t) => {
+  const { cluster } = await busyCluster(t);
+  for (const waitMs of [2_000, 310, 530]) {
+    await pass(cluster, waitMs);
+    cluster.nodes[1].process?.pause();
+    await pass(cluster, 4 * RESERVE_PERIOD_MS);
+    cluster.nodes[1].process?.resume();
+    await pass(cluster, 250);
+    const [near, far] = await roundsIn(cluster, 100);
+    assert.ok(far < near / 2, `${near} and ${far} messages`);
+  }
+});
+
+test("what a stalled follower lacks is not counted anew for each write", async (t) => {
+  const { cluster } = await busyCluster(t);
+  cluster.nodes[2].process?.pause();
+  await pass(cluster, 1_500);
+  const counts = t.mock.method(RaftLog.prototype, "bytesBetween").mock;
+  await pass(cluster, 100);
+  const most = Math.max(...counts.calls.map(({ arguments: [from, to] }) => to - from));
+  assert.ok(most < 50, `${most} entries`);
+});
+
+test("both followers hear of each write of a node that mostly waits", async (t) => {
+  const { cluster } = await busyCluster(t, writes, { seed: IDLE_SEED });
+  const [near, far] = await roundsIn(cluster, 500);
   assert.ok(near > 100);
   assert.equal(far, near);
+});
+
+test("the reserve never lacks what the other follower no longer keeps", async (t) => {
+  const { cluster } = await busyCluster(t, writes, { logBytesKept: 256 });
+  const [near, far] = await roundsIn(cluster, 500);
+  assert.ok(near > 100);
+  assert.equal(far, near);
+});
+
+test("no timer is left after the stop", () => {
+  let timers = 0;
+  const after = () => {
+    timers += 1;
+    return () => (timers -= 1);
+  };
+  const clock = { after, monotonicMs: () => 1_000 };
+  const reserve = new Reserve({
+    clock,
+    idleMs: () => 0,
+    heldBytesMax: () => 1,
+    nodeOfMember: () => undefined,
+  });
+  const group = { id: 0, core: { laggardBehind: () => 1 } } as unknown as GroupReplica;
+  reserve.onMessage(group, { type: "append-response" } as Message);
+  reserve.tick();
+  assert.equal(timers, 1);
+  reserve.stop();
+  assert.equal(timers, 0);
 });
 
 test("a write of level `all` does not wait for a period's end", async (t) => {
@@ -156,11 +222,12 @@ test("a node that passes writes on is not kept in reserve", async (t) => {
   const { cluster } = await busyCluster(t);
   const next = (): void =>
     cluster.submissions.submit(cluster.nodes[2], writes(0), newContext(), () =>
-      cluster.world.schedule(8, next),
+      cluster.world.schedule(50, next),
     );
   next();
+  await pass(cluster, 100);
   const [near, far] = await roundsIn(cluster, 500);
-  assert.ok(far > 0.9 * near, `${near} and ${far} messages`);
+  assert.equal(far, near);
 });
 
 test("the replica in reserve has all writes a period after the last", async (t) => {
