@@ -58,8 +58,8 @@ export interface DeferredCommand {
   /** What its arguments take while it waits. */
   readonly sizeBytes: number;
   start(): void;
-  /** Whether it can be carried out as scripts are. Absent: it cannot. */
-  mayBeScript?(): boolean;
+  /** Whether it can be carried out as scripts are; `last`: of those that it would go with. Absent: it cannot. */
+  mayBeScript?(last?: DeferredCommand): boolean;
   /** In place of `start`. */
   startAsScript?(): void;
 }

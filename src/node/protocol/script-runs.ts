@@ -26,7 +26,7 @@ export function countAsScripts(ahead: readonly DeferredCommand[], hasScripts: bo
   const count = ahead.findIndex((_, i) => (hasScripts || i > 0) && isStop(ahead, i)) + 1;
   const run = ahead.slice(0, count);
   const isWorthIt = hasScripts || (count > 0 && (isWaitedFor(ahead, 0) || keepsUpWrites(run)));
-  return isWorthIt && run.every((one) => one.kind === "script" || one.mayBeScript?.()) ? count : 0;
+  return isWorthIt && run.every((one) => one.kind === "script" || one.mayBeScript?.(run.at(-1))) ? count : 0;
 }
 
 /** All up to this one may go with those before. */

@@ -51,7 +51,9 @@ export class ScriptCompany {
     this.#keptOut = new ContendedKeys(parts.clock, KEPT_OUT_MS);
   }
 
-  admits({ spec, args, kind, route: asked }: PlacedCommand): boolean {
+  /** `beside`: another that it would go with. */
+  admits(command: PlacedCommand, beside: PlacedCommand | undefined): boolean {
+    const { spec, args, kind, route: asked } = command;
     const { router, versions } = this.#parts;
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
@@ -62,7 +64,11 @@ export class ScriptCompany {
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
     if (!steps.every((step) => isSimple(step.spec))) return false;
     this.#keepOutContended(keys, route);
-    return !this.#keptOut.hasAny(keys) && keys.every((key) => this.#isEasy(specsAt(key, steps), key, route));
+    // Where a transaction has to take turns with other nodes in any case, each of a pipeline would else wait for a turn of its own.
+    const isFoughtFor = (key: Key): boolean => isTransactionOn(command, key) || isTransactionOn(beside, key);
+    const isFree = (key: Key): boolean =>
+      this.#keptOut.hasAny([key]) ? isFoughtFor(key) : !this.#isHeldByOthers(key, route);
+    return keys.every((key) => isFree(key) && this.#isEasy(specsAt(key, steps), key, route));
   }
 
   /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
@@ -82,14 +88,18 @@ export class ScriptCompany {
     if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
   }
 
+  #isHeldByOthers(key: Key, route: Route): boolean {
+    const { requests, coordinator } = this.#parts;
+    const isHeld = requests.replica(groupOfKey(key, route))?.machine.transactions.refusesWrites(key) === true;
+    return isHeld && !coordinator.transactions.commits.isUnderWay(key);
+  }
+
   /** As far as this node knows. `specs`: what would else be carried out on the key in its partition. */
   #isEasy(specs: readonly CommandSpec[], key: Key, route: Route): boolean {
-    const { requests, coordinator } = this.#parts;
+    const { requests } = this.#parts;
     const group = groupOfKey(key, route);
     if (!requests.isServed(group)) return false;
     const machine = requests.replica(group)?.machine;
-    const isHeld = machine?.transactions.refusesWrites(key) === true;
-    if (isHeld && !coordinator.transactions.commits.isUnderWay(key)) return false;
     if (machine === undefined) return !specs.some(mayGoThroughCollection);
     const entry = machine.view.peek(key);
     return entry === undefined || isCheap(specs, entry);
@@ -97,6 +107,10 @@ export class ScriptCompany {
 }
 
 const keysOf = (spec: CommandSpec, args: Args): Key[] => keyIndexes(spec, args).map((i) => args.key(i));
+
+const isTransactionOn = (command: PlacedCommand | undefined, key: Key): boolean =>
+  (command?.kind === "script" || command?.kind === "slots-write") &&
+  keysOf(command.spec, command.args).includes(key);
 
 /** The commands of an `EXEC`; any other command itself. */
 function stepsOf(spec: CommandSpec, args: Args): Step[] {

@@ -30,8 +30,9 @@ export class WaitingCommand implements DeferredCommand {
     this.#starter.startLater(this.#command);
   }
 
-  mayBeScript(): boolean {
-    this.#mayBeScript ??= this.#company.admits(this.#command);
+  mayBeScript(last?: DeferredCommand): boolean {
+    const beside = last instanceof WaitingCommand ? last.#command : undefined;
+    this.#mayBeScript ??= this.#company.admits(this.#command, beside);
     return this.#mayBeScript && !this.#company.wouldOvertake(this.#command);
   }
 

@@ -5,10 +5,12 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { StagedView } from "../../../../src/commands/staged-view.js";
+import { listOf } from "../../../../src/core/lists.js";
 import { CommandStarter } from "../../../../src/node/requests/command-starter.js";
 import { ScriptCompany } from "../../../../src/node/requests/script-company.js";
 import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
 import { WritePlaces } from "../../../../src/node/requests/write-places.js";
+import { send as sendAll } from "../connections.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster } from "../scenario.js";
 
 const [A, B, C] = keysApart(3, 3);
@@ -223,6 +225,31 @@ test("a key that others write all the time is soon read by itself, and no longer
   }
   assert(scripted.callCount() > 0, "it shares commits again");
 });
+
+for (const [name, round] of [
+  ["MULTIs over partitions", [["MULTI"], ["INCR", A], ["INCR", B], ["EXEC"]]],
+  [
+    "scripts and plain commands",
+    [
+      ["EVAL", "return redis.call('INCR', KEYS[1])", "1", A],
+      ["GET", A],
+    ],
+  ],
+] as const) {
+  test(`pipelines of ${name} on the same keys from all nodes take few turns each`, async (t) => {
+    const { cluster } = await connected();
+    const commits = (["commit", "commitAtOnce"] as const).map(
+      (method) => t.mock.method(TransactionCommits.prototype, method).mock,
+    );
+    for (let wave = 0; wave < 2; wave += 1) {
+      const all = cluster.nodes.map((sim) => sendAll(cluster, sim, listOf(100, () => round).flat()));
+      await outcomeOf(cluster, "all are answered", Promise.all(all));
+    }
+    assert.equal(await ask(cluster, cluster.nodes[0], ["GET", A]), "600");
+    const count = commits[0].callCount() + commits[1].callCount();
+    assert(count < 60, `${count} commits`);
+  });
+}
 
 test("a large value, or a large collection as a whole, is not copied into a draft", async (t) => {
   const { cluster, send } = await connected();
