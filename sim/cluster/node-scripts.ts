@@ -46,6 +46,11 @@ export class NodeScripts implements Scripts {
     return name;
   }
 
+  keep(name: string, source: Bytes): void {
+    LUA.keep(name, source);
+    this.#names.add(name);
+  }
+
   has(name: string): boolean {
     return this.#names.has(name);
   }

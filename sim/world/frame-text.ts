@@ -29,6 +29,7 @@ export function frameText(frame: Bytes): string {
     case "pubsub":
     case "waiting":
     case "latch":
+    case "script":
       return `${decoded.type}, ${decoded.body.length} bytes`;
     case "note":
       return `note ${decoded.text.slice(0, NOTE_CHARACTERS_MAX)}`;

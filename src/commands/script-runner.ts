@@ -37,6 +37,8 @@ export interface Scripts {
   prepare(): Promise<void>;
   /** Keeps a script. Returns its name. Throws `SYNTAX` for what is none. */
   load(source: Bytes): string;
+  /** Keeps one that another node has loaded under that name. It need not be ready for this. */
+  keep(name: string, source: Bytes): void;
   has(name: string): boolean;
   /** Forgets all scripts. */
   flush(): void;

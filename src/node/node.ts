@@ -35,6 +35,7 @@ import { ReplicaMoves } from "./cluster/replica-moves.js";
 import { Router } from "./cluster/router.js";
 import { EventualNode } from "./eventual/eventual-node.js";
 import { Latches } from "./latches/latches.js";
+import { LoadedScripts } from "./loaded-scripts.js";
 import { loggedCommand } from "./logged-commands.js";
 import { foundingMapOf, type NodeOptions, type NodeParts } from "./node-options.js";
 import { EventPublisher } from "./notifications/event-publisher.js";
@@ -103,6 +104,7 @@ export class MinikeyNode implements Database {
   readonly pubsub: PubSub;
   readonly notifications: NotificationSetting;
   readonly scripts: Database["scripts"];
+  readonly loadedScripts: LoadedScripts;
   readonly waits: Waits;
   readonly #readiness = new Readiness();
   readonly #checkpoints: Checkpoints;
@@ -127,6 +129,7 @@ export class MinikeyNode implements Database {
     this.#self = identity.nodeId;
     const { clock, random, disk, logger, transport } = parts;
     this.scripts = parts.scripts;
+    this.loadedScripts = new LoadedScripts(parts);
     this.pubsub = new PubSub(parts);
     const publisher = new EventPublisher(this.pubsub, this.#router);
     this.#startedMs = clock.monotonicMs();
@@ -282,12 +285,7 @@ export class MinikeyNode implements Database {
       isStopping: () => this.#isStopping,
     });
     this.#checkpoints = new Checkpoints(
-      {
-        ...parts,
-        groups: this.#groups,
-        eventual: this.#eventual.replicas,
-        onFailure: (error) => parts.onFatal(error),
-      },
+      { ...parts, groups: this.#groups, eventual: this.#eventual.replicas, onFailure: parts.onFatal },
       options.unsavedBytesMax,
     );
     this.#reports = new Reports({
@@ -319,11 +317,8 @@ export class MinikeyNode implements Database {
       ...{ pubsub: this.pubsub, waits: this.waits, latches, reconciler: this.#reconciler },
       readmission: new Readmission(this.#reconciler, this.#view, transport, logger),
       ...{ groups: this.#groups, requests: this.#requests, eventual: this.#eventual },
-      backups: this.backups,
-      reports: this.#reports,
-      checkpoints: this.#checkpoints,
-      abandoned: this.#abandoned,
-      membership: this.#membership,
+      ...{ backups: this.backups, reports: this.#reports, checkpoints: this.#checkpoints },
+      ...{ abandoned: this.#abandoned, membership: this.#membership, loadedScripts: this.loadedScripts },
       isStopped: () => this.#state === "stopped",
     });
     const isBusy = () => this.pendingRequests > 0;

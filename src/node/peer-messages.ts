@@ -16,6 +16,7 @@ import { PeerRegistry } from "./cluster/peer-registry.js";
 import { Readmission } from "./cluster/readmission.js";
 import { EventualNode } from "./eventual/eventual-node.js";
 import type { Latches } from "./latches/latches.js";
+import type { LoadedScripts } from "./loaded-scripts.js";
 import { decodeFrame } from "./protocol/peer-frames.js";
 import type { PubSub } from "./pubsub/pubsub.js";
 import { Checkpoints } from "./replication/checkpoints.js";
@@ -39,6 +40,7 @@ export interface PeerMessagesParts {
   readonly pubsub: Pick<PubSub, "onFrame" | "onReport" | "onUp" | "onDown">;
   readonly waits: Pick<Waits, "onFrame" | "runSoon" | "onDown">;
   readonly latches: Pick<Latches, "onFrame" | "onDown">;
+  readonly loadedScripts: Pick<LoadedScripts, "onFrame" | "onReport" | "onDown">;
   readonly reports: Reports;
   readonly checkpoints: Checkpoints;
   readonly abandoned: Pick<AbandonedTransactions, "onDown" | "onHeard">;
@@ -69,6 +71,7 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "pubsub") this.#parts.pubsub.onFrame(from, frame.body);
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
+      else if (frame.type === "script") this.#parts.loadedScripts.onFrame(frame.body);
       else {
         if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
         requests.onFrame(from, frame);
@@ -101,6 +104,7 @@ export class PeerMessages implements TransportEvents {
     this.#parts.pubsub.onDown(peer);
     this.#parts.waits.onDown(peer);
     this.#parts.latches.onDown(peer);
+    this.#parts.loadedScripts.onDown(peer);
   }
 
   #onLost(peer: NodeId): void {
@@ -166,6 +170,7 @@ export class PeerMessages implements TransportEvents {
     else if (!isRemoved(reconciler.map, from)) {
       reports.onReport(from, note);
       this.#parts.pubsub.onReport(from, note.knowsPubSub === true);
+      this.#parts.loadedScripts.onReport(from, note.logVersion);
     }
   }
 }

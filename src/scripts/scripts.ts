@@ -64,6 +64,10 @@ export class LuaScripts implements Scripts {
     return name;
   }
 
+  keep(name: string, source: Bytes): void {
+    this.#sources.add(name, source);
+  }
+
   has(name: string): boolean {
     return this.#sources.has(name);
   }

@@ -5,6 +5,7 @@
 import type { Reply } from "../../commands/reply.js";
 import type { Scripts } from "../../commands/script-runner.js";
 import type { Args } from "../../commands/types.js";
+import type { Bytes } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import type { SampledKey } from "../partition/key-sample.js";
@@ -342,6 +343,8 @@ export interface Database {
   readonly notifications: NotificationControl;
   /** Undefined for a node that runs none. */
   readonly scripts: Scripts | undefined;
+  /** Has all nodes know a script, and forgets those of which this node has heard. Absent where there are no others. */
+  readonly loadedScripts?: { passOn(name: string, source: Bytes): void; forget(): void };
   /** For commands that repeat what has found nothing. */
   readonly waits: WaitControl;
   /** Undefined for a node without a secret. */

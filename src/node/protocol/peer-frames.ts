@@ -18,6 +18,7 @@
  *  11 pubsub        who listens to which channel, and messages (node/pubsub/frames.ts; group 0)
  *  12 waiting       clients that wait for a key (node/waiting/frames.ts; group 0)
  *  13 latch         nodes that take turns on keys (node/latches/latches.ts; group 0)
+ *  14 script        one that a client has loaded (node/loaded-scripts.ts; group 0)
  * ```
  */
 
@@ -47,6 +48,7 @@ const BACKUP = 10;
 const PUBSUB = 11;
 const WAITING = 12;
 const LATCH = 13;
+const SCRIPT = 14;
 const HEADER_BYTES = 5;
 
 /**
@@ -97,7 +99,8 @@ export type PeerFrame =
   | { readonly type: "backup"; readonly body: Bytes }
   | { readonly type: "pubsub"; readonly body: Bytes }
   | { readonly type: "waiting"; readonly body: Bytes }
-  | { readonly type: "latch"; readonly body: Bytes };
+  | { readonly type: "latch"; readonly body: Bytes }
+  | { readonly type: "script"; readonly body: Bytes };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
   const parts = encodeMessage(message, HEADER_BYTES);
@@ -184,6 +187,11 @@ export const encodeLatchFrame = (body: Uint8Array): readonly Uint8Array[] => [
   body,
 ];
 
+export const encodeScriptFrame = (body: Uint8Array): readonly Uint8Array[] => [
+  header(SCRIPT, groupId(0)),
+  body,
+];
+
 export function encodeHeartbeatsFrame(heartbeats: Heartbeats): readonly Uint8Array[] {
   const writer = begin(HEARTBEATS, groupId(0));
   writeHeartbeats(writer, heartbeats);
@@ -237,6 +245,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "pubsub", body: frame.subarray(HEADER_BYTES) };
     case LATCH:
       return { type: "latch", body: frame.subarray(HEADER_BYTES) };
+    case SCRIPT:
+      return { type: "script", body: frame.subarray(HEADER_BYTES) };
     case WAITING:
       return { type: "waiting", body: frame.subarray(HEADER_BYTES) };
     default:

@@ -8,6 +8,7 @@ import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import type { Database } from "../../../node/protocol/database.js";
 import { askThis } from "./ask.js";
 import { Evaluation } from "./evaluation.js";
 import { type LocalHandler, type LocalServices } from "./services.js";
@@ -34,12 +35,12 @@ export function scriptsOf({ database: { scripts } }: LocalServices): Scripts {
 }
 
 const withScripts =
-  (run: (scripts: Scripts, args: Args) => Reply): LocalHandler =>
+  (run: (scripts: Scripts, args: Args, database: Database) => Reply): LocalHandler =>
   (services, _client, args) => {
     const scripts = scriptsOf(services);
-    if (scripts.isReady) return run(scripts, args);
+    if (scripts.isReady) return run(scripts, args, services.database);
     const own = copyArgs(args);
-    return scripts.prepare().then(() => run(scripts, own));
+    return scripts.prepare().then(() => run(scripts, own, services.database));
   };
 
 const NO_SCRIPT_RUNS = new MinikeyError("NOT_BUSY", "No scripts in execution right now.");
@@ -51,7 +52,12 @@ export const scriptCommand = container("SCRIPT", {
     help: "<script> -- Load a script into the scripts cache without executing it.",
     flags: ["noscript", "stale"],
     categories: ["@slow", "@scripting"],
-    run: withScripts((scripts, args) => scripts.load(bytesAt(args, 2))),
+    run: withScripts((scripts, args, { loadedScripts }) => {
+      const source = bytesAt(args, 2);
+      const name = scripts.load(source);
+      loadedScripts?.passOn(name, source);
+      return name;
+    }),
   },
   EXISTS: {
     arity: -3,
@@ -68,11 +74,12 @@ export const scriptCommand = container("SCRIPT", {
     help: "[ASYNC|SYNC] -- Flush the Lua scripts cache.",
     flags: ["noscript"],
     categories: ["@slow", "@scripting"],
-    run: withScripts((scripts, args) => {
+    run: withScripts((scripts, args, { loadedScripts }) => {
       if (args.count === 3 && !isWord(args, 2, "ASYNC") && !isWord(args, 2, "SYNC")) {
         throw new MinikeyError("SYNTAX", "SCRIPT FLUSH only support SYNC|ASYNC option");
       }
       scripts.flush();
+      loadedScripts?.forget();
       return OK;
     }),
   },

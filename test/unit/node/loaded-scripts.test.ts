@@ -1,0 +1,82 @@
+/** What `SCRIPT LOAD` has brought to one node is found by `EVALSHA` on all. */
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../sim/cluster/node-scripts.js";
+import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { nodeId } from "../../../src/core/ids.js";
+import { LoadedScripts } from "../../../src/node/loaded-scripts.js";
+import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
+import { replies } from "./connections.js";
+import { pass, startedCluster, until } from "./scenario.js";
+
+before(loadLua);
+
+async function load(cluster: SimCluster, sim: SimNode, source: string): Promise<string> {
+  const [name] = await replies(cluster, sim, [["SCRIPT", "LOAD", source]]);
+  await pass(cluster, 50);
+  return String(name);
+}
+
+const run = async (cluster: SimCluster, sim: SimNode, name: string): Promise<unknown> =>
+  (await replies(cluster, sim, [["EVALSHA", name, "0"]]))[0];
+
+test("a script that one node has loaded runs on the others, also when that one is gone", async () => {
+  const cluster = await startedCluster();
+  const [first, ...others] = cluster.nodes;
+  const name = await load(cluster, first, "return 42");
+  cluster.crash(first);
+  for (const other of others) assert.equal(await run(cluster, other, name), 42);
+});
+
+test("it outlasts a restart of all nodes, one after the other", async () => {
+  const cluster = await startedCluster();
+  const name = await load(cluster, cluster.nodes[0], "return 43");
+  for (const sim of cluster.nodes) {
+    cluster.crash(sim);
+    cluster.startSoon(sim);
+    await until(cluster, "it is ready", () => sim.node?.status().ready === true);
+    assert.equal(await run(cluster, sim, name), 43);
+  }
+});
+
+test("SCRIPT FLUSH is about one node, and what is loaded there afterwards reaches all again", async () => {
+  const cluster = await startedCluster();
+  const [first, second] = cluster.nodes;
+  const name = await load(cluster, first, "return 44");
+  await replies(cluster, first, [["SCRIPT", "FLUSH"]]);
+  assert.match(String(await run(cluster, first, name)), /No matching script/);
+  assert.equal(await run(cluster, second, name), 44);
+  await replies(cluster, second, [["SCRIPT", "FLUSH"]]);
+  await load(cluster, first, "return 44");
+  assert.equal(await run(cluster, second, name), 44);
+});
+
+function withPeer() {
+  const sent: number[] = [];
+  const link = { isUp: true };
+  const send = (_peer: unknown, parts: readonly Uint8Array[]) => link.isUp && sent.push(parts[1].length) > 0;
+  return { scripts: new LoadedScripts({ transport: { send } }), peer: nodeId("n2"), sent, link };
+}
+
+test("a node of version 0.1.0 is sent none, and another each of them once", () => {
+  const { scripts, peer, sent } = withPeer();
+  scripts.onReport(peer, undefined);
+  scripts.passOn("a", latin1ToBytes("return 1"));
+  assert.equal(sent.length, 0);
+  for (let i = 0; i < 2; i += 1) {
+    scripts.onReport(peer, LOG_VERSION);
+    scripts.passOn("a", latin1ToBytes("return 1"));
+  }
+  assert.equal(sent.length, 1);
+});
+
+test("a peer that could not be sent one gets the latest 8 MiB after its next report", () => {
+  const { scripts, peer, sent, link } = withPeer();
+  scripts.onReport(peer, LOG_VERSION);
+  link.isUp = false;
+  for (let i = 0; i < 20; i += 1) scripts.passOn(`${i}`, latin1ToBytes("-".repeat(1_000_000)));
+  link.isUp = true;
+  scripts.onReport(peer, LOG_VERSION);
+  assert.equal(sent.length, 8);
+});
