@@ -5,7 +5,7 @@ import type { RedisBenchmark } from "./redis.js";
 export interface Plan {
   readonly etcd: Readonly<Record<"fill" | "put" | "get" | "putAlone", EtcdLoad>>;
   readonly minikey: Readonly<
-    Record<"fill" | "set" | "get" | "setAlone" | "setPipelined" | "getPipelined", RedisBenchmark>
+    Record<"fill" | "warm" | "set" | "get" | "setAlone" | "setPipelined" | "getPipelined", RedisBenchmark>
   >;
 }
 
@@ -22,6 +22,8 @@ export function planOf(scale: number): Plan {
     },
     minikey: {
       fill: { test: "set", clients: 50, requests: n(300_000), pipeline: 16 },
+      // As etcd's members are warmed up: V8 compiles what many connections need only when they come.
+      warm: { test: "set", clients: 256, requests: n(60_000) },
       set: { test: "set", clients: 256, requests: n(200_000) },
       get: { test: "get", clients: 256, requests: n(200_000) },
       setAlone: { test: "set", clients: 1, requests: n(2000) },

@@ -45,6 +45,7 @@ async function runMinikey(
 ): Promise<void> {
   const port = cluster.node("n1").respPort;
   await redisBenchmark(port, plan.minikey.fill);
+  await redisBenchmark(port, plan.minikey.warm);
   for (const name of names) {
     const load = plan.minikey[name];
     figures.add(`minikey ${name}`, await redisBenchmark(port, load));
