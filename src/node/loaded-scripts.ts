@@ -17,7 +17,7 @@ import type { Transport } from "../ports/transport.js";
 import { encodeScriptFrame } from "./protocol/peer-frames.js";
 import { TRANSACTIONS } from "./replication/log-versions.js";
 
-/** Beyond it those that were loaded first are not passed on any more. */
+/** Beyond it those that have not been loaded for longest are not passed on any more. */
 const PASSED_BYTES_MAX = 8 * 1024 * 1024;
 /** What any script takes beside its text. */
 const ENTRY_BYTES = 512;
@@ -41,13 +41,13 @@ export class LoadedScripts {
 
   /** A client of this node has loaded it. */
   passOn(name: string, source: Bytes): void {
-    if (this.#bodies.has(name) || source.length > PASSED_BYTES_MAX) return;
+    if (source.length > PASSED_BYTES_MAX) return;
     const writer = new ByteWriter();
     writer.latin1(name);
     writer.blob(source);
     const body = writer.toBytes();
     this.#add(name, body);
-    for (const peer of this.#told) if (!this.#send(peer, body)) this.#told.delete(peer);
+    this.#sendToAll(body, undefined);
   }
 
   /** This node's alone: another may have loaded them anew meanwhile. */
@@ -57,31 +57,38 @@ export class LoadedScripts {
   }
 
   /** Throws `MinikeyError` for a malformed body. */
-  onFrame(body: Bytes): void {
+  onFrame(from: NodeId, body: Bytes): void {
     const reader = new ByteReader(body, "script of a peer");
     const name = reader.latin1();
     this.#parts.scripts?.keep(name, reader.blob());
-    if (!this.#bodies.has(name)) this.#add(name, copyBytes(body));
+    const known = this.#bodies.get(name);
+    this.#add(name, known ?? copyBytes(body));
+    // The node that has loaded it may not reach all.
+    if (known === undefined) this.#sendToAll(body, from);
   }
 
   onDown(peer: NodeId): void {
     this.#told.delete(peer);
   }
 
-  /** The peer is a member that runs. `logVersion`: as its report has it. */
+  /** The peer is a member that runs. `logVersion`: as its report has it; those that know scripts know these frames. */
   onReport(peer: NodeId, logVersion = 1): void {
     if (logVersion < TRANSACTIONS || this.#told.has(peer)) return;
     if ([...this.#bodies.values()].every((body) => this.#send(peer, body))) this.#told.add(peer);
   }
 
   #add(name: string, body: Bytes): void {
+    if (!this.#bodies.delete(name)) this.#sizeBytes += body.length + ENTRY_BYTES;
     this.#bodies.set(name, body);
-    this.#sizeBytes += body.length + ENTRY_BYTES;
     for (const [oldest, { length }] of this.#bodies) {
       if (this.#sizeBytes <= PASSED_BYTES_MAX || oldest === name) break;
       this.#bodies.delete(oldest);
       this.#sizeBytes -= length + ENTRY_BYTES;
     }
+  }
+
+  #sendToAll(body: Bytes, except: NodeId | undefined): void {
+    for (const peer of this.#told) if (peer !== except && !this.#send(peer, body)) this.#told.delete(peer);
   }
 
   #send(peer: NodeId, body: Bytes): boolean {

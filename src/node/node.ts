@@ -357,6 +357,7 @@ export class MinikeyNode implements Database {
     await this.#openGroups(identity);
     if (this.#isStopping) throw nodeStopping();
     this.#ticker.start();
+    this.#reports.reportSoon();
     this.#state = "running";
   }
 

@@ -71,7 +71,7 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "pubsub") this.#parts.pubsub.onFrame(from, frame.body);
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
-      else if (frame.type === "script") this.#parts.loadedScripts.onFrame(frame.body);
+      else if (frame.type === "script") this.#parts.loadedScripts.onFrame(from, frame.body);
       else {
         if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
         requests.onFrame(from, frame);

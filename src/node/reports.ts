@@ -136,7 +136,8 @@ export class Reports {
 
   #report(): void {
     const { self, clock, view, versions, groups, reconciler, transport, homes } = this.#parts;
-    this.#reportedMs = clock.monotonicMs();
+    // Without a map it reaches nobody.
+    if (reconciler.map.epoch > 0) this.#reportedMs = clock.monotonicMs();
     const state = {
       isSlow: this.#watch.isSlow,
       isLeaving: this.#isLeaving,

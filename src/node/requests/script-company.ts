@@ -64,11 +64,10 @@ export class ScriptCompany {
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
     if (!steps.every((step) => isSimple(step.spec))) return false;
     this.#keepOutContended(keys, route);
-    // Where a transaction has to take turns with other nodes in any case, each of a pipeline would else wait for a turn of its own.
-    const isFoughtFor = (key: Key): boolean => isTransactionOn(command, key) || isTransactionOn(beside, key);
-    const isFree = (key: Key): boolean =>
-      this.#keptOut.hasAny([key]) ? isFoughtFor(key) : !this.#isHeldByOthers(key, route);
-    return keys.every((key) => isFree(key) && this.#isEasy(specsAt(key, steps), key, route));
+    const contended = keys.filter((key) => this.#keptOut.hasAny([key]));
+    if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
+    if (keys.some((key) => !contended.includes(key) && this.#isHeldByOthers(key, route))) return false;
+    return keys.every((key) => this.#isEasy(specsAt(key, steps), key, route));
   }
 
   /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
@@ -108,9 +107,17 @@ export class ScriptCompany {
 
 const keysOf = (spec: CommandSpec, args: Args): Key[] => keyIndexes(spec, args).map((i) => args.key(i));
 
-const isTransactionOn = (command: PlacedCommand | undefined, key: Key): boolean =>
-  (command?.kind === "script" || command?.kind === "slots-write") &&
-  keysOf(command.spec, command.args).includes(key);
+/** Whether a transaction takes turns with other nodes on these keys in any case. Kept apart, each would need a turn of its own. */
+function awaitsTurnOn(
+  keys: readonly Key[],
+  command: PlacedCommand,
+  beside: PlacedCommand | undefined,
+): boolean {
+  if (command.kind === "slots-write") return true;
+  if (beside?.kind !== "script" && beside?.kind !== "slots-write") return false;
+  const named = keysOf(beside.spec, beside.args);
+  return keys.every((key) => named.includes(key));
+}
 
 /** The commands of an `EXEC`; any other command itself. */
 function stepsOf(spec: CommandSpec, args: Args): Step[] {

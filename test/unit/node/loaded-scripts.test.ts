@@ -34,22 +34,43 @@ test("it outlasts a restart of all nodes, one after the other", async () => {
   const name = await load(cluster, cluster.nodes[0], "return 43");
   for (const sim of cluster.nodes) {
     cluster.crash(sim);
+    await pass(cluster, 500);
     cluster.startSoon(sim);
     await until(cluster, "it is ready", () => sim.node?.status().ready === true);
+    await pass(cluster, 50);
     assert.equal(await run(cluster, sim, name), 43);
   }
 });
 
-test("SCRIPT FLUSH is about one node, and what is loaded there afterwards reaches all again", async () => {
+test("SCRIPT FLUSH is about one node, and what is loaded again reaches it again", async () => {
   const cluster = await startedCluster();
   const [first, second] = cluster.nodes;
   const name = await load(cluster, first, "return 44");
   await replies(cluster, first, [["SCRIPT", "FLUSH"]]);
   assert.match(String(await run(cluster, first, name)), /No matching script/);
   assert.equal(await run(cluster, second, name), 44);
-  await replies(cluster, second, [["SCRIPT", "FLUSH"]]);
-  await load(cluster, first, "return 44");
-  assert.equal(await run(cluster, second, name), 44);
+  await load(cluster, second, "return 44");
+  assert.equal(await run(cluster, first, name), 44);
+});
+
+test("what all nodes have flushed does not come back with a node that starts", async () => {
+  const cluster = await startedCluster();
+  const [first] = cluster.nodes;
+  const name = await load(cluster, first, "return 45");
+  for (const sim of cluster.nodes) await replies(cluster, sim, [["SCRIPT", "FLUSH"]]);
+  cluster.crash(first);
+  cluster.startSoon(first);
+  await pass(cluster, 3_000);
+  assert.match(String(await run(cluster, first, name)), /No matching script/);
+});
+
+test("a node that the first cannot reach gets it from another", async () => {
+  const cluster = await startedCluster();
+  const [first, , third] = cluster.nodes;
+  await pass(cluster, 1_000);
+  cluster.world.network.cut(first.id, third.id);
+  const name = await load(cluster, first, "return 46");
+  assert.equal(third.node?.scripts?.has(name), true);
 });
 
 function withPeer() {
@@ -64,10 +85,7 @@ test("a node of version 0.1.0 is sent none, and another each of them once", () =
   scripts.onReport(peer, undefined);
   scripts.passOn("a", latin1ToBytes("return 1"));
   assert.equal(sent.length, 0);
-  for (let i = 0; i < 2; i += 1) {
-    scripts.onReport(peer, LOG_VERSION);
-    scripts.passOn("a", latin1ToBytes("return 1"));
-  }
+  for (let i = 0; i < 2; i += 1) scripts.onReport(peer, LOG_VERSION);
   assert.equal(sent.length, 1);
 });
 
@@ -75,8 +93,11 @@ test("a peer that could not be sent one gets the latest 8 MiB after its next rep
   const { scripts, peer, sent, link } = withPeer();
   scripts.onReport(peer, LOG_VERSION);
   link.isUp = false;
-  for (let i = 0; i < 20; i += 1) scripts.passOn(`${i}`, latin1ToBytes("-".repeat(1_000_000)));
+  for (let i = 0; i < 20; i += 1) {
+    scripts.passOn("again", latin1ToBytes("return 1"));
+    scripts.passOn(`${i}`, latin1ToBytes("-".repeat(1_000_000)));
+  }
   link.isUp = true;
   scripts.onReport(peer, LOG_VERSION);
-  assert.equal(sent.length, 8);
+  assert.deepEqual([sent.length, sent.filter((sizeBytes) => sizeBytes < 100).length], [9, 1]);
 });
