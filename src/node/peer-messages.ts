@@ -72,10 +72,8 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
       else if (frame.type === "script") this.#parts.loadedScripts.onFrame(from, frame.body);
-      else {
-        if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
-        requests.onFrame(from, frame);
-      }
+      else requests.onFrame(from, frame);
+      if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
       logger.warn("a peer sent what cannot be understood", { from, error: error.message });
