@@ -1,7 +1,9 @@
 /** Simulated clusters for tests that tell one story: ask, wait for a condition, look. */
 import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
 import { type ClientLevels, newContext } from "../../../sim/cluster/client.js";
 import { SimCluster, type SimClusterOptions, type SimNode } from "../../../sim/cluster/cluster.js";
+import { SeededRandom } from "../../../sim/world/random.js";
 import { makeArgs } from "../../../src/commands/types.js";
 import { partitionTable } from "../../../src/sharding/partitions.js";
 import { slotOfBytes } from "../../../src/sharding/slots.js";
@@ -11,6 +13,13 @@ export async function startedCluster(options: Partial<SimClusterOptions> = {}): 
   await cluster.startAll();
   await until(cluster, "the cluster is ready", () => cluster.isReady);
   return cluster;
+}
+
+/** No frame and no write of a log is late by chance. A mock would keep each of a million calls. */
+export function neverByChance(t: TestContext): void {
+  const before = Object.getOwnPropertyDescriptors(SeededRandom.prototype);
+  SeededRandom.prototype.chance = () => false;
+  t.after(() => Object.defineProperties(SeededRandom.prototype, before));
 }
 
 /** Lets time go on until `isTrue`. */

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
-import { SeededRandom } from "../../../../sim/world/random.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { keyspaceId, META_GROUP } from "../../../../src/core/ids.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
@@ -11,7 +10,7 @@ import type { GroupReplica } from "../../../../src/node/replication/group-replic
 import { HOME_RULES } from "../../../../src/node/replication/homes.js";
 import { RESERVE_PERIOD_MS, Reserve } from "../../../../src/node/replication/reserve.js";
 import { RaftLog } from "../../../../src/raft/log.js";
-import { ask, pass, startedCluster, until } from "../scenario.js";
+import { ask, neverByChance, pass, startedCluster, until } from "../scenario.js";
 
 const CLIENTS = 12;
 const FAR_MS = 2;
@@ -41,13 +40,6 @@ class Load {
 
 const writes = (client: number) => ["INCR", `counter ${client}`];
 const reads = (client: number) => ["GET", `counter ${client}`];
-
-/** No frame and no write of a log is late by chance. A mock would keep each of a million calls. */
-function neverByChance(t: TestContext): void {
-  const before = Object.getOwnPropertyDescriptors(SeededRandom.prototype);
-  SeededRandom.prototype.chance = () => false;
-  t.after(() => Object.defineProperties(SeededRandom.prototype, before));
-}
 
 /** The first node leads all partitions, and the third is farther from it than the second. */
 async function busyCluster(

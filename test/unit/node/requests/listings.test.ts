@@ -15,7 +15,7 @@ import { groupOfKey } from "../../../../src/node/requests/local-reads.js";
 import { SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionStage } from "../../../../src/node/requests/transaction-stage.js";
-import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, neverByChance, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 type Words = readonly string[];
 
@@ -300,6 +300,7 @@ test("a key that expires between its listing and the script's look at it is not 
 });
 
 test("a script that lists keys ends, too, while others write another of its keys all the time", async (t) => {
+  neverByChance(t);
   const { cluster, send } = await filled(["a:1", "a:2"], { distanceMs: 2 });
   const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
   let isOver = false;

@@ -5,7 +5,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
-import { ask, keysApart, outcomeOf, pass, startedCluster } from "../scenario.js";
+import { ask, keysApart, neverByChance, outcomeOf, pass, startedCluster } from "../scenario.js";
 
 const PARTITIONS = 2;
 const READS = 40;
@@ -39,12 +39,16 @@ async function mostOvertaking(
   return most;
 }
 
-test("a read of a key that transactions write one after the other is carried out between two of them", async () => {
-  const cluster = await startedCluster({ partitions: PARTITIONS, distanceMs: 0.2 });
-  const keys = keysApart(PARTITIONS, 2);
-  keepWriting(cluster, cluster.nodes[0], keys);
-  const most = await mostOvertaking(cluster, keys[0], ["GET", keys[0]]);
-  assert.ok(most <= 2, `${most} transactions`);
+test("a read of a key that transactions write one after the other is carried out between two of them", async (t) => {
+  neverByChance(t);
+  // Whether a read that asks again would be overtaken goes by the timing.
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const cluster = await startedCluster({ seed, partitions: PARTITIONS, distanceMs: 0.2 });
+    const keys = keysApart(PARTITIONS, 2);
+    keepWriting(cluster, cluster.nodes[0], keys);
+    const most = await mostOvertaking(cluster, keys[0], ["GET", keys[0]]);
+    assert.ok(most <= 2, `${most} transactions with seed ${seed}`);
+  }
 });
 
 for (const words of [["DBSIZE"], ["KEYS", "*"]]) {
