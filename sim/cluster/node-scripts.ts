@@ -10,10 +10,14 @@ import type { Publication, ScriptRun, Scripts } from "../../src/commands/script-
 import type { Args, KeyValueView } from "../../src/commands/types.js";
 import type { Bytes } from "../../src/core/bytes.js";
 import { MinikeyError } from "../../src/core/errors.js";
+import type { Work } from "../../src/core/work.js";
 import { LuaScripts } from "../../src/scripts/scripts.js";
 import type { SimProcess } from "../world/world.js";
 
-const LUA = new LuaScripts(1);
+/** Its time goes by what scripts do, a little with each look at it: the same on every machine. */
+export const SCRIPT_CLOCK = { timeMs: 0, nowMs: (): number => (SCRIPT_CLOCK.timeMs += 1 / 64) };
+
+const LUA = new LuaScripts({ seed: 1, nowMs: () => SCRIPT_CLOCK.nowMs() });
 /** No run of the engine has it. */
 const NO_RUN = 0;
 
@@ -68,6 +72,15 @@ export class NodeScripts implements Scripts {
 
   carryOut(run: number, view: KeyValueView, args: Args): Reply {
     return LUA.carryOut(this.#runs.get(run) ?? NO_RUN, view, args);
+  }
+
+  steps(run: number, view: KeyValueView, args: Args): Work<Reply> {
+    return LUA.steps(this.#runs.get(run) ?? NO_RUN, view, args);
+  }
+
+  /** Those of all nodes. */
+  kill(): boolean {
+    return LUA.kill();
   }
 
   end(run: number): readonly Publication[] {

@@ -11,7 +11,7 @@ import { planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
 import { ScanCursors } from "./scan-cursor.js";
-import type { Scripts } from "./script-runner.js";
+import { type Scripts, SlowScript } from "./script-runner.js";
 import { StagedView } from "./staged-view.js";
 import { COMMANDS } from "./table.js";
 import type { Args, Collections, CommandSpec, KeyValueView } from "./types.js";
@@ -64,14 +64,14 @@ export function runOnNothing(
   scripts?: Scripts,
 ): Reply | undefined {
   // Taken for a write: to find out would take one turn for all of it.
-  if (spec.slices !== undefined) return undefined;
+  if (spec.isLong) return undefined;
   const view = new EmptyView(nowMs, limits);
   try {
     if (spec.isStaged) return runStaged(spec, args, view, scripts);
     if (spec.routing === "query") return answerQuery(spec, args);
     return spec.routing === "all" ? driveAll(spec, args, view) : runCommand(spec, view, args);
   } catch (error) {
-    if (error instanceof WouldWrite) return undefined;
+    if (error instanceof WouldWrite || error instanceof SlowScript) return undefined;
     if (error instanceof MinikeyError) return error;
     throw error;
   }

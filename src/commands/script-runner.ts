@@ -5,6 +5,7 @@
  */
 import type { Bytes, Key } from "../core/bytes.js";
 import type { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import type { Reply } from "./reply.js";
 import type { Args, CommandSpec, KeyValueView } from "./types.js";
 
@@ -29,6 +30,9 @@ export interface ScriptRun {
   readonly receiverCount: (kind: Publication["kind"], channel: Key) => number;
 }
 
+/** Thrown through all commands by a script that takes too long to run at once: it is to begin again, in steps. */
+export class SlowScript extends Error {}
+
 /** A node's scripts. */
 export interface Scripts {
   /** Scripts can be run at once. */
@@ -44,8 +48,12 @@ export interface Scripts {
   flush(): void;
   /** Returns the run's number. Throws `NO_SCRIPT`, and `BAD_REQUEST` for one that says it writes where it may not. */
   begin(run: ScriptRun): number;
-  /** Carries the run out, to its end; again when an entry was missing. */
+  /** Carries the run out, to its end; again when an entry was missing. Throws `SlowScript`. */
   carryOut(run: number, view: KeyValueView, args: Args): Reply;
+  /** The same, however long it takes. Steps that have begun are given up by the run's next try, and by its end. */
+  steps(run: number, view: KeyValueView, args: Args): Work<Reply>;
+  /** Stops the slow runs that have not come to their end. False when there are none. */
+  kill(): boolean;
   /** Returns what its last try has published. */
   end(run: number): readonly Publication[];
 }

@@ -3,10 +3,14 @@
  * connection.
  */
 import { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import { countedKeys } from "./collections/count-args.js";
 import { refusedEventually } from "./eventual.js";
+import type { Reply } from "./reply.js";
+import { runCommand } from "./run.js";
+import type { Scripts } from "./script-runner.js";
 import { command, numberArg } from "./spec.js";
-import type { CommandSpec } from "./types.js";
+import type { Args, CommandSpec, KeyValueView } from "./types.js";
 
 export const SCRIPT_RUN: CommandSpec = command({
   name: "SCRIPT.RUN",
@@ -25,8 +29,18 @@ export const SCRIPT_RUN: CommandSpec = command({
   group: "scripting",
   summary: "Carry a script out",
   internal: true,
-  run(view, args) {
-    if (view.scripts === undefined) throw new MinikeyError("UNSUPPORTED", "this node runs no scripts");
-    return view.scripts.carryOut(numberArg(args, 1), view, args);
+  run: (view, args) => scriptsOf(view).carryOut(numberArg(args, 1), view, args),
+  *slices(args) {
+    const run = (view: KeyValueView) => runCommand(SCRIPT_RUN, view, args);
+    return yield { run, steps: (view) => scriptSteps(view, args), work: args.count, findsKeys: true };
   },
 });
+
+/** What `SCRIPT.RUN` does, for a script that is slow. */
+export const scriptSteps = (view: KeyValueView, args: Args): Work<Reply> =>
+  scriptsOf(view).steps(numberArg(args, 1), view, args);
+
+function scriptsOf({ scripts }: KeyValueView): Scripts {
+  if (scripts === undefined) throw new MinikeyError("UNSUPPORTED", "this node runs no scripts");
+  return scripts;
+}

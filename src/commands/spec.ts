@@ -30,6 +30,7 @@ type Optional =
   | "needs"
   | "isStaged"
   | "slices"
+  | "isLong"
   | "internal"
   | "check"
   | "prepare"
@@ -62,6 +63,7 @@ export function command(fields: CommandFields): CommandSpec {
     needs: fields.needs,
     isStaged: fields.isStaged ?? false,
     slices: fields.slices,
+    isLong: fields.isLong ?? false,
     internal: fields.internal ?? false,
     check: fields.check,
     prepare: fields.prepare,

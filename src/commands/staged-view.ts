@@ -111,6 +111,10 @@ export class StagedView implements KeyValueView {
     return [...this.#entries.keys()];
   }
 
+  get touchedCount(): number {
+    return this.#entries.size;
+  }
+
   hasTouched(key: Key): boolean {
     return this.#entries.has(key);
   }

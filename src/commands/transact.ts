@@ -25,6 +25,7 @@ import type { Reply } from "./reply.js";
 import { valueBytesOf } from "./reply-encoding.js";
 import { runCommand, runInSteps } from "./run.js";
 import { listsKeys } from "./scan.js";
+import { SCRIPT_RUN, scriptSteps } from "./scripting.js";
 import { command, ONE_KEY } from "./spec.js";
 import { StagedView } from "./staged-view.js";
 import {
@@ -126,8 +127,11 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
       commands.push(next);
       work += workOf(next);
     }
-    const run = (view: KeyValueView) => runEach(view, commands, REPLY_BYTES_MAX - replyBytes);
-    const own = yield { run, work, findsKeys: commands.some(({ spec }) => spec.isStaged) };
+    const roomBytes = REPLY_BYTES_MAX - replyBytes;
+    const findsKeys = commands.some(({ spec }) => spec.isStaged);
+    const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
+    const steps = findsKeys ? (view: KeyValueView) => eachInSteps(view, commands, roomBytes) : undefined;
+    const own = yield { run, steps, work, findsKeys };
     if (!Array.isArray(own)) throw own;
     replyBytes += valueBytesOf(own, REPLY_ITEM_BYTES);
     replies.push(...own);
@@ -181,17 +185,32 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
 function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work<Reply> {
   const commands = commandsToRun(staged, args, lookup);
   if (commands === undefined) return null;
+  const replies = yield* eachInSteps(staged, commands, REPLY_BYTES_MAX);
+  return replies instanceof MinikeyError ? staged.giveUp(replies) : replies;
+}
+
+/** As `runEach`. */
+function* eachInSteps(
+  view: KeyValueView,
+  commands: readonly BundledCommand[],
+  roomBytes: number,
+): Work<Reply[] | MinikeyError> {
   const replies: Reply[] = [];
   let replyBytes = 0;
-  for (const { spec, args: own } of commands) {
-    const reply =
-      spec.steps === undefined ? runInTransaction(spec, staged, own) : yield* runInSteps(spec, staged, own);
+  for (const { spec, args } of commands) {
+    const reply = yield* stepsOf(spec, view, args);
     replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
-    if (replyBytes > REPLY_BYTES_MAX) return staged.giveUp(tooLongReplies());
+    if (replyBytes > roomBytes) return tooLongReplies();
     replies.push(reply);
     yield;
   }
   return replies;
+}
+
+/** As `runInTransaction`. */
+function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {
+  if (spec === SCRIPT_RUN) return yield* scriptSteps(view, args);
+  return spec.steps === undefined ? runInTransaction(spec, view, args) : yield* runInSteps(spec, view, args);
 }
 
 const tooLongReplies = (): MinikeyError =>
@@ -255,17 +274,18 @@ const transaction = (name: string, opcode: number, lookup: OpcodeLookup): Comman
       view instanceof StagedView ? runAll(view, args, lookup) : runInPartition(view, args, lookup),
   });
 
+const stagedTransaction = (name: string, lookup: OpcodeLookup): CommandSpec => ({
+  ...transaction(name, 0, lookup),
+  isStaged: true,
+  slices: (args) => inSlices(args, lookup),
+});
+
 /** `lookup`: in the table that these are a part of. */
 export const transactCommands = (lookup: OpcodeLookup): readonly CommandSpec[] => [
   { ...transaction("TRANSACT", 223, lookup), steps: (view, args) => inSteps(view, args, lookup) },
-  { ...transaction("TRANSACT.HERE", 0, lookup), isStaged: true },
+  stagedTransaction("TRANSACT.HERE", lookup),
   // Each slice is checked as it is cut.
-  {
-    ...transaction("TRANSACT.LONG", 0, lookup),
-    isStaged: true,
-    check: undefined,
-    slices: (args) => inSlices(args, lookup),
-  },
+  { ...stagedTransaction("TRANSACT.LONG", lookup), isLong: true, check: undefined },
   command({
     name: "KEYVERSION",
     opcode: 224,

@@ -98,6 +98,8 @@ export interface EventRecorder {
    * leaves no events.
    */
   recordAttempt(staged: KeyValueView, run: () => Reply): Reply;
+  /** The same for a try in steps. */
+  recordSteps(staged: KeyValueView, steps: Work<Reply>): Work<Reply>;
   /** An empty recorder of the same classes. */
   fork(): EventRecorder;
   append(other: EventRecorder): void;
@@ -106,6 +108,8 @@ export interface EventRecorder {
 /** A part of a command, for a staged view above what the parts before it have written. It may be run several times. */
 export interface CommandSlice {
   readonly run: (view: KeyValueView) => Reply;
+  /** In place of `run`, when a script in it is slow. Absent where there is none. */
+  readonly steps?: ((view: KeyValueView) => Work<Reply>) | undefined;
   /** About how many arguments it goes through. */
   readonly work: number;
   /** It may want keys that the command has not named. */
@@ -323,8 +327,10 @@ export interface CommandSpec {
   readonly routing: Routing;
   /** Carried out by the node that was asked, on a staged view, also when all keys are in one partition. */
   readonly isStaged: boolean;
-  /** Of a staged command that is too long for one turn: what `run` does, in parts. */
+  /** Of a staged command, for when it is too long for one turn: what `run` does, in parts. */
   readonly slices: ((args: Args) => Slices) | undefined;
+  /** It is known to be too long before it has run. */
+  readonly isLong: boolean;
   /** `write`: replicated. `read`: needs no log entry. `none`: `local`. */
   readonly access: "write" | "read" | "none";
   readonly eventual: EventualRule;

@@ -17,6 +17,22 @@ export function atOnce<Result>(work: Work<Result>, onStep?: () => void): Result 
   }
 }
 
+/** The same work. `onStep`: may end it by throwing. */
+export function* checked<Result>(work: Work<Result>, onStep: () => void): Work<Result> {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    onStep();
+    yield;
+  }
+}
+
+export function* inOneStep<Result>(run: () => Result): Work<Result> {
+  const result = run();
+  yield;
+  return result;
+}
+
 /** Calls `advance` until it returns false. */
 export function* repeat(advance: () => boolean, timesAStep = LIGHT_ITEMS_A_STEP): Work {
   while (advanceBy(advance, timesAStep)) yield;

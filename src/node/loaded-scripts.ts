@@ -13,6 +13,7 @@ import { ByteWriter } from "../codec/byte-writer.js";
 import type { Scripts } from "../commands/script-runner.js";
 import { type Bytes, copyBytes } from "../core/bytes.js";
 import type { NodeId } from "../core/ids.js";
+import { SizedCache } from "../core/sized-cache.js";
 import type { Transport } from "../ports/transport.js";
 import { encodeScriptFrame } from "./protocol/peer-frames.js";
 import { TRANSACTIONS } from "./replication/log-versions.js";
@@ -29,9 +30,11 @@ export interface LoadedScriptsParts {
 
 export class LoadedScripts {
   readonly #parts: LoadedScriptsParts;
-  /** As they are sent, by name, oldest first. */
-  readonly #bodies = new Map<string, Bytes>();
-  #sizeBytes = 0;
+  /** As they are sent, by name. */
+  readonly #bodies = new SizedCache<string, Bytes>({
+    sizeBytesMax: PASSED_BYTES_MAX,
+    sizeOf: ({ length }) => length + ENTRY_BYTES,
+  });
   /** Peers that were sent all of them, on the connection that there is now. */
   readonly #told = new Set<NodeId>();
 
@@ -46,14 +49,13 @@ export class LoadedScripts {
     writer.latin1(name);
     writer.blob(source);
     const body = writer.toBytes();
-    this.#add(name, body);
+    this.#bodies.add(name, body);
     this.#sendToAll(body, undefined);
   }
 
   /** This node's alone: another may have loaded them anew meanwhile. */
   forget(): void {
     this.#bodies.clear();
-    this.#sizeBytes = 0;
   }
 
   /** Throws `MinikeyError` for a malformed body. */
@@ -61,10 +63,10 @@ export class LoadedScripts {
     const reader = new ByteReader(body, "script of a peer");
     const name = reader.latin1();
     this.#parts.scripts?.keep(name, reader.blob());
-    const known = this.#bodies.get(name);
-    this.#add(name, known ?? copyBytes(body));
+    if (this.#bodies.use(name) !== undefined) return;
+    this.#bodies.add(name, copyBytes(body));
     // The node that has loaded it may not reach all.
-    if (known === undefined) this.#sendToAll(body, from);
+    this.#sendToAll(body, from);
   }
 
   onDown(peer: NodeId): void {
@@ -74,17 +76,7 @@ export class LoadedScripts {
   /** The peer is a member that runs. `logVersion`: as its report has it; those that know scripts know these frames. */
   onReport(peer: NodeId, logVersion = 1): void {
     if (logVersion < TRANSACTIONS || this.#told.has(peer)) return;
-    if ([...this.#bodies.values()].every((body) => this.#send(peer, body))) this.#told.add(peer);
-  }
-
-  #add(name: string, body: Bytes): void {
-    if (!this.#bodies.delete(name)) this.#sizeBytes += body.length + ENTRY_BYTES;
-    this.#bodies.set(name, body);
-    for (const [oldest, { length }] of this.#bodies) {
-      if (this.#sizeBytes <= PASSED_BYTES_MAX || oldest === name) break;
-      this.#bodies.delete(oldest);
-      this.#sizeBytes -= length + ENTRY_BYTES;
-    }
+    if (this.#bodies.values().every((body) => this.#send(peer, body))) this.#told.add(peer);
   }
 
   #sendToAll(body: Bytes, except: NodeId | undefined): void {

@@ -10,24 +10,39 @@ import { FIRST_UPVALUE, type LuaStack } from "./state.js";
 /** The number of `cjson` itself. */
 const GLOBAL_INSTANCE = 0;
 
+/** The instances of one run. */
+export class JsonState {
+  /** By the instance's number, from its first use on. */
+  #settings: Map<number, JsonSettings> | undefined;
+  #latest = GLOBAL_INSTANCE;
+
+  newInstance(): number {
+    this.#latest += 1;
+    return this.#latest;
+  }
+
+  settingsOf(instance: number): JsonSettings {
+    const settings = this.#settings?.get(instance) ?? { ...DEFAULT_SETTINGS };
+    (this.#settings ??= new Map()).set(instance, settings);
+    return settings;
+  }
+}
+
 export class JsonInstances {
   readonly #stack: LuaStack;
   /** By name. Made once, since a pointer is never freed: a closure holds the number of its instance. */
   readonly #pointers = new Map<string, number>();
-  /** By the instance's number, from its first use on. */
-  readonly #settings = new Map<number, JsonSettings>();
-  #latest = GLOBAL_INSTANCE;
 
-  constructor(stack: LuaStack) {
+  /** `state`: of the script that runs. */
+  constructor(stack: LuaStack, state: () => JsonState) {
     this.#stack = stack;
     const functions: Record<string, JsonFunction> = { encode: encodeJson, decode: decodeJson, ...SETTERS };
     for (const [name, run] of Object.entries(functions)) {
-      const pointer = stack.pointerTo(() => run(stack, this.#settingsOf(stack.numberAt(FIRST_UPVALUE))));
+      const pointer = stack.pointerTo(() => run(stack, state().settingsOf(stack.numberAt(FIRST_UPVALUE))));
       this.#pointers.set(name, pointer);
     }
     const makeAnother = stack.pointerTo(() => {
-      this.#latest += 1;
-      this.push(this.#latest);
+      this.push(state().newInstance());
       return 1;
     });
     this.#pointers.set("new", makeAnother);
@@ -49,17 +64,5 @@ export class JsonInstances {
     stack.setField(-2, "_NAME");
     stack.pushLatin1("2.1.0");
     stack.setField(-2, "_VERSION");
-  }
-
-  /** A run has ended. */
-  reset(): void {
-    if (this.#settings.size > 0) this.#settings.clear();
-    this.#latest = GLOBAL_INSTANCE;
-  }
-
-  #settingsOf(instance: number): JsonSettings {
-    const settings = this.#settings.get(instance) ?? { ...DEFAULT_SETTINGS };
-    this.#settings.set(instance, settings);
-    return settings;
   }
 }

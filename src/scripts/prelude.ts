@@ -3,7 +3,7 @@
  * the next. Source: Redis 7.0, `script_lua.c`.
  *
  * Carried out once, with the functions of JavaScript in `host`. Returns the table of what scripts see, and the function
- * that their errors go through.
+ * that adds to an error where in its thread it was raised.
  */
 export const PRELUDE = `
 local host, globals = host, _G
@@ -166,12 +166,12 @@ setmetatable(shown, {
 })
 setmetatable(globals, { __index = shown, __newindex = readonly, __metatable = false })
 
-return shown, function(problem)
-  local level = 2
-  local at = getinfo(level, "Sl")
+return shown, function(problem, thread)
+  local level = 0
+  local at = getinfo(thread, level, "Sl")
   while at and (at.what == "C" or at.source == "=prelude") do
     level = level + 1
-    at = getinfo(level, "Sl")
+    at = getinfo(thread, level, "Sl")
   end
   if type(problem) ~= "table" then problem = { err = "ERR " .. tostring(problem) } end
   if at then problem.source, problem.line = at.source, at.currentline end

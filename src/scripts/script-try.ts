@@ -11,6 +11,7 @@ import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
+import { GivenUp } from "../commands/staged-view.js";
 import { COMMANDS, specOf } from "../commands/table.js";
 import { outsideTransactions, runInTransaction } from "../commands/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
@@ -19,6 +20,8 @@ import { MinikeyError } from "../core/errors.js";
 import { listOf } from "../core/lists.js";
 import { atOnce } from "../core/work.js";
 import type { RunOptions } from "./engine.js";
+import { HELD_BYTES_MAX, type HeldPublications } from "./publications.js";
+import type { LogLevel, ScriptLog } from "./script-log.js";
 
 /** A script from when it is begun until it is answered. */
 export interface Run {
@@ -29,7 +32,8 @@ export interface Run {
   /** The same each time that it is carried out. */
   readonly seed: number;
   /** Of its last try. */
-  publications: Publication[] | undefined;
+  readonly publications: HeldPublications;
+  readonly log: ScriptLog | undefined;
 }
 
 const FIRST_KEY = 3;
@@ -81,6 +85,10 @@ export class ScriptTry implements RunOptions {
     return this.#run.asked.refusal(spec, args) === undefined;
   }
 
+  log(level: LogLevel, text: string): void {
+    this.#run.log?.write(level, this.name, text);
+  }
+
   #carryOut(args: Args, onStep: () => void): Reply {
     const spec = specOf(args);
     if (spec === undefined || spec.internal) {
@@ -118,7 +126,8 @@ export class ScriptTry implements RunOptions {
     if (kind !== undefined) {
       if (this.#run.isReadOnly) return notReadOnly();
       check?.(args);
-      (this.#run.publications ??= []).push({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
+      const isHeld = this.#run.publications.add({ kind, channel: copyOf(args, 1), message: copyOf(args, 2) });
+      if (!isHeld) throw new GivenUp(tooMuchPublished());
       return this.#run.asked.receiverCount(kind, args.key(1));
     }
     const { nowMs } = this.#view;
@@ -163,6 +172,12 @@ const notAllowed = (): MinikeyError =>
 
 const notReadOnly = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "Write commands are not allowed from read-only scripts.");
+
+const tooMuchPublished = (): MinikeyError =>
+  new MinikeyError(
+    "OVERLOADED",
+    `nothing is carried out: the scripts under way would publish more than ${HELD_BYTES_MAX / 1024 / 1024} MiB`,
+  );
 
 const copyOf = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
 const sliceOf = (args: Args, i: number): Slice => new Slice(args.bytes, args.start(i), args.end(i));

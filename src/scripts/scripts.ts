@@ -1,30 +1,72 @@
 /** The scripts of a node, and their runs that are under way. Source: Redis 7.2, `eval.c`. */
 
 import type { Reply } from "../commands/reply.js";
-import type { Publication, ScriptRun, Scripts } from "../commands/script-runner.js";
+import { type Publication, type ScriptRun, type Scripts, SlowScript } from "../commands/script-runner.js";
 import { StagedView } from "../commands/staged-view.js";
 import type { Args, KeyValueView } from "../commands/types.js";
-import type { Bytes } from "../core/bytes.js";
+import { type Bytes, copyBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
-import { LuaEngine } from "./engine.js";
+import { SizedCache } from "../core/sized-cache.js";
+import type { Work } from "../core/work.js";
+import type { Logger } from "../ports/logger.js";
+import { noMemoryLeft, unknownScript } from "./compiled-scripts.js";
+import { LuaEngine, RunningScript } from "./engine.js";
+import { HeldPublications } from "./publications.js";
+import { ScriptLog } from "./script-log.js";
 import { type Run, ScriptTry, SEEDS } from "./script-try.js";
-import { Sources } from "./sources.js";
 import { LuaEnded } from "./wasm.js";
 
+/**
+ * Of the texts that are kept. Far more than are kept compiled: inside `MULTI` no client sends a script again when it is told
+ * `NOSCRIPT`, and the other commands are carried out without it.
+ */
+export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
+/** What any script takes beside its text. */
+const ENTRY_BYTES = 512;
+/** What the scripts on one view may take at once. */
+const AT_ONCE_MS = 20;
 const NEXT_SEED = 48_271;
-const NO_PUBLICATIONS: readonly Publication[] = [];
+
+export interface LuaScriptsParts {
+  /** From 1 on. */
+  readonly seed: number;
+  /** A clock that does not go back. */
+  readonly nowMs: () => number;
+  /** Of what scripts say. */
+  readonly logger?: Logger;
+}
+
+interface OpenRun extends Run {
+  /** It has taken too long to run at once. */
+  isSlow: boolean;
+  /** Its last try has come to its end, and may be committed any moment. */
+  hasEnded: boolean;
+  isKilled: boolean;
+  /** Its last try in steps. */
+  stepped: { readonly lua: LuaEngine; readonly script: RunningScript } | undefined;
+}
 
 export class LuaScripts implements Scripts {
+  readonly #nowMs: () => number;
+  readonly #log: ScriptLog | undefined;
   #engine: LuaEngine | undefined;
   #loading: Promise<LuaEngine> | undefined;
-  readonly #sources = new Sources();
-  readonly #runs = new Map<number, Run>();
+  readonly #sources = new SizedCache<string, Bytes>({
+    sizeBytesMax: SOURCES_BYTES_MAX,
+    sizeOf: ({ length }) => length + ENTRY_BYTES,
+  });
+  readonly #runs = new Map<number, OpenRun>();
+  readonly #published = { sizeBytes: 0 };
   #latest = 0;
   #seed: number;
+  /** That a script has last run on at once, and until when those on it may. */
+  #view: KeyValueView | undefined;
+  #untilMs = 0;
 
-  /** `seed`: from 1 on. */
-  constructor(seed: number) {
+  constructor({ seed, nowMs, logger }: LuaScriptsParts) {
     this.#seed = seed;
+    this.#nowMs = nowMs;
+    this.#log = logger && new ScriptLog(logger, nowMs);
   }
 
   get isReady(): boolean {
@@ -32,7 +74,7 @@ export class LuaScripts implements Scripts {
   }
 
   async prepare(): Promise<void> {
-    this.#loading ??= LuaEngine.load();
+    this.#loading ??= LuaEngine.load(this.#nowMs);
     this.#engine = await this.#loading;
   }
 
@@ -47,25 +89,27 @@ export class LuaScripts implements Scripts {
     // The next script gets another one.
     this.#engine = undefined;
     this.#loading = undefined;
-    return new MinikeyError("OVERLOADED", "scripts have no memory left");
+    return noMemoryLeft();
   }
 
-  #use<T>(run: (lua: LuaEngine) => T): T {
+  // --- Texts ---
+
+  load(source: Bytes): string {
+    const name = this.#compile(source);
+    this.keep(name, source);
+    return name;
+  }
+
+  #compile(source: Bytes): string {
     try {
-      return run(this.#lua);
+      return this.#lua.compiled.load(source);
     } catch (error) {
       throw this.#failureOf(error);
     }
   }
 
-  load(source: Bytes): string {
-    const name = this.#use((lua) => lua.load(source));
-    this.#sources.add(name, source);
-    return name;
-  }
-
   keep(name: string, source: Bytes): void {
-    this.#sources.add(name, source);
+    if (this.#sources.use(name) === undefined) this.#sources.add(name, copyBytes(source));
   }
 
   has(name: string): boolean {
@@ -74,47 +118,121 @@ export class LuaScripts implements Scripts {
 
   flush(): void {
     this.#sources.clear();
-    this.#use((lua) => lua.flush());
+    this.#engine?.compiled.flush();
   }
 
   /** The engine, which may have forgotten the script since it was loaded. */
   #luaWith(name: string, source: Bytes): LuaEngine {
-    if (!this.#lua.has(name)) this.#use((lua) => lua.load(source));
+    if (!this.#lua.compiled.has(name)) this.#compile(source);
     return this.#lua;
   }
 
+  // --- Runs ---
+
   begin(asked: ScriptRun): number {
-    const source = this.#sources.get(asked.name);
-    if (source === undefined) throw new MinikeyError("NO_SCRIPT", "No matching script. Please use EVAL.");
-    const mayWrite = this.#luaWith(asked.name, source).mayWrite(asked.name);
+    const source = this.#sources.use(asked.name);
+    if (source === undefined) throw unknownScript();
+    const mayWrite = this.#luaWith(asked.name, source).compiled.mayWrite(asked.name);
     if (asked.isReadOnly && mayWrite === true) {
       throw new MinikeyError("BAD_REQUEST", "Can not execute a script with write flag using *_ro command.");
     }
-    const isReadOnly = asked.isReadOnly || mayWrite === false;
     this.#latest += 1;
     this.#seed = (this.#seed * NEXT_SEED) % SEEDS;
-    this.#runs.set(this.#latest, { asked, source, isReadOnly, seed: this.#seed, publications: undefined });
+    this.#runs.set(this.#latest, {
+      asked,
+      source,
+      isReadOnly: asked.isReadOnly || mayWrite === false,
+      seed: this.#seed,
+      publications: new HeldPublications(this.#published),
+      log: this.#log,
+      isSlow: false,
+      hasEnded: false,
+      isKilled: false,
+      stepped: undefined,
+    });
     return this.#latest;
   }
 
-  end(run: number): readonly Publication[] {
-    const publications = this.#runs.get(run)?.publications;
-    this.#runs.delete(run);
-    return publications ?? NO_PUBLICATIONS;
+  end(number: number): readonly Publication[] {
+    const run = this.#runs.get(number);
+    this.#runs.delete(number);
+    this.#view = undefined;
+    if (run === undefined) return [];
+    this.#giveUpSteps(run);
+    return run.publications.take();
+  }
+
+  kill(): boolean {
+    const slow = [...this.#runs.values()].filter(({ isSlow, hasEnded }) => isSlow && !hasEnded);
+    for (const run of slow) run.isKilled = true;
+    return slow.length > 0;
   }
 
   carryOut(number: number, view: KeyValueView, args: Args): Reply {
-    const run = this.#runs.get(number);
-    if (run === undefined)
-      return giveUp(view, new MinikeyError("BAD_REQUEST", "the script's client has gone"));
-    run.publications = undefined;
+    const run = this.#beginTry(number, view);
     try {
-      return this.#luaWith(run.asked.name, run.source).run(new ScriptTry(run, view, args));
+      if (run.isSlow || !this.#hasTimeOn(view)) throw new SlowScript();
+      const reply = this.#luaWith(run.asked.name, run.source).run(
+        new ScriptTry(run, view, args),
+        this.#untilMs,
+      );
+      run.hasEnded = true;
+      return reply;
     } catch (error) {
-      // A script that was stopped has said and written nothing, and neither has the transaction that it stands in.
-      run.publications = undefined;
-      return giveUp(view, this.#failureOf(error));
+      run.isSlow ||= error instanceof SlowScript;
+      return this.#fail(run, view, error);
     }
+  }
+
+  #hasTimeOn(view: KeyValueView): boolean {
+    const nowMs = this.#nowMs();
+    if (view !== this.#view) this.#untilMs = nowMs + AT_ONCE_MS;
+    this.#view = view;
+    return nowMs <= this.#untilMs;
+  }
+
+  *steps(number: number, view: KeyValueView, args: Args): Work<Reply> {
+    const run = this.#beginTry(number, view);
+    run.isSlow = true;
+    try {
+      const lua = this.#luaWith(run.asked.name, run.source);
+      const script = new RunningScript(new ScriptTry(run, view, args));
+      run.stepped = { lua, script };
+      for (;;) {
+        if (run.isKilled) throw killed();
+        if (run.stepped?.script !== script) throw clientGone();
+        if (this.#engine !== lua) throw noMemoryLeft();
+        const reply = lua.step(script);
+        run.hasEnded = reply !== undefined;
+        if (reply !== undefined) return reply;
+        yield;
+      }
+    } catch (error) {
+      return this.#fail(run, view, error);
+    }
+  }
+
+  /** Nothing is left of the try before. */
+  #beginTry(number: number, view: KeyValueView): OpenRun {
+    const run = this.#runs.get(number) ?? giveUp(view, clientGone());
+    this.#giveUpSteps(run);
+    run.publications.take();
+    run.hasEnded = false;
+    return run;
+  }
+
+  /** A script that was stopped has said and written nothing, and neither has the transaction that it stands in. */
+  #fail(run: OpenRun, view: KeyValueView, error: unknown): never {
+    const failure = this.#failureOf(error);
+    this.#giveUpSteps(run);
+    run.publications.take();
+    return giveUp(view, failure);
+  }
+
+  #giveUpSteps(run: OpenRun): void {
+    if (run.stepped !== undefined && run.stepped.lua === this.#engine)
+      this.#engine.giveUp(run.stepped.script);
+    run.stepped = undefined;
   }
 }
 
@@ -122,3 +240,8 @@ function giveUp(view: KeyValueView, error: unknown): never {
   if (error instanceof MinikeyError && view instanceof StagedView) view.giveUp(error);
   throw error;
 }
+
+const clientGone = (): MinikeyError => new MinikeyError("BAD_REQUEST", "the script's client has gone");
+
+const killed = (): MinikeyError =>
+  new MinikeyError("SCRIPT_ERROR", "ERR Script killed by user with SCRIPT KILL...");

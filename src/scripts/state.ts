@@ -23,6 +23,17 @@ const MADE_BYTES_MAX = 256 * 1024 * 1024;
 const VALUE_BYTES = 128;
 const VALUES_A_LOOK = 1024;
 
+/** What `lua_gc` is asked for. */
+const GC = { collect: 2, kilobytes: 3 } as const;
+/** Lua does not look for memory to free when it has none left: so it never comes near that. */
+const GARBAGE_BYTES_MAX = 32 * 1024 * 1024;
+
+/** What has been made of Lua's values for one script. */
+export interface Made {
+  values: number;
+  sizeBytes: number;
+}
+
 /** Ends a script. */
 export class MadeTooMuch extends Error {}
 
@@ -35,8 +46,10 @@ export class LuaStack {
   readonly #scratch: number;
   readonly #sizeAt: number;
   #heap: Bytes;
-  #values = 0;
-  #madeBytes = 0;
+  /** When all garbage was collected last. */
+  #collectedBytes = 0;
+  /** Of the script that runs. */
+  made: Made = { values: 0, sizeBytes: 0 };
   /** Looks at the clock. */
   onWork: () => void = () => undefined;
 
@@ -83,20 +96,36 @@ export class LuaStack {
     return this.lua.lua_type(this.state, i);
   }
 
-  /** Another script runs. */
-  beginCounting(): void {
-    this.#values = 0;
-    this.#madeBytes = 0;
+  /** What is on top goes into the registry. Returns its place there. */
+  keep(): number {
+    return this.lua.luaL_ref(this.state, REGISTRY);
+  }
+
+  letGo(place: number): void {
+    this.lua.luaL_unref(this.state, REGISTRY, place);
+  }
+
+  /** Garbage included. */
+  get usedBytes(): number {
+    return 1024 * this.lua.lua_gc(this.state, GC.kilobytes, 0);
+  }
+
+  /** Where Lua's own collector, which works step by step, has not kept up. */
+  collect(): void {
+    if (this.usedBytes < this.#collectedBytes + GARBAGE_BYTES_MAX) return;
+    this.lua.lua_gc(this.state, GC.collect, 0);
+    this.#collectedBytes = this.usedBytes;
   }
 
   /** A value is made in JavaScript. Throws when a script has made too much. */
   count(textBytes = 0): void {
-    this.#values += 1;
-    this.#madeBytes += VALUE_BYTES + textBytes;
-    if (this.#madeBytes > MADE_BYTES_MAX) {
+    const { made } = this;
+    made.values += 1;
+    made.sizeBytes += VALUE_BYTES + textBytes;
+    if (made.sizeBytes > MADE_BYTES_MAX) {
       throw new MadeTooMuch(`it made replies or texts of more than ${MADE_BYTES_MAX / 1024 / 1024} MiB`);
     }
-    if (this.#values % VALUES_A_LOOK === 0) this.onWork();
+    if (made.values % VALUES_A_LOOK === 0) this.onWork();
   }
 
   // --- Reading ---

@@ -32,7 +32,7 @@ declare const WebAssembly: {
 const MODULE = new URL("./liblua5.1.wasm", import.meta.url);
 const PAGE_BYTES = 65_536;
 /** All that scripts of a node can ever take. */
-const MEMORY_BYTES_MAX = 256 * 1024 * 1024;
+export const MEMORY_BYTES_MAX = 256 * 1024 * 1024;
 
 /** A function of the C API: pointers, integers and doubles. */
 type Call = (...args: number[]) => number;
@@ -71,6 +71,7 @@ type LuaFunction =
   | "lua_gc"
   | "lua_getfield"
   | "lua_gettop"
+  | "lua_isnumber"
   | "lua_newthread"
   | "lua_next"
   | "lua_pcall"
@@ -86,6 +87,7 @@ type LuaFunction =
   | "lua_rawset"
   | "lua_rawseti"
   | "lua_replace"
+  | "lua_resume"
   | "lua_setfield"
   | "lua_sethook"
   | "lua_settop"
@@ -95,7 +97,9 @@ type LuaFunction =
   | "lua_tolstring"
   | "lua_tonumber"
   | "lua_touserdata"
-  | "lua_type";
+  | "lua_type"
+  | "lua_xmove"
+  | "lua_yield";
 
 /** What C's `longjmp` throws. */
 const LONG_JUMP = Symbol("longjmp");

@@ -233,7 +233,11 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
         transport,
         trust: security,
         idleMs: () => performance.nodeTiming.idleTime,
-        scripts: new LuaScripts(1 + random.below(2 ** 30)),
+        scripts: new LuaScripts({
+          seed: 1 + random.below(2 ** 30),
+          nowMs: () => clock.monotonicMs(),
+          logger,
+        }),
       },
       ...{ log, recovery: report, diskEngine, memoryEngine, onFatal, onCheckpoint: measures.onCheckpoint },
     },

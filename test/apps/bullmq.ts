@@ -41,5 +41,17 @@ assert.deepEqual(new Set(Object.values(await parent.getChildrenValues())), new S
 assert.deepEqual(await queue.getFailed(), []);
 
 await worker.close();
+
+// One script goes through all jobs that wait.
+const BACKLOG = 5_000;
+await queue.pause();
+for (let i = 0; i < BACKLOG; i += 1_000) {
+  await queue.addBulk(Array.from({ length: 1_000 }, () => ({ name: "backlog", data: 0 })));
+}
+await queue.resume();
+assert.equal(await queue.getWaitingCount(), BACKLOG);
+await queue.drain();
+assert.equal(await queue.getWaitingCount(), 0);
+
 await queue.obliterate({ force: true });
 await Promise.all([flows.close(), events.close(), queue.close()]);

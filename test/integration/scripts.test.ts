@@ -21,6 +21,15 @@ return redis.acl_check_cmd('nosuch')
 local a=1 x=2
 return a.b.c
 error('boom')
+error()
+error('up', 2)
+coroutine.yield(1)
+return pcall(coroutine.yield)
+return 1, 2
+return redis.log(redis.LOG_DEBUG, 'a', 1, {})
+return redis.log(redis.LOG_DEBUG)
+return redis.log('x', 'a')
+return redis.log(4, 'a')
 error({err='T able'})
 return {1,2,nil,4}
 return {3.99,-3.99,true,false,'x'}
@@ -197,7 +206,8 @@ describe("scripts", () => {
 
   it("that are stopped have written nothing", async () => {
     const redis = new Redis(server.port);
-    await assert.rejects(redis.eval("redis.call('SET', 'half', 1) while true do end", 0), /ran for longer/);
+    const endless = "redis.call('SET', 'half', 1) pcall(function() while true do end end)";
+    await assert.rejects(redis.eval(endless, 0), /ran for longer/);
     assert.equal(await redis.exists("half"), 0);
     await redis.quit();
   });

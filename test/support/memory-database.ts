@@ -52,11 +52,11 @@ import { silentLogger } from "../../src/platform/logger.js";
 import { noTransport } from "../../src/platform/no-transport.js";
 import { systemRandom } from "../../src/platform/random.js";
 import type { Clock } from "../../src/ports/clock.js";
-import { LuaScripts } from "../../src/scripts/scripts.js";
 import { SLOT_COUNT, slotOfKey } from "../../src/sharding/slots.js";
 import { MemoryDocument, MemoryNotifications } from "./memory-document.js";
 import { MemoryPages } from "./memory-pages.js";
 import { MemoryWaits } from "./memory-waits.js";
+import { UnpausedScripts } from "./unpaused-scripts.js";
 
 /** One partition: a map, and its keys in order while nobody adds or removes one. */
 export class MemoryView implements KeyValueView {
@@ -210,7 +210,7 @@ export interface MemoryDatabaseOptions {
 export class MemoryDatabase implements Database {
   readonly users = new MemoryDocument();
   readonly notifications = new MemoryNotifications();
-  readonly scripts = new LuaScripts(1);
+  readonly scripts = new UnpausedScripts({ seed: 1, nowMs: () => performance.now() });
   readonly waits = new MemoryWaits((key, keyspace) => {
     const views = this.#views.get(keyspace)!;
     return views[this.#partitionOf(slotOfKey(key))].get(key);

@@ -1,6 +1,7 @@
 /** A client that has several commands carried out by one script, at one moment. */
 import type { Answer } from "../../cluster/client.js";
 import type { RedisConnection } from "../../library/redis-connection.js";
+import { slowedAtTimes } from "../scripts/slowed.js";
 import type { SimLoad } from "../workload.js";
 
 /** Each command comes as the number of its words, and these. `RENAME` of a key that is not there counts as 0. */
@@ -17,6 +18,7 @@ return replies`;
 export class ScriptClient {
   readonly #load: SimLoad;
   #connection: RedisConnection | undefined;
+  #sent = 0;
 
   constructor(load: SimLoad) {
     this.#load = load;
@@ -27,6 +29,13 @@ export class ScriptClient {
     if (this.#connection?.isClosed !== false) this.#connection = this.#load.connect();
     const keys = this.#load.world.random.chance(0.5) ? [commands[0][1]] : [];
     const args = commands.flatMap((words) => [`${words.length}`, ...words]);
-    return await this.#connection.send(["EVAL", RUN_ALL, `${keys.length}`, ...keys, ...args]);
+    this.#sent += 1;
+    return await this.#connection.send([
+      "EVAL",
+      slowedAtTimes(RUN_ALL, this.#sent),
+      `${keys.length}`,
+      ...keys,
+      ...args,
+    ]);
   }
 }

@@ -12,6 +12,7 @@ import { repeatConnected, type SimLoad, type SimWorkload } from "../workload.js"
 import type { Journal } from "./journal.js";
 import { Queue } from "./queue.js";
 import { type Action, AUDIT, COUNT, WRITING_SCRIPTS } from "./queue-scripts.js";
+import { slowedAtTimes } from "./slowed.js";
 
 const ACTIONS: readonly Action[] = [
   ...(["add", "add", "take", "take", "take", "finish", "finish", "finish"] as const),
@@ -117,7 +118,8 @@ class Worker {
     const token = this.#journal.newToken();
     const number = this.#journal.sent;
     const own = [this.#journal.key, token, ...(job ?? [random.pick(["a", "b"])])];
-    const words = ["EVAL", ...this.#queue.argumentsOf(WRITING_SCRIPTS[action], this.#declared, own)];
+    const script = slowedAtTimes(WRITING_SCRIPTS[action], number);
+    const words = ["EVAL", ...this.#queue.argumentsOf(script, this.#declared, own)];
     return {
       answer: random.chance(MULTI_SHARE) ? this.#sendInMulti(words) : this.#send(words),
       onAnswer: (result) => {
@@ -151,7 +153,8 @@ class Worker {
   #audit(): Sent {
     const { random } = this.#load.world;
     const { prefix, countsMin } = this.#queue;
-    const words = this.#queue.argumentsOf(random.pick([COUNT, COUNT, AUDIT]), this.#declared);
+    const script = slowedAtTimes(random.pick([COUNT, COUNT, AUDIT]), this.#journal.sent);
+    const words = this.#queue.argumentsOf(script, this.#declared);
     return {
       answer: this.#send([random.pick(["EVAL", "EVAL_RO"]), ...words]),
       onAnswer: (answer) => {

@@ -3,6 +3,7 @@
  * publishes its events once the writes have taken effect. A command that throws adds none.
  */
 import type { Key } from "../../core/bytes.js";
+import type { Work } from "../../core/work.js";
 import type { Reply } from "../reply.js";
 import type { Args, EventRecorder, KeyEvent, KeyValueView, Run } from "../types.js";
 import type { EventClass } from "./event-classes.js";
@@ -44,6 +45,15 @@ export class EventLog implements EventRecorder {
       this.events.length = 0;
       throw error;
     }
+  }
+
+  *recordSteps(staged: KeyValueView, steps: Work<Reply>): Work<Reply> {
+    const attempt = this.fork();
+    this.events.length = 0;
+    staged.events = attempt;
+    const reply = yield* steps;
+    this.append(attempt);
+    return reply;
   }
 
   fork(): EventLog {

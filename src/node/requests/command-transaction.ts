@@ -2,9 +2,11 @@
 import { keyIndexes } from "../../commands/plan.js";
 import type { Reply } from "../../commands/reply.js";
 import { runCommand, runInSteps } from "../../commands/run.js";
+import { SlowScript } from "../../commands/script-runner.js";
 import type { StagedView } from "../../commands/staged-view.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../commands/types.js";
 import { TURN_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
+import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { Work } from "../../core/work.js";
 import type { Route } from "../cluster/router.js";
@@ -33,7 +35,7 @@ export interface AskedTransaction extends TransactionSink {
 export class CommandTransaction implements Transaction {
   readonly findsKeys: boolean;
   readonly mayWrite: boolean;
-  readonly slices: (() => Slices) | undefined;
+  isLong: boolean;
   readonly route: Route;
   readonly place: TransactionPlace;
   readonly isPlain: boolean;
@@ -48,7 +50,7 @@ export class CommandTransaction implements Transaction {
     const { spec } = asked;
     this.findsKeys = spec.isStaged;
     this.mayWrite = spec.access === "write";
-    this.slices = spec.slices && this.#slicesOf(spec.slices);
+    this.isLong = spec.isLong;
     this.route = asked.route;
     this.place = asked.place;
     this.isPlain = spec.needs === undefined && spec.routing === "transaction";
@@ -65,9 +67,14 @@ export class CommandTransaction implements Transaction {
 
   run(view: KeyValueView): Reply {
     const { spec, args } = this.#asked;
-    if (this.#log === undefined) return runCommand(spec, view, args);
-    this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
-    return this.#lastReply;
+    try {
+      if (this.#log === undefined) return runCommand(spec, view, args);
+      this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
+      return this.#lastReply;
+    } catch (error) {
+      this.isLong ||= error instanceof SlowScript;
+      throw error;
+    }
   }
 
   stepsOn(view: StagedView): Work<Reply> | undefined {
@@ -76,22 +83,17 @@ export class CommandTransaction implements Transaction {
     return isHeavy ? this.#steps(view) : undefined;
   }
 
-  /** The events count only when it comes to its end. */
   *#steps(view: StagedView): Work<Reply> {
     const { spec, args } = this.#asked;
-    const log = this.#log?.fork();
-    view.events = log;
-    const reply = yield* runInSteps(spec, view, args);
-    this.#log = log;
-    this.#lastReply = reply;
-    return reply;
+    const steps = runInSteps(spec, view, args);
+    this.#lastReply = yield* this.#log?.recordSteps(view, steps) ?? steps;
+    return this.#lastReply;
   }
 
-  #slicesOf(cut: (args: Args) => Slices): () => Slices {
-    return () => {
-      const slices = cut(this.#asked.args);
-      return this.#log === undefined ? slices : this.#recorded(slices, this.#log.fork());
-    };
+  slices(): Slices {
+    const { spec, args } = this.#asked;
+    assert(spec.slices !== undefined, "% has slices", spec.name);
+    return this.#log === undefined ? spec.slices(args) : this.#recorded(spec.slices(args), this.#log.fork());
   }
 
   /** Of each slice, the events of its last run count. */
@@ -99,8 +101,12 @@ export class CommandTransaction implements Transaction {
     const attempt = log.fork();
     let next = slices.next();
     while (next.done !== true) {
-      const { run } = next.value;
-      const reply = yield { ...next.value, run: (view) => attempt.recordAttempt(view, () => run(view)) };
+      const { run, steps } = next.value;
+      const reply = yield {
+        ...next.value,
+        run: (view) => attempt.recordAttempt(view, () => run(view)),
+        steps: steps && ((view) => attempt.recordSteps(view, steps(view))),
+      };
       log.append(attempt);
       next = slices.next(reply);
     }

@@ -1,8 +1,7 @@
 /**
- * Runs of transactions whose commands have more work, by their data, than one turn of the event loop may do (docs/adr/0041). A
+ * Runs of transactions whose commands or scripts have more work than one turn of the event loop may do (docs/adr/0041). A
  * node has a few at a time, which share the time of one: each holds copies of its pages, and has a limit of time.
  */
-import type { Reply } from "../../commands/reply.js";
 import type { Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
 
@@ -29,7 +28,7 @@ export class HeavyRuns {
   }
 
   /** Rejects as the steps and `nextTurn` do. The host has its place among the few until it leaves. */
-  async run(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
+  async run<T>(steps: Work<T>, host: HeavyRunHost): Promise<T> {
     if (host.isUrgent || this.#running.size < RUNS_MAX) this.#running.add(host);
     else if (!this.#running.has(host)) {
       await new Promise<void>((goOn) => {
@@ -48,7 +47,7 @@ export class HeavyRuns {
     next.goOn();
   }
 
-  async #takeSteps(steps: Work<Reply>, host: HeavyRunHost): Promise<Reply> {
+  async #takeSteps<T>(steps: Work<T>, host: HeavyRunHost): Promise<T> {
     const clock = this.#clock;
     for (;;) {
       await host.nextTurn();

@@ -1,17 +1,22 @@
 /**
- * A transaction that is too long for one turn of the event loop (docs/adr/0039). It has a round to itself, and runs slice by
+ * A transaction that is too long for one turn of the event loop (docs/adr/0039, 0044). It has a round to itself, and runs slice by
  * slice on the round's draft. Others go on in between: what they change of its keys is noticed when it is committed.
  */
 import { PARTITION_SHARE_MAX, TURN_WORK } from "../../commands/bundle.js";
-import { tooMuchToWrite } from "../../commands/staged-view.js";
-import type { Slices } from "../../commands/types.js";
+import { type StagedView, tooMuchToWrite } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
+import { checked } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { notCarriedOut, RunLimit } from "./run-limit.js";
 import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
+
+const KEYS_MAX = 1_048_576;
+/** Of one partition, read or written. A script deletes many that are not there. */
+const PARTITION_KEYS_MAX = 4 * PARTITION_SHARE_MAX;
+const READ_BYTES_MAX = 2 ** 30;
 
 export interface LongHost {
   readonly requests: Pick<Requests, "valueBytesMax">;
@@ -26,24 +31,33 @@ export async function runLong(
   { requests, clock }: LongHost,
   stage: TransactionStage,
   member: QueuedTransaction,
-  slices: Slices,
 ): Promise<readonly Part[] | undefined> {
+  const slices = member.transaction.slices();
   const touched = new Set<Key>();
   const limit = new RunLimit(clock, stage.isHolding);
   let turnWork = TURN_WORK;
   let next = slices.next();
   while (next.done !== true) {
-    const { run, work, findsKeys } = next.value;
+    const { run, steps, work, findsKeys } = next.value;
     if (turnWork >= TURN_WORK || stage.isTurnOver) {
       await stage.nextTurn();
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
-    const step: Step = { transaction: { run, findsKeys }, keys: [], listed: member.listed, reply: null };
+    const slowSteps =
+      steps &&
+      ((view: StagedView) => checked(steps(view), () => checkSize(stage, touched.size + view.touchedCount)));
+    const step: Step = {
+      transaction: { run, slowSteps, findsKeys },
+      keys: [],
+      listed: member.listed,
+      reply: null,
+    };
     const missing = stage.try(step);
     const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs));
     limit.check();
     for (const key of step.keys) touched.add(key);
+    checkSize(stage, touched.size);
     member.listed = step.listed;
     if (!hasRun) {
       member.keys = distinct([...member.keys, ...touched]);
@@ -57,10 +71,25 @@ export async function runLong(
   member.reply = next.value;
   member.keys = [...touched];
   const parts = await partsInTurns(stage, member.keys);
-  if (parts.some(({ checks }) => checks.length > PARTITION_SHARE_MAX)) {
-    throw notCarriedOut(`more than ${PARTITION_SHARE_MAX} of its keys are in one partition`);
-  }
+  parts.forEach(checkShare);
   return parts;
+}
+
+/** Throws `MinikeyError` for a transaction that would take the node's memory. */
+function checkSize({ source }: TransactionStage, keyCount: number): void {
+  if (keyCount > KEYS_MAX) throw notCarriedOut(`it is about more than ${KEYS_MAX} keys`);
+  if (source.sizeBytes > READ_BYTES_MAX)
+    throw notCarriedOut(`it reads more than ${READ_BYTES_MAX / 2 ** 30} GiB`);
+}
+
+/** Throws `MinikeyError` for one that would hold up a partition's nodes. */
+function checkShare({ checks, writes }: Part): void {
+  if (writes.length > PARTITION_SHARE_MAX) {
+    throw notCarriedOut(`it writes more than ${PARTITION_SHARE_MAX} keys of one partition`);
+  }
+  if (checks.length > PARTITION_KEYS_MAX) {
+    throw notCarriedOut(`more than ${PARTITION_KEYS_MAX} of its keys are in one partition`);
+  }
 }
 
 async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Promise<readonly Part[]> {

@@ -8,19 +8,23 @@
  */
 import { hasPages } from "../../collections/record.js";
 import { type Draft, NotAtHand } from "../../commands/draft.js";
+import type { Reply } from "../../commands/reply.js";
+import { SlowScript } from "../../commands/script-runner.js";
 import { StagedView, type StagingBase, type StagingTerms } from "../../commands/staged-view.js";
 import type { Entry } from "../../commands/types.js";
 import { AssertionFailure } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { isCollection } from "../../core/value-types.js";
+import type { Work } from "../../core/work.js";
 import { NotListed } from "./fetched-listings.js";
-import type { Transaction } from "./queued-transaction.js";
 
 /** Read for a transaction that may not want them after all. */
 const KEYS_AHEAD_MAX = 10_000;
 const STAND_INS_FROM = 3;
 /** Behind a stand-in, without another key that is missing: it may lead a script that follows links in a circle. */
 const READS_IN_VAIN_MAX = 256;
+/** Of a slow script: on keys that seem absent it may never end. */
+const STEPS_MAX = 2_000;
 
 function neverWritten(): never {
   throw new AssertionFailure("what looks ahead is not applied");
@@ -40,26 +44,27 @@ class CountingView extends StagedView {
 }
 
 export interface Lookout {
-  readonly run: Transaction["run"];
+  /** Of the transaction, on that view. */
+  readonly steps: (view: StagedView) => Work<Reply>;
   readonly draft: Draft;
   readonly terms: StagingTerms;
   /** Times that keys were fetched for this run of the transaction. */
   readonly fetches: number;
 }
 
-export function lookAhead(lookout: Lookout, first: Key): Key[] {
+export function* lookAhead(lookout: Lookout, first: Key): Work<Key[]> {
   const { fetches } = lookout;
-  const keys = missingKeys(lookout, first, KEYS_AHEAD_MAX, false);
+  const keys = yield* missingKeys(lookout, first, KEYS_AHEAD_MAX, false);
   if (keys.length > 1 || fetches < STAND_INS_FROM) return keys;
-  return missingKeys(lookout, first, Math.min(4 ** fetches, KEYS_AHEAD_MAX), true);
+  return yield* missingKeys(lookout, first, Math.min(4 ** fetches, KEYS_AHEAD_MAX), true);
 }
 
-function missingKeys(
-  { run, draft, terms }: Lookout,
+function* missingKeys(
+  { steps, draft, terms }: Lookout,
   first: Key,
   countMax: number,
   hasStandIns: boolean,
-): Key[] {
+): Work<Key[]> {
   const missing = new Set([first]);
   let standIn: Entry | undefined;
   const get: StagingBase["get"] = (key) => {
@@ -76,9 +81,11 @@ function missingKeys(
   };
   const view = new CountingView(terms, { get, collections: draft.collections, ...NOT_WRITTEN });
   try {
-    view.run(run);
+    const running = view.running(steps(view));
+    for (let left = STEPS_MAX; left > 0 && running.next().done !== true; left -= 1) yield;
   } catch (error) {
-    if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
+    if (!(error instanceof NotAtHand || error instanceof NotListed || error instanceof SlowScript))
+      throw error;
   }
   return [...missing];
 }

@@ -31,8 +31,10 @@ export interface Transaction extends TransactionSink {
   run(view: KeyValueView): Reply;
   /** In place of `run`, where that would take more than a turn on this data; else undefined. */
   stepsOn(view: StagedView): Work<Reply> | undefined;
-  /** Of one that is too long for a turn, in place of `run`: from its start, each time. */
-  readonly slices: (() => Slices) | undefined;
+  /** Too long for a turn: it was sent so, or `run` has thrown `SlowScript`. */
+  readonly isLong: boolean;
+  /** Of such a one, in place of `run`: from its start, each time. */
+  slices(): Slices;
   readonly route: Route;
   /** `known`: of those that are still so, the values do not travel. */
   readTogether(keys: readonly Key[], known?: KnownEntries): Promise<Entries>;

@@ -118,7 +118,7 @@ export class TransactionQueue implements TurnWork {
       isAnswered: false,
       wasReady: false,
       conflicts: 0,
-      membersMax: transaction.slices === undefined ? STARTED_MAX : 1,
+      membersMax: STARTED_MAX,
       sinceMs: this.#host.clock.monotonicMs(),
       gathering: "not begun",
       refusal: undefined,
@@ -301,7 +301,8 @@ export class TransactionQueue implements TurnWork {
     for (const member of members) {
       member.conflicts += 1;
       // Its own run does not count as a wait.
-      if (member.isHeavy && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
+      const hasRunLong = member.isHeavy || member.transaction.isLong;
+      if (hasRunLong && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
@@ -334,7 +335,7 @@ export class TransactionQueue implements TurnWork {
 }
 
 const isShort = (chain: readonly Queued[]): boolean =>
-  chain.length <= SHORT_CHAIN_MAX && chain[0].transaction.slices === undefined;
+  chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
 
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): number =>
@@ -350,12 +351,14 @@ function sendersOf(members: readonly Queued[]): number {
 const modeOf = (chain: readonly Queued[]): ReadMode =>
   READ_MODES.findLast((mode) => chain.some((member) => member.mode === mode)) ?? "local";
 
+const roomOf = ({ transaction, membersMax }: Queued): number => (transaction.isLong ? 1 : membersMax);
+
 /** As many from the start of a chain as can be in one round. */
 function alikeAtFirst(chain: readonly Queued[]): readonly Queued[] {
   if (chain.length === 1) return chain;
   const kind = kindOf(chain[0]);
   const end = chain.findIndex(
-    (queued, i) => i >= Math.min(chain[0].membersMax, queued.membersMax) || kindOf(queued) !== kind,
+    (queued, i) => i >= Math.min(roomOf(chain[0]), roomOf(queued)) || kindOf(queued) !== kind,
   );
   return end === -1 ? chain : chain.slice(0, end);
 }

@@ -7,7 +7,6 @@
 
 import { ANY_VERSION, NotAtHand } from "../../commands/draft.js";
 import { StagedView } from "../../commands/staged-view.js";
-import type { Slices } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { joined } from "../../core/lists.js";
@@ -135,8 +134,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       if (this.#members.some(({ isHeavy }) => isHeavy)) stage.source.keepPages(keys);
       const held = mode === "locked" ? hold?.entries : undefined;
       stage.source.add(keys, held ?? (await stage.inTime(first.transaction.readTogether(keys))));
-      const { slices } = first.transaction;
-      const outcome = await (slices === undefined ? this.#runInOrder() : this.#runLong(first, slices()));
+      const outcome = await (first.transaction.isLong ? this.#runLong(first) : this.#runInOrder());
       return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
       stage.source.letGoOfPages();
@@ -173,21 +171,24 @@ export class TransactionRound<T extends QueuedTransaction> {
       if (stage.isTurnOver) await stage.nextTurn();
       if (stage.isSplit) return undefined;
       const missing = stage.try(member);
-      if (missing !== undefined && !(await stage.tryFetching(member, missing, this.#deadlineMs)))
-        return undefined;
+      const hasRun = missing === undefined || (await stage.tryFetching(member, missing, this.#deadlineMs));
+      // It has turned out so, and gets a round of its own.
+      if (member.transaction.isLong) break;
+      if (!hasRun) return undefined;
       ran.push(member);
     }
     return { ran, parts: this.#partsOf(ran) };
   }
 
-  async #runLong(member: T, slices: Slices): Promise<Outcome<T> | undefined> {
-    const parts = await runLong(this.#host, this.#stage, member, slices);
+  async #runLong(member: T): Promise<Outcome<T> | undefined> {
+    const parts = await runLong(this.#host, this.#stage, member);
     member.isDear = this.#stage.draft.hasWrites;
     return parts && { ran: [member], parts };
   }
 
   /** `first`: the keys that were read at one moment. */
   async #end({ ran, parts }: Outcome<T>, first: readonly Key[], hold: Hold | undefined): Promise<Verdict> {
+    if (ran.length === 0) return { done: 0 };
     if (hold?.guarded !== undefined) return await this.#commitGuarded(ran, parts, hold);
     if (hasWrites(parts)) return await this.#commit(ran, parts, hold);
     const together = new Set(first);

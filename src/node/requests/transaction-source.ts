@@ -42,6 +42,8 @@ const FETCHED_PAGES_MAX = 8192;
 export class TransactionSource implements DraftSource {
   readonly route: Route;
   readonly nowMs: number;
+  /** Of the values and pages that it holds. */
+  sizeBytes = 0;
   readonly #host: SourceHost;
   readonly #fetched = new Map<Key, Entry | undefined>();
   readonly #collections = new Map<Key, Read>();
@@ -58,7 +60,12 @@ export class TransactionSource implements DraftSource {
 
   /** What was fetched for these keys. */
   add(keys: Iterable<Key>, entries: Entries): void {
-    for (const key of keys) this.#fetched.set(key, entries.get(key));
+    for (const key of keys) this.#keep(key, entries.get(key));
+  }
+
+  #keep(key: Key, entry: Entry | undefined): void {
+    this.#fetched.set(key, entry);
+    if (entry !== undefined) this.sizeBytes += entry.end - entry.start;
   }
 
   /** All that was read. */
@@ -88,7 +95,7 @@ export class TransactionSource implements DraftSource {
     if (machine === undefined || !isUsable) throw new NotAtHand(key);
     const entry = machine.viewAt(this.nowMs).get(key);
     const own = entry && ownEntry(entry);
-    this.#fetched.set(key, own);
+    this.#keep(key, own);
     return own;
   }
 
@@ -129,6 +136,7 @@ export class TransactionSource implements DraftSource {
     if (node === undefined) throw new NotAtHand(key, page);
     const own = copyOfSpan(node);
     pages.set(page, own);
+    this.sizeBytes += own.end;
     return own;
   }
 
@@ -162,6 +170,7 @@ export class TransactionSource implements DraftSource {
     for (const [i, node] of (reply as readonly Reply[]).entries()) {
       if (!(node instanceof Slice)) return false;
       read.pages.set(wanted[i], node);
+      this.sizeBytes += node.end - node.start;
     }
     return true;
   }

@@ -3,12 +3,12 @@ import { Draft, NotAtHand } from "../../commands/draft.js";
 import { KeyListings } from "../../commands/key-listings.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
+import { SlowScript } from "../../commands/script-runner.js";
 import { StagedView, type StagingTerms } from "../../commands/staged-view.js";
-import type { KeyValueView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { pause } from "../../core/pause.js";
-import type { Work } from "../../core/work.js";
+import { atOnce, inOneStep, type Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
 import { nodeStopping } from "../protocol/refusal.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
@@ -25,7 +25,10 @@ import { within } from "./within.js";
 /** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys"> &
-    Partial<Pick<Transaction, "stepsOn" | "mayWrite">>;
+    Partial<Pick<Transaction, "stepsOn" | "mayWrite">> & {
+      /** In place of `run`, when that has thrown `SlowScript`. */
+      readonly slowSteps?: ((view: StagedView) => Work<Reply>) | undefined;
+    };
   keys: readonly Key[];
   listed: Prefixes;
   reply: Reply;
@@ -45,7 +48,7 @@ class NeedsTurns {
 }
 
 /** What keeps a step from running at once. */
-export type Hindrance = NotAtHand | NotListed | NeedsTurns;
+export type Hindrance = NotAtHand | NotListed | NeedsTurns | SlowScript;
 
 export interface StageHost {
   readonly requests: Requests;
@@ -163,11 +166,17 @@ export class TransactionStage {
       step.keys = view.touchedKeys;
       return view;
     } catch (error) {
+      if (error instanceof SlowScript) return noteWanted(step, view, this.#slowly(step) ?? error);
       if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
       return noteWanted(step, view, error);
     } finally {
       this.#workMs += this.#clock.monotonicMs() - startMs;
     }
+  }
+
+  #slowly({ transaction: { slowSteps } }: Step): NeedsTurns | undefined {
+    const view = new StagedView(this.#terms, this.draft);
+    return slowSteps && new NeedsTurns(view, slowSteps(view));
   }
 
   apply({ reply }: Step, view: StagedView): void {
@@ -186,8 +195,8 @@ export class TransactionStage {
   // --- With what is not ---
 
   /**
-   * Until it has run. False when something has changed that was read, it lists keys that are not guarded, or the time is over.
-   * Rejects with `MinikeyError`.
+   * Until it has run. False when something has changed that was read, it lists keys that are not guarded, it is too slow for
+   * this round, or the time is over. Rejects with `MinikeyError`.
    */
   async tryFetching(step: Step, first: Hindrance, deadlineMs: number): Promise<boolean> {
     let fetches = 0;
@@ -200,9 +209,10 @@ export class TransactionStage {
     const host = { isUrgent: this.isHolding, nextTurn };
     try {
       for (let next: Hindrance | undefined = first; next !== undefined; next = this.try(step)) {
+        if (next instanceof SlowScript) return false;
         const missing = next instanceof NeedsTurns ? await this.#takeSteps(step, next, host) : next;
         if (missing === undefined) return !this.isSplit;
-        const isFetched = await this.inTime(this.#obtain(step, missing, fetches));
+        const isFetched = await this.inTime(this.#obtain(step, missing, fetches, host));
         if (missing instanceof NotAtHand && missing.page === undefined) fetches += 1;
         this.source.noteWait();
         if (!isFetched || this.isSplit) return false;
@@ -219,13 +229,13 @@ export class TransactionStage {
     step: Step,
     { view, steps }: NeedsTurns,
     host: HeavyRunHost,
-  ): Promise<NotAtHand | undefined> {
+  ): Promise<NotAtHand | NotListed | undefined> {
     const startMs = this.#clock.monotonicMs();
     this.source.keepPagesOfNow(step.keys);
     try {
       step.reply = await this.#heavyRuns.run(steps, host);
     } catch (error) {
-      if (!(error instanceof NotAtHand)) throw error;
+      if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
       step.isDear = step.transaction.mayWrite === true;
       return noteWanted(step, view, error);
     } finally {
@@ -237,10 +247,17 @@ export class TransactionStage {
     return undefined;
   }
 
-  async #obtain(step: Step, missing: NotAtHand | NotListed, fetches: number): Promise<boolean> {
+  async #obtain(
+    step: Step,
+    missing: NotAtHand | NotListed,
+    fetches: number,
+    host: HeavyRunHost,
+  ): Promise<boolean> {
     if (missing instanceof NotAtHand) {
       const { key, page } = missing;
-      return await (page === undefined ? this.#fetch(step, key, fetches) : this.source.fetchPage(key, page));
+      return await (page === undefined
+        ? this.#fetch(step, key, fetches, host)
+        : this.source.fetchPage(key, page));
     }
     if (!covers(this.#guarded, missing.prefix)) return false;
     await missing.obtain();
@@ -248,11 +265,15 @@ export class TransactionStage {
   }
 
   /** `fetches`: those for the same step before this one. */
-  async #fetch(step: Step, key: Key, fetches: number): Promise<boolean> {
-    const { transaction } = step;
-    const run = (view: KeyValueView) => transaction.run(view);
-    const lookout = { run, draft: this.draft, terms: this.#terms, fetches };
-    if (transaction.findsKeys) step.keys = distinct([...step.keys, ...lookAhead(lookout, key)]);
+  async #fetch(step: Step, key: Key, fetches: number, host: HeavyRunHost): Promise<boolean> {
+    const { transaction, isHeavy } = step;
+    if (transaction.findsKeys) {
+      const slowSteps = isHeavy === true ? transaction.slowSteps : undefined;
+      const steps = slowSteps ?? ((view: StagedView) => inOneStep(() => transaction.run(view)));
+      const looking = lookAhead({ steps, draft: this.draft, terms: this.#terms, fetches }, key);
+      const ahead = slowSteps === undefined ? atOnce(looking) : await this.#heavyRuns.run(looking, host);
+      step.keys = distinct([...step.keys, ...ahead]);
+    }
     // The first time, those of all the others with them.
     const wanted = this.#hasFetched ? step.keys : keysOfAll([...this.#members, step]);
     const keys = wanted.filter((one) => !this.source.has(one));
@@ -268,7 +289,7 @@ function noteWanted<T extends Hindrance>(step: Step, view: StagedView, missing: 
   const keys = [...step.keys, ...view.touchedKeys];
   if (missing instanceof NeedsTurns) step.isHeavy = true;
   else if (missing instanceof NotAtHand) keys.push(missing.key);
-  else step.listed = widened(step.listed, missing.prefix);
+  else if (missing instanceof NotListed) step.listed = widened(step.listed, missing.prefix);
   step.keys = distinct(keys);
   return missing;
 }

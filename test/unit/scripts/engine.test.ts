@@ -4,7 +4,8 @@ import { type Reply, Slice } from "../../../src/commands/reply.js";
 import { type Args } from "../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
-import { LuaEngine, type ScriptCall } from "../../../src/scripts/engine.js";
+import { LuaEngine, RunningScript } from "../../../src/scripts/engine.js";
+import type { Callee } from "../../../src/scripts/host.js";
 import { LuaStack } from "../../../src/scripts/state.js";
 
 /** For tests of what a slow machine takes more than a script's time for. A mock would keep each of its calls. */
@@ -17,18 +18,23 @@ describe("Lua", () => {
   let lua: LuaEngine;
 
   before(async () => {
-    lua = await LuaEngine.load();
+    lua = await LuaEngine.load(() => performance.now());
   });
 
-  const run = (source: string, call: ScriptCall = () => null, seed = 1): Reply => {
-    const reply = lua.run({
-      name: lua.load(latin1ToBytes(source)),
+  /** In steps. */
+  const run = (source: string, call: Callee["call"] = () => null, seed = 1): Reply => {
+    const name = lua.compiled.load(latin1ToBytes(source));
+    const script = new RunningScript({
+      name,
       keys: [],
       args: [],
       seed,
       call,
       mayCall: () => true,
+      log: () => {},
     });
+    let reply = lua.step(script);
+    while (reply === undefined) reply = lua.step(script);
     return reply instanceof Slice ? reply.bytes.latin1Slice(reply.start, reply.end) : reply;
   };
 
@@ -77,10 +83,11 @@ describe("Lua", () => {
     );
   });
 
-  it("stops a script that never ends, and one that wants all memory", (t) => {
-    for (const source of ["while true do end", "while true do pcall(function() while true do end end) end"]) {
-      assert.throws(() => run(source), /ran for longer than/);
-    }
+  it("stops a script that never ends where it cannot pause, and one that wants all memory", (t) => {
+    assert.throws(
+      () => run("while true do pcall(function() while true do end end) end"),
+      /ran for longer than/,
+    );
     stopClock(t);
     assert.throws(() => run("local s = 'x' while true do s = s .. s end"), /not enough memory/);
     assert.throws(() => run("return string.rep('x', 2000000000)"), /not enough memory|too large/);
@@ -95,7 +102,8 @@ describe("Lua", () => {
       while (performance.now() < untilMs);
       return null;
     };
-    assert.throws(() => run("while true do redis.call('GET', 'k') end", slow), /ran for longer than/);
+    const source = "pcall(function() while true do redis.call('GET', 'k') end end)";
+    assert.throws(() => run(source, slow), /ran for longer than/);
     assert(calls < 15);
   });
 
@@ -259,13 +267,13 @@ describe("Lua", () => {
   });
 
   it("forgets what has not been run for longest, when there are very many scripts", () => {
-    const first = lua.load(latin1ToBytes("return 'first'"));
+    const first = lua.compiled.load(latin1ToBytes("return 'first'"));
     const many = Array.from({ length: 50 }, (_, i) =>
-      lua.load(latin1ToBytes(`--${"x".repeat(100_000)}\nreturn ${i}`)),
+      lua.compiled.load(latin1ToBytes(`--${"x".repeat(100_000)}\nreturn ${i}`)),
     );
-    assert(!lua.has(first));
-    assert(!lua.has(many[0]));
-    assert(lua.has(many[49]));
+    assert(!lua.compiled.has(first));
+    assert(!lua.compiled.has(many[0]));
+    assert(lua.compiled.has(many[49]));
   });
 
   it("gives the same random numbers for the same seed", () => {
@@ -309,11 +317,11 @@ describe("Lua", () => {
   });
 
   it("knows a script by its SHA-1 until all are forgotten", () => {
-    const name = lua.load(latin1ToBytes("return 1"));
+    const name = lua.compiled.load(latin1ToBytes("return 1"));
     assert.equal(name, "e0e1f9fabfc9d4800c877a703b823ac0578ff8db");
-    assert.equal(lua.has(name), true);
-    lua.flush();
-    assert.equal(lua.has(name), false);
-    assert.throws(() => lua.load(latin1ToBytes("return return")), /Error compiling script/);
+    assert.equal(lua.compiled.has(name), true);
+    lua.compiled.flush();
+    assert.equal(lua.compiled.has(name), false);
+    assert.throws(() => lua.compiled.load(latin1ToBytes("return return")), /Error compiling script/);
   });
 });

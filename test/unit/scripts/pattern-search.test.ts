@@ -26,12 +26,17 @@ function rehearsed(text: string, pattern: string): number | "malformed" {
 }
 
 test("a rehearsal finds what Lua finds", async () => {
-  const lua = await LuaEngine.load();
-  const name = lua.load(latin1ToBytes("return select(2, string.find(ARGV[1], '^' .. ARGV[2])) or -1"));
+  const lua = await LuaEngine.load(() => 0);
+  const name = lua.compiled.load(
+    latin1ToBytes("return select(2, string.find(ARGV[1], '^' .. ARGV[2])) or -1"),
+  );
   let matches = 0;
   const isSame = (text: string, pattern: string): void => {
     const args = [text, pattern].map((one) => spanOf(latin1ToBytes(one)));
-    const found = lua.run({ name, keys: [], args, seed: 1, call: () => null, mayCall: () => true });
+    const found = lua.run(
+      { name, keys: [], args, seed: 1, call: () => null, mayCall: () => true, log: () => {} },
+      1,
+    );
     // Lua sees that when the search is over.
     if (found instanceof MinikeyError && /unfinished capture/.test(found.message)) return;
     assert.equal(rehearsed(text, pattern), found instanceof MinikeyError ? "malformed" : found);

@@ -85,10 +85,10 @@ export const scriptCommand = container("SCRIPT", {
   },
   KILL: {
     arity: 2,
-    help: "-- Nothing to kill: a script that runs for too long is stopped by itself.",
+    help: "-- Stop the slow scripts of this node: they have then done nothing.",
     flags: ["noscript", "allow_busy"],
     categories: ["@slow", "@scripting"],
-    run: () => NO_SCRIPT_RUNS,
+    run: ({ database }) => (database.scripts?.kill() === true ? OK : NO_SCRIPT_RUNS),
   },
   DEBUG: {
     arity: 3,

@@ -143,12 +143,19 @@ test("it is given up after 20 s, and after 4 s under locks", async (t) => {
   assert.deepEqual(openTransactions(cluster), []);
 });
 
-test("it has 65,536 keys of one partition at most", async () => {
+test("it writes 65,536 keys of one partition at most, and is about four times as many", async () => {
   const cluster = await startedCluster({ nodes: 1, replicas: 1 });
   const words = multi(times(65_537, (i) => ["SET", `{${A}}${i}`, ""]));
   assert.match(
     String(await ask(cluster, cluster.nodes[0], words)),
-    /more than 65536 of its keys are in one partition/,
+    /writes more than 65536 keys of one partition/,
+  );
+  const reads = multi(
+    times(2_049, (i) => ["EXISTS", ...times(128, (j) => `{${A}}${i} ${j}`)]).concat([["GET", B]]),
+  );
+  assert.match(
+    String(await ask(cluster, cluster.nodes[0], reads)),
+    /more than 262144 of its keys are in one/,
   );
   assert.equal(await ask(cluster, cluster.nodes[0], ["DBSIZE"]), 0);
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
-import { SOURCES_BYTES_MAX, Sources } from "../../../../src/scripts/sources.js";
+import { LuaScripts, SOURCES_BYTES_MAX } from "../../../../src/scripts/scripts.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
@@ -51,11 +51,9 @@ test("a script that has begun is carried out though all are flushed, and is unkn
 });
 
 test("beyond their bound, the texts that were not used for longest are forgotten", () => {
-  const sources = new Sources();
+  const sources = new LuaScripts({ seed: 1, nowMs: () => 0 });
   const third = latin1ToBytes("x".repeat(SOURCES_BYTES_MAX / 3 - 1_024));
-  for (const name of ["a", "b", "c", "a"]) sources.add(name, third);
-  sources.get("b");
-  sources.add("d", third);
+  for (const name of ["a", "b", "c", "a", "b", "d"]) sources.keep(name, third);
   assert.deepEqual(
     ["a", "b", "c", "d"].filter((name) => sources.has(name)),
     ["a", "b", "d"],

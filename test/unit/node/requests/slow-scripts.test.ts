@@ -1,0 +1,130 @@
+/** Scripts that take more than a turn, on whole simulated nodes (docs/adr/0044). */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { slowed } from "../../../../sim/workloads/scripts/slowed.js";
+import { StagedView } from "../../../../src/commands/staged-view.js";
+import { listOf } from "../../../../src/core/lists.js";
+import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
+import { LuaEngine } from "../../../../src/scripts/engine.js";
+import { listen, replies, send } from "../connections.js";
+import { ask, keysApart, mostInOneTurn, outcomeOf, pass, startedCluster, until } from "../scenario.js";
+
+const [A, B] = keysApart(3, 2);
+/** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
+const BUSY_SEED = 6;
+const ENDLESS = ["EVAL", `redis.call('SET', '${A}', 1) while true do end`, "0"];
+
+const slow = (script: string, ...keys: string[]) => ["EVAL", slowed(script), `${keys.length}`, ...keys];
+
+/** Each step takes so long. */
+async function busyCluster(stepMs = 1, options: Partial<SimClusterOptions> = {}): Promise<SimCluster> {
+  await loadLua();
+  const cluster = await startedCluster({ seed: BUSY_SEED, ...options });
+  await pass(cluster, 5_000);
+  for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
+  return cluster;
+}
+
+test("a slow script takes a step a turn, and keeps its place among the commands of its connection", async (t) => {
+  const cluster = await busyCluster();
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const append = (text: string) => `return redis.call('APPEND', KEYS[1], '${text}')`;
+  let answers: unknown[] = [];
+  const sent = send(cluster, cluster.nodes[0], [
+    ["EVAL", append("a"), "1", A],
+    slow(append("b"), A),
+    ["APPEND", A, "c"],
+    slow(`redis.call('SET', '${B}', 1) ${append("d")}`, A),
+    ["EVAL", append("e"), "1", A],
+    ["MGET", A, B],
+  ]).then((all) => (answers = all));
+  assert.deepEqual(await mostInOneTurn(cluster, [steps], () => answers.length > 0), [1]);
+  assert.deepEqual(await sent, [1, 2, 3, 4, 5, ["abcde", "1"]]);
+});
+
+test("the scripts of a MULTI take steps, too, and their events and messages come once", async (t) => {
+  const cluster = await busyCluster();
+  const [node] = cluster.nodes;
+  await replies(cluster, node, [["CONFIG", "SET", "notify-keyspace-events", "E$"]]);
+  const heard = await listen(cluster, node, "*");
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const script = slow("redis.call('PUBLISH', 'c', KEYS[1]) return redis.call('INCR', KEYS[1])", B);
+  const answers = await replies(cluster, node, [["MULTI"], ["INCR", A], script, script, ["EXEC"], script]);
+  assert.deepEqual(answers.slice(-2), [[1, 1, 2], 3]);
+  await pass(cluster, 100);
+  const [told, counted] = [`c ${B}`, `__keyevent@0__:incrby ${B}`];
+  assert.deepEqual(heard, [`__keyevent@0__:incrby ${A}`, counted, counted, told, told, counted, told]);
+  assert.ok(steps.callCount() > 3);
+});
+
+test("beside an endless script others go on, and SCRIPT KILL ends it with nothing written or told", async (t) => {
+  const cluster = await busyCluster(20);
+  const [node] = cluster.nodes;
+  await replies(cluster, node, [["CONFIG", "SET", "notify-keyspace-events", "E$"]]);
+  const heard = await listen(cluster, node, `__keyevent@0__:set`);
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const endless = send(cluster, node, [ENDLESS]);
+  await until(cluster, "it has begun", () => steps.callCount() > 0);
+  const quick = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", B];
+  assert.deepEqual(await replies(cluster, node, [quick, ["SCRIPT", "KILL"]]), [1, "OK"]);
+  assert.match(String(await outcomeOf(cluster, "it ends", endless)), /killed by user with SCRIPT KILL/);
+  const [exists, again] = await replies(cluster, node, [
+    ["EXISTS", A],
+    ["SCRIPT", "KILL"],
+  ]);
+  assert.deepEqual([exists, heard], [0, []]);
+  assert.match(String(again), /No scripts in execution/);
+});
+
+test("one that nobody kills ends after 20 s, and the script before it is not held up", async () => {
+  const cluster = await busyCluster(200);
+  const [node] = cluster.nodes;
+  const sent = send(cluster, node, [["EVAL", `return redis.call('SET', '${B}', 1)`, "0"], ENDLESS]);
+  await pass(cluster, 2_000);
+  assert.equal(await ask(cluster, node, ["GET", B]), "1");
+  assert.match(String(await outcomeOf(cluster, "it ends", sent)), /^OK,.*more than 20 s/);
+  assert.equal(await ask(cluster, node, ["EXISTS", A]), 0);
+});
+
+test("one whose key is written between its steps runs again, with its keys locked", async (t) => {
+  const cluster = await busyCluster(5);
+  const reads = t.mock.method(StagedView.prototype, "get").mock;
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const copy = "local n = redis.call('GET', KEYS[1]) for _ = 1, 1e6 do end";
+  const sent = send(cluster, cluster.nodes[0], [
+    slow(`${copy} return redis.call('INCRBY', KEYS[2], n or 0)`, A, B),
+  ]);
+  await until(cluster, "it has read", () => reads.callCount() > 0);
+  await ask(cluster, cluster.nodes[1], ["SET", A, "7"]);
+  assert.deepEqual([await outcomeOf(cluster, "it ends", sent), holds.callCount()], [[7], 1]);
+});
+
+test("on a node without replicas it fetches the keys that it finds together, and may list keys", async (t) => {
+  const cluster = await busyCluster(0.1, { nodes: 4, replicas: 1, partitions: 1 });
+  const keys = listOf(300, (i) => `k${i}`);
+  await ask(cluster, cluster.nodes[0], ["MSET", ...keys.flatMap((key) => [key, "1"])]);
+  const fetches = t.mock.method(TransactionSource.prototype, "add").mock;
+  const sum = "local n = 0 for i = 0, 299 do n = n + (redis.call('GET', 'k' .. i) or 0) end return n";
+  for (const node of cluster.nodes) {
+    fetches.resetCalls();
+    assert.deepEqual(await replies(cluster, node, [slow(sum)]), [300]);
+    assert.ok(fetches.callCount() <= 2, `${fetches.callCount()} fetches`);
+    assert.deepEqual(await replies(cluster, node, [slow("return #redis.call('KEYS', 'k1*')")]), [111]);
+  }
+});
+
+test("one that reads more than 1 GiB, or is about more than a million keys, is refused as it goes", async (t) => {
+  const cluster = await busyCluster();
+  const endless = ["EVAL", `for i = 1, math.huge do redis.call('GET', i) end`, "0"];
+  const entries = t.mock.method(TransactionSource.prototype, "entry", function (this: TransactionSource) {
+    this.sizeBytes += 2 ** 18;
+    return undefined;
+  }).mock;
+  assert.match(String(await replies(cluster, cluster.nodes[0], [endless])), /reads more than 1 GiB/);
+  entries.restore();
+  t.mock.getter(StagedView.prototype, "touchedCount", () => 2 ** 20 + 1);
+  assert.match(String(await replies(cluster, cluster.nodes[0], [endless])), /more than 1048576 keys/);
+});

@@ -1,0 +1,201 @@
+/** Scripts that pause, on a clock that goes on with each look at it. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { Draft } from "../../../src/commands/draft.js";
+import type { Reply } from "../../../src/commands/reply.js";
+import { Slice } from "../../../src/commands/reply.js";
+import { SlowScript } from "../../../src/commands/script-runner.js";
+import { StagedView } from "../../../src/commands/staged-view.js";
+import { makeArgs } from "../../../src/commands/types.js";
+import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { listOf } from "../../../src/core/lists.js";
+import { atOnce, type Work } from "../../../src/core/work.js";
+import { LuaScripts } from "../../../src/scripts/scripts.js";
+import { LuaStack } from "../../../src/scripts/state.js";
+import { LogRecorder } from "../../support/log-recorder.js";
+
+/** Some ten steps. */
+const SPIN = "for _ = 1, 2e4 do end";
+
+const shown = (reply: Reply): unknown => {
+  if (Array.isArray(reply)) return reply.map(shown);
+  if (reply instanceof Error) return reply.message.replace(/ script: \w+/, "");
+  return reply instanceof Slice ? reply.bytes.latin1Slice(reply.start, reply.end) : reply;
+};
+
+async function open(msALook = 1 / 8) {
+  let timeMs = 0;
+  const logger = new LogRecorder();
+  const scripts = new LuaScripts({ seed: 1, nowMs: () => (timeMs += msALook), logger });
+  await scripts.prepare();
+  const newView = (): StagedView =>
+    new StagedView(
+      { nowMs: 0, valueBytesMax: 1_024, scripts },
+      new Draft({ entry: () => undefined, page: () => assert.fail("there are no pages") }),
+    );
+  const begin = (source: string, ...words: string[]) => {
+    const number = scripts.begin({
+      name: scripts.load(latin1ToBytes(source)),
+      isReadOnly: false,
+      emptyKeys: [],
+      refusal: () => undefined,
+      hasSelected: () => true,
+      receiverCount: () => 0,
+    });
+    const args = makeArgs(["SCRIPT.RUN", `${number}`, `${Math.min(words.length, 1)}`, ...words]);
+    const run = (view = newView()) => shown(view.run(() => scripts.carryOut(number, view, args)));
+    const steps = (view = newView()): Work<Reply> => view.running(scripts.steps(number, view, args));
+    return { number, run, steps };
+  };
+  return { scripts, logger, newView, begin };
+}
+
+/** A step of each in turn, until all have ended. */
+function inTurns(all: readonly Work<Reply>[]): { replies: unknown[]; turns: number } {
+  const replies = new Map<Work<Reply>, unknown>();
+  let turns = 0;
+  for (; replies.size < all.length; turns += 1) {
+    for (const steps of all.filter((one) => !replies.has(one))) {
+      const step = steps.next();
+      if (step.done === true) replies.set(steps, shown(step.value));
+    }
+  }
+  return { replies: all.map((steps) => replies.get(steps)), turns };
+}
+
+const countKept = (t: TestContext) => {
+  const [kept, gone] = (["keep", "letGo"] as const).map(
+    (name) => t.mock.method(LuaStack.prototype, name).mock,
+  );
+  return () => kept.callCount() - gone.callCount();
+};
+
+test("a script that takes more than 20 ms is given up, whatever it catches, and is not tried at once again", async () => {
+  const { begin, newView } = await open();
+  const script = begin("redis.call('SET', 'k', 1) pcall(function() while true do end end)");
+  assert.throws(() => script.run(), SlowScript);
+  const view = newView();
+  assert.throws(() => script.run(view), SlowScript);
+  assert.equal(view.touchedCount, 0);
+});
+
+test("the scripts of one transaction have these 20 ms together", async () => {
+  const { begin, newView } = await open(1);
+  const scripts = listOf(30, () => begin("return 1"));
+  for (const script of scripts) assert.equal(script.run(), 1);
+  const view = newView();
+  assert.throws(() => scripts.map((script) => script.run(view)), SlowScript);
+});
+
+test("scripts that take turns have each their own keys, arguments, protocol, random numbers and settings", async () => {
+  const { begin } = await open();
+  const source = `redis.setresp(tonumber(ARGV[1])) math.randomseed(ARGV[1]) cjson.encode_number_precision(ARGV[1])
+    KEYS[2] = 'own ' .. KEYS[1] ${SPIN}
+    return {KEYS[2], ARGV[1], type(redis.call('GET', 'k')), math.random(1e9), cjson.encode(1 / 3)}`;
+  const both = [begin(source, "a", "2"), begin(source, "b", "3")];
+  const [first, second] = both.map(({ steps }) => shown(atOnce(steps())) as unknown[]);
+  const { replies, turns } = inTurns(both.map(({ steps }) => steps()));
+  assert.deepEqual(replies, [
+    ["own a", "2", "boolean", first[3], "0.33"],
+    ["own b", "3", "nil", second[3], "0.333"],
+  ]);
+  assert.ok(turns > 5, `${turns} turns`);
+});
+
+test("a script pauses between any two instructions, also amid a call with many values", async () => {
+  const { begin } = await open(1);
+  const source = `local function three(i) return i, i + 1, i + 2 end
+    local sum = 0
+    for i = 1, 3000 do
+      local t = {three(i)} sum = sum + select('#', unpack(t)) + t[3]
+      if i % 7 == 0 then sum = sum + #{redis.call('PING'), three(i)} end
+    end
+    return sum`;
+  const steps = begin(source).steps();
+  const collecting = begin("return collectgarbage()");
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) assert.equal(collecting.run(), 0);
+  assert.equal(step.value, 9_000 + (3_000 * 3_001) / 2 + 6_000 + 4 * 428);
+});
+
+test("it pauses right behind a command when its step is over", async () => {
+  const { begin } = await open(1);
+  assert.equal(inTurns([begin("for i = 1, 10 do redis.call('PING') end").steps()]).turns, 11);
+});
+
+test("it does not pause where Lua cannot, and goes on there", async () => {
+  const { begin } = await open();
+  const spinning = `function() ${SPIN} redis.call('PING') return 1 end`;
+  for (const source of [
+    `return select(2, pcall(${spinning}))`,
+    `return coroutine.wrap(${spinning})()`,
+    `return setmetatable({}, {__index = ${spinning}}).x`,
+    `for i in ${spinning} do return i end`,
+    `return tonumber((string.gsub('a', 'a', ${spinning})))`,
+  ]) {
+    assert.deepEqual(inTurns([begin(source).steps()]), { replies: [1], turns: 1 }, source);
+  }
+});
+
+test("nor while it has half of all memory", async () => {
+  const { begin } = await open(1 / 64);
+  const filling = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 1, 14 do t[i] = s .. i end`;
+  assert.deepEqual(inTurns([begin(`${filling} ${SPIN} return #t`).steps()]), { replies: [14], turns: 1 });
+});
+
+test("an error after a pause names its line, and a script cannot pause by itself", async () => {
+  const { begin } = await open();
+  const sources = [`${SPIN}\nerror('boom')`, `${SPIN}\n\nredis.call('NOPE')`, `${SPIN}\ncoroutine.yield()`];
+  assert.deepEqual(inTurns(sources.map((source) => begin(source).steps())).replies, [
+    "ERR user_script:2: boom, on @user_script:2.",
+    "ERR Unknown Redis command called from script, on @user_script:3.",
+    "ERR attempt to yield across metamethod/C-call boundary, on @user_script:2.",
+  ]);
+});
+
+test("a slow script is killed until it has ended, and stays so", async () => {
+  const { scripts, begin } = await open();
+  const [endless, ended] = [begin("while true do end"), begin(SPIN)];
+  atOnce(ended.steps());
+  assert.equal(scripts.kill(), false);
+  const steps = endless.steps();
+  steps.next();
+  assert.equal(scripts.kill(), true);
+  for (const reply of [atOnce(steps), atOnce(endless.steps())]) assert.match(String(reply), /killed by user/);
+  assert.equal(atOnce(ended.steps()), null);
+});
+
+test("Lua keeps nothing of a paused script that is tried again, or has ended", async (t) => {
+  const { scripts, begin } = await open();
+  const { number, steps } = begin("while true do end");
+  const kept = countKept(t);
+  const tries = [steps(), steps()];
+  for (const one of [...tries, tries[1]]) one.next();
+  scripts.end(number);
+  assert.equal(kept(), 0);
+  assert.match(String(atOnce(tries[1])), /has gone/);
+});
+
+test("the scripts under way hold back 256 MiB of messages together", async () => {
+  const { scripts, begin } = await open(0);
+  const source =
+    "local s = ('x'):rep(1e3):rep(1e3) for i = 1, 150 do pcall(redis.call, 'PUBLISH', 'c', s) end";
+  const [first, second] = [begin(source), begin(source)];
+  assert.deepEqual([first.run(), first.run()], [null, null]);
+  assert.match(String(second.run()), /nothing is carried out: .* more than 256 MiB/);
+  assert.equal(scripts.end(first.number).length, 150);
+  assert.equal(second.run(), null);
+});
+
+test("redis.log writes to the node's log, a hundred short lines a second at each level", async () => {
+  const { logger, begin } = await open(0);
+  begin("for i = 1, 500 do redis.log(redis.LOG_DEBUG, i) end").run();
+  begin("redis.log(redis.LOG_WARNING, 'job', 7, {}, 'failed') redis.log(2, ('x'):rep(5000), 'cut')").run();
+  const said = (level: string) => logger.lines.filter((line) => line.level === level);
+  assert.deepEqual(
+    [said("warn"), said("info")].map(([{ fields }]) => fields?.["text"]),
+    ["job 7 failed", "x".repeat(1_024)],
+  );
+  assert.equal(said("debug").length, 101);
+  assert.match(String(said("debug").at(-1)?.message), /left out/);
+});
