@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { Glob } from "../../../src/commands/glob.js";
 
@@ -74,10 +76,86 @@ describe("glob patterns", () => {
     assert.equal(new Glob("us\\*r?").prefix, "us*r");
   });
 
-  it("take no longer than both lengths multiplied, where backtracking would take for ever", () => {
-    const startedMs = performance.now();
-    assert.equal(new Glob("*a".repeat(200)).matches("a".repeat(199)), false);
-    assert.equal(new Glob(`${"*a".repeat(60)}b`).matches("a".repeat(1_000)), false);
-    assert.ok(performance.now() - startedMs < 500);
+  it("match any set of bytes, ranges compared as signed", () => {
+    const byte = fc
+      .integer({ min: 0, max: 255 })
+      .filter((code) => !"\\]^-".includes(String.fromCharCode(code)));
+    const signed = (code: number): number => (code < 128 ? code : code - 256);
+    fc.assert(
+      fc.property(fc.array(fc.tuple(byte, byte), { maxLength: 5 }), fc.boolean(), (ranges, isNegated) => {
+        const inside = ranges.map(([one, other]) => String.fromCharCode(one, 0x2d, other)).join("");
+        const glob = new Glob(`[${isNegated ? "^" : ""}${inside}]`);
+        for (let code = 0; code < 256; code += 1) {
+          const isInside = ranges.some(
+            ([one, other]) => (signed(code) - signed(one)) * (signed(code) - signed(other)) <= 0,
+          );
+          assert.equal(glob.matches(String.fromCharCode(code)), isInside !== isNegated, `byte ${code}`);
+        }
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it("find long segments in texts that nearly match everywhere", () => {
+    const runs = (others: readonly string[], maxLength: number) =>
+      fc
+        .array(fc.tuple(fc.nat(70), fc.constantFrom(...others)), { minLength: 1, maxLength })
+        .map((each) => each.map(([length, other]) => "a".repeat(length) + other).join(""));
+    const segment = fc.oneof(runs(["b"], 3), runs(["b", "?", "[^a]", "[b\xff]", "\xff"], 3));
+    fc.assert(
+      fc.property(segment, segment, runs(["b", "b", "\xff"], 12), fc.nat(2), (one, other, text, tail) => {
+        const pattern = `*${one}*${other}*${"?".repeat(tail)}`;
+        const meaning = new RegExp(pattern.slice(1).replaceAll("?", ".").replaceAll("*", ".*"), "s");
+        const padded = "a".repeat(300) + text;
+        assert.equal(new Glob(pattern).matches(padded), meaning.test(padded), `${pattern} on ${padded}`);
+      }),
+      { numRuns: 2_000 },
+    );
+  });
+
+  it("find a segment at whichever place the search changes its method", () => {
+    for (const glob of [new Glob("*aaaaaaab*"), new Glob("*aaa?aaab*")]) {
+      for (let length = 7; length < 300; length += 1)
+        assert.ok(glob.matches(`${"a".repeat(length)}b`), `${length}`);
+    }
+  });
+
+  it("read each byte of a text a few times, however long they are", () => {
+    const run = "a".repeat(1_000);
+    const text = "a".repeat(20_000);
+    const patterns = [`*${run}b`, `*${run}b*`, `*${run}b${run}*`, `*${"?".repeat(1_000)}b*`];
+    for (const pattern of [...patterns, `*${"[ab]".repeat(1_000)}b*`, `${"*a".repeat(600)}*b*`]) {
+      let reads = 0;
+      const charCodeAt = (at: number): number => {
+        reads += 1;
+        return text.charCodeAt(at);
+      };
+      assert.equal(
+        new Glob(pattern).matches(Object.assign(new String(text), { charCodeAt }) as string),
+        false,
+      );
+      assert.ok(reads <= 4 * text.length, `${reads} reads for ${pattern.slice(-12)}`);
+    }
+  });
+
+  it("take memory of about their own size", () => {
+    setFlagsFromString("--expose-gc");
+    const collect = runInNewContext("gc") as () => void;
+    const usedBytes = (): number => {
+      // The second frees the buffers of what the first has found.
+      collect();
+      collect();
+      const { heapUsed, arrayBuffers } = process.memoryUsage();
+      return heapUsed + arrayBuffers;
+    };
+    const kept: Glob[] = [];
+    for (const unit of ["?", "[a]", "[^]", "a", "\\a", "*a"]) {
+      const pattern = unit.repeat(1_000);
+      const beforeBytes = usedBytes();
+      for (let i = 0; i < 300; i += 1) kept.push(new Glob(pattern));
+      const eachBytes = (usedBytes() - beforeBytes) / 300;
+      assert.ok(eachBytes < 6 * pattern.length, `${eachBytes} bytes for 1,000 of ${unit}`);
+    }
+    assert.ok(kept.every((glob) => !glob.matches("")));
   });
 });
