@@ -116,28 +116,28 @@ export class Tree {
   }
 
   /**
-   * Goes through the items of a hashed tree, at least so many, from where a cursor leads: 0 at first. Returns the next
-   * cursor, 0 at the end. What is there from the first call to the last is found, whatever changes in between.
+   * Goes through the items of a hashed tree from where a cursor leads: 0 at first. Returns the next cursor, 0 at the
+   * end. What is there from the first call to the last is found, whatever changes in between. `isEnough` is asked
+   * behind a leaf, so each call gets further.
    */
-  scan(from: number, countMin: number, onItem: (item: Cursor, bytes: Bytes) => void): number {
+  scan(from: number, isEnough: () => boolean, onItem: (item: Cursor, bytes: Bytes) => void): number {
     if (from >= HASHES) return 0;
     const item = new Cursor();
     const start = allocUnsafeBytes(HASH_BYTES);
     start.writeUIntBE(from, 0, HASH_BYTES);
-    let count = 0;
+    let isFirstLeaf = true;
     for (let next: Span | undefined = spanOf(start); next !== undefined; ) {
       const found = this.#leafFor(next);
       const { bytes, end } = found.leaf;
       for (let at = found.leaf.start + LEVEL_BYTES; at < end; at = item.next) {
         item.readItem(bytes, at, this.shape);
-        if (hashOf(bytes, item.keyStart, item.keyEnd) < from) continue;
+        if (isFirstLeaf && hashOf(bytes, item.keyStart, item.keyEnd) < from) continue;
         onItem(item, bytes);
-        count += 1;
       }
+      isFirstLeaf = false;
       next = found.next;
       // A cursor cannot lead between keys with the same hash.
-      if (next !== undefined && count >= countMin && next.end - next.start <= HASH_BYTES)
-        return hashFrom(next);
+      if (next !== undefined && next.end - next.start <= HASH_BYTES && isEnough()) return hashFrom(next);
     }
     return 0;
   }

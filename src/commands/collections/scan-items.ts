@@ -2,16 +2,24 @@
 import type { Cursor } from "../../collections/node.js";
 import { readScore, SCORE_BYTES, type SortedSet } from "../../collections/sorted-set.js";
 import type { Tree } from "../../collections/tree.js";
-import type { Bytes } from "../../core/bytes.js";
+import type { Bytes, Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import { formatDouble } from "../double-text.js";
 import { syntaxError } from "../errors.js";
-import { Glob } from "../glob.js";
+import { Glob, patternArg } from "../glob.js";
 import { type Reply, Slice } from "../reply.js";
 import { parseCursor } from "../scan.js";
 import { isWord, numberArg } from "../spec.js";
 import type { Args } from "../types.js";
 
 const COUNT_DEFAULT = 10;
+
+// These three decide replies inside transactions, which every replica must come to alike.
+/** A call ends with the leaf in which it reaches so many items, or so many bytes: some milliseconds. */
+const COUNT_MAX = 10_000;
+const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
+/** A field may have megabytes, and a search takes a step for each of them and each 32 of these. */
+const WILD_SEGMENT_BYTES_MAX = 256;
 
 /** Of `key cursor [MATCH pattern] [COUNT count]`; Redis looks at the rest when there is something to scan. */
 export function checkScanCursor(args: Args): void {
@@ -20,18 +28,25 @@ export function checkScanCursor(args: Args): void {
 
 function parseOptions(args: Args): { readonly count: number; readonly glob: Glob | undefined } {
   let count = COUNT_DEFAULT;
-  let glob: Glob | undefined;
+  let pattern = "*";
   for (let i = 3; i < args.count; i += 2) {
     if (i + 1 >= args.count) throw syntaxError();
     if (isWord(args, i, "COUNT")) {
       count = numberArg(args, i + 1);
       if (count < 1) throw syntaxError();
-    } else if (isWord(args, i, "MATCH")) {
-      const pattern = args.key(i + 1);
-      glob = pattern === "*" ? undefined : new Glob(pattern);
-    } else throw syntaxError();
+    } else if (isWord(args, i, "MATCH")) pattern = patternArg(args, i + 1);
+    else throw syntaxError();
   }
-  return { count, glob };
+  return { count: Math.min(count, COUNT_MAX), glob: pattern === "*" ? undefined : globOfItems(pattern) };
+}
+
+function globOfItems(pattern: Key): Glob {
+  const glob = new Glob(pattern);
+  if (glob.wildSegmentBytesMax <= WILD_SEGMENT_BYTES_MAX) return glob;
+  throw new MinikeyError(
+    "BAD_REQUEST",
+    `between two '*', a part of a pattern with '?' or '[' matches at most ${WILD_SEGMENT_BYTES_MAX} bytes`,
+  );
 }
 
 /** A small collection comes at once, as in Redis. `tree`: hashed; `show`: what an item adds to the reply. */
@@ -43,7 +58,14 @@ export function scanItems(
   if (tree === undefined) return ["0", []];
   const { count, glob } = parseOptions(args);
   const items: Reply[] = [];
-  const next = tree.scan(parseCursor(args.text(2)), count, (item, bytes) => {
+  const stepsPerByte = glob?.stepsPerByte ?? 0;
+  let scanned = 0;
+  let scannedBytes = 0;
+  const isEnough = (): boolean => scanned >= count || scannedBytes >= SCANNED_BYTES_MAX;
+  const next = tree.scan(parseCursor(args.text(2)), isEnough, (item, bytes) => {
+    scanned += 1;
+    // A byte that is searched counts once more for each step that it may take.
+    scannedBytes += item.next - item.keyStart + stepsPerByte * (item.keyEnd - item.keyStart);
     if (glob?.matches(bytes.latin1Slice(item.keyStart, item.keyEnd)) !== false)
       items.push(...show(item, bytes));
   });

@@ -194,8 +194,10 @@ test("a scan finds what is there all along, whatever changes between its steps",
   let cursor = 0;
   let steps = 0;
   do {
-    cursor = kept.tree.scan(cursor, 20, (item, bytes) =>
-      found.add(bytes.latin1Slice(item.keyStart, item.keyEnd)),
+    cursor = kept.tree.scan(
+      cursor,
+      () => true,
+      (item, bytes) => found.add(bytes.latin1Slice(item.keyStart, item.keyEnd)),
     );
     steps += 1;
     kept.change((tree) => {
@@ -328,5 +330,9 @@ test("keys of any length, alike for nearly all of it, are found, also when all a
 test("a cursor behind all hashes is at the end", () => {
   const kept = new Kept(HASHED);
   kept.change((tree) => tree.put(span("k"), span("v")));
-  for (const from of [2 ** 48, 2 ** 53 - 1]) assert.equal(kept.tree.scan(from, 10, assert.fail), 0);
+  for (const from of [2 ** 48, 2 ** 53 - 1])
+    assert.equal(
+      kept.tree.scan(from, () => true, assert.fail),
+      0,
+    );
 });
