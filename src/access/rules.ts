@@ -3,6 +3,7 @@
  * Latin-1, as keys are. Source of the language and the errors: Redis 7.0, `acl.c` (`ACLSetUser`, `ACLSetSelector`);
  * `db=`, `alldbs` and `resetdbs` are Valkey 9.1's, which also keeps command rules as they were given.
  */
+import { PATTERN_BYTES_MAX } from "../commands/glob.js";
 import { type Key, keyToText } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { CATEGORIES, type CommandCatalog } from "./command-catalog.js";
@@ -32,6 +33,7 @@ const ALL_CHANNELS_ALREADY =
   "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. " +
   "Try 'resetchannels' to start with an empty list of channels";
 const NO_FIRST_ARGUMENT = "Allowing first-arg of a subcommand is not supported";
+const PATTERN_TOO_LONG = `A pattern has at most ${PATTERN_BYTES_MAX} bytes`;
 
 /** Why a rule cannot be applied. */
 class RuleProblem extends Error {}
@@ -161,7 +163,8 @@ function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext
       return { ...fields, commands: [] };
   }
   if (/^[~%]/.test(rule)) return { ...fields, keys: withKeys(fields.keys, rule, context) };
-  if (rule.startsWith("&")) return { ...fields, channels: withChannel(fields.channels, rule.slice(1)) };
+  if (rule.startsWith("&"))
+    return { ...fields, channels: withChannel(fields.channels, rule.slice(1), context) };
   if (/^db=/i.test(rule)) return { ...fields, databases: databasesOf(rule.slice("db=".length)) };
   if (/^[+-]/.test(rule)) return { ...fields, commands: withCommand(fields.commands, rule, context) };
   throw new RuleProblem(SYNTAX);
@@ -176,6 +179,7 @@ function withKeys(keys: SelectorFields["keys"], rule: Key, context: RuleContext)
   if (keys === "all" && context.isStored !== true) throw new RuleProblem(ALL_KEYS_ALREADY);
   const [, access, pattern] = /^(~|%(?:R|W|RW|WR)~)([^]*)$/i.exec(rule) ?? [];
   if (pattern === undefined || HAS_BLANK.test(pattern)) throw new RuleProblem(SYNTAX);
+  checkPatternLength(pattern, context);
   if (keys === "all") return keys;
   const known = keys.find((key) => key.pattern === pattern);
   const reads = access === "~" || /r/i.test(access) || known?.reads === true;
@@ -186,10 +190,19 @@ function withKeys(keys: SelectorFields["keys"], rule: Key, context: RuleContext)
   return known === undefined ? [...keys, added] : keys.map((key) => (key === known ? added : key));
 }
 
-function withChannel(channels: SelectorFields["channels"], channel: Key): SelectorFields["channels"] {
+function withChannel(
+  channels: SelectorFields["channels"],
+  channel: Key,
+  context: RuleContext,
+): SelectorFields["channels"] {
   if (channels === "all") throw new RuleProblem(ALL_CHANNELS_ALREADY);
   if (HAS_BLANK.test(channel)) throw new RuleProblem(SYNTAX);
+  checkPatternLength(channel, context);
   return channels.includes(channel) ? channels : [...channels, channel];
+}
+
+function checkPatternLength(pattern: Key, { isStored }: RuleContext): void {
+  if (pattern.length > PATTERN_BYTES_MAX && isStored !== true) throw new RuleProblem(PATTERN_TOO_LONG);
 }
 
 const KEYSPACE_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;

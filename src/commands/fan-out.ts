@@ -8,6 +8,7 @@ import { AssertionFailure } from "../core/assert.js";
 import { type Key, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { malformedAnswer } from "./errors.js";
+import { patternArg } from "./glob.js";
 import { LongList, OK, type Reply, Slice } from "./reply.js";
 import { parseScan, type ScanRequest } from "./scan.js";
 import { cursorOffset, resolveCursor, type ScanCursors, type ScanPosition } from "./scan-cursor.js";
@@ -47,7 +48,7 @@ export function fanOut(spec: CommandSpec, args: Args, context: FanOutContext): F
     case "SCAN":
       return new Scan(parseScan(args), context);
     case "KEYS":
-      return new AllKeys(args.key(1), context.partitions);
+      return new AllKeys(patternArg(args, 1), context.partitions);
     case "KV.LIST":
       return new SortedPage(args, context.partitions);
     case "RANDOMKEY":

@@ -5,7 +5,7 @@
 import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Draft } from "./draft.js";
-import { Glob } from "./glob.js";
+import { Glob, patternArg } from "./glob.js";
 import { nextRandom } from "./random-key.js";
 import { OK, type Reply } from "./reply.js";
 import { parseScan, type ScanRequest } from "./scan.js";
@@ -61,7 +61,7 @@ export class KeyListings implements Listings {
   answer(view: StagedView, { name }: CommandSpec, args: Args): Reply {
     switch (name) {
       case "KEYS":
-        return this.#keys(view, args.key(1)).map(keyReply);
+        return this.#keys(view, patternArg(args, 1)).map(keyReply);
       case "SCAN":
         return this.#scan(view, parseScan(args));
       case "RANDOMKEY":

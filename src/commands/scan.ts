@@ -5,6 +5,7 @@
 import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { syntaxError } from "./errors.js";
+import { patternArg } from "./glob.js";
 import { command, isWord, numberArg } from "./spec.js";
 import type { Args, CommandSpec } from "./types.js";
 
@@ -30,7 +31,7 @@ export function parseScan(args: Args): ScanRequest {
     if (isWord(args, i, "COUNT")) {
       count = numberArg(args, i + 1);
       if (count < 1) throw syntaxError();
-    } else if (isWord(args, i, "MATCH")) pattern = args.key(i + 1);
+    } else if (isWord(args, i, "MATCH")) pattern = patternArg(args, i + 1);
     else if (isWord(args, i, "TYPE")) type = args.key(i + 1);
     else throw syntaxError();
   }

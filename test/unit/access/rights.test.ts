@@ -36,6 +36,17 @@ describe("a user's rights", () => {
     }
   }
 
+  it("have patterns of 64 KiB at most", async () => {
+    for (const sigil of ["~", "%R~", "&"]) {
+      const longest = sigil + "?".repeat(65_536);
+      await access.setUser("u", ["reset", longest]);
+      await assert.rejects(
+        async () => await access.setUser("u", ["reset", `${longest}?`]),
+        /at most 65536 bytes/,
+      );
+    }
+  });
+
   it("to a path are those to every key that it may mean", async () => {
     await expectRights("+@all ~a.b*", {
       "QUERY a.b.c": false,

@@ -2,7 +2,7 @@
 import { accessOf } from "../../../access/key-uses.js";
 import { hasArity } from "../../../commands/check.js";
 import { syntaxError } from "../../../commands/errors.js";
-import { Glob } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob.js";
 import { keyIndexes } from "../../../commands/plan.js";
 import { NOT_A_KEY } from "../../../commands/pubsub.js";
 import { MapReply, type Reply, SetReply, Slice, Status } from "../../../commands/reply.js";
@@ -203,7 +203,7 @@ const list =
       return namesOf(all.filter((spec) => spec.categories.includes(category)));
     }
     if (!isWord(args, 3, "PATTERN")) throw syntaxError();
-    const glob = new Glob(args.key(4).toLowerCase());
+    const glob = new Glob(patternArg(args, 4).toLowerCase());
     return namesOf(all).filter((name) => glob.matches(name));
   };
 

@@ -3,7 +3,7 @@
  * line, so `SET` takes what is so already, and refuses the rest with the reason. Source: Redis 7.0, `config.c`.
  */
 import { syntaxError } from "../../../commands/errors.js";
-import { Glob } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob.js";
 import { MapReply, OK, type Reply } from "../../../commands/reply.js";
 import { isWord } from "../../../commands/spec.js";
 import type { Args } from "../../../commands/types.js";
@@ -16,7 +16,7 @@ import { ADMIN, container } from "./subcommands.js";
 const get: LocalHandler = (services, _client, args) => {
   const shown = new Map<string, string>();
   for (let i = 2; i < args.count; i += 1) {
-    const pattern = args.key(i);
+    const pattern = patternArg(args, i);
     const isName = !/[*?[]/.test(pattern);
     const glob = new Glob(pattern.toLowerCase());
     for (const name of CONFIG_PARAMETERS.keys()) {

@@ -1,5 +1,5 @@
 /** Publish and subscribe. Source: Redis 7.0, `pubsub.c`. */
-import { Glob } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob.js";
 import { checkPublish } from "../../../commands/pubsub.js";
 import { LongList, type Reply } from "../../../commands/reply.js";
 import { keyReply } from "../../../commands/spec.js";
@@ -57,7 +57,7 @@ const LIST_MAX = 1_000;
 const channels =
   (kind: ChannelKind): LocalHandler =>
   ({ database }, _client, args) => {
-    const glob = args.count === 3 ? new Glob(args.key(2)) : undefined;
+    const glob = args.count === 3 ? new Glob(patternArg(args, 2)) : undefined;
     const names: Key[] = [];
     let sizeBytes = 0;
     for (const name of database.pubsub.topics(kind)) {

@@ -206,6 +206,14 @@ test("a script that scans thousands of keys ten at a time fetches them in a few 
   assert.equal(lists.callCount(), 4);
 });
 
+test("KEYS in a script refuses too long a pattern before it asks the partitions", async (t) => {
+  const { send } = await filled(["k"]);
+  const lists = t.mock.method(Coordinator.prototype, "list").mock;
+  const reply = await send("EVAL", "return redis.pcall('KEYS', string.rep('?', 65537)).err", "0");
+  assert.match(String(reply), /a pattern has at most 65536 bytes/);
+  assert.equal(lists.callCount(), 0);
+});
+
 test("a plain SCAN goes on from where a script has stopped", async () => {
   const keys = named("k", 100);
   const { send } = await filled(keys);
@@ -421,7 +429,7 @@ test("transactions that share a guard do not widen it, unless they have very man
   };
   assert.deepEqual(await guardOf(["a:1*", "b:*", "a:*", "a:2*"]), ["b:", "a:"]);
   assert.deepEqual(await guardOf(named("user:", 100).map((start) => `${start}:*`)), ["user:"]);
-  assert.deepEqual(await guardOf(["k".repeat(100_000)]), ["k".repeat(128)]);
+  assert.deepEqual(await guardOf(["k".repeat(60_000)]), ["k".repeat(128)]);
 });
 
 test("a listing does not wait for a transaction that has no key with its prefix", async (t) => {

@@ -523,6 +523,19 @@ for (const protocol of [2, 3] as const) {
       assert.equal(await plain("PING"), "PONG");
     });
 
+    it("commands take patterns of 64 KiB, and refuse longer ones", async () => {
+      const { ask } = await openDoor(protocol);
+      await ask("HSET h f 1");
+      await ask("ZADD z 1 m");
+      const longest = "?".repeat(65_536);
+      const ofData = ["KEYS", "SCAN 0 MATCH", "HSCAN h 0 MATCH", "ZSCAN z 0 MATCH"];
+      for (const start of [...ofData, "CONFIG GET", "PUBSUB CHANNELS", "COMMAND LIST FILTERBY PATTERN"]) {
+        assert.notEqual((await ask(`${start} ${longest}`)).type, "-", start);
+        const refusal = { type: "-", text: "ERR a pattern has at most 65536 bytes" };
+        assert.deepEqual(await ask(`${start} ${longest}?`), refusal, start);
+      }
+    });
+
     it("CONFIG GET takes patterns, several, in any case", async () => {
       const { ask } = await openDoor(protocol);
       const got = async (line: string): Promise<Record<string, unknown>> => {
