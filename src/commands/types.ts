@@ -396,8 +396,10 @@ export interface Waiting {
   readonly isAsked?: (args: Args) => boolean;
   /** What has to come. */
   readonly type: CollectionType;
-  /** The wait ends, with the command's error, when a key gets another type. */
-  readonly mindsType?: boolean;
+  /** Of streams, in Latin-1: the group whose new entries it takes. Undefined where it takes nothing from others. */
+  readonly consumerGroupOf?: (args: Args) => string | undefined;
+  /** For one with a consumer group: the command that makes it known to the group of this key and takes nothing, in Latin-1. */
+  readonly announce?: (args: Args, key: Key) => readonly string[];
   /** To one of these arguments, which are keys. */
   readonly keysIn: (args: Args) => readonly number[];
   /**

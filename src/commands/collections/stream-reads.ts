@@ -3,7 +3,8 @@
  * Source: Redis 7.2, `t_stream.c` (`xreadCommand`, `streamReplyWithRange`).
  */
 import type { Stream } from "../../collections/stream.js";
-import { ID_MAX, ID_MIN, nextId, type StreamId } from "../../collections/stream-id.js";
+import { ID_MAX, ID_MIN, idText, nextId, type StreamId } from "../../collections/stream-id.js";
+import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { listOf } from "../../core/lists.js";
 import { atOnce, type Work } from "../../core/work.js";
@@ -203,7 +204,6 @@ function blockAt(args: Args): number {
 
 const waitsWith = (command: "XREAD" | "XREADGROUP"): Waiting => ({
   type: "stream",
-  mindsType: command === "XREADGROUP",
   isAsked: (args) => blockAt(args) !== 0,
   timeoutMs: (args) => timeoutArg(args, blockAt(args)),
   keysIn(args) {
@@ -218,6 +218,30 @@ const waitsWith = (command: "XREAD" | "XREADGROUP"): Waiting => ({
       .map((at) => ({ at, read: ["XREVRANGE", args.key(at - streams), "+", "-", "COUNT", "1"], of: idIn }));
   },
 });
+
+/** Undefined when some id asks for the consumer's own entries: that is answered at once, so it stands in no group's line. */
+function consumerGroupOf(args: Args): string | undefined {
+  const { groupAt, first, streams } = parseRead(args, "XREADGROUP");
+  const ids = listOf(streams, (i) => args.key(first + streams + i));
+  return ids.every((id) => id === ">" || id === idText(NEW_ONES)) ? args.key(groupAt) : undefined;
+}
+
+/** The largest id that does not stand for `>`. */
+const BEHIND_OWN_ENTRIES = "18446744073709551615-18446744073709551614";
+
+/** Reads none of the consumer's own entries: that creates it, or notes that it was seen. */
+function announce(args: Args, key: Key): readonly string[] {
+  const { groupAt } = parseRead(args, "XREADGROUP");
+  return [
+    "XREADGROUP",
+    "GROUP",
+    args.key(groupAt),
+    args.key(groupAt + 1),
+    "STREAMS",
+    key,
+    BEHIND_OWN_ENTRIES,
+  ];
+}
 
 /** Of the only entry. */
 function idIn(reply: Reply): string {
@@ -256,6 +280,11 @@ export const STREAM_READS: readonly CommandSpec[] = [
       parseRead(args, "XREADGROUP");
     },
     ...stepwise(weighGroupRead, readGroup),
-    waits: waitsWith("XREADGROUP"),
+    waits: {
+      ...waitsWith("XREADGROUP"),
+      consumerGroupOf,
+      announce,
+      countOf: (args) => parseRead(args, "XREADGROUP").countMax,
+    },
   }),
 ];

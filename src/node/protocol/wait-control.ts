@@ -6,8 +6,11 @@ import type { RequestContext } from "./database.js";
 export interface WaitedFor {
   /** What has to come. */
   readonly type: ValueType;
-  /** Of streams: it is called, too, when a key gets another type. */
-  readonly mindsType?: boolean | undefined;
+  /**
+   * Of streams, in Latin-1: the group whose new entries it takes. It is called, too, when that is gone. Absent for a reader, who is
+   * called for every entry.
+   */
+  readonly consumerGroup?: string | undefined;
   /** How many elements it takes at most; absent for one. */
   readonly count?: number | undefined;
   /** To any of these keys of the context's keyspace. */

@@ -12,7 +12,8 @@
  *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     └──────┘
  *  └──────┴────────────┘
  * ```
- * With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most.
+ * With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most. With
+ * `HAS_CONSUMER_GROUP`, the name of that follows, written like the key.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -25,7 +26,7 @@ const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew"] as
 
 /** Added to the type. */
 const IS_NEW = 0x80;
-const MINDS_TYPE = 0x40;
+const HAS_CONSUMER_GROUP = 0x40;
 const HAS_COUNT = 0x20;
 
 export interface WaitNews {
@@ -35,8 +36,8 @@ export interface WaitNews {
   readonly type: ValueType;
   /** It has asked just now: when the key holds another type, it is to find that out. */
   readonly isNew: boolean;
-  /** It is to find that out at any time. */
-  readonly mindsType: boolean;
+  /** As in `WaitedFor`. */
+  readonly consumerGroup: string | undefined;
   /** Elements that it takes at most. */
   readonly count: number;
   readonly sinceMs: number;
@@ -66,11 +67,14 @@ function encodeOne(writer: ByteWriter, news: WaitingNews): void {
   if (news.kind !== "wait") return;
   writer.u32(news.group);
   const flags =
-    (news.isNew ? IS_NEW : 0) | (news.mindsType ? MINDS_TYPE : 0) | (news.count > 1 ? HAS_COUNT : 0);
+    (news.isNew ? IS_NEW : 0) |
+    (news.consumerGroup === undefined ? 0 : HAS_CONSUMER_GROUP) |
+    (news.count > 1 ? HAS_COUNT : 0);
   writer.u8(typeNumber(news.type) | flags);
   writer.u48(news.sinceMs);
   writer.latin1(news.key);
   if (news.count > 1) writer.varint(news.count);
+  if (news.consumerGroup !== undefined) writer.latin1(news.consumerGroup);
 }
 
 /** Throws `MinikeyError` for a malformed body. */
@@ -89,12 +93,13 @@ function decodeOne(reader: ByteReader): WaitingNews {
   if (kind !== "wait") return { kind, number };
   const group = groupId(reader.u32());
   const flagged = reader.u8();
-  const type = typeOfNumber(flagged & ~(IS_NEW | MINDS_TYPE | HAS_COUNT));
+  const type = typeOfNumber(flagged & ~(IS_NEW | HAS_CONSUMER_GROUP | HAS_COUNT));
   if (type === undefined) throw reader.error("an unknown type");
-  const [isNew, mindsType] = [(flagged & IS_NEW) !== 0, (flagged & MINDS_TYPE) !== 0];
+  const isNew = (flagged & IS_NEW) !== 0;
   const [sinceMs, key] = [reader.u48(), reader.latin1()];
   const count = (flagged & HAS_COUNT) === 0 ? 1 : reader.varint();
-  return { kind, number, group, type, isNew, mindsType, count, sinceMs, key };
+  const consumerGroup = (flagged & HAS_CONSUMER_GROUP) === 0 ? undefined : reader.latin1();
+  return { kind, number, group, type, isNew, consumerGroup, count, sinceMs, key };
 }
 
 /** As a body. */

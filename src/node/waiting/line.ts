@@ -42,11 +42,6 @@ export class Line {
     return this.#called.size > 0;
   }
 
-  /** Those who are called, too. */
-  get all(): readonly Waiter[] {
-    return [...this.#called.keys(), ...this.#waiting];
-  }
-
   /** Most come last. */
   add(waiter: Waiter): void {
     let at = this.#waiting.length;

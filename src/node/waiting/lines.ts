@@ -5,14 +5,12 @@
  * It is the leader's replica that is told, since it is the first to have what is written. Another one would do: whoever is
  * called only tries.
  */
-import { itemTree } from "../../collections/record.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
-import { isCollection, type ValueType } from "../../core/value-types.js";
 import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
 import { digestOf, type WaitNews } from "./frames.js";
-import { Line, type Waiter } from "./line.js";
-import { streamProgress } from "./stream-progress.js";
+import { type Awaited, KeyLine, lineName } from "./key-line.js";
+import type { Waiter } from "./line.js";
 
 export interface LinesHost {
   monotonicMs(): number;
@@ -33,16 +31,14 @@ export interface LinesHost {
 
 interface Place extends Waiter {
   readonly group: GroupLines;
-  readonly key: Key;
-  readonly type: ValueType;
-  readonly mindsType: boolean;
+  readonly line: KeyLine;
 }
 
 /** For so long a new leader hears from the nodes who has been waiting, before it calls the first. */
 const GATHERING_MS = 100;
 
-/** By type, as `BLPOP` and `BZPOPMIN` may wait for the same key. */
-type KeyLines = Map<ValueType, Line>;
+/** By `lineName`. */
+type KeyLines = Map<string, KeyLine>;
 
 class GroupLines implements AwaitedKeys {
   readonly id: GroupId;
@@ -52,8 +48,6 @@ class GroupLines implements AwaitedKeys {
   isGathering = false;
   /** Keys for which nobody was called as they were locked: should their transaction be given up, nothing is written. */
   readonly passedOver = new Set<Key>();
-  /** Of the keys that readers of streams wait for: as it was when they were called last. */
-  readonly #progress = new Map<Key, string>();
   readonly #onWritten: () => void;
 
   constructor(id: GroupId, view: StoreView, onWritten: () => void) {
@@ -73,32 +67,21 @@ class GroupLines implements AwaitedKeys {
     for (const key of this.keys.keys()) this.noteWrite(key);
   }
 
-  /** Whether readers of the stream may find something that they did not when this was asked last. */
-  hasAdvanced(key: Key): boolean {
-    const before = this.#progress.get(key);
-    if (before === undefined) return false;
-    const progress = streamProgress(this.view, key);
-    this.#progress.set(key, progress);
-    return progress !== before;
-  }
-
-  lineOf({ key, type }: Pick<Place, "key" | "type">): Line {
-    let lines = this.keys.get(key);
-    if (lines === undefined) this.keys.set(key, (lines = new Map()));
-    let line = lines.get(type);
-    if (line === undefined) lines.set(type, (line = new Line()));
-    if (type === "stream" && !this.#progress.has(key))
-      this.#progress.set(key, streamProgress(this.view, key));
+  lineOf(awaited: Awaited): KeyLine {
+    let lines = this.keys.get(awaited.key);
+    if (lines === undefined) this.keys.set(awaited.key, (lines = new Map()));
+    const name = lineName(awaited);
+    let line = lines.get(name);
+    if (line === undefined) lines.set(name, (line = new KeyLine(this.view, awaited)));
     return line;
   }
 
   remove(place: Place): void {
-    const lines = this.keys.get(place.key);
-    const line = lines?.get(place.type);
-    line?.remove(place);
-    if (line?.size === 0) lines?.delete(place.type);
-    if (line?.size === 0 && place.type === "stream") this.#progress.delete(place.key);
-    if (lines?.size === 0) this.keys.delete(place.key);
+    const { line } = place;
+    line.remove(place);
+    const lines = this.keys.get(line.awaited.key);
+    if (line.size === 0) lines?.delete(lineName(line.awaited));
+    if (lines?.size === 0) this.keys.delete(line.awaited.key);
   }
 }
 
@@ -117,7 +100,7 @@ export class Lines {
     return digestOf(this.#places.get(node)?.keys() ?? []);
   }
 
-  add(node: NodeId, { number, group: id, type, isNew, mindsType, count, sinceMs, key }: WaitNews): void {
+  add(node: NodeId, { number, group: id, type, isNew, consumerGroup, count, sinceMs, key }: WaitNews): void {
     this.remove(node, number);
     const group = this.#groupOf(id);
     if (group === undefined) {
@@ -126,16 +109,16 @@ export class Lines {
     }
     if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
       this.#gather(group);
-    const place: Place = { node, number, sinceMs, count, group, key, type, mindsType };
+    const line = group.lineOf({ key, type, consumerGroup });
+    const place: Place = { node, number, sinceMs, count, group, line };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));
     places.set(number, place);
-    group.lineOf(place).add(place);
-    const holds = group.view.get(key)?.type;
-    // What a stream has may be old to whoever waits for it, and one that is gone may be missed: only trying tells.
-    if (type === "stream" && (isNew || mindsType || (holds ?? type) === type)) this.#host.call(place);
-    else if (holds === type) this.#callFor(group, key);
-    else if (holds !== undefined && isNew) this.#host.call(place);
+    line.add(place);
+    const isOtherType = (group.view.get(key)?.type ?? type) !== type;
+    // Only trying tells a new client of the wrong type, and a reader whether what a stream has is old to it.
+    if (isOtherType ? isNew : line.isOfReaders) this.#host.call(place);
+    this.#callFor(group, line);
   }
 
   /** Clients may have waited at another leader for longer than the first one that this node hears of. */
@@ -165,9 +148,8 @@ export class Lines {
   takeBack(node: NodeId, number: number): void {
     const place = this.#places.get(node)?.get(number);
     if (place === undefined) return;
-    const hasMissed = place.group.lineOf(place).takeBack(place);
-    if (place.type !== "stream") this.#callFor(place.group, place.key);
-    else if (hasMissed) this.#host.call(place);
+    if (place.line.takeBack(place)) this.#host.call(place);
+    this.#callFor(place.group, place.line);
   }
 
   remove(node: NodeId, number: number): void {
@@ -176,13 +158,14 @@ export class Lines {
     if (places === undefined || place === undefined) return;
     places.delete(number);
     if (places.size === 0) this.#places.delete(node);
-    const { group, key } = place;
+    const { group, line } = place;
+    const { key } = line.awaited;
     group.remove(place);
     if (group.keys.size === 0) this.#forgetGroup(group);
     // A move to another partition is answered before its element is gone here.
     else if (this.#host.isLocked(group.id, key)) group.passedOver.add(key);
     // What it was called for may be there yet, for another.
-    else this.#callFor(group, key);
+    else this.#callFor(group, line);
   }
 
   #forgetGroup(group: GroupLines): void {
@@ -202,31 +185,14 @@ export class Lines {
       const { written } = group;
       group.written = new Set();
       for (const key of written) {
-        this.#callFor(group, key);
-        if (group.hasAdvanced(key)) this.#callReaders(group, key);
+        for (const line of group.keys.get(key)?.values() ?? []) this.#callFor(group, line);
       }
     }
   }
 
-  /** Those who wait for a stream: what is written there is for all of them, or for one whom only the stream knows. */
-  #callReaders({ keys, view }: GroupLines, key: Key): void {
-    const line = keys.get(key)?.get("stream");
-    if (line === undefined) return;
-    const mindsType = ({ node, number }: Waiter) => this.#places.get(node)?.get(number)?.mindsType === true;
-    // Consumers are told that their stream is gone, or is something else by now. Other readers wait on.
-    const isOther = (view.get(key)?.type ?? "stream") !== "stream";
-    const called = isOther ? line.all.filter(mindsType) : line.callAll(this.#host.monotonicMs());
-    for (const waiter of called) this.#host.call(waiter);
-  }
-
-  #callFor({ id, view, keys, isGathering }: GroupLines, key: Key): void {
-    const lines = !isGathering && this.#host.viewOf(id) === view ? keys.get(key) : undefined;
-    const entry = lines && view.get(key);
-    if (entry === undefined || !isCollection(entry.type) || entry.type === "stream") return;
-    const line = lines?.get(entry.type);
-    if (line === undefined) return;
-    const { size } = itemTree(entry.type, entry, view.pages);
-    for (const waiter of line.call(size, this.#host.monotonicMs())) this.#host.call(waiter);
+  #callFor({ id, view, isGathering }: GroupLines, line: KeyLine): void {
+    if ((isGathering && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
+    for (const waiter of line.callDue(this.#host.monotonicMs())) this.#host.call(waiter);
   }
 
   /** All of the partition's data has been replaced. */
@@ -244,13 +210,13 @@ export class Lines {
 
   #review(group: GroupLines): void {
     for (const [key, lines] of group.keys) {
-      for (const [type, line] of lines) {
+      for (const line of lines.values()) {
         if (!line.hasCalled && !group.passedOver.has(key)) continue;
         const late = line.review(this.#host.monotonicMs());
         // Called for nothing, one that pauses after its misses would be late again and again.
-        const mayFind = type === "stream" || group.view.get(key)?.type === type;
+        const mayFind = line.isOfReaders || line.countAvailable() > 0;
         if (mayFind) for (const waiter of late) this.#host.call(waiter);
-        this.#callFor(group, key);
+        this.#callFor(group, line);
       }
     }
     group.passedOver.clear();

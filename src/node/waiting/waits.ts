@@ -15,7 +15,7 @@
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
  */
 import { REPLY_ITEMS_MAX } from "../../commands/collections/reply-size.js";
-import type { Bytes, Key } from "../../core/bytes.js";
+import { type Bytes, KEY_BYTES_MAX, type Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
@@ -60,7 +60,7 @@ interface Place {
   readonly number: number;
   readonly key: Key;
   readonly type: ValueType;
-  readonly mindsType: boolean;
+  readonly consumerGroup: string | undefined;
   readonly count: number;
   readonly sinceMs: number;
   readonly context: WaitContext;
@@ -78,6 +78,10 @@ interface Partition {
   toldTo: NodeId | undefined;
   readonly places: Set<Place>;
 }
+
+/** It ends its frame: the name of a consumer group may be far longer than a key. */
+const isLong = (news: WaitingNews): boolean =>
+  news.kind === "wait" && (news.consumerGroup?.length ?? 0) > KEY_BYTES_MAX;
 
 export class Waits implements WaitControl {
   readonly #host: WaitsHost;
@@ -113,7 +117,7 @@ export class Waits implements WaitControl {
   // --- Clients of this node ---
 
   wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
-    const { type, mindsType = false, count = 1, keys } = waitedFor;
+    const { type, consumerGroup, count = 1, keys } = waitedFor;
     const { keyspace, unusedNumber } = context;
     const where: WaitContext = { keyspace, unusedNumber };
     if (keys.some((key) => this.#host.groupOf(where, key) === undefined)) return undefined;
@@ -126,7 +130,7 @@ export class Waits implements WaitControl {
         number: this.#lastNumber,
         key,
         type,
-        mindsType,
+        consumerGroup,
         count: Math.min(count, REPLY_ITEMS_MAX),
         sinceMs,
         context: where,
@@ -174,11 +178,21 @@ export class Waits implements WaitControl {
   }
 
   #introduce(place: Place, to: NodeId): void {
-    const { number, key, type, mindsType, count, sinceMs, isNew, group } = place;
+    const { number, key, type, consumerGroup, count, sinceMs, isNew, group } = place;
     if (group === undefined) return;
     place.isNew = false;
     place.isCalled = false;
-    this.#tell(to, { kind: "wait", number, group: group.id, type, isNew, mindsType, count, sinceMs, key });
+    this.#tell(to, {
+      kind: "wait",
+      number,
+      group: group.id,
+      type,
+      isNew,
+      consumerGroup,
+      count,
+      sinceMs,
+      key,
+    });
   }
 
   #leave(place: Place): void {
@@ -357,9 +371,10 @@ export class Waits implements WaitControl {
     while (queue.length > 0) {
       // It is told anew when it is back.
       if (!transport.isUp(node)) return true;
-      const body = encodeWaitingNews(queue.slice(0, NEWS_MAX));
+      const count = queue.slice(0, NEWS_MAX).findIndex(isLong) + 1 || NEWS_MAX;
+      const body = encodeWaitingNews(queue.slice(0, count));
       if (!transport.send(node, encodeWaitingFrame(body))) return false;
-      queue.splice(0, NEWS_MAX);
+      queue.splice(0, count);
     }
     return true;
   }

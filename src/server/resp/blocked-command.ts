@@ -46,6 +46,8 @@ export const BLOCKED_BYTES_MAX = 1024 * 1024;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** By then whoever leads the keys has heard of the client, which would have had its turn if there had been anything. */
 const SETTLED_MS = 1_000;
+/** A consumer that is called within this time needs no write to be known to its group. */
+const ANNOUNCE_AFTER_MS = 20;
 /** Every one of them is told to a leader. */
 const KEYS_MAX = 1_000;
 /** Of so many keys each is asked by itself. */
@@ -73,6 +75,7 @@ export class BlockedCommand {
   #wait: Wait | undefined;
   #cancelTimeout: CancelTimer | undefined;
   #cancelPause: CancelTimer | undefined;
+  #cancelAnnouncement: CancelTimer | undefined;
   #isAsking = false;
   /** Of the attempt under way, once its time is over. `from`: the context as it was, for the client may select another keyspace. */
   #overdue: { readonly error: MinikeyError; readonly from: RequestContext } | undefined;
@@ -144,11 +147,27 @@ export class BlockedCommand {
       return;
     }
     const count = waits.countOf?.(this.#args);
-    const waitedFor = { type: waits.type, mindsType: waits.mindsType, count, keys: this.#keys };
+    const consumerGroup = waits.consumerGroupOf?.(this.#args);
+    const waitedFor = { type: waits.type, consumerGroup, count, keys: this.#keys };
     this.#wait = this.#host.database.waits.wait(context, waitedFor, (key) => this.#onTurn(key));
+    if (consumerGroup !== undefined)
+      this.#cancelAnnouncement = this.#host.clock.after(ANNOUNCE_AFTER_MS, () => this.#announce());
     // The data says why.
     if (this.#wait === undefined) this.#ask(this.#args);
     else this.#awaitTimeout(timeoutMs, timeoutMs < SETTLED_MS);
+  }
+
+  /**
+   * As in Redis, a consumer that waits is known to its group. Its own command would do that too, but might take an entry from
+   * those before it. Errors need no answer: the consumer is called when its group is gone.
+   */
+  #announce(): void {
+    const { waits, context } = this.#client;
+    assert(waits.announce !== undefined, "a consumer can be announced");
+    for (const key of this.#keys) {
+      const args = makeArgs(waits.announce(this.#args, key));
+      this.#host.database.submit(args, context, { onReply: () => undefined });
+    }
   }
 
   #awaitTimeout(leftMs: number, isShort: boolean): void {
@@ -198,6 +217,7 @@ export class BlockedCommand {
   }
 
   #ask(args: Args): void {
+    this.#cancelAnnouncement?.();
     this.#isAsking = true;
     this.#begunMs = this.#host.clock.monotonicMs();
     const onReply = (reply: Reply) => this.#onReply(reply);
@@ -239,7 +259,7 @@ export class BlockedCommand {
   /** Somebody was faster, or the partition has no leader at the moment. */
   #waitOn(isRefused: boolean): void {
     this.#misses += 1;
-    // Readers of a stream are called for what others may get.
+    // Readers of a stream are called for entries that may be old to them, and a consumer's pause would hold up its group.
     const isUsual = this.#misses <= MISSES_MAX || this.#client.waits.type === "stream";
     if (isUsual && !isRefused) {
       this.#goOn();
@@ -248,7 +268,7 @@ export class BlockedCommand {
     const pauseMs = Math.min(PAUSE_MS_MAX, 5 * 2 ** Math.min(this.#misses, 10));
     this.#cancelPause = this.#host.clock.after(pauseMs, () => {
       this.#cancelPause = undefined;
-      // Nobody calls it again for what it has been called for.
+      // Nobody calls a reader again for what it has been called for.
       if (isRefused && this.#client.waits.type === "stream") this.#turn ??= this.#keys[0];
       this.#goOn();
     });
@@ -269,6 +289,7 @@ export class BlockedCommand {
     this.#wait?.end();
     this.#cancelTimeout?.();
     this.#cancelPause?.();
+    this.#cancelAnnouncement?.();
   }
 
   #putBack(from: RequestContext, reply: Reply): void {
