@@ -14,8 +14,6 @@ export interface BlockingCommand {
   readonly left: string;
   /** Lua for those that were taken, where the server keeps them: then none is lost with a reply. */
   readonly taken?: string;
-  /** Whoever has waited longest is served first. */
-  readonly isFair: boolean;
 }
 
 const seconds = (timeoutMs: number): string => `${timeoutMs / 1_000}`;
@@ -37,7 +35,6 @@ export const BLOCKING_COMMANDS: readonly BlockingCommand[] = [
     wait: (key, timeoutMs) => ["BLPOP", `${key}:urgent`, key, seconds(timeoutMs)],
     elementOf: (reply) => (reply as string[])[1],
     left: LIST,
-    isFair: true,
   },
   {
     name: "BLMOVE",
@@ -46,7 +43,6 @@ export const BLOCKING_COMMANDS: readonly BlockingCommand[] = [
     elementOf: String,
     left: LIST,
     taken: "redis.call('LRANGE', key .. ':taken', 0, -1)",
-    isFair: true,
   },
   {
     name: "BZPOPMIN",
@@ -54,7 +50,6 @@ export const BLOCKING_COMMANDS: readonly BlockingCommand[] = [
     wait: (key, timeoutMs) => ["BZPOPMIN", key, seconds(timeoutMs)],
     elementOf: (reply) => (reply as string[])[1],
     left: "redis.call('ZRANGE', key, 0, -1)",
-    isFair: true,
   },
   {
     name: "XREADGROUP",
@@ -70,6 +65,5 @@ export const BLOCKING_COMMANDS: readonly BlockingCommand[] = [
     elementOf: (reply) => (reply as string[][][][][])[0][1][0][1][1],
     left: streamRange("'(' .. last", "'+'"),
     taken: streamRange("'-'", "last"),
-    isFair: false,
   },
 ];

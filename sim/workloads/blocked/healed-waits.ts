@@ -76,22 +76,20 @@ export async function checkOrder(load: SimLoad, key: AwaitedKey): Promise<void> 
     assert(await push(load, key, count), `${key.name} takes no elements in quiet times`);
     const isServed = await world.run(QUIET_LIMIT_MS, () => served.length === wanted);
     assert(isServed, `${served.length} clients of ${key.name} were served at once, of ${wanted} elements`);
-    const isInOrder = !key.command.isFair || served.every((i) => i < wanted);
+    const isInOrder = served.every((i) => i < wanted);
     assert(isInOrder, `clients of ${key.name} were served in the order ${served.join(", ")}`);
   }
 }
 
-/** Clients that wait for nothing that comes cost no entries in the log. They try once at a new leader: then it looks again. */
+/** Clients that wait for nothing that comes cost no entries in the log. */
 async function expectNoWrites(load: SimLoad, key: AwaitedKey): Promise<void> {
   const versions: unknown[] = [];
-  const { terms } = load.cluster.safety;
   for (let i = 0; i < 2; i += 1) {
     await load.world.run(IDLE_MS, () => false);
     versions.push(await finalVersion(load, key.name));
   }
   const text = `${key.name} goes from version ${versions.join(" to ")} while its clients only wait`;
-  if (versions[0] !== versions[1] && load.cluster.safety.terms > terms) await expectNoWrites(load, key);
-  else assert(versions[0] === versions[1], text);
+  assert(versions[0] === versions[1], text);
 }
 
 /** A client gets the element that is there, however short its time, and nothing once its time is over. */
