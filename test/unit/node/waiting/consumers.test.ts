@@ -239,19 +239,21 @@ test("all consumers of a group that is destroyed are told, and no others", async
   assert.equal(reads(), 3);
 });
 
-test("a new leader calls only the consumer that has waited longest", async (t) => {
-  const { cluster, leader, followers, consume, add, expect, countReads } = await started(t);
-  for (let i = 0; i < 6; i += 1) await consume(followers[i % 2], `c${i}`);
-  // The entry is there when the next leader begins, and the old one has called nobody.
-  const silent = t.mock.method(Lines.prototype, "callNext", () => undefined).mock;
-  await add(1);
-  await pass(cluster, 100);
-  const reads = countReads();
-  cluster.crash(leader);
-  silent.restore();
-  await expect({ c0: "1-1" }, 10_000);
-  assert.equal(reads(), 1);
-});
+for (const first of [0, 1]) {
+  test(`a new leader calls only the consumer that has waited longest, on follower ${first}`, async (t) => {
+    const { cluster, leader, followers, consume, add, expect, countReads } = await started(t);
+    for (let i = 0; i < 6; i += 1) await consume(followers[(first + i) % 2], `c${i}`);
+    // The entry is there when the next leader begins, and the old one has called nobody.
+    const silent = t.mock.method(Lines.prototype, "callNext", () => undefined).mock;
+    await add(1);
+    await pass(cluster, 100);
+    const reads = countReads();
+    cluster.crash(leader);
+    silent.restore();
+    await expect({ c0: "1-1" }, 10_000);
+    assert.equal(reads(), 1);
+  });
+}
 
 test("consumers keep their places through a split, and none of them is called for it", async (t) => {
   const { cluster, leader, followers, consume, add, expect, countReads } = await started(t);
