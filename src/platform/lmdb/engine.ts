@@ -18,6 +18,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { assert } from "../../core/assert.js";
+import { BlockCopies } from "../../core/block-copies.js";
 import { copyBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
@@ -39,7 +40,6 @@ import { sizeOfGroups } from "../../storage/group-sizes.js";
 import { BlockPool } from "../../storage/overlay/block-pool.js";
 import { KeyHash } from "../../storage/overlay/key-hash.js";
 import type { OverlayParts } from "../../storage/overlay/overlay.js";
-import { ValueCopies } from "../../storage/overlay/value-copies.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { type LmdbModule, type LmdbStore, MAP_BYTES, openStore } from "./binding.js";
@@ -88,7 +88,7 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
   const mapBytes = (await hasAddressSpace()) ? MAP_BYTES : undefined;
   const scope = newScope();
   const store = openStore(lmdb, path, scopedKeyEncoder(scope), mapBytes);
-  const copies = new ValueCopies();
+  const copies = new BlockCopies();
   const reader = new Reader(store, scope, copies, clock);
   const version = reader.formatVersion();
   if (version !== FORMAT_VERSION) {

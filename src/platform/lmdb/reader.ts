@@ -3,11 +3,12 @@
  *
  * Values are copied out of LMDB's map, because their pages may be reused after the turn.
  */
+
+import type { BlockCopies } from "../../core/block-copies.js";
 import { asBytes, type Bytes, type Key, writeKey } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
-import type { ValueCopies } from "../../storage/overlay/value-copies.js";
 import type { HeldRead, KeyEncoder, LmdbStore } from "./binding.js";
 import {
   decodeGroupRecord,
@@ -30,11 +31,11 @@ export class Reader {
   readonly #store: LmdbStore;
   readonly #scope: { tree: number };
   readonly #cursors: TurnCursors;
-  readonly #copies: ValueCopies;
+  readonly #copies: BlockCopies;
   #shared: Bytes | undefined;
   #sharedView: Bytes | undefined;
 
-  constructor(store: LmdbStore, scope: { tree: number }, copies: ValueCopies, clock: Clock) {
+  constructor(store: LmdbStore, scope: { tree: number }, copies: BlockCopies, clock: Clock) {
     this.#store = store;
     this.#copies = copies;
     this.#scope = scope;

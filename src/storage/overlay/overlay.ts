@@ -26,6 +26,8 @@
  * - `below` is the number of keys that the levels below have, without those still in doubt;
  * - a cleared overlay hides everything below, so `below` is 0 and nothing is in doubt.
  */
+
+import type { BlockCopies } from "../../core/block-copies.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 import type { BlockPool } from "./block-pool.js";
@@ -42,7 +44,6 @@ import {
   RecordWalk,
 } from "./records.js";
 import { SortedKeys, type SortedKeysCursor } from "./sorted-keys.js";
-import type { ValueCopies } from "./value-copies.js";
 
 /** Stands for a deleted key; compared by identity. */
 export const TOMBSTONE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -70,13 +71,14 @@ export interface LevelsBelow {
 /** What the overlays of an engine share. */
 export interface OverlayParts {
   readonly hash: KeyHash;
-  readonly copies: ValueCopies;
+  /** Of values that are read: where they lie may change before the turn ends. */
+  readonly copies: BlockCopies;
   readonly pool: BlockPool;
 }
 
 export class Overlay {
   readonly #hash: KeyHash;
-  readonly #copies: ValueCopies;
+  readonly #copies: BlockCopies;
   #places = new Int32Array(2 * FIRST_PLACES);
   /** Number of places − 1. */
   #mask = FIRST_PLACES - 1;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { BlockCopies } from "../../../src/core/block-copies.js";
 import type { Bytes } from "../../../src/core/bytes.js";
 import { systemClock } from "../../../src/platform/clock.js";
 import { ReadCache } from "../../../src/platform/lmdb/read-cache.js";
 import { BlockPool } from "../../../src/storage/overlay/block-pool.js";
 import { KeyHash } from "../../../src/storage/overlay/key-hash.js";
 import { BELOW_ABSENT, Overlay, TOMBSTONE } from "../../../src/storage/overlay/overlay.js";
-import { ValueCopies } from "../../../src/storage/overlay/value-copies.js";
 import { storedValue } from "../../support/engine-model.js";
 
 /** Knows how much of it is in use. */
@@ -26,7 +26,7 @@ class CountingPool extends BlockPool {
 
 test("what is read takes a few megabytes at most, however long keys and values are, and the latest is known", () => {
   const pool = new CountingPool(systemClock());
-  const cache = new ReadCache({ hash: new KeyHash(1, 2), copies: new ValueCopies(), pool });
+  const cache = new ReadCache({ hash: new KeyHash(1, 2), copies: new BlockCopies(), pool });
   const value = storedValue("v".repeat(500));
   for (let i = 0; i < 20_000; i += 1) {
     const key = `${i}:`.padEnd(1_000, "k");
@@ -39,7 +39,7 @@ test("what is read takes a few megabytes at most, however long keys and values a
 
 test("a key that is known to be absent is so until the tree changes, and takes part in the bound", () => {
   const pool = new CountingPool(systemClock());
-  const parts = { hash: new KeyHash(1, 2), copies: new ValueCopies(), pool };
+  const parts = { hash: new KeyHash(1, 2), copies: new BlockCopies(), pool };
   const cache = new ReadCache(parts);
   cache.addAbsent("gone");
   assert.equal(cache.get("gone"), TOMBSTONE);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { SeededRandom } from "../../../../sim/world/random.js";
+import { BlockCopies } from "../../../../src/core/block-copies.js";
 import { type Key, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { BlockPool } from "../../../../src/storage/overlay/block-pool.js";
@@ -15,7 +16,6 @@ import {
   TOMBSTONE,
 } from "../../../../src/storage/overlay/overlay.js";
 import { DELETED, OUTDATED, RecordWalk } from "../../../../src/storage/overlay/records.js";
-import { ValueCopies } from "../../../../src/storage/overlay/value-copies.js";
 import { layOut, spansOf, storedValue, valueText } from "../../../support/engine-model.js";
 
 type Call =
@@ -47,7 +47,7 @@ const calls = fc.oneof(
 ) as fc.Arbitrary<Call>;
 
 const newOverlay = (): Overlay =>
-  new Overlay({ hash: new KeyHash(1, 2), copies: new ValueCopies(), pool: new BlockPool(systemClock()) });
+  new Overlay({ hash: new KeyHash(1, 2), copies: new BlockCopies(), pool: new BlockPool(systemClock()) });
 
 const textOf = ({ key, sizeBytes }: { key: Key; sizeBytes: number }): string => key.padEnd(sizeBytes, "·");
 
