@@ -33,7 +33,8 @@ import { TransactionPlace } from "./transaction-place.js";
 
 /**
  * `read` and `write` have their place in each of their partitions at once. `slots-read` and `slots-write`: of several
- * keys, or carried out elsewhere, and it is known which slots it is about; `query` is such a read, too. `wide-read` and `wide-write` may be about all.
+ * keys, or carried out elsewhere, and it is known which slots it is about; `query` is such a read, too. A read that is carried
+ * out as a transaction (`SUNION`) counts as a `slots-write`: it may lock its keys. `wide-read` and `wide-write` may be about all.
  * `alone`: nothing else of the context starts beside it.
  */
 export type CommandKind =

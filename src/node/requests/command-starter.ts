@@ -9,10 +9,8 @@
 import type { Reply } from "../../commands/reply.js";
 import { copyArgs } from "../../commands/types.js";
 import { pooledCopy } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
 import { groupIn, type Router } from "../cluster/router.js";
 import { ContextOrder, type SlotsKind } from "../protocol/context-order.js";
-import type { ReplySink } from "../protocol/database.js";
 import { answer } from "../protocol/pending.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
@@ -89,11 +87,6 @@ export class CommandStarter {
     }
     const partition = partitionFor(spec, args, now);
     return { ...command, partition, kind: this.#parts.kinds.kindNow(spec, partition, kind, now), route: now };
-  }
-
-  /** A command that was kept, and counts as a script (script-company.ts). */
-  startAsScript(command: PlacedCommand): void {
-    this.#startScript(command.spec.access === "read" ? { ...command, sink: forRead(command.sink) } : command);
   }
 
   #startAfterTakeover(command: PlacedCommand): void {
@@ -195,6 +188,11 @@ export class CommandStarter {
     });
   }
 
+  /** A command that was kept, and counts as a script (script-company.ts). */
+  startAsScript(command: PlacedCommand): void {
+    this.#startScript(command);
+  }
+
   /** All that came before it is answered, but for other scripts. */
   #startScript(command: PlacedCommand): void {
     const order = (command.context.order ??= new ContextOrder());
@@ -202,11 +200,3 @@ export class CommandStarter {
     this.#takeovers.whenOver(command.route, () => this.#coordinator.transact(transaction));
   }
 }
-
-/** Whatever has become of the commit that it shared, a read has changed nothing. */
-const forRead = (sink: ReplySink): ReplySink => ({
-  onReply(reply) {
-    const isUnknown = reply instanceof MinikeyError && reply.outcome === "unknown";
-    sink.onReply(isUnknown ? refusalError("unreachable") : reply);
-  },
-});

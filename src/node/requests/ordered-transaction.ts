@@ -2,9 +2,11 @@
 import type { Reply } from "../../commands/reply.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { pooledCopy } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import type { Route } from "../cluster/router.js";
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink } from "../protocol/database.js";
+import { refusalError } from "../protocol/refusal.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import type { AskedTransaction } from "./command-transaction.js";
 import type { EarlierCommands } from "./earlier-commands.js";
@@ -45,7 +47,10 @@ export class OrderedTransaction implements AskedTransaction {
 
   onReply(reply: Reply): void {
     this.#order.letGo(this.args.bytesUsed);
-    this.#sink.onReply(reply);
+    // Whatever has become of the commit that it shared, a read has changed nothing.
+    const isUnknownRead =
+      this.spec.access === "read" && reply instanceof MinikeyError && reply.outcome === "unknown";
+    this.#sink.onReply(isUnknownRead ? refusalError("unreachable") : reply);
     this.#letOthersGoOn();
   }
 

@@ -7,11 +7,12 @@ import { loadLua, SCRIPT_CLOCK } from "../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { Tree, Walk } from "../../../../src/collections/tree.js";
 import { DoubleReply } from "../../../../src/commands/reply.js";
+import type { MinikeyError } from "../../../../src/core/errors.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../../../../src/core/work.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { HeavyRuns } from "../../../../src/node/requests/heavy-runs.js";
-import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
+import { TransactionCommits, unknownOutcome } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
 import { listen, replies } from "../connections.js";
 import {
@@ -251,6 +252,22 @@ test("a write over partitions loses nothing that is written meanwhile, and its e
   assert.deepEqual(heard, [`__keyevent@0__:zadd ${B}`, `__keyevent@0__:zunionstore ${B}`]);
 });
 
+test("a union that shares a commit of unknown outcome is refused, as it has written nothing", async (t) => {
+  const cluster = await startedCluster();
+  await ask(cluster, cluster.nodes[0], ["SADD", A, "member"]);
+  await pass(cluster, 1_000);
+  t.mock.method(TransactionCommits.prototype, "commit", () => Promise.reject(unknownOutcome()));
+  const answers = [
+    pipeline(cluster, 0, [["SMOVE", A, B, "member"]]),
+    pipeline(cluster, 0, [["SUNION", A, B]]),
+  ];
+  await until(cluster, "both are answered", () => answers.flat().length === 2);
+  assert.deepEqual(
+    answers.flat().map((error) => (error as MinikeyError).outcome),
+    ["unknown", "not-applied"],
+  );
+});
+
 test("no copies of pages are made for a run that is over", async (t) => {
   const cluster = await filledCluster();
   const readers = t.mock.method(StorePages.prototype, "copyWhatGoes").mock;
@@ -294,7 +311,7 @@ test("one that has to fetch keeps its place among them", async () => {
   const runs = new HeavyRuns({ monotonicMs: () => 0 });
   const hosts = listOf(5, () => ({ isUrgent: false, nextTurn: () => Promise.resolve() }));
   const ended: number[] = [];
-  const run = async (i: number) => ended.push((await runs.run(stepsWith(i), hosts[i])) as number);
+  const run = async (i: number) => ended.push(await runs.run(stepsWith(i), hosts[i]));
   await Promise.all([0, 1, 2, 3].map(run));
   const fifth = run(4);
   await run(0);
