@@ -161,7 +161,8 @@ test("a slow script is killed until it has ended, and stays so", async () => {
   const steps = endless.steps();
   steps.next();
   assert.equal(scripts.kill(), true);
-  for (const reply of [atOnce(steps), atOnce(endless.steps())]) assert.match(String(reply), /killed by user/);
+  for (const reply of [atOnce(steps), atOnce(endless.steps())])
+    assert.match(String(shown(reply)), /killed by user/);
   assert.equal(atOnce(ended.steps()), null);
 });
 
@@ -173,7 +174,7 @@ test("Lua keeps nothing of a paused script that is tried again, or has ended", a
   for (const one of [...tries, tries[1]]) one.next();
   scripts.end(number);
   assert.equal(kept(), 0);
-  assert.match(String(atOnce(tries[1])), /has gone/);
+  assert.match(String(shown(atOnce(tries[1]))), /has gone/);
 });
 
 test("the scripts under way hold back 256 MiB of messages together", async () => {
