@@ -144,7 +144,7 @@ export const LOCAL_COMMANDS: readonly CommandSpec[] = [
     flags: ["noscript"],
     categories: ["@slow", "@connection"],
     group: "generic",
-    summary: "Return how many more replicas have this connection's writes",
+    summary: "Wait for more replicas to have this connection's writes, and count them",
   }),
   container("OBJECT", "generic", "Commands about how a value is kept"),
   local({

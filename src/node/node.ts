@@ -70,6 +70,7 @@ import { admissionRules } from "./requests/admission.js";
 import { CommandDispatch } from "./requests/command-dispatch.js";
 import { Coordinator } from "./requests/coordinator.js";
 import { Expiry } from "./requests/expiry.js";
+import { awaitAllReplicas } from "./requests/replication-barrier.js";
 import { Requests } from "./requests/requests.js";
 import { within } from "./requests/within.js";
 import { expiryInfo, mapInfos, measure, sampleStored } from "./status.js";
@@ -522,6 +523,7 @@ export class MinikeyNode implements Database {
   readonly keyspaceByNumber = (number: number) => keyspaceInfo(this.#router.keyspaceByNumber(number));
   readonly keyspaceById = (id: KeyspaceId) => keyspaceInfo(this.#router.publicKeyspace(id));
   readonly createKeyspace: Database["createKeyspace"] = async (to) => await this.#keyspaces.create(to);
+  readonly awaitAllReplicas = (id: number) => awaitAllReplicas(this.#requests, this.#router.keyspaceById(id));
   readonly expiryInfo: Database["expiryInfo"] = (of) => expiryInfo(this.#statusSource(), of, this.nowMs());
   readonly sampleKeys: Database["sampleKeys"] = (keyspace) =>
     sampleStored(this.#statusSource(), keyspace, this.#parts.random);

@@ -345,6 +345,8 @@ export interface Database {
   readonly scripts: Scripts | undefined;
   /** Has all nodes know a script, and forgets those of which this node has heard. Absent where there are no others. */
   readonly loadedScripts?: { passOn(name: string, source: Bytes): void; forget(): void };
+  /** Whether all replicas of a strong keyspace have on disk, in a request's time, what was answered so far. */
+  awaitAllReplicas?(keyspace: KeyspaceId): Promise<boolean>;
   /** For commands that repeat what has found nothing. */
   readonly waits: WaitControl;
   /** Undefined for a node without a secret. */

@@ -37,6 +37,7 @@ import type { Container } from "./local/subcommands.js";
 import { bigKeysCommand, hotKeysCommand } from "./local/top-keys.js";
 import { transactionHandlers } from "./local/transaction-commands.js";
 import { memoryCommand, objectCommand } from "./local/value-commands.js";
+import { waitAtOnce, waitCommand } from "./local/wait-command.js";
 import type { QueuedCommand } from "./transaction.js";
 
 const CONTAINERS: ReadonlyMap<string, Container> = new Map([
@@ -84,12 +85,13 @@ const HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler
   ["COMMAND", COMMAND.run],
   ["HOTKEYS", hotKeysCommand],
   ["INFO", infoCommand],
+  ["WAIT", waitCommand],
   ...Object.entries(transactionHandlers(runQueued)),
 ]);
 
 /** A command that EXEC carries out: one that is answered at once. */
 function runQueued(services: LocalServices, client: Client, { spec, args }: QueuedCommand): Reply {
-  const handler = HANDLERS.get(spec.name);
+  const handler = spec.name === "WAIT" ? waitAtOnce : HANDLERS.get(spec.name);
   assert(handler !== undefined, "nothing answers %", spec.name);
   const answer = answerBy(handler, services, client, args);
   const reply = answer instanceof InTurn ? answer.run() : answer;

@@ -1,20 +1,16 @@
 /**
- * What those who run a Redis ask of it: ROLE, WAIT, SAVE and its kin, FLUSHALL, LOLWUT.
+ * What those who run a Redis ask of it: ROLE, SAVE and its kin, FLUSHALL, LOLWUT.
  * Source: Redis 7.0, `replication.c`, `rdb.c`, `aof.c`, `db.c`, `lolwut.c`.
  */
 import { syntaxError } from "../../../commands/errors.js";
 import { OK, type Reply, Status, VerbatimReply } from "../../../commands/reply.js";
 import { checkFlush } from "../../../commands/scan.js";
 import { integerArg, isWord } from "../../../commands/spec.js";
-import { timeoutArg } from "../../../commands/timeout-arg.js";
 import { hostAndPort } from "../../../core/address.js";
 import { MinikeyError } from "../../../core/errors.js";
-import type { KeyspaceId } from "../../../core/ids.js";
-import { type ClusterStatus, DEFAULT_LEVELS, type RequestContext } from "../../../node/protocol/database.js";
+import { type RequestContext } from "../../../node/protocol/database.js";
 import { notJoined } from "../../../node/protocol/refusal.js";
 import { inOrderOf } from "../../../node/protocol/same-order.js";
-import { presentId } from "../../public-keyspaces.js";
-import type { Written } from "../session.js";
 import { presentPeers } from "../topology.js";
 import { ask } from "./ask.js";
 import { behindEarlier, type LocalHandler, type LocalServices } from "./services.js";
@@ -24,42 +20,6 @@ const role: LocalHandler = (services) => {
   const addresses = presentPeers(services.database.status()).map((peer) => hostAndPort(peer.respAddress));
   return ["master", 0, addresses.map(([host, port]) => [host, `${port}`, "0"])];
 };
-
-/**
- * How many replicas beside the first certainly have every write that was answered on this connection: known at once,
- * as it is answered behind them.
- */
-const wait: LocalHandler = (services, client, args) => {
-  integerArg(args, 1);
-  timeoutArg(args, 2);
-  const { context, written } = client.session;
-  const status = services.database.status();
-  const countsOf = (all: readonly Written[]) => all.flatMap((one) => certainCopies(status, one) ?? []);
-  const counts = countsOf(written);
-  return counts.length > 0 ? Math.min(...counts) : (countsOf([context])[0] ?? 0);
-};
-
-/** Beside the first. Undefined when there is no such keyspace. */
-function certainCopies(
-  status: ClusterStatus,
-  { keyspace, unusedNumber, writeLevel }: Written,
-): number | undefined {
-  const present = presentId(status, keyspace);
-  const found = status.keyspaces.find(({ id, number }) => id === present || number === unusedNumber);
-  if (found === undefined) return undefined;
-  const level = writeLevel === "default" ? DEFAULT_LEVELS[found.consistency].write : writeLevel;
-  const replicas = fewestReplicas(status, found.id);
-  if (level === "all") return replicas - 1;
-  return found.consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);
-}
-
-/** Of any partition of the keyspace; 1 when there are none. */
-function fewestReplicas({ partitions }: ClusterStatus, keyspace: KeyspaceId): number {
-  const counts = partitions
-    .filter((partition) => partition.keyspace === keyspace)
-    .map(({ replicas }) => replicas.filter((replica) => replica.role !== "learner").length);
-  return counts.length === 0 ? 1 : Math.max(Math.min(...counts), 1);
-}
 
 // --- Every write is on disk before it is answered: what these ask for has been done ---
 
@@ -107,7 +67,6 @@ const lolwut: LocalHandler = ({ database }, _client, args) => {
 
 export const SERVER_HANDLERS = {
   ROLE: role,
-  WAIT: wait,
   SAVE: () => OK,
   BGSAVE: backgroundSave,
   BGREWRITEAOF: () => REWRITING,

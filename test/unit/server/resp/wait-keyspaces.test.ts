@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { replies } from "../../node/connections.js";
 import { outcomeOf, pass, startedCluster } from "../../node/scenario.js";
 
 test("WAIT counts for a number that has got its keyspace by a write, and not for one that was dropped", async () => {
@@ -15,9 +16,41 @@ test("WAIT counts for a number that has got its keyspace by a write, and not for
   for (const line of ["SELECT 4", "SET k v", "CONSISTENCY WRITE all", "SELECT 0", "SET k v"]) {
     assert.equal(await ask(line), "OK");
   }
-  assert.equal(await ask("WAIT 2 0"), 1);
+  assert.equal(await ask("WAIT 1 0"), 1);
   const { name } = cluster.nodes[0].node?.clusterMap.keyspaces[1] ?? assert.fail();
   await outcomeOf(cluster, "it is dropped", cluster.nodes[0].node?.dropKeyspace(name));
   await pass(cluster, 500);
-  assert.equal(await ask("WAIT 2 0"), 2);
+  assert.equal(await ask("WAIT 1 0"), 2);
+});
+
+test("WAIT for more than a majority waits for all replicas, but not beyond its time, nor inside MULTI", async () => {
+  const cluster = await startedCluster();
+  const [node, , third] = cluster.nodes;
+  await pass(cluster, 5_000);
+  const lines = (...all: string[]) =>
+    replies(
+      cluster,
+      node,
+      all.map((line) => line.split(" ")),
+    );
+  assert.deepEqual(await lines("MSET a 1 b 2 c 3", "WAIT 2 0", "WAIT 9 100"), ["OK", 2, 2]);
+  assert.deepEqual((await lines("MULTI", "SET a 1", "WAIT 2 0", "EXEC")).at(-1), ["OK", 1]);
+  cluster.crash(third);
+  await pass(cluster, 1_000);
+  const beganMs = cluster.world.nowMs;
+  assert.deepEqual(await lines("SET a 2", "WAIT 2 300"), ["OK", 1]);
+  assert.ok(cluster.world.nowMs - beganMs < 500);
+});
+
+test("WAIT does not count a replica whose disk lacks the write", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const leader = cluster.nodes.find(
+    ({ node }) => node?.status().partitions[0].leader === node?.status().nodeId,
+  )!;
+  const slow = cluster.nodes.find((other) => other !== leader)!;
+  slow.process!.pause();
+  cluster.world.schedule(400, () => slow.process!.resume());
+  const lines = ["SET a 1", "WAIT 2 100", "WAIT 2 0"].map((line) => line.split(" "));
+  assert.deepEqual(await replies(cluster, leader, lines), ["OK", 1, 2]);
 });
