@@ -70,8 +70,8 @@ export function areLong(commands: readonly BundledCommand[]): boolean {
 /** Of these, with fewer for each key, making the writes costs a replica about as much as carrying them out. */
 const PLAIN_GROUPS: ReadonlySet<string> = new Set(["string", "generic"]);
 const COMMANDS_A_KEY = 8;
-/** What a partition carries out of one transaction, in one turn: so many commands, or the writes to so many keys. */
-export const PARTITION_SHARE_MAX = 65_536;
+/** What a partition carries out of one transaction, in one turn: so many commands. */
+const PARTITION_SHARE_MAX = 65_536;
 
 /** Gathers what one `TRANSACT` carries out. */
 export class Bundle {

@@ -16,6 +16,9 @@ import { StagedView } from "./staged-view.js";
 import { COMMANDS } from "./table.js";
 import type { Args, Collections, CommandSpec, KeyValueView } from "./types.js";
 
+/** Slower scripts are taken for writes. Not those that only meet a stall of their node. */
+const SCRIPTS_MS = 250;
+
 /** Thrown by the first write, before anything is made of it. */
 class WouldWrite extends Error {}
 
@@ -89,7 +92,7 @@ function runStaged(spec: CommandSpec, args: Args, empty: EmptyView, scripts?: Sc
   const { nowMs, valueBytesMax } = empty;
   const draft = new Draft({ entry: empty.get, page: refuseToWrite });
   const listings = new KeyListings(NO_KEYS, draft);
-  const view = new StagedView({ nowMs, valueBytesMax, scripts, listings }, draft);
+  const view = new StagedView({ nowMs, valueBytesMax, scripts, scriptsMs: SCRIPTS_MS, listings }, draft);
   const reply = view.run((own) => runCommand(spec, own, args));
   view.apply();
   return draft.hasWrites ? undefined : reply;

@@ -20,7 +20,8 @@ import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "./type
 /** What a staged view reads from, and writes to in the end. */
 export type StagingBase = Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections">;
 
-export interface StagingTerms extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts"> {
+export interface StagingTerms
+  extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts" | "scriptsMs"> {
   /** Absent above a partition, which does not know the keys of the others. */
   readonly listings?: Listings;
 }
@@ -53,6 +54,7 @@ export class StagedView implements KeyValueView {
   readonly nowMs: number;
   readonly valueBytesMax: number;
   readonly scripts: KeyValueView["scripts"];
+  readonly scriptsMs: number | undefined;
   events: KeyValueView["events"] = undefined;
   readonly #base: StagingBase;
   readonly #listings: Listings | undefined;
@@ -68,6 +70,7 @@ export class StagedView implements KeyValueView {
   constructor(terms: StagingTerms, base: StagingBase) {
     this.nowMs = terms.nowMs;
     this.scripts = terms.scripts;
+    this.scriptsMs = terms.scriptsMs;
     this.valueBytesMax = terms.valueBytesMax;
     this.#base = base;
     this.#listings = terms.listings;

@@ -59,6 +59,8 @@ export interface KeyValueView {
   readonly collections?: Collections;
   /** For what a script asks for; absent where none can be run. */
   readonly scripts?: Scripts | undefined;
+  /** What these may take at once, where that is not as usual. */
+  readonly scriptsMs?: number | undefined;
   /**
    * Of a key that is not there: the revision of the partition since which it is not, at the latest, and the present one.
    * Where revisions are not kept: absent.

@@ -307,7 +307,7 @@ export class MinikeyNode implements Database {
       leaderOf: (group) => this.#leaderOf(group),
     });
     this.waits = new Waits({
-      ...{ ...base, nowMs: this.nowMs },
+      ...{ ...base, nowMs: this.nowMs, view: this.#view },
       epoch: () => this.#reconciler.map.epoch,
       groupOf: (context, key) => groupForWaiting(this.#router, versions, context, key),
       leaderOf: (group) => this.#leaderOf(group),

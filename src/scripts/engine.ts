@@ -32,7 +32,10 @@ const STEP_MS_MAX = 1_000;
 const PAUSED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 /** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
 const INSTRUCTIONS_A_LOOK = 200;
+/** Up to so many fewer: else each look at a loop could fall on the same place, where it cannot pause. */
+const LOOK_SPREAD = 37;
 const MASK_COUNT = 8;
+const NEVER = Number.POSITIVE_INFINITY;
 const LISTS = ["KEYS", "ARGV"] as const;
 
 export interface RunOptions extends Callee {
@@ -51,6 +54,7 @@ export class RunningScript implements Caller {
   readonly json = new JsonState();
   readonly made: Made = { values: 0, sizeBytes: 0 };
   protocol: Protocol = 2;
+  looks = 0;
   /** Undefined before its start, and after its end. */
   thread: LuaThread | undefined = undefined;
   /** While it pauses: where its `LISTS` are kept. */
@@ -90,9 +94,9 @@ export class LuaEngine {
   /** A pointer to `#onHook`. */
   readonly #hook: number;
   #running: RunningScript | undefined;
-  /** Undefined while it runs at once. */
-  #pauseAtMs: number | undefined;
-  #untilMs = Number.POSITIVE_INFINITY;
+  #isAtOnce = false;
+  #pauseAtMs = NEVER;
+  #untilMs = NEVER;
   /** The hook has yielded, and not the script. */
   #hasPaused = false;
 
@@ -119,7 +123,11 @@ export class LuaEngine {
       lua.lua_pcall(stack.state, 0, 0, 0);
     }
     boundPatterns(stack, stopScript);
-    new Host(stack, { caller: () => this.#caller, carryOut: (args) => this.#carryOut(args) }).push();
+    new Host(stack, {
+      caller: () => this.#caller,
+      carryOut: (args) => this.#carryOut(args),
+      pauseBehind: () => this.#pauseBehind(),
+    }).push();
     stack.setField(GLOBALS, "host");
     compile(stack, latin1ToBytes(PRELUDE), "=prelude");
     if (lua.lua_pcall(stack.state, 0, 2, 0) !== 0) throw new MinikeyError("INTERNAL", stack.latin1At(-1));
@@ -134,7 +142,7 @@ export class LuaEngine {
    * is not known, or was stopped: then it has come to nothing.
    */
   run(options: RunOptions, untilMs: number): Reply {
-    const reply = this.#advance(new RunningScript(options), undefined, untilMs);
+    const reply = this.#advance(new RunningScript(options), NEVER, untilMs);
     assert(reply !== undefined, "a script that runs at once does not pause");
     return reply;
   }
@@ -153,10 +161,11 @@ export class LuaEngine {
     script.lists = undefined;
   }
 
-  #advance(script: RunningScript, pauseAtMs: number | undefined, untilMs: number): Reply | undefined {
+  #advance(script: RunningScript, pauseAtMs: number, untilMs: number): Reply | undefined {
     const stack = this.#stack;
     const before = stack.lua.stackSave();
     this.#running = script;
+    this.#isAtOnce = pauseAtMs === NEVER;
     this.#pauseAtMs = pauseAtMs;
     this.#untilMs = untilMs;
     stack.made = script.made;
@@ -182,10 +191,7 @@ export class LuaEngine {
     this.#lookAfter(thread.state, INSTRUCTIONS_A_LOOK);
     this.#hasPaused = false;
     const status = stack.lua.lua_resume(thread.state, 0);
-    if (status === STATUS.yielded && this.#hasPaused) {
-      this.#keepLists(script);
-      return undefined;
-    }
+    if (status === STATUS.yielded && this.#hasPaused) return this.#pause(script);
     // It is stopped, as when its time is over: where that happens is no decision of the script's.
     if (status === STATUS.outOfMemory) throw new Thrown(this.#failure(script));
     if (status !== STATUS.done) this.#takeError(script, thread, status);
@@ -196,6 +202,19 @@ export class LuaEngine {
     this.#spare = script.thread;
     script.thread = undefined;
     return reply;
+  }
+
+  #pause(script: RunningScript): Reply | undefined {
+    const stack = this.#stack;
+    // The stack of a paused thread must not be touched.
+    stack.state = this.#main;
+    if (stack.usedBytes > PAUSED_BYTES_MAX) stack.collectAll();
+    if (stack.usedBytes > PAUSED_BYTES_MAX) {
+      this.#pauseAtMs = NEVER;
+      return this.#resume(script);
+    }
+    this.#keepLists(script);
+    return undefined;
   }
 
   /** Gives the script a thread, with its function on top. */
@@ -231,10 +250,8 @@ export class LuaEngine {
     stack.pop();
   }
 
-  /** The stack of a paused thread must not be touched. */
   #keepLists(script: RunningScript): void {
     const stack = this.#stack;
-    stack.state = this.#main;
     stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
     script.lists = LISTS.map((name) => {
       stack.getField(-1, name);
@@ -267,7 +284,8 @@ export class LuaEngine {
     else lua.lua_xmove(failed.state, stack.state, 1);
     failed.push();
     failed.giveUp();
-    this.#pauseAtMs &&= Number.POSITIVE_INFINITY;
+    // What says where it was raised runs in a `pcall` that `mayYield` does not see.
+    this.#pauseAtMs = NEVER;
     this.#lookAfter(stack.state, INSTRUCTIONS_A_LOOK);
     lua.lua_pcall(stack.state, 2, 1, 0);
   }
@@ -294,15 +312,19 @@ export class LuaEngine {
   }
 
   #carryOut(args: Args): Reply {
-    const { state } = this.#stack;
-    // A few commands may take long: it pauses right behind this one.
-    if (this.#isToPause(state)) this.#lookAfter(state, 1);
+    this.#pauseBehind();
     try {
       return this.#caller.callee.call(args, this.#look);
     } catch (error) {
       // Too deep within the script, or too late, and no fault of the command.
       throw error instanceof RangeError || error instanceof ScriptStopped ? error : new Thrown(error);
     }
+  }
+
+  /** Right behind the function that runs, if it is time: a few commands, or what `pcall` calls, may take long. */
+  #pauseBehind(): void {
+    const { state } = this.#stack;
+    if (this.#isToPause(state)) this.#lookAfter(state, 1);
   }
 
   /** The coroutines that the thread makes take that over. */
@@ -312,23 +334,23 @@ export class LuaEngine {
 
   #onHook(state: number): undefined {
     this.#hasPaused = this.#isToPause(state);
+    this.#caller.looks += 1;
     if (this.#hasPaused) this.#stack.lua.lua_yield(state, 0);
-    else this.#lookAfter(state, INSTRUCTIONS_A_LOOK);
+    else this.#lookAfter(state, INSTRUCTIONS_A_LOOK - (this.#caller.looks % LOOK_SPREAD));
   }
 
   /** As `#look`. `state`: of the thread that runs, which may be a coroutine of the script's. */
   #isToPause(state: number): boolean {
-    const nowMs = this.#look();
-    if (this.#pauseAtMs === undefined || nowMs < this.#pauseAtMs) return false;
+    if (this.#look() < this.#pauseAtMs) return false;
     const { thread } = this.#caller;
-    return thread?.state === state && thread.mayYield && this.#stack.usedBytes <= PAUSED_BYTES_MAX;
+    return thread?.state === state && thread.mayYield;
   }
 
   /** Ends the script when its time is over. Returns the time. */
   readonly #look = (): number => {
     const nowMs = this.#nowMs();
     if (nowMs <= this.#untilMs) return nowMs;
-    throw this.#pauseAtMs === undefined ? new SlowScript() : new ScriptStopped();
+    throw this.#isAtOnce ? new SlowScript() : new ScriptStopped();
   };
 }
 

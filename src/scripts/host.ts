@@ -44,6 +44,8 @@ export interface HostEngine {
   caller(): Caller;
   /** As the callee's `call`. */
   carryOut(args: Args): Reply;
+  /** The script may pause when the function returns that runs. */
+  pauseBehind(): void;
 }
 
 export class Host {
@@ -77,6 +79,10 @@ export class Host {
     return {
       call: () => this.#callCommand(false),
       pcall: () => this.#callCommand(true),
+      may_pause: () => {
+        this.#engine.pauseBehind();
+        return 0;
+      },
       sha1hex: () => this.#sha1hex(),
       error_reply: () => this.#errorReply(),
       log: () => this.#log(),

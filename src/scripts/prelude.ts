@@ -3,13 +3,13 @@
  * the next. Source: Redis 7.0, `script_lua.c`.
  *
  * Carried out once, with the functions of JavaScript in `host`. Returns the table of what scripts see, and the function
- * that adds to an error where in its thread it was raised.
+ * that gives an error's text, and the line at which it was raised in its thread.
  */
 export const PRELUDE = `
 local host, globals = host, _G
 local getinfo = debug.getinfo
 local raw_pcall, raw_rawset, raw_loadstring, raw_next = pcall, rawset, loadstring, next
-local type, error, tostring, setmetatable, ipairs = type, error, tostring, setmetatable, ipairs
+local type, error, tostring, setmetatable, ipairs, rawget = type, error, tostring, setmetatable, ipairs, rawget
 local floor, byte, concat, unpack, select = math.floor, string.byte, table.concat, unpack, select
 
 local function readonly() error("Attempt to modify a readonly table", 2) end
@@ -38,7 +38,9 @@ function table.insert(t, ...)
 end
 
 -- An error of redis.call is a table; who catches it gets its text.
+local may_pause = host.may_pause
 local function caught(ok, first, ...)
+  may_pause()
   if not ok and type(first) == "table" and type(first.err) == "string" then first = first.err end
   return ok, first, ...
 end
@@ -173,8 +175,8 @@ return shown, function(problem, thread)
     level = level + 1
     at = getinfo(thread, level, "Sl")
   end
-  if type(problem) ~= "table" then problem = { err = "ERR " .. tostring(problem) } end
-  if at then problem.source, problem.line = at.source, at.currentline end
-  return problem
+  local line = at and at.currentline
+  if type(problem) == "table" then return { err = rawget(problem, "err"), line = line } end
+  return { err = "ERR " .. tostring(problem), line = line }
 end
 `;

@@ -23,7 +23,7 @@ import { LuaEnded } from "./wasm.js";
 export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 /** What any script takes beside its text. */
 const ENTRY_BYTES = 512;
-/** What the scripts on one view may take at once. */
+/** What the scripts on one view may take at once, unless it says otherwise. */
 const AT_ONCE_MS = 20;
 const NEXT_SEED = 48_271;
 
@@ -186,7 +186,7 @@ export class LuaScripts implements Scripts {
 
   #hasTimeOn(view: KeyValueView): boolean {
     const nowMs = this.#nowMs();
-    if (view !== this.#view) this.#untilMs = nowMs + AT_ONCE_MS;
+    if (view !== this.#view) this.#untilMs = nowMs + (view.scriptsMs ?? AT_ONCE_MS);
     this.#view = view;
     return nowMs <= this.#untilMs;
   }

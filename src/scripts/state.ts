@@ -112,7 +112,10 @@ export class LuaStack {
 
   /** Where Lua's own collector, which works step by step, has not kept up. */
   collect(): void {
-    if (this.usedBytes < this.#collectedBytes + GARBAGE_BYTES_MAX) return;
+    if (this.usedBytes >= this.#collectedBytes + GARBAGE_BYTES_MAX) this.collectAll();
+  }
+
+  collectAll(): void {
     this.lua.lua_gc(this.state, GC.collect, 0);
     this.#collectedBytes = this.usedBytes;
   }

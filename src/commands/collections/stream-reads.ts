@@ -229,18 +229,11 @@ function consumerGroupOf(args: Args): string | undefined {
 /** The largest id that does not stand for `>`. */
 const BEHIND_OWN_ENTRIES = "18446744073709551615-18446744073709551614";
 
-/** Reads none of the consumer's own entries: that creates it, or notes that it was seen. */
+/** Reads the consumer's own entries behind that: it creates the consumer, or notes that it was seen. */
 function announce(args: Args, key: Key): readonly string[] {
   const { groupAt } = parseRead(args, "XREADGROUP");
-  return [
-    "XREADGROUP",
-    "GROUP",
-    args.key(groupAt),
-    args.key(groupAt + 1),
-    "STREAMS",
-    key,
-    BEHIND_OWN_ENTRIES,
-  ];
+  const who = ["GROUP", args.key(groupAt), args.key(groupAt + 1)];
+  return ["XREADGROUP", ...who, "COUNT", "1", "STREAMS", key, BEHIND_OWN_ENTRIES];
 }
 
 /** Of the only entry. */

@@ -2,7 +2,7 @@
  * A transaction that is too long for one turn of the event loop (docs/adr/0039, 0044). It has a round to itself, and runs slice by
  * slice on the round's draft. Others go on in between: what they change of its keys is noticed when it is committed.
  */
-import { PARTITION_SHARE_MAX, TURN_WORK } from "../../commands/bundle.js";
+import { TURN_WORK } from "../../commands/bundle.js";
 import { type StagedView, tooMuchToWrite } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
 import { checked } from "../../core/work.js";
@@ -14,8 +14,8 @@ import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
 
 const KEYS_MAX = 1_048_576;
-/** Of one partition, read or written. A script deletes many that are not there. */
-const PARTITION_KEYS_MAX = 4 * PARTITION_SHARE_MAX;
+/** Of one partition, whose replicas go through them in one turn. */
+const PARTITION_KEYS_MAX = 262_144;
 const READ_BYTES_MAX = 2 ** 30;
 
 export interface LongHost {
@@ -44,6 +44,8 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
+    // Not behind the last slice: that may have waited long for its turn.
+    limit.check();
     const slowSteps =
       steps &&
       ((view: StagedView) => checked(steps(view), () => checkSize(stage, touched.size + view.touchedCount)));
@@ -55,11 +57,11 @@ export async function runLong(
     };
     const missing = stage.try(step);
     const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs));
-    limit.check();
     for (const key of step.keys) touched.add(key);
     checkSize(stage, touched.size);
     member.listed = step.listed;
     if (!hasRun) {
+      limit.check();
       member.keys = distinct([...member.keys, ...touched]);
       return undefined;
     }
@@ -71,7 +73,9 @@ export async function runLong(
   member.reply = next.value;
   member.keys = [...touched];
   const parts = await partsInTurns(stage, member.keys);
-  parts.forEach(checkShare);
+  if (parts.some(({ checks }) => checks.length > PARTITION_KEYS_MAX)) {
+    throw notCarriedOut(`more than ${PARTITION_KEYS_MAX} of its keys are in one partition`);
+  }
   return parts;
 }
 
@@ -80,16 +84,6 @@ function checkSize({ source }: TransactionStage, keyCount: number): void {
   if (keyCount > KEYS_MAX) throw notCarriedOut(`it is about more than ${KEYS_MAX} keys`);
   if (source.sizeBytes > READ_BYTES_MAX)
     throw notCarriedOut(`it reads more than ${READ_BYTES_MAX / 2 ** 30} GiB`);
-}
-
-/** Throws `MinikeyError` for one that would hold up a partition's nodes. */
-function checkShare({ checks, writes }: Part): void {
-  if (writes.length > PARTITION_SHARE_MAX) {
-    throw notCarriedOut(`it writes more than ${PARTITION_SHARE_MAX} keys of one partition`);
-  }
-  if (checks.length > PARTITION_KEYS_MAX) {
-    throw notCarriedOut(`more than ${PARTITION_KEYS_MAX} of its keys are in one partition`);
-  }
 }
 
 async function partsInTurns(stage: TransactionStage, keys: readonly Key[]): Promise<readonly Part[]> {

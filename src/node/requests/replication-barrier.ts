@@ -12,7 +12,7 @@ const NO_OP = makeArgs([TXN_ABORT.name, "barrier"]);
 
 /** By a write of level `all` to each partition. False when not all have confirmed that in a request's time. */
 export function awaitAllReplicas(
-  requests: Pick<Requests, "writeOwn">,
+  requests: Pick<Requests, "writeBarrier">,
   keyspace: Keyspace | undefined,
 ): Promise<boolean> {
   return new Promise((resolve) => {
@@ -24,7 +24,7 @@ export function awaitAllReplicas(
       resolve(replies.every((reply) => reply === OK)),
     );
     for (let i = 0; i < keyspace.partitions; i += 1) {
-      requests.writeOwn(groupIn(keyspace, i), TXN_ABORT, NO_OP, "all", {
+      requests.writeBarrier(groupIn(keyspace, i), TXN_ABORT, NO_OP, {
         onReply: (reply) => finish(i, reply),
       });
     }

@@ -71,6 +71,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly #writers = new Map<GroupId, PartitionWriter>();
   /** For what ends transactions: it must not wait behind writes that wait for these transactions. */
   readonly #ownWriters = new Map<GroupId, PartitionWriter>();
+  /** For what waits for all replicas, and must hold up no other writes (replication-barrier.ts). */
+  readonly #barrierWriters = new Map<GroupId, PartitionWriter>();
   readonly #readers = new Map<GroupId, PartitionReader>();
   readonly #writerOfSession = new Map<number, PartitionWriter>();
   readonly #asked: AskedRequests<PartitionReader>;
@@ -132,9 +134,16 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** A command of the node itself, which ignores locks. In order with others of its kind, not with `write`. */
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: BatchLevel, sink: ReplySink): void {
     assert(command.ignoresLocks, "% may meet a lock", command.name);
-    const writer = this.#ownWriters.get(group) ?? this.#newOwnWriter(group);
+    const writer = this.#ownWriters.get(group) ?? this.#newOwnWriter(group, this.#ownWriters);
     if (writer === undefined) sink.onReply(this.#ownRefusalOf(group));
     else writer.submit(command.opcode, args, level, sink, undefined);
+  }
+
+  /** As `writeOwn` at level `all`, in no order with other writes. */
+  writeBarrier(group: GroupId, command: NodeCommandSpec, args: Args, sink: ReplySink): void {
+    const writer = this.#barrierWriters.get(group) ?? this.#newOwnWriter(group, this.#barrierWriters);
+    if (writer === undefined) sink.onReply(this.#ownRefusalOf(group));
+    else writer.submit(command.opcode, args, "all", sink, undefined);
   }
 
   read(
@@ -216,7 +225,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   #closeGroup(group: GroupId): void {
     // What clients asked of a replaced partition may yet go on elsewhere.
     const isMoving = this.#host.isReplaced(group) && !this.isClosed;
-    const kinds = isMoving ? [this.#ownWriters] : [this.#writers, this.#ownWriters, this.#readers];
+    const own = [this.#ownWriters, this.#barrierWriters];
+    const kinds = isMoving ? own : [this.#writers, ...own, this.#readers];
     const open = kinds.map((kind) => kind.get(group));
     const reader = isMoving ? undefined : this.#readers.get(group);
     // Commands that wait for those answered here start now: they must find nothing to wait in.
@@ -266,6 +276,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   onLeaderFound(group: GroupId): void {
     this.#writers.get(group)?.onLeaderFound();
     this.#ownWriters.get(group)?.onLeaderFound();
+    this.#barrierWriters.get(group)?.onLeaderFound();
     this.#readers.get(group)?.onLeaderFound();
   }
 
@@ -478,12 +489,13 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** Groups of which something was asked. */
   #openGroups(): ReadonlySet<GroupId> {
-    return new Set([...this.#writers.keys(), ...this.#ownWriters.keys(), ...this.#readers.keys()]);
+    return new Set([...[...this.#allWriters()].map(({ group }) => group), ...this.#readers.keys()]);
   }
 
   *#allWriters(): IterableIterator<PartitionWriter> {
     yield* this.#writers.values();
     yield* this.#ownWriters.values();
+    yield* this.#barrierWriters.values();
   }
 
   /** Undefined when nothing may be asked of the group. */
@@ -495,10 +507,10 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     return writer;
   }
 
-  #newOwnWriter(group: GroupId): PartitionWriter | undefined {
+  #newOwnWriter(group: GroupId, writers: Map<GroupId, PartitionWriter>): PartitionWriter | undefined {
     if (this.isClosed || !this.#host.exists(group)) return undefined;
     const writer = new PartitionWriter(group, this);
-    this.#ownWriters.set(group, writer);
+    writers.set(group, writer);
     return writer;
   }
 

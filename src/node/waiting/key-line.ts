@@ -10,6 +10,7 @@ import { itemTree } from "../../collections/record.js";
 import { Stream } from "../../collections/stream.js";
 import { idText } from "../../collections/stream-id.js";
 import { latin1ToBytes } from "../../core/bytes.js";
+import type { NodeId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { StoreView } from "../partition/store-view.js";
 import type { WaitNews } from "./frames.js";
@@ -29,8 +30,8 @@ export class KeyLine extends Line {
   /** For readers: the id of the stream's last entry, when it was looked at last. */
   #topId: string | undefined;
 
-  constructor(view: StoreView, awaited: Awaited) {
-    super();
+  constructor(view: StoreView, awaited: Awaited, isSilent: (node: NodeId) => boolean) {
+    super(isSilent);
     this.#view = view;
     this.awaited = awaited;
     this.isOfReaders = awaited.type === "stream" && awaited.consumerGroup === undefined;

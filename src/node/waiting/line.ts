@@ -33,6 +33,12 @@ export class Line {
   readonly #missed = new Set<Waiter>();
   /** Elements for which somebody has been called, who is not late. */
   #promised = 0;
+  readonly #isSilent: (node: NodeId) => boolean;
+
+  /** `isSilent`: its clients are called in their turn, and nobody waits for them. */
+  constructor(isSilent: (node: NodeId) => boolean = () => false) {
+    this.#isSilent = isSilent;
+  }
 
   get size(): number {
     return this.#waiting.length + this.#called.size;
@@ -90,7 +96,9 @@ export class Line {
   call(available: number, nowMs: number): readonly Waiter[] {
     let turns = 0;
     for (; turns < this.#waiting.length && this.#promised < available; turns += 1) {
-      this.#promised += this.#waiting[turns].count;
+      const waiter = this.#waiting[turns];
+      if (this.#isSilent(waiter.node)) this.#late.add(waiter);
+      else this.#promised += waiter.count;
     }
     const next = this.#waiting.splice(0, turns);
     for (const waiter of next) this.#called.set(waiter, nowMs);

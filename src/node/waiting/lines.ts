@@ -14,6 +14,8 @@ import type { Waiter } from "./line.js";
 
 export interface LinesHost {
   monotonicMs(): number;
+  /** It has not been heard for seconds. */
+  readonly isSilent: (node: NodeId) => boolean;
   after(delayMs: number, run: () => void): void;
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
@@ -67,12 +69,12 @@ class GroupLines implements AwaitedKeys {
     for (const key of this.keys.keys()) this.noteWrite(key);
   }
 
-  lineOf(awaited: Awaited): KeyLine {
+  lineOf(awaited: Awaited, isSilent: LinesHost["isSilent"]): KeyLine {
     let lines = this.keys.get(awaited.key);
     if (lines === undefined) this.keys.set(awaited.key, (lines = new Map()));
     const name = lineName(awaited);
     let line = lines.get(name);
-    if (line === undefined) lines.set(name, (line = new KeyLine(this.view, awaited)));
+    if (line === undefined) lines.set(name, (line = new KeyLine(this.view, awaited, isSilent)));
     return line;
   }
 
@@ -109,7 +111,7 @@ export class Lines {
     }
     if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
       this.#gather(group);
-    const line = group.lineOf({ key, type, consumerGroup });
+    const line = group.lineOf({ key, type, consumerGroup }, this.#host.isSilent);
     const place: Place = { node, number, sinceMs, count, group, line };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));

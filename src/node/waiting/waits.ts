@@ -20,6 +20,7 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
+import type { ClusterView } from "../cluster/cluster-view.js";
 import type { RequestContext } from "../protocol/database.js";
 import { encodeWaitingFrame } from "../protocol/peer-frames.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
@@ -41,6 +42,7 @@ export interface WaitsHost {
   readonly self: NodeId;
   readonly clock: Pick<Clock, "after" | "atTurnEnd" | "monotonicMs">;
   readonly transport: Pick<Transport, "send" | "isUp">;
+  readonly view: Pick<ClusterView, "stateOf">;
   /** The cluster's time. */
   nowMs(): number;
   /** Of the cluster map that this node follows. */
@@ -79,9 +81,13 @@ interface Partition {
   readonly places: Set<Place>;
 }
 
-/** It ends its frame: the name of a consumer group may be far longer than a key. */
-const isLong = (news: WaitingNews): boolean =>
-  news.kind === "wait" && (news.consumerGroup?.length ?? 0) > KEY_BYTES_MAX;
+/** How many of the first. A name of a consumer group that is longer than a key ends the frame. */
+function countInFrame(queue: readonly WaitingNews[]): number {
+  const longAt = queue
+    .slice(0, NEWS_MAX)
+    .findIndex((news) => news.kind === "wait" && (news.consumerGroup?.length ?? 0) > KEY_BYTES_MAX);
+  return longAt === -1 ? NEWS_MAX : longAt + 1;
+}
 
 export class Waits implements WaitControl {
   readonly #host: WaitsHost;
@@ -104,6 +110,7 @@ export class Waits implements WaitControl {
     this.#host = host;
     this.#lines = new Lines({
       monotonicMs: () => host.clock.monotonicMs(),
+      isSilent: (node) => node !== host.self && host.view.stateOf(node) !== "active",
       after: (delayMs, run) => host.clock.after(delayMs, run),
       viewOf: (group) => host.groups.serving(group)?.machine.view,
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
@@ -371,7 +378,7 @@ export class Waits implements WaitControl {
     while (queue.length > 0) {
       // It is told anew when it is back.
       if (!transport.isUp(node)) return true;
-      const count = queue.slice(0, NEWS_MAX).findIndex(isLong) + 1 || NEWS_MAX;
+      const count = countInFrame(queue);
       const body = encodeWaitingNews(queue.slice(0, count));
       if (!transport.send(node, encodeWaitingFrame(body))) return false;
       queue.splice(0, count);

@@ -52,8 +52,16 @@ export class Session {
 
   onCommand(spec: CommandSpec): void {
     this.lastCommand = spec;
-    if (!mayWrite(spec)) return;
-    const { keyspace, unusedNumber, writeLevel } = this.context;
+    if (mayWrite(spec)) this.#noteWritten(this.context);
+  }
+
+  /** What is known of its writes now. */
+  replaceWritten(written: readonly Written[]): void {
+    this.written.length = 0;
+    for (const one of written) this.#noteWritten(one);
+  }
+
+  #noteWritten({ keyspace, unusedNumber, writeLevel }: Written): void {
     for (const one of this.written) {
       if (one.keyspace === keyspace && one.unusedNumber === unusedNumber && one.writeLevel === writeLevel)
         return;

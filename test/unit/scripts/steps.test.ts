@@ -127,7 +127,7 @@ test("it does not pause where Lua cannot, and goes on there", async () => {
   const { begin } = await open();
   const spinning = `function() ${SPIN} redis.call('PING') return 1 end`;
   for (const source of [
-    `return select(2, pcall(${spinning}))`,
+    `return select(2, xpcall(${spinning}, error))`,
     `return coroutine.wrap(${spinning})()`,
     `return setmetatable({}, {__index = ${spinning}}).x`,
     `for i in ${spinning} do return i end`,
@@ -137,19 +137,35 @@ test("it does not pause where Lua cannot, and goes on there", async () => {
   }
 });
 
-test("nor while it has half of all memory", async () => {
+test("a loop pauses between its calls of what cannot, however long these are", async () => {
+  const { begin } = await open(1);
+  for (let length = 0; length < 50; length += 1) {
+    const body = `local function f() local x = 0 ${"x = x + 1 ".repeat(length)} end`;
+    assert.ok(inTurns([begin(`${body} for _ = 1, 2e3 do xpcall(f, f) end`).steps()]).turns > 2, `${length}`);
+  }
+  assert.equal(inTurns([begin(`for _ = 1, 5 do pcall(function() ${SPIN} end) end`).steps()]).turns, 6);
+});
+
+test("it does not pause while it has half of all memory, and the next one does", async () => {
   const { begin } = await open(1 / 64);
   const filling = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 1, 14 do t[i] = s .. i end`;
   assert.deepEqual(inTurns([begin(`${filling} ${SPIN} return #t`).steps()]), { replies: [14], turns: 1 });
+  assert.ok(inTurns([begin(SPIN).steps()]).turns > 1, "its garbage does not count");
 });
 
 test("an error after a pause names its line, and a script cannot pause by itself", async () => {
   const { begin } = await open();
-  const sources = [`${SPIN}\nerror('boom')`, `${SPIN}\n\nredis.call('NOPE')`, `${SPIN}\ncoroutine.yield()`];
+  const sources = [
+    `${SPIN}\nerror('boom')`,
+    `${SPIN}\n\nredis.call('NOPE')`,
+    `${SPIN}\ncoroutine.yield()`,
+    "error(redis)",
+  ];
   assert.deepEqual(inTurns(sources.map((source) => begin(source).steps())).replies, [
     "ERR user_script:2: boom, on @user_script:2.",
     "ERR Unknown Redis command called from script, on @user_script:3.",
     "ERR attempt to yield across metamethod/C-call boundary, on @user_script:2.",
+    "ERR unknown error, on @user_script:1.",
   ]);
 });
 

@@ -30,19 +30,30 @@ export const waitAtOnce = ((services, { session }, args) => {
 }) satisfies LocalHandler;
 
 export const waitCommand: LocalHandler = (services, client, args) => {
+  const { session } = client;
   const wanted = Number(integerArg(args, 1));
   const timeoutMs = Math.min(timeoutArg(args, 2) || WAIT_MS_MAX, WAIT_MS_MAX);
-  const isShort = ({ certain, possible }: Copies): boolean => certain < Math.min(wanted, possible);
-  if (!copiesOf(services, client.session).some(isShort)) return waitAtOnce(services, client, args);
-  const count = async (copies: Copies): Promise<number> => {
-    const confirming = isShort(copies) ? services.database.awaitAllReplicas?.(copies.keyspace) : undefined;
-    const isEverywhere = confirming && (await within(services.clock, timeoutMs, confirming));
-    return isEverywhere === true ? copies.possible : copies.certain;
-  };
-  return client
-    .awaitEarlier()
-    .then(async () => fewest(await Promise.all(copiesOf(services, client.session).map(count))));
+  const copies = copiesOf(services, session);
+  if (!copies.some((one) => fallsShort(one, wanted))) return fewest(copies.map(({ certain }) => certain));
+  if (session.written.length === 0) return fewest(copies.map(({ possible }) => possible));
+  return client.awaitEarlier().then(async () => {
+    const confirming = Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
+    const written = await within(services.clock, timeoutMs, confirming);
+    if (written !== undefined) session.replaceWritten(written);
+    return fewest(copiesOf(services, session).map(({ certain }) => certain));
+  });
 };
+
+/** The same writes: as of level `all`, once all replicas have confirmed them. */
+async function confirmed({ database }: LocalServices, written: Written, wanted: number): Promise<Written> {
+  const copies = copiesIn(database.status(), written);
+  if (copies === undefined || !fallsShort(copies, wanted)) return written;
+  const isEverywhere = await database.awaitAllReplicas?.(copies.keyspace);
+  return isEverywhere === true ? { ...written, writeLevel: "all" } : written;
+}
+
+const fallsShort = ({ certain, possible }: Copies, wanted: number): boolean =>
+  certain < Math.min(wanted, possible);
 
 const fewest = (counts: readonly number[]): number => (counts.length === 0 ? 0 : Math.min(...counts));
 
@@ -71,7 +82,7 @@ function copiesIn(
   return { keyspace: id, certain, possible: mayBeAll ? replicas - 1 : certain };
 }
 
-/** What waits for it would hold up the node's transactions. */
+/** To wait for it would be in vain. */
 function hasAbsentReplica({ members, partitions }: ClusterStatus, keyspace: KeyspaceId): boolean {
   const absent = new Set(members.filter(({ state }) => state !== "active").map(({ id }) => id));
   return partitions.some(

@@ -143,19 +143,12 @@ test("it is given up after 20 s, and after 4 s under locks", async (t) => {
   assert.deepEqual(openTransactions(cluster), []);
 });
 
-test("it writes 65,536 keys of one partition at most, and is about four times as many", async () => {
+test("it has 262,144 keys of one partition at most", async () => {
   const cluster = await startedCluster({ nodes: 1, replicas: 1 });
-  const words = multi(times(65_537, (i) => ["SET", `{${A}}${i}`, ""]));
+  const reads = times(2_049, (i) => ["EXISTS", ...times(128, (j) => `{${A}}${i} ${j}`)]);
   assert.match(
-    String(await ask(cluster, cluster.nodes[0], words)),
-    /writes more than 65536 keys of one partition/,
-  );
-  const reads = multi(
-    times(2_049, (i) => ["EXISTS", ...times(128, (j) => `{${A}}${i} ${j}`)]).concat([["GET", B]]),
-  );
-  assert.match(
-    String(await ask(cluster, cluster.nodes[0], reads)),
-    /more than 262144 of its keys are in one/,
+    String(await ask(cluster, cluster.nodes[0], multi([...reads, ["SET", B, ""]]))),
+    /more than 262144 of its keys are in one partition/,
   );
   assert.equal(await ask(cluster, cluster.nodes[0], ["DBSIZE"]), 0);
 });

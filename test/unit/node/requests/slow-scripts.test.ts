@@ -128,3 +128,24 @@ test("one that reads more than 1 GiB, or is about more than a million keys, is r
   t.mock.getter(StagedView.prototype, "touchedCount", () => 2 ** 20 + 1);
   assert.match(String(await replies(cluster, cluster.nodes[0], [endless])), /more than 1048576 keys/);
 });
+
+test("one that has waited for four endless ones is carried out", async () => {
+  const cluster = await busyCluster(200);
+  const [node] = cluster.nodes;
+  const endless = listOf(4, () => send(cluster, node, [["EVAL", "while true do end", "0"]]));
+  await pass(cluster, 1_000);
+  const [answer] = await replies(cluster, node, [slow("return redis.call('INCR', KEYS[1])", A)]);
+  assert.equal(answer, 1);
+  assert.match(String(await outcomeOf(cluster, "they end", Promise.all(endless))), /more than 20 s/);
+});
+
+test("in a database that has no keyspace, one that only reads makes none for a quarter of a second", async () => {
+  const cluster = await busyCluster();
+  const [node] = cluster.nodes;
+  const keyspacesAfter = async (script: string) => {
+    assert.deepEqual(await replies(cluster, node, [["SELECT", "5"], slow(script)]), ["OK", 0]);
+    return node.node?.clusterMap.keyspaces.length;
+  };
+  assert.equal(await keyspacesAfter("return redis.call('EXISTS', 'k')"), 1);
+  assert.equal(await keyspacesAfter("for _ = 1, 4e6 do end return redis.call('EXISTS', 'k')"), 2);
+});

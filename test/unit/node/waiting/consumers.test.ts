@@ -266,3 +266,12 @@ test("consumers keep their places through a split, and none of them is called fo
   await expect({ c0: "1-1" });
   assert.equal(reads(), 1);
 });
+
+test("consumers on a node that stands still hold up the others until it is suspect, not each in turn", async (t) => {
+  const { leader, followers, consume, add, expect } = await started(t);
+  for (let i = 0; i < 10; i += 1) await consume(followers[0], `frozen${i}`);
+  await consume(leader, "healthy");
+  followers[0].process!.pause();
+  await add(1);
+  await expect({ healthy: "1-1" }, 3_500);
+});

@@ -196,7 +196,7 @@ test("WAIT says how many other replicas certainly have the connection's writes",
   const { ask } = await connect(await startServer(database));
   assert.equal(await ask("WAIT 1 0"), 0, "a node alone has no others");
   database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
-  assert.equal(await ask("WAIT 2 0"), 1, "a majority of three");
+  assert.equal(await ask("WAIT 1 0"), 1, "a majority of three");
   await ask("CONSISTENCY WRITE all");
   assert.equal(await ask("WAIT 1 0"), 2);
   await database.createKeyspace({ name: "loose", consistency: "eventual", storage: "disk" });

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { Requests } from "../../../../src/node/requests/requests.js";
 import { replies } from "../../node/connections.js";
-import { outcomeOf, pass, startedCluster } from "../../node/scenario.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster } from "../../node/scenario.js";
 
 test("WAIT counts for a number that has got its keyspace by a write, and not for one that was dropped", async () => {
   const cluster = await startedCluster({ partitions: 1 });
@@ -11,16 +12,16 @@ test("WAIT counts for a number that has got its keyspace by a write, and not for
   connections.heal();
   const connection = connections.open(cluster.nodes[0]);
   await pass(cluster, 500);
-  const ask = async (line: string) =>
+  const say = async (line: string) =>
     await outcomeOf(cluster, line, connection.send(line.split(" "), 60_000));
   for (const line of ["SELECT 4", "SET k v", "CONSISTENCY WRITE all", "SELECT 0", "SET k v"]) {
-    assert.equal(await ask(line), "OK");
+    assert.equal(await say(line), "OK");
   }
-  assert.equal(await ask("WAIT 1 0"), 1);
+  assert.equal(await say("WAIT 1 0"), 1);
   const { name } = cluster.nodes[0].node?.clusterMap.keyspaces[1] ?? assert.fail();
   await outcomeOf(cluster, "it is dropped", cluster.nodes[0].node?.dropKeyspace(name));
   await pass(cluster, 500);
-  assert.equal(await ask("WAIT 1 0"), 2);
+  assert.equal(await say("WAIT 1 0"), 2);
 });
 
 test("WAIT for more than a majority waits for all replicas, but not beyond its time, nor inside MULTI", async () => {
@@ -36,10 +37,44 @@ test("WAIT for more than a majority waits for all replicas, but not beyond its t
   assert.deepEqual(await lines("MSET a 1 b 2 c 3", "WAIT 2 0", "WAIT 9 100"), ["OK", 2, 2]);
   assert.deepEqual((await lines("MULTI", "SET a 1", "WAIT 2 0", "EXEC")).at(-1), ["OK", 1]);
   cluster.crash(third);
-  await pass(cluster, 1_000);
+  await pass(cluster, 3_000);
   const beganMs = cluster.world.nowMs;
-  assert.deepEqual(await lines("SET a 2", "WAIT 2 300"), ["OK", 1]);
+  assert.deepEqual(await lines("SET a 2", "WAIT 2 0"), ["OK", 1]);
   assert.ok(cluster.world.nowMs - beganMs < 500);
+});
+
+test("WAIT writes nothing where there is nothing to confirm", async (t) => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const barriers = t.mock.method(Requests.prototype, "writeBarrier").mock;
+  const lines = ["WAIT 2 0", "SET a 1", "WAIT 1 0", "WAIT 2 0", "WAIT 2 0", "SET a 2", "WAIT 1 0"];
+  const answers = await replies(
+    cluster,
+    cluster.nodes[0],
+    lines.map((line) => line.split(" ")),
+  );
+  assert.deepEqual([answers, barriers.callCount()], [[2, "OK", 1, 2, 2, "OK", 1], 1]);
+});
+
+test("WAIT for a replica that stands still holds up nobody's transactions", async () => {
+  const cluster = await startedCluster();
+  const [node, , third] = cluster.nodes;
+  await pass(cluster, 5_000);
+  third.process!.pause();
+  await pass(cluster, 1_500);
+  const [a, b] = keysApart(3, 2);
+  assert.deepEqual(
+    await replies(cluster, node, [
+      ["SET", a, "1"],
+      ["WAIT", "2", "10"],
+    ]),
+    ["OK", 1],
+  );
+  for (let i = 0; i < 70; i += 1) {
+    const beganMs = cluster.world.nowMs;
+    await ask(cluster, node, ["MSET", a, "2", b, "2"]);
+    assert.ok(cluster.world.nowMs - beganMs < 300, `MSET ${i} took ${cluster.world.nowMs - beganMs} ms`);
+  }
 });
 
 test("WAIT does not count a replica whose disk lacks the write", async () => {
