@@ -65,6 +65,8 @@ export class StagedView implements KeyValueView {
   readonly #steps: (() => void)[] = [];
   /** Of all keys that were read or written, as they are now; undefined for one that is not there. */
   readonly #entries = new Map<Key, Entry | undefined>();
+  /** By key, the last record of a collection that was put, and which of the steps puts it. */
+  #records: Map<Key, { readonly entry: Entry; readonly step: number }> | undefined;
   #writtenBytes = 0;
 
   constructor(terms: StagingTerms, base: StagingBase) {
@@ -230,9 +232,21 @@ export class StagedView implements KeyValueView {
   #putRecord(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void {
     // The record may be a node that grows.
     const { bytes, start, end } = record;
-    if (isEmpty(record)) this.#entries.set(key, undefined);
-    else this.#write(key, { type, bytes, start, end, expiresAtMs, version: NO_VERSION });
-    this.#steps.push(() => this.#baseCollections.put(key, type, { bytes, start, end }, expiresAtMs));
+    const entry = { type, bytes, start, end, expiresAtMs, version: NO_VERSION };
+    const put = () => this.#baseCollections.put(key, type, entry, expiresAtMs);
+    if (isEmpty(record)) {
+      this.#entries.set(key, undefined);
+      this.#steps.push(put);
+      return;
+    }
+    // A script may push to one list a hundred thousand times: only the last record is held back.
+    const last = this.#records?.get(key);
+    const isReplacing = last !== undefined && last.entry === this.#entries.get(key);
+    if (isReplacing) this.#count(last.entry.start - last.entry.end);
+    const step = isReplacing ? last.step : this.#steps.length;
+    this.#write(key, entry);
+    this.#steps[step] = put;
+    (this.#records ??= new Map()).set(key, { entry, step });
   }
 
   #rename(from: Key, to: Key, copy: NodeBytes | undefined): void {

@@ -22,6 +22,9 @@ import { type LuaStack, TYPES } from "./state.js";
 /** What `redis.setresp` chooses: in which form scripts see replies. */
 export type Protocol = 2 | 3;
 
+/** Of a list, between two looks at the clock. */
+const ITEMS_A_LOOK = 1_024;
+
 function pushField(stack: LuaStack, name: string, push: () => void): void {
   stack.pushTable(0, 1);
   push();
@@ -55,6 +58,7 @@ function pushArray(stack: LuaStack, items: readonly Reply[], protocol: Protocol)
   items.forEach((item, i) => {
     pushReply(stack, item, protocol);
     stack.setItem(-2, i + 1);
+    if (i % ITEMS_A_LOOK === ITEMS_A_LOOK - 1) stack.onWork();
   });
 }
 

@@ -6,6 +6,7 @@
  * a `setjmp`. Any other exception goes through all of Lua, and no `pcall` of a script sees it.
  */
 import { readFile } from "node:fs/promises";
+import { assert } from "../core/assert.js";
 import { MinikeyError } from "../core/errors.js";
 
 // Node.js has it, and its types do not.
@@ -155,13 +156,28 @@ function importsFor(lua: () => LuaExports): WasmImports {
   };
 }
 
+/** In `luaS_newlstr`: `length > (length >> 5)`, with the shift at `SHIFT_AT`. */
+const HASH_STEP = Buffer.of(0x20, 0x02, 0x20, 0x02, 0x41, 0x05, 0x76, 0x22, 0x05, 0x4b);
+const SHIFT_AT = 5;
+
+/**
+ * Lua hashes 32 bytes of a longer string, one in `(length >> 5) + 1`. Jobs that differ only in their ids then collide, and
+ * 50,000 of them take 14 s in one call. With a shift of 31 it hashes all bytes, as Redis's Lua does since 7.0.
+ */
+function hashingAllBytes(module: Buffer): Buffer {
+  const at = module.indexOf(HASH_STEP);
+  assert(at >= 0 && at === module.lastIndexOf(HASH_STEP), "Lua's module is the one that is known");
+  module[at + SHIFT_AT] = 31;
+  return module;
+}
+
 export async function loadLua(): Promise<LuaExports> {
   const loaded: { lua?: LuaExports } = {};
   const imports = importsFor(() => {
     if (loaded.lua === undefined) throw new MinikeyError("INTERNAL", "Lua is not loaded yet");
     return loaded.lua;
   });
-  const { instance } = await WebAssembly.instantiate(await readFile(MODULE), imports);
+  const { instance } = await WebAssembly.instantiate(hashingAllBytes(await readFile(MODULE)), imports);
   const lua = instance.exports as unknown as LuaExports;
   loaded.lua = lua;
   lua.emscripten_stack_init();

@@ -131,6 +131,12 @@ describe("Lua", () => {
     assert.ok(looks.callCount() >= 20, `${looks.callCount()} looks`);
   });
 
+  it("looks at it while it is handed a long list", (t) => {
+    const looks = t.mock.method(performance, "now", () => 0).mock;
+    run("redis.call('LRANGE')", () => Array.from({ length: 20_000 }, () => 1));
+    assert.ok(looks.callCount() >= 20, `${looks.callCount()} looks`);
+  });
+
   it("copies no long text to look at a few of its bytes", (t) => {
     stopClock(t);
     const copies = t.mock.method(LuaStack.prototype, "latin1At").mock;

@@ -23,16 +23,15 @@ const shown = (reply: Reply): unknown => {
   return reply instanceof Slice ? reply.bytes.latin1Slice(reply.start, reply.end) : reply;
 };
 
+const newDraft = (): Draft =>
+  new Draft({ entry: () => undefined, page: () => assert.fail("there are no pages") });
+
 async function open(msALook = 1 / 8) {
   let timeMs = 0;
   const logger = new LogRecorder();
   const scripts = new LuaScripts({ seed: 1, nowMs: () => (timeMs += msALook), logger });
   await scripts.prepare();
-  const newView = (): StagedView =>
-    new StagedView(
-      { nowMs: 0, valueBytesMax: 1_024, scripts },
-      new Draft({ entry: () => undefined, page: () => assert.fail("there are no pages") }),
-    );
+  const newView = (): StagedView => new StagedView({ nowMs: 0, valueBytesMax: 1_024, scripts }, newDraft());
   const begin = (source: string, ...words: string[]) => {
     const number = scripts.begin({
       name: scripts.load(latin1ToBytes(source)),
@@ -191,6 +190,33 @@ test("Lua keeps nothing of a paused script that is tried again, or has ended", a
   scripts.end(number);
   assert.equal(kept(), 0);
   assert.match(String(shown(atOnce(tries[1]))), /has gone/);
+});
+
+test("a script may change one collection far more often than its records fit in what is held back", async () => {
+  const { scripts, begin } = await open(0);
+  const source = `for i = 1, 80000 do redis.call('HSET', 'h', i % 3, ('x'):rep(300)) end
+    redis.call('RPUSH', 'l', 'a') redis.call('RENAME', 'l', 'm') redis.call('RPUSH', 'l', 'b') return redis.call('HLEN', 'h')`;
+  const draft = newDraft();
+  const view = new StagedView({ nowMs: 0, valueBytesMax: 1_024, scripts }, draft);
+  assert.equal(begin(source).run(view), 3);
+  view.apply();
+  assert.deepEqual(
+    ["l", "m"]
+      .map((key) => draft.get(key))
+      .map((entry) => entry?.bytes.latin1Slice(entry.end - 1, entry.end)),
+    ["b", "a"],
+  );
+});
+
+test("long strings that differ in one byte do not collide: a table's order does not go by which came first", async () => {
+  const { begin } = await open(0);
+  const source = `local same, tail = 0, ('x'):rep(500)
+    for i = 1, 9 do
+      local a, b = '0' .. tail, i .. tail
+      if next({[a] = 1, [b] = 1}) == next({[b] = 1, [a] = 1}) then same = same + 1 end
+    end
+    return same > 0`;
+  assert.equal(begin(source).run(), 1);
 });
 
 test("the scripts under way hold back 256 MiB of messages together", async () => {
