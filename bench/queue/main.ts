@@ -12,12 +12,14 @@ import { versionOf } from "../compare/command.js";
 import { readParts, readPositive } from "../compare/flags.js";
 import { DURABLE, RedisServer } from "../compare/redis.js";
 import { describeMachine, markdownTable, type Row, tableOf, whole } from "../compare/report.js";
+import { measureDrain } from "./drain.js";
 import { ReplicatedRedis } from "./replicated-redis.js";
 import { type Load, type Rates, runAtRest, runUnderKills, type Survival } from "./runs.js";
 
 const USAGE = `npm run bench -- queue [flags]
   --only NAME,…      of: rest (jobs a second beside redis-server), kills (MinikeyDB under kill -9),
-                     replica (redis-server, whose replica is promoted after each kill -9)
+                     replica (redis-server, whose replica is promoted after each kill -9),
+                     drain (one script that deletes all jobs)
   --jobs N           default 50000
   --concurrency N    jobs that each of the ${WORKERS} workers has at once, default 1
   --one-node         all clients on one node; default: spread over the three
@@ -44,10 +46,10 @@ async function onCluster<T>(isOneNode: boolean, run: (store: ClusterStore) => Pr
   return results[0];
 }
 
-async function runRedisAtRest(load: Load): Promise<Rates> {
+async function onRedis<T>(run: (port: number) => Promise<T>): Promise<T> {
   const redis = await RedisServer.start(DURABLE);
   try {
-    return await runAtRest({ portOf: () => redis.port }, load);
+    return await run(redis.port);
   } finally {
     await redis.stop("SIGKILL");
   }
@@ -55,7 +57,7 @@ async function runRedisAtRest(load: Load): Promise<Rates> {
 
 async function compareAtRest(load: Load, isOneNode: boolean): Promise<Row[]> {
   console.error("at rest: redis-server");
-  const theirs = await runRedisAtRest(load);
+  const theirs = await onRedis((port) => runAtRest({ portOf: () => port }, load));
   console.error("at rest: MinikeyDB");
   const ours = await onCluster(isOneNode, (store) => runAtRest(store, load));
   const row = (rate: keyof Rates, target?: number): Row => ({
@@ -68,6 +70,16 @@ async function compareAtRest(load: Load, isOneNode: boolean): Promise<Row[]> {
     command: "npm run bench -- queue --only rest",
   });
   return [row("added"), row("completed", COMPLETED_TIMES_REDIS)];
+}
+
+async function compareDrains({ jobs }: Load): Promise<string> {
+  return tableOf(
+    ["drain", "took, ms", "longest PING, ms"],
+    [
+      ["MinikeyDB", ...(await onCluster(true, (store) => measureDrain(store.portOf(0), jobs)))],
+      ["redis-server", ...(await onRedis((port) => measureDrain(port, jobs)))],
+    ],
+  );
 }
 
 function survivalTable(sides: ReadonlyMap<string, Survival>): string {
@@ -104,13 +116,13 @@ async function main(): Promise<void> {
     },
   });
   if (values.help === true) return console.log(USAGE);
-  const parts = readParts(values.only, ["rest", "kills", "replica"]);
+  const parts = readParts(values.only, ["rest", "kills", "replica", "drain"]);
   const load = {
     jobs: Math.ceil(readPositive("jobs", values.jobs)),
     concurrency: Math.ceil(readPositive("concurrency", values.concurrency)),
     killEveryMs: 1000 * readPositive("kill-every", values["kill-every"]),
   };
-  const needsRedis = parts.has("rest") || parts.has("replica");
+  const needsRedis = parts.has("rest") || parts.has("replica") || parts.has("drain");
   if (needsRedis && (await versionOf("redis-server", ["--version"])) === undefined) {
     throw new Error("redis-server is needed, except with --only kills");
   }
@@ -126,6 +138,7 @@ async function main(): Promise<void> {
     console.log(`\n${markdownTable(rows)}`);
     if (!rows.every(({ kept }) => kept)) process.exitCode = 1;
   }
+  if (parts.has("drain")) console.log(`\n${await compareDrains(load)}`);
   const sides = new Map<string, Survival>();
   if (parts.has("kills")) {
     console.error("under kills: MinikeyDB");

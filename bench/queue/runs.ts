@@ -6,8 +6,8 @@ import { QueueProgram } from "../../test/support/job-queue/program.js";
 import type { Store } from "../../test/support/job-queue/store.js";
 
 const SECOND_MS = 1000;
-const LOCK_AT_REST_MS = 30_000;
-const LOCK_UNDER_KILLS_MS = 5000;
+/** BullMQ's default. */
+const LOCK_MS = 30_000;
 /** The last jobs wait for their scheduler's time and not for the store, so the rate is taken before them. */
 const SHARE_TIMED = 0.95;
 
@@ -47,34 +47,31 @@ async function withProgram<T>(program: QueueProgram, run: (program: QueueProgram
 
 /** Jobs a second. All jobs are added first, so the workers begin with the whole queue. */
 export async function runAtRest(store: Store, { jobs, concurrency }: Load): Promise<Rates> {
-  return await withProgram(
-    new QueueProgram(store, { concurrency, lockMs: LOCK_AT_REST_MS }),
-    async (program) => {
-      const batches = planBatches(jobs);
-      const startMs = performance.now();
-      await program.addSchedulers(batches);
-      await program.addJobs(batches);
-      const addedMs = performance.now();
-      const added = (jobs * SECOND_MS) / (addedMs - startMs);
-      console.error(`  ${Math.round(added)} jobs a second added`);
-      program.startWorkers();
-      await program.drain();
-      const { completed, duplicated } = await program.judge();
-      if (completed.length < jobs || duplicated.length > 0) {
-        throw new Error(
-          `at rest, ${completed.length} of ${jobs} jobs completed, and ${duplicated.length} twice`,
-        );
-      }
-      const timed = Math.ceil(jobs * SHARE_TIMED);
-      const timedMs = (program.completionTimesMs[timed - 1] ?? Number.NaN) - addedMs;
-      return { added, completed: (timed * SECOND_MS) / timedMs };
-    },
-  );
+  return await withProgram(new QueueProgram(store, { concurrency, lockMs: LOCK_MS }), async (program) => {
+    const batches = planBatches(jobs);
+    const startMs = performance.now();
+    await program.addSchedulers(batches);
+    await program.addJobs(batches);
+    const addedMs = performance.now();
+    const added = (jobs * SECOND_MS) / (addedMs - startMs);
+    console.error(`  ${Math.round(added)} jobs a second added`);
+    program.startWorkers();
+    await program.drain();
+    const { completed, duplicated } = await program.judge();
+    if (completed.length < jobs || duplicated.length > 0) {
+      throw new Error(
+        `at rest, ${completed.length} of ${jobs} jobs completed, and ${duplicated.length} twice`,
+      );
+    }
+    const timed = Math.ceil(jobs * SHARE_TIMED);
+    const timedMs = (program.completionTimesMs[timed - 1] ?? Number.NaN) - addedMs;
+    return { added, completed: (timed * SECOND_MS) / timedMs };
+  });
 }
 
 /** Producers and workers run at the same time, and the kills go on until the queue has drained. */
 export async function runUnderKills(store: KillableStore, load: Load): Promise<Survival> {
-  const options = { concurrency: load.concurrency, lockMs: LOCK_UNDER_KILLS_MS };
+  const options = { concurrency: load.concurrency, lockMs: LOCK_MS };
   return await withProgram(new QueueProgram(store, options), async (program) => {
     const batches = planBatches(load.jobs);
     await program.addSchedulers(batches);
