@@ -198,6 +198,10 @@ export class TransactionQueue implements TurnWork {
   #takeReady(awaited: Set<Claim>): Queued[] {
     const nowMs = this.#host.clock.monotonicMs();
     const ready: Queued[] = [];
+    // A long run has a limit of its own: whoever waits for it is not stuck.
+    for (const one of this.#queued) {
+      if (one.transaction.isLong && (one.isRunning || one.isAnswered)) addClaims(this.#moved, one);
+    }
     this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
     for (const queued of this.#queued) {
       if (queued.isRunning || !this.#isInTime(queued, nowMs) || awaited.has(queued.sender)) continue;

@@ -145,11 +145,14 @@ test("a loop pauses between its calls of what cannot, however long these are", a
   assert.equal(inTurns([begin(`for _ = 1, 5 do pcall(function() ${SPIN} end) end`).steps()]).turns, 6);
 });
 
-test("it does not pause while it has half of all memory, and the next one does", async () => {
+test("it does not pause while it has half of all memory; garbage does not count", async () => {
   const { begin } = await open(1 / 64);
-  const filling = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 1, 14 do t[i] = s .. i end`;
-  assert.deepEqual(inTurns([begin(`${filling} ${SPIN} return #t`).steps()]), { replies: [14], turns: 1 });
-  assert.ok(inTurns([begin(SPIN).steps()]).turns > 1, "its garbage does not count");
+  const turnsWith = (tenMegabytes: number): number => {
+    const filling = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 2, ${tenMegabytes} do t[i] = s .. i end`;
+    return inTurns([begin(`${filling} ${SPIN}`).steps()]).turns;
+  };
+  assert.equal(turnsWith(15), 1);
+  assert.ok([11, 2].every((held) => turnsWith(held) > 1));
 });
 
 test("an error after a pause names its line, and a script cannot pause by itself", async () => {

@@ -79,13 +79,24 @@ test("beside an endless script others go on, and SCRIPT KILL ends it with nothin
   assert.match(String(again), /No scripts in execution/);
 });
 
-test("one that nobody kills ends after 20 s, and the script before it is not held up", async () => {
+test("one that nobody kills ends after 20 s: the scripts before it are not held up, nor those behind it refused", async (t) => {
   const cluster = await busyCluster(200);
   const [node] = cluster.nodes;
-  const sent = send(cluster, node, [["EVAL", `return redis.call('SET', '${B}', 1)`, "0"], ENDLESS]);
+  const runs = t.mock.method(LuaEngine.prototype, "run").mock;
+  const count = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", B];
+  const beganMs = cluster.world.nowMs;
+  const sent = send(cluster, node, [...listOf(20, () => count), ENDLESS, count]);
   await pass(cluster, 2_000);
-  assert.equal(await ask(cluster, node, ["GET", B]), "1");
-  assert.match(String(await outcomeOf(cluster, "it ends", sent)), /^OK,.*more than 20 s/);
+  assert.deepEqual([await ask(cluster, node, ["GET", B]), runs.callCount()], ["20", 21]);
+  await pass(cluster, 10_000);
+  assert.deepEqual(await replies(cluster, node, [["EVAL", "return 1", "0"]]), [1]);
+  assert.match(String(await outcomeOf(cluster, "it ends", sent)), /,20,.*more than 20 s,21$/);
+  assert.ok(cluster.world.nowMs - beganMs < 25_000);
+  assert.match(
+    String(await replies(cluster, node, [ENDLESS, count])),
+    /more than 20 s,22$/,
+    "on an idle node",
+  );
   assert.equal(await ask(cluster, node, ["EXISTS", A]), 0);
 });
 
