@@ -30,10 +30,10 @@ const STEP_MS = 1;
 const STEP_MS_MAX = 1_000;
 /** While Lua has more in use, no script pauses: the others would find no memory. */
 const PAUSED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
+/** Then it tries again after so long. */
+const PAUSE_AGAIN_MS = 100;
 /** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
 const INSTRUCTIONS_A_LOOK = 200;
-/** Up to so many fewer: else each look at a loop could fall on the same place, where it cannot pause. */
-const LOOK_SPREAD = 37;
 const MASK_COUNT = 8;
 const NEVER = Number.POSITIVE_INFINITY;
 const LISTS = ["KEYS", "ARGV"] as const;
@@ -210,7 +210,7 @@ export class LuaEngine {
     stack.state = this.#main;
     if (stack.usedBytes > PAUSED_BYTES_MAX) stack.collectAll();
     if (stack.usedBytes > PAUSED_BYTES_MAX) {
-      this.#pauseAtMs = NEVER;
+      this.#pauseAtMs = this.#nowMs() + PAUSE_AGAIN_MS;
       return this.#resume(script);
     }
     this.#keepLists(script);
@@ -336,7 +336,7 @@ export class LuaEngine {
     this.#hasPaused = this.#isToPause(state);
     this.#caller.looks += 1;
     if (this.#hasPaused) this.#stack.lua.lua_yield(state, 0);
-    else this.#lookAfter(state, INSTRUCTIONS_A_LOOK - (this.#caller.looks % LOOK_SPREAD));
+    else this.#lookAfter(state, instructionsAfter(this.#caller.looks));
   }
 
   /** As `#look`. `state`: of the thread that runs, which may be a coroutine of the script's. */
@@ -353,6 +353,10 @@ export class LuaEngine {
     throw this.#isAtOnce ? new SlowScript() : new ScriptStopped();
   };
 }
+
+/** Up to 31 fewer, in no period: else each look at a loop could fall on the same place, where it cannot pause. */
+const instructionsAfter = (looks: number): number =>
+  INSTRUCTIONS_A_LOOK - (Math.imul(looks, 0x9e3779b1) >>> 27);
 
 /** What whoever runs a script is told of what has gone through it. */
 function reasonOf(error: unknown): unknown {

@@ -37,8 +37,15 @@ function table.insert(t, ...)
   return raw_insert(t, ...)
 end
 
+-- A script cannot pause inside these, and so does right behind them.
+local may_pause, raw_xpcall = host.may_pause, xpcall
+local function behind(...)
+  may_pause()
+  return ...
+end
+function xpcall(...) return behind(raw_xpcall(...)) end
+
 -- An error of redis.call is a table; who catches it gets its text.
-local may_pause = host.may_pause
 local function caught(ok, first, ...)
   may_pause()
   if not ok and type(first) == "table" and type(first.err) == "string" then first = first.err end

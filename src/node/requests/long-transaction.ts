@@ -44,8 +44,6 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
-    // Not behind the last slice: that may have waited long for its turn.
-    limit.check();
     const slowSteps =
       steps &&
       ((view: StagedView) => checked(steps(view), () => checkSize(stage, touched.size + view.touchedCount)));
@@ -56,12 +54,12 @@ export async function runLong(
       reply: null,
     };
     const missing = stage.try(step);
-    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs));
+    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs, limit));
+    limit.check();
     for (const key of step.keys) touched.add(key);
     checkSize(stage, touched.size);
     member.listed = step.listed;
     if (!hasRun) {
-      limit.check();
       member.keys = distinct([...member.keys, ...touched]);
       return undefined;
     }

@@ -6,7 +6,7 @@ import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
 const RUN_MS_MAX = 20_000;
 
 export class RunLimit {
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #isHolding: boolean;
 
@@ -19,6 +19,12 @@ export class RunLimit {
 
   get #limitMs(): number {
     return this.#isHolding ? ABANDONED_AFTER_MS : RUN_MS_MAX;
+  }
+
+  /** The run has waited for so long, which does not count. */
+  extend(waitedMs: number): this {
+    this.deadlineMs += waitedMs;
+    return this;
   }
 
   /** Throws `VALUE_TOO_LARGE` when the time is over. */

@@ -196,15 +196,18 @@ export class TransactionStage {
 
   /**
    * Until it has run. False when something has changed that was read, it lists keys that are not guarded, it is too slow for
-   * this round, or the time is over. Rejects with `MinikeyError`.
+   * this round, or the time is over. `whole`: of the transaction that it is a slice of. Rejects with `MinikeyError`.
    */
-  async tryFetching(step: Step, first: Hindrance, deadlineMs: number): Promise<boolean> {
+  async tryFetching(step: Step, first: Hindrance, deadlineMs: number, whole?: RunLimit): Promise<boolean> {
     let fetches = 0;
     // Of all its runs in steps, from the start of the first: it begins again after each fetch.
     let limit: RunLimit | undefined;
+    const askedMs = this.#clock.monotonicMs();
     const nextTurn = async (): Promise<void> => {
       await this.nextTurn();
-      (limit ??= new RunLimit(this.#clock, this.isHolding)).check();
+      limit ??=
+        whole?.extend(this.#clock.monotonicMs() - askedMs) ?? new RunLimit(this.#clock, this.isHolding);
+      limit.check();
     };
     const host = { isUrgent: this.isHolding, nextTurn };
     try {

@@ -69,10 +69,9 @@ export class Session {
     this.written.push({ keyspace, unusedNumber, writeLevel });
   }
 
-  /** As a new connection, but for its id and its library's name. */
+  /** As a new connection, but for its id, its library's name, and the writes that `WAIT` is about. */
   reset(): void {
     Object.assign(this.context, freshContext());
-    this.written.length = 0;
     this.principal = undefined;
     this.name = "";
     this.protocol = 2;

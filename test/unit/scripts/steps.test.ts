@@ -126,7 +126,6 @@ test("it does not pause where Lua cannot, and goes on there", async () => {
   const { begin } = await open();
   const spinning = `function() ${SPIN} redis.call('PING') return 1 end`;
   for (const source of [
-    `return select(2, xpcall(${spinning}, error))`,
     `return coroutine.wrap(${spinning})()`,
     `return setmetatable({}, {__index = ${spinning}}).x`,
     `for i in ${spinning} do return i end`,
@@ -136,22 +135,35 @@ test("it does not pause where Lua cannot, and goes on there", async () => {
   }
 });
 
-test("a loop pauses between its calls of what cannot, however long these are", async () => {
+test("a loop pauses between its calls of what cannot", async () => {
   const { begin } = await open(1);
-  for (let length = 0; length < 50; length += 1) {
+  for (let length = 0; length < 100; length += 1) {
     const body = `local function f() local x = 0 ${"x = x + 1 ".repeat(length)} end`;
-    assert.ok(inTurns([begin(`${body} for _ = 1, 2e3 do xpcall(f, f) end`).steps()]).turns > 2, `${length}`);
+    assert.ok(
+      inTurns([
+        begin(
+          `${body} local t = setmetatable({}, {__index = f}) for _ = 1, 4e3 do local _ = t.x end`,
+        ).steps(),
+      ]).turns > 2,
+      `${length}`,
+    );
   }
-  assert.equal(inTurns([begin(`for _ = 1, 5 do pcall(function() ${SPIN} end) end`).steps()]).turns, 6);
+  for (const call of ["pcall", "xpcall"]) {
+    assert.equal(
+      inTurns([begin(`for _ = 1, 5 do ${call}(function() ${SPIN} end, error) end`).steps()]).turns,
+      6,
+    );
+  }
 });
 
 test("it does not pause while it has half of all memory; garbage does not count", async () => {
   const { begin } = await open(1 / 64);
-  const turnsWith = (tenMegabytes: number): number => {
+  const turnsWith = (tenMegabytes: number, rest = SPIN): number => {
     const filling = `local s, t = ('x'):rep(1e3):rep(1e4), {} for i = 2, ${tenMegabytes} do t[i] = s .. i end`;
-    return inTurns([begin(`${filling} ${SPIN}`).steps()]).turns;
+    return inTurns([begin(`${filling} ${rest}`).steps()]).turns;
   };
   assert.equal(turnsWith(15), 1);
+  assert.ok(turnsWith(15, `${SPIN} t = nil for _ = 1, 3e6 do end`) > 1, "it has let go of it");
   assert.ok([11, 2].every((held) => turnsWith(held) > 1));
 });
 

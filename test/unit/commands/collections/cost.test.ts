@@ -11,16 +11,17 @@ const SIZE = 50_000;
 /** Of hundreds. A new score takes three ways of up to three pages, each as it was and as it is. */
 const PAGES_MAX = 18;
 
-const KINDS: Record<string, { item(i: number): string; readonly commands: readonly string[] }> = {
-  HSET: { item: (i) => `f${i} v`, commands: ["HSET k new v", "HGET k f7", "HLEN k"] },
-  SADD: { item: (i) => `m${i}`, commands: ["SADD k new", "SISMEMBER k m7", "SREM k m7"] },
-  ZADD: {
-    item: (i) => `${i} m${i}`,
-    commands: ["ZADD k 9 m25000", "ZRANK k m40000", "ZRANGE k 30000 30009"],
-  },
-  RPUSH: { item: (i) => `element${i}`, commands: ["LPUSH k new", "LPOP k", "LINDEX k -3"] },
-  XADD: { item: (i) => `${i + 1} f v`, commands: ["XADD k * f v", "XRANGE k 25000 + COUNT 10"] },
-};
+const KINDS: Record<string, { readonly item: (i: number) => string; readonly commands: readonly string[] }> =
+  {
+    HSET: { item: (i) => `f${i} v`, commands: ["HSET k new v", "HGET k f7", "HLEN k"] },
+    SADD: { item: (i) => `m${i}`, commands: ["SADD k new", "SISMEMBER k m7", "SREM k m7"] },
+    ZADD: {
+      item: (i) => `${i} m${i}`,
+      commands: ["ZADD k 9 m25000", "ZRANK k m40000", "ZRANGE k 30000 30009"],
+    },
+    RPUSH: { item: (i) => `element${i}`, commands: ["LPUSH k new", "LPOP k", "LINDEX k -3"] },
+    XADD: { item: (i) => `${i + 1} f v`, commands: ["XADD k * f v", "XRANGE k 25000 + COUNT 10"] },
+  };
 
 for (const [adding, { item, commands }] of Object.entries(KINDS)) {
   test(`${commands.join(", ")} touch a few pages of ${SIZE} items`, (t) => {

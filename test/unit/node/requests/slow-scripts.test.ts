@@ -140,6 +140,19 @@ test("one that reads more than 1 GiB, or is about more than a million keys, is r
   assert.match(String(await replies(cluster, cluster.nodes[0], [endless])), /more than 1048576 keys/);
 });
 
+test("the slices of a transaction have their 20 s together", async () => {
+  const cluster = await busyCluster(100);
+  const script = slow("redis.call('INCR', KEYS[1])", A);
+  const transaction = (scripts: number) => [["MULTI"], ...listOf(scripts, () => script), ["EXEC"]];
+  assert.deepEqual((await replies(cluster, cluster.nodes[0], transaction(4))).at(-1), [
+    null,
+    null,
+    null,
+    null,
+  ]);
+  assert.match(String((await replies(cluster, cluster.nodes[0], transaction(8))).at(-1)), /more than 20 s/);
+});
+
 test("one that has waited for four endless ones is carried out", async () => {
   const cluster = await busyCluster(200);
   const [node] = cluster.nodes;

@@ -86,6 +86,6 @@ test("WAIT does not count a replica whose disk lacks the write", async () => {
   const slow = cluster.nodes.find((other) => other !== leader)!;
   slow.process!.pause();
   cluster.world.schedule(400, () => slow.process!.resume());
-  const lines = ["SET a 1", "WAIT 2 100", "WAIT 2 0"].map((line) => line.split(" "));
-  assert.deepEqual(await replies(cluster, leader, lines), ["OK", 1, 2]);
+  const lines = ["SET a 1", "RESET", "WAIT 2 100", "WAIT 2 0"].map((line) => line.split(" "));
+  assert.deepEqual(await replies(cluster, leader, lines), ["OK", "RESET", 1, 2]);
 });
