@@ -227,4 +227,11 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a stale read showed later writes of its connection, which came in a snapshot (node/requests/partition-reader)",
   },
+  {
+    seed: 4_702_823,
+    scenario: "sessions",
+    durationMs: 5_000,
+    about:
+      "a read showed later writes of its connection on a replica that had gone and come back (node/requests/partition-reader)",
+  },
 ];

@@ -544,6 +544,8 @@ export class PartitionReader implements BatchPlaces {
 
   /** The command that is loaded. Only a collection can take much longer than its answer shows. */
   #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
+    const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
+    if (hasNoPlace) return refusalError("unreachable");
     const spec = batch.specs[i];
     if (spec.needs !== "collections") return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();

@@ -462,10 +462,7 @@ export class PartitionWriter {
     if (count === 0) return;
     const last = this.#inFlight[count - 1];
     this.#acked = last.sequence;
-    if (this.#hasPlaces && !this.#host.hasReplica(this.group)) {
-      this.#places.enter(last.session, last.sequence);
-      this.#places.onApplied(last.first + last.count - 1);
-    }
+    if (this.#hasPlaces && !this.#host.hasReplica(this.group)) this.#places.onAppliedElsewhere(last);
     for (const done of this.#inFlight.splice(0, count)) this.#inFlightBytes -= done.windowBytes;
   }
 

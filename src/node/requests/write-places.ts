@@ -44,6 +44,8 @@ export class WritePlaces {
   sent = 0;
   /** Writes up to this one are applied here, or never will be. */
   applied = 0;
+  /** Writes up to this one count as applied since there was no replica here: one that comes has no places among them. */
+  appliedElsewhere = 0;
   /** The latest write that a leader has answered. */
   confirmed = 0;
   /** Of writes up to this one it is decided what has become: they are committed, or were given up. */
@@ -94,6 +96,13 @@ export class WritePlaces {
     this.applied = last;
     if (this.#givenUp.length > 0) this.#givenUp = this.#givenUp.filter((range) => range.last > last);
     this.#release();
+  }
+
+  /** The batch is answered, and this node has no replica. */
+  onAppliedElsewhere({ session, sequence, first, count }: SentBatch): void {
+    this.appliedElsewhere = first + count - 1;
+    this.enter(session, sequence);
+    this.onApplied(this.appliedElsewhere);
   }
 
   /** After a snapshot. `appliedOf`: how many commands of a batch are in it. */

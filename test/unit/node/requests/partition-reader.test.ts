@@ -547,3 +547,20 @@ test("slow reads of one connection are spread over turns, and those of others pa
   host.nextTurn();
   assert.equal(answers.length, 5);
 });
+
+test("a read that a write of its connection has passed while there was no replica here is refused by one that comes", async () => {
+  const host = new ScriptedHost();
+  const { reader } = host;
+  const context = contextWithOpenWrite(reader);
+  const [passed, others] = [context, undefined].map((own) => host.get("a", "linearizable", own));
+  reader.flush();
+  reader.writes.given = 2;
+  context.order?.noteWrite(GROUP, 2);
+  reader.writes.onSent(7, 1, 1, 2);
+  reader.writes.onAppliedElsewhere({ session: 7, sequence: 1, first: 1, count: 2 });
+  const replica = await followerWith(["SET", "a", "later"]);
+  host.local = replica.group;
+  host.at(TIMEOUT_MS / 2);
+  await confirmReads(replica, 1);
+  assert.deepEqual([codeOf(passed), others], ["NO_QUORUM", ["later"]]);
+});
