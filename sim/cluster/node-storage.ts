@@ -9,12 +9,14 @@
  *
  * What is real lies on a simulated disk. LMDB itself is a native library that writes to real files.
  */
+
 import { MinikeyError } from "../../src/core/errors.js";
 import type { NodeId } from "../../src/core/ids.js";
 import { greetingOf } from "../../src/node/cluster/bootstrap.js";
 import type { Disk } from "../../src/ports/disk.js";
 import type { Logger } from "../../src/ports/logger.js";
 import type { Random } from "../../src/ports/random.js";
+import type { Transport } from "../../src/ports/transport.js";
 import {
   DISK_DIRECTORY,
   LOG_DIRECTORY,
@@ -25,6 +27,7 @@ import {
 import { openLog } from "../../src/storage/log/open-log.js";
 import type { RecoveryReport, WriteAheadLog } from "../../src/storage/log/types.js";
 import { openMemoryEngine } from "../../src/storage/memory/engine.js";
+import { Violation } from "../checks/violation.js";
 import { type DurableState, SimEngine, SimLog } from "../disk/durable.js";
 import { MapDisk } from "../disk/map-disk.js";
 import type { SimDisk } from "../disk/sim-disk.js";
@@ -146,10 +149,19 @@ async function prepare(
     random,
     clock: process.clock,
     logger,
-    transportOf: (identity) => world.network.transportFor(id, process, greetingOf(identity, `${id}:1`)),
+    transportOf: (identity) =>
+      expectingNoFrames(world.network.transportFor(id, process, greetingOf(identity, `${id}:1`))),
     // A start without a slow disk is one event: that peers are strangers the node finds out later.
     meetCluster: async () => undefined,
   });
+}
+
+/** Of a node that only asks for its place: what is sent to the member of its name would be lost on it. */
+function expectingNoFrames(transport: Transport): Transport {
+  const onFrame = (from: string): never => {
+    throw new Violation("a replica has one disk", `${from} takes a node that has not joined for a member`);
+  };
+  return { ...transport, start: (events) => transport.start({ ...events, onFrame }) };
 }
 
 /** The data here are damaged: the node must not go on with them. */
