@@ -149,8 +149,11 @@ async function prepare(
     random,
     clock: process.clock,
     logger,
-    transportOf: (identity) =>
-      expectingNoFrames(world.network.transportFor(id, process, greetingOf(identity, `${id}:1`))),
+    transportOf(identity) {
+      const transport = world.network.transportFor(id, process, greetingOf(identity, `${id}:1`));
+      // One that is to be rebuilt first talks with the others as the member that it is.
+      return rebuild ? transport : expectingNoFrames(transport);
+    },
     // A start without a slow disk is one event: that peers are strangers the node finds out later.
     meetCluster: async () => undefined,
   });
