@@ -77,8 +77,6 @@ export interface NodeSettings {
   /** What the nodes of the cluster know each other by, the newest first; empty when they prove nothing. */
   readonly secrets: readonly Buffer[];
   readonly logger: Logger;
-  /** Of the process, where the node runs in a thread of it: platform/lmdb/gate.ts. */
-  readonly exitGate?: Int32Array | undefined;
   /** The node cannot go on; the process should end. Called at most once. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -300,7 +298,7 @@ async function openDirectory(
 
 /** All of it, or nothing: what was opened before something failed is closed again. */
 async function openStorage(
-  { dataDir, logger, exitGate }: NodeSettings,
+  { dataDir, logger }: NodeSettings,
   { clock, random, disk, measures }: OpenParts,
   onFailure: (error: unknown) => void,
 ): Promise<Storage> {
@@ -318,7 +316,7 @@ async function openStorage(
     });
     opened.push(log);
     const path = join(dataDir, DISK_DIRECTORY);
-    const diskEngine = await openLmdbEngine({ path, clock, logger, exitGate, onFailure });
+    const diskEngine = await openLmdbEngine({ path, clock, logger, onFailure });
     opened.push(diskEngine);
     measures.watch(log, [diskEngine, memoryEngine]);
     return { log, report, diskEngine, memoryEngine };

@@ -46,8 +46,6 @@ export interface RunningServer {
 /** What a program sees to for a node in a thread of it. */
 export interface HostProgram {
   readonly logger: Logger;
-  /** As `NodeSettings` has it. */
-  readonly exitGate: Int32Array;
 }
 
 const REQUEST_TIMEOUT_MS = 2_500;
@@ -97,7 +95,6 @@ export async function startServer(
     rebuild: config.rebuild,
     secrets,
     logger,
-    exitGate: host?.exitGate,
     onFatal,
   });
   const access = accessTo({ database: node, clock, logger, firstPassword });

@@ -16,7 +16,9 @@ export type ToThread =
   | { readonly kind: "client"; readonly port: MessagePort }
   /** So many lines of the log were taken. */
   | { readonly kind: "log-taken"; readonly lines: number }
-  | { readonly kind: "stop" };
+  | { readonly kind: "stop" }
+  /** The process exits, and waits for the thread to do so first. */
+  | { readonly kind: "exit" };
 
 export type FromThread =
   | { readonly kind: "started" }

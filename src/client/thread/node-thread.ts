@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
+import { stayInGate } from "../../platform/lmdb/gate.js";
 import { loadProgramOptions } from "../../server/config/program-options.js";
 import { type RunningServer, startServer } from "../../server/start.js";
 import { type LogLine, openProgramLogger } from "../log-lines.js";
@@ -53,16 +54,18 @@ port.on("message", (message: ToThread) => {
     case "stop":
       server?.stop().then(() => process.exit(0), fail);
       break;
+    case "exit":
+      process.exit(0);
   }
 });
 
 async function start(): Promise<void> {
   const config = await loadProgramOptions(options);
   const logger = await openProgramLogger(log, sendLine);
-  server = await startServer(config, fail, { logger, exitGate });
+  server = await startServer(config, fail, { logger });
   const untilMs = performance.now() + READY_WAIT_MS;
   while (server.program?.isReady !== true && performance.now() < untilMs) await sleep(READY_POLL_MS);
   send({ kind: "started" });
 }
 
-start().catch(fail);
+if (stayInGate(exitGate)) start().catch(fail);

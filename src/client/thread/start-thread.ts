@@ -71,7 +71,7 @@ class NodeThread {
     const exitGate = newGate();
     const workerData: ThreadData = { options: options.node, log: options.log, exitGate };
     const worker = startWorker(workerData);
-    const releaseExit = guardExit(exitGate);
+    const releaseExit = guardExit(exitGate, () => this.#send({ kind: "exit" }));
     this.#worker = worker;
     const world = { ...systemWorld(), connect: (_: unknown, events: LinkEvents) => this.#connect(events) };
     this.#clock = world.clock;
@@ -80,7 +80,11 @@ class NodeThread {
     );
     worker.on("message", (message: FromThread) => this.#onMessage(message));
     // What the thread cannot tell itself: it has run out of memory, or its file does not run.
-    worker.on("error", (error) => this.#onFailed(error));
+    worker.on("error", (error) => {
+      // It has not left its gate, and the program may exit when it hears of this.
+      releaseExit();
+      this.#onFailed(error);
+    });
     this.#exited = new Promise((resolve) => {
       worker.on("exit", (status) => {
         releaseExit();

@@ -66,9 +66,14 @@ export const COMPLETE_KEYS: KeyEncoder = {
   readKey: (source, start, end) => source.latin1Slice(start, end),
 };
 
-/** The module, loaded when the first engine opens: a command that needs no storage does not pay for it. */
 export interface LmdbModule {
   open(options: object): LmdbStore;
+}
+
+/** Loaded when the first engine opens: a command that needs no storage does not pay for it. */
+export async function loadLmdb(): Promise<LmdbModule> {
+  const { open } = await import("lmdb");
+  return { open: (options) => open(options as never) as unknown as LmdbStore };
 }
 
 /**

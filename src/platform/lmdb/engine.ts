@@ -42,7 +42,7 @@ import { KeyHash } from "../../storage/overlay/key-hash.js";
 import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
-import { type LmdbModule, type LmdbStore, MAP_BYTES, openStore } from "./binding.js";
+import { loadLmdb, MAP_BYTES, openStore } from "./binding.js";
 import { checkEnvironment, hasAddressSpace, makeEnvironment } from "./environment.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
@@ -63,7 +63,7 @@ export interface LmdbEngineOptions {
   readonly path: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Where the engine runs in a thread itself: a gate that the process guards as gate.ts says. */
+  /** Of the thread that writes, as gate.ts has it; a new one unless given. */
   readonly exitGate?: Int32Array | undefined;
   /** Called once, as soon as nothing more can be written, with what every checkpoint will reject with. */
   readonly onFailure?: (error: MinikeyError) => void;
@@ -74,8 +74,7 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
   const { path, clock, exitGate, onFailure = () => {} } = options;
   // Before anything is opened.
   writerThreadFile();
-  const { open } = await import("lmdb");
-  const lmdb: LmdbModule = { open: (options) => open(options as never) as unknown as LmdbStore };
+  const lmdb = await loadLmdb();
   try {
     await makeEnvironment(lmdb, path);
     await checkEnvironment(path);

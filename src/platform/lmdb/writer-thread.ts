@@ -2,15 +2,14 @@
  * The thread that writes: it alone opens write transactions, so that neither the B-tree work nor waiting for
  * the disk ever holds up the event loop. Started by writer.ts with the environment's path.
  */
-import { parentPort, workerData } from "node:worker_threads";
-import { open } from "lmdb";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
 import { allocOwnBytes, asBytes, type Bytes, copyBytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
-import { type LmdbModule, type LmdbStore, openStore } from "./binding.js";
+import { type LmdbModule, type LmdbStore, loadLmdb, openStore } from "./binding.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
-import { passGate, waitersAt } from "./gate.js";
+import { passGate, passGateSlowly, waitersAt } from "./gate.js";
 import { GentleWork } from "./gentle-work.js";
 import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
 import type {
@@ -35,9 +34,8 @@ class WriterThread {
   /** By job. */
   readonly #writes = new Map<number, BlocksMessage[]>();
 
-  constructor({ path, mapBytes, gate }: WriterData) {
+  constructor(lmdb: LmdbModule, { path, mapBytes, gate }: WriterData) {
     this.#waiters = waitersAt(gate);
-    const lmdb: LmdbModule = { open: (options) => open(options as never) as unknown as LmdbStore };
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
   }
 
@@ -111,12 +109,7 @@ class WriterThread {
   }
 }
 
-function main(): void {
-  const port = parentPort;
-  assert(port !== null, "the writer runs in a worker thread");
-  const { path, gate } = workerData as WriterData;
-  const writer = new WriterThread(workerData as WriterData);
-
+function serve(port: MessagePort, writer: WriterThread, { path, gate }: WriterData): void {
   const run = (job: number, work: () => WriterReply): WriterReply => {
     try {
       return work();
@@ -141,7 +134,7 @@ function main(): void {
         break;
       case "close":
         // The thread ends by itself once nothing keeps it busy; an error ends it too, and is reported.
-        writer.close().then(
+        passGateSlowly(gate, () => writer.close()).then(
           () => port.close(),
           (error: unknown) => {
             throw error;
@@ -152,4 +145,7 @@ function main(): void {
   });
 }
 
-main();
+const port = parentPort;
+assert(port !== null, "the writer runs in a worker thread");
+const data = workerData as WriterData;
+await passGateSlowly(data.gate, async () => serve(port, new WriterThread(await loadLmdb(), data), data));
