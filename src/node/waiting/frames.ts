@@ -9,8 +9,9 @@
  *  │ 1 u8 │ number u48 │  has found nothing: waits on    └─────────────┘  │ 5 u8 │ number u48 │  the partition is not here
  *  │ 2 u8 │ number u48 │  waits no more                                   ├──────┼────────────┘
  *  ├──────┼────────────┤                                                  │ 6 u8 │               tell me anew who waits
- *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     └──────┘
- *  └──────┴────────────┘
+ *  │ 3 u8 │ digest u48 │  of all who wait; 0 before all are told anew     ├──────┼────────────┐
+ *  └──────┴────────────┘                                                  │ 7 u8 │ number u48 │  it stands in line here
+ *                                                                         └──────┴────────────┘
  * ```
  * With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most. With
  * `HAS_CONSUMER_GROUP`, the name of that follows, written like the key.
@@ -22,7 +23,7 @@ import type { Bytes, Key } from "../../core/bytes.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
 
-const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew"] as const;
+const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew", "heard"] as const;
 
 /** Added to the type. */
 const IS_NEW = 0x80;
@@ -46,7 +47,7 @@ export interface WaitNews {
 
 export type WaitingNews =
   | WaitNews
-  | { readonly kind: "again" | "end" | "turn" | "elsewhere"; readonly number: number }
+  | { readonly kind: "again" | "end" | "turn" | "elsewhere" | "heard"; readonly number: number }
   /** `number`: as `digestOf` gives it. */
   | { readonly kind: "digest"; readonly number: number }
   | { readonly kind: "anew" };

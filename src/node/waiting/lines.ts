@@ -25,6 +25,8 @@ export interface LinesHost {
   isLocked(group: GroupId, key: Key): boolean;
   /** It is the waiter's turn. */
   call(waiter: Waiter): void;
+  /** It has been in line for long enough to have had its turn, were there anything for it. */
+  confirm(waiter: Waiter): void;
   /** The partition is here no more. */
   sendAway(waiter: Waiter): void;
   /** `callNext` has something to do. */
@@ -121,6 +123,9 @@ export class Lines {
     // Only trying tells a new client of the wrong type, and a reader whether what a stream has is old to it.
     if (isOtherType ? isNew : line.isOfReaders) this.#host.call(place);
     this.#callFor(group, line);
+    this.#host.after(GATHERING_MS, () => {
+      if (this.#places.get(node)?.get(number) === place) this.#host.confirm(place);
+    });
   }
 
   /** Clients may have waited at another leader for longer than the first one that this node hears of. */

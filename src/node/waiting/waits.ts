@@ -71,6 +71,8 @@ interface Place {
   /** No leader has heard of it yet. */
   isNew: boolean;
   isCalled: boolean;
+  /** Whoever was told last has said that it stands in line. */
+  isHeard: boolean;
 }
 
 /** One whose keys somebody waits for. */
@@ -116,6 +118,7 @@ export class Waits implements WaitControl {
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
       isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
+      confirm: ({ node, number }) => this.#tell(node, { kind: "heard", number }),
       sendAway: ({ node, number }) => this.#tell(node, { kind: "elsewhere", number }),
       onWritten: () => this.#flushSoon(),
     });
@@ -145,6 +148,7 @@ export class Waits implements WaitControl {
         group: undefined,
         isNew: true,
         isCalled: false,
+        isHeard: false,
       };
     });
     for (const place of places) {
@@ -162,7 +166,9 @@ export class Waits implements WaitControl {
         for (const place of places) this.#end(place);
       },
       get isHeard() {
-        return places.every(({ group }) => group?.toldTo !== undefined);
+        return places.every(
+          ({ group, isHeard, isCalled }) => isHeard && !isCalled && group?.toldTo !== undefined,
+        );
       },
     };
   }
@@ -188,6 +194,7 @@ export class Waits implements WaitControl {
     const { number, key, type, consumerGroup, count, sinceMs, isNew, group } = place;
     if (group === undefined) return;
     place.isNew = false;
+    place.isHeard = false;
     place.isCalled = false;
     this.#tell(to, {
       kind: "wait",
@@ -308,6 +315,9 @@ export class Waits implements WaitControl {
       case "turn":
         this.#onTurn(news.number);
         break;
+      case "heard":
+        this.#onHeard(from, news.number);
+        break;
       case "elsewhere":
         this.#onElsewhere(from, news.number);
         break;
@@ -321,6 +331,11 @@ export class Waits implements WaitControl {
     if (place === undefined) return;
     place.isCalled = true;
     place.onTurn(place.key);
+  }
+
+  #onHeard(from: NodeId, number: number): void {
+    const place = this.#places.get(number);
+    if (place?.group?.toldTo === from) place.isHeard = true;
   }
 
   /** Asked again when it is known who leads; with the next round. */

@@ -82,6 +82,8 @@ export class BlockedCommand {
   #misses = 0;
   /** What is answered if nothing is found now. */
   #last: { readonly reply: Reply | undefined } | undefined;
+  /** Its nil says that there was nothing, which a refused attempt does not tell. */
+  #isTimeOver = false;
   #state: "open" | "gone" | "over" = "open";
   /** When the data was asked last, or the wait was ended: what came before was no work. */
   #begunMs: number;
@@ -175,8 +177,13 @@ export class BlockedCommand {
     const nextMs = Math.min(leftMs, TIMER_MS_MAX);
     this.#cancelTimeout = this.#host.clock.after(nextMs, () => {
       if (leftMs > nextMs) this.#awaitTimeout(leftMs - nextMs, isShort);
-      else this.#end(NO_LIST, isShort || this.#wait?.isHeard === false);
+      else this.#onTimeOver(isShort);
     });
+  }
+
+  #onTimeOver(isShort: boolean): void {
+    this.#isTimeOver = this.#last === undefined;
+    this.#end(NO_LIST, isShort || this.#wait?.isHeard === false);
   }
 
   /** Nothing more is waited for. `looksAgain`: there may be something that it has not been told of. */
@@ -251,7 +258,7 @@ export class BlockedCommand {
     const waitsOn = this.#wait !== undefined && (isRefused || isNothing(reply));
     if (this.#state !== "open") this.#putBack(from, reply);
     else if (isNothing(reply) && this.#keysLeft.length > 0) this.#askNext();
-    else if (!waitsOn) this.#finish(reply);
+    else if (!waitsOn || (isRefused && this.#isTimeOver)) this.#finish(reply);
     else if (this.#last !== undefined) this.#finish(this.#last.reply);
     else this.#waitOn(isRefused);
   }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext, plain } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { NO_LIST } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
@@ -14,8 +15,10 @@ import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 /** Longer than a request's time. */
 const OUTAGE_MS = 8_000;
 
+type Preparation = (cluster: SimCluster, own: SimNode) => Promise<void>;
+
 /** As a connection does it, on a follower of the only partition. */
-async function waitingClient(words: readonly string[]) {
+async function waitingClient(words: readonly string[], prepare?: Preparation) {
   const cluster = await startedCluster({ nodes: 3, partitions: 1, distanceMs: 5, storage: "model" });
   await pass(cluster, 5_000);
   const leader = cluster.nodeNamed(cluster.nodes[0].node?.status().partitions[0].leader ?? assert.fail());
@@ -38,6 +41,7 @@ async function waitingClient(words: readonly string[]) {
         ),
     },
   );
+  await prepare?.(cluster, own);
   blocked.begin();
   return { cluster, leader, own, other, blocked, context, answers, logged };
 }
@@ -149,4 +153,34 @@ test("the reply to an overdue pop is learnt when the keyspace has been split", a
   heal();
   await until(cluster, "it is answered", () => answers.length > 0);
   assert.deepEqual(answers, [["q", "job"]]);
+});
+
+/** The key is filled, and the client's node is cut off for so long just as the client comes. */
+async function answersAfterOutage(outageMs: number, fill: readonly string[], words: readonly string[]) {
+  let heal = (): void => {};
+  const { cluster, answers } = await waitingClient(words, async (simulated, own) => {
+    await ask(simulated, own, fill);
+    heal = cutOff(simulated, own);
+  });
+  await pass(cluster, outageMs);
+  heal();
+  await until(cluster, "it is answered", () => answers.length > 0);
+  return answers;
+}
+
+test("a client whose time ends before a leader has heard of it gets what was there all along", async () => {
+  const answers = await answersAfterOutage(1_100, ["RPUSH", "q", "job"], ["BLPOP", "q", "1"]);
+  assert.deepEqual(answers, [["q", "job"]]);
+});
+
+test("one whose last look is refused gets that error, and no nil", async () => {
+  const words = ["XREAD", "BLOCK", "1000", "STREAMS", "q", "0"];
+  assert.deepEqual(await answersAfterOutage(OUTAGE_MS, ["XADD", "q", "1", "a", "b"], words), ["NO_QUORUM"]);
+});
+
+test("the time of one that its leader has heard of ends without a request", async (t) => {
+  const { cluster, own, answers } = await waitingClient(["BLPOP", "q", "1"]);
+  const submits = t.mock.method(own.node ?? assert.fail(), "submit").mock;
+  await until(cluster, "it is answered", () => answers.length > 0);
+  assert.deepEqual([answers, submits.callCount()], [[NO_LIST], 0]);
 });
