@@ -72,6 +72,8 @@ export class ClientTransaction {
   #watched = new Map<Key, KeyVersion>();
   #watchedNumber = 0;
   #watchedIn = new Set<KeyspaceId>();
+  /** In Redis it never does, so programs do not look at its reply. */
+  #hasWatchFailed = false;
 
   constructor(subcommands: Subcommands) {
     this.#subcommands = subcommands;
@@ -147,7 +149,7 @@ export class ClientTransaction {
   end(): Transaction {
     const commands = this.#commands;
     if (commands === undefined) throw new MinikeyError("BAD_REQUEST", "EXEC without MULTI");
-    const isSpoilt = this.#isSpoilt;
+    const [isSpoilt, hasWatchFailed] = [this.#isSpoilt, this.#hasWatchFailed];
     const watching = {
       watched: this.#watched,
       watchedNumber: this.#watchedNumber,
@@ -155,6 +157,7 @@ export class ClientTransaction {
     };
     this.reset();
     if (isSpoilt) throw aborted(" previous errors.");
+    if (hasWatchFailed) throw aborted(" a WATCH that has failed.");
     return { commands, ...watching };
   }
 
@@ -173,13 +176,20 @@ export class ClientTransaction {
 
   // --- Watched keys ---
 
-  /** `number`: of the keyspace that is selected. Throws `MinikeyError` when that cannot be watched, too. */
+  /** `number`: of the keyspace that is selected. Throws `MinikeyError` when the keys cannot be watched, too. */
   checkWatch(keys: readonly Key[], number: number): void {
     if (this.isOpen) throw new MinikeyError("BAD_REQUEST", "WATCH inside MULTI is not allowed");
-    if (this.#watched.size > 0 && this.#watchedNumber !== number) throw ofOneKeyspace();
+    if (this.#watched.size > 0 && this.#watchedNumber !== number) throw this.failWatch(ofOneKeyspace());
     if (this.#watched.size + keys.length > WATCHED_MAX) {
-      throw new MinikeyError("VALUE_TOO_LARGE", `more than ${WATCHED_MAX} keys cannot be watched at once`);
+      const problem = `more than ${WATCHED_MAX} keys cannot be watched at once`;
+      throw this.failWatch(new MinikeyError("VALUE_TOO_LARGE", problem));
     }
+  }
+
+  /** Keys that were to be watched are not: the next EXEC does nothing. Returns the `reason`. */
+  failWatch<T>(reason: T): T {
+    this.#hasWatchFailed = true;
+    return reason;
   }
 
   /** A key that is watched already stays as it was then. */
@@ -196,6 +206,7 @@ export class ClientTransaction {
   unwatch(): void {
     this.#watched = new Map();
     this.#watchedIn = new Set();
+    this.#hasWatchFailed = false;
   }
 }
 

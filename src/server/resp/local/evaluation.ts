@@ -8,6 +8,7 @@ import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/by
 import { MinikeyError } from "../../../core/errors.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
+import { publishIn } from "./pubsub-commands.js";
 import { Forwarded, type LocalServices, type Outbox } from "./services.js";
 
 const FIRST_KEY = 3;
@@ -66,13 +67,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
     const publications = this.#scripts.end(this.#run);
     // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
     if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR") return reply;
-    const { pubsub } = this.#services.database;
-    for (const { kind, channel, message } of publications) {
-      const published = { bytes: message, start: 0, end: message.length };
-      const send = () => void pubsub.publish({ kind, channel: channel.latin1Slice(), ...published });
-      if (outbox === undefined) send();
-      else outbox.push(send);
-    }
+    for (const publication of publications) publishIn(outbox, this.#services.database.pubsub, publication);
     return reply;
   }
 

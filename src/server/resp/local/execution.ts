@@ -5,24 +5,28 @@ import type { AdmissionRules } from "../../../commands/check.js";
 import type { Derivation } from "../../../commands/derived/derivation.js";
 import { deriverOf } from "../../../commands/derived/table.js";
 import { malformedAnswer } from "../../../commands/errors.js";
+import { checkPublish } from "../../../commands/pubsub.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
+import type { Publication } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
 import { Evaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
+import { publishIn } from "./pubsub-commands.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
 import type { Client, LocalServices, Outbox } from "./services.js";
 
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
 
-/** To a command: its place among the data's replies, those that it is derived from, or a reply that is made when they are there. */
+/** To a command: its place among the data's replies, those that it is derived from, its message, or a reply that is made when they are there. */
 type Answer =
   | { readonly at: number; readonly evaluation: Evaluation | undefined }
   | { readonly from: number; readonly derivation: Derivation }
-  | { readonly make: () => Reply; readonly publishes?: boolean };
+  | { readonly publication: Publication }
+  | { readonly make: () => Reply };
 
 /** Inside `MULTI` these change nothing. Carried out when the data has answered, they would undo what was sent behind `EXEC`. */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
@@ -30,8 +34,6 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 /** Not a command of the node itself. */
 export const isForData = ({ spec, args }: QueuedCommand): boolean =>
   spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
-
-const publishes = ({ spec }: QueuedCommand): boolean => spec.name.endsWith("PUBLISH");
 
 /** Carried out when the data has answered, it could undo what was sent behind `EXEC`, or not be seen by that. */
 export const changesSettings = ({ spec }: QueuedCommand): boolean =>
@@ -43,6 +45,8 @@ export const isInfo = ({ spec }: QueuedCommand): boolean => spec.name === "INFO"
 export class Execution {
   readonly bundle: Bundle;
   readonly isLong: boolean;
+  /** Some are the node's to carry out, when all before the `EXEC` have taken effect. */
+  hasLocalCommands = false;
   readonly #services: LocalServices;
   readonly #client: Client;
   readonly #asker: Pick<Session, "principal" | "context">;
@@ -102,7 +106,9 @@ export class Execution {
     if (spec.routing !== "local") return this.#bundle(admitted(spec, args, this.#rules), undefined);
     const derivation = deriverOf(spec, args)?.(args, this.#rules);
     if (derivation !== undefined) return this.#bundleAll(derivation);
-    return { make: () => this.#runLocal(services, client, queued), publishes: publishes(queued) };
+    if (spec.name.endsWith("PUBLISH")) return { publication: publicationOf(queued) };
+    this.hasLocalCommands = true;
+    return { make: () => this.#runLocal(services, client, queued) };
   }
 
   #bundleAll(derivation: Derivation): Answer {
@@ -119,39 +125,46 @@ export class Execution {
 
   /** The reply to `EXEC`. `reply`: of the data, to the bundle. */
   finish(reply: Reply, outbox?: Outbox): Reply {
-    return repliesOf(this.#answers, reply, outbox);
+    return this.#repliesTo(this.#answers, reply, outbox);
   }
 
   /** In the place of `finish`, when the client has gone: what has been written is told to others all the same. */
   publish(reply: Reply): void {
-    repliesOf(
-      this.#answers.filter((answer) => "at" in answer || ("make" in answer && answer.publishes === true)),
-      reply,
-    );
+    const telling = this.#answers.filter((answer) => "at" in answer || "publication" in answer);
+    this.#repliesTo(telling, reply, undefined);
   }
 
   /** In the place of `finish`, when it is not carried out after all. */
   abandon(): void {
     abandon(this.#answers);
   }
+
+  #repliesTo(answers: readonly Answer[], reply: Reply, outbox: Outbox | undefined): Reply {
+    if (!Array.isArray(reply)) {
+      abandon(answers);
+      if (reply === null) return NO_LIST;
+      return reply instanceof MinikeyError ? reply : malformedAnswer();
+    }
+    const replies = reply as readonly Reply[];
+    return answers.map((answer) => {
+      if ("make" in answer) return answer.make();
+      if ("publication" in answer)
+        return publishIn(outbox, this.#services.database.pubsub, answer.publication);
+      if ("derivation" in answer) {
+        const { from, derivation } = answer;
+        return derivation.answer(replies.slice(from, from + derivation.asks.length));
+      }
+      const own = replies[answer.at];
+      return answer.evaluation === undefined ? own : answer.evaluation.finish(own, outbox);
+    });
+  }
 }
 
-function repliesOf(answers: readonly Answer[], reply: Reply, outbox?: Outbox): Reply {
-  if (!Array.isArray(reply)) {
-    abandon(answers);
-    if (reply === null) return NO_LIST;
-    return reply instanceof MinikeyError ? reply : malformedAnswer();
-  }
-  const replies = reply as readonly Reply[];
-  return answers.map((answer) => {
-    if ("make" in answer) return answer.make();
-    if ("derivation" in answer) {
-      const { from, derivation } = answer;
-      return derivation.answer(replies.slice(from, from + derivation.asks.length));
-    }
-    const own = replies[answer.at];
-    return answer.evaluation === undefined ? own : answer.evaluation.finish(own, outbox);
-  });
+/** Throws `MinikeyError` for one that is refused. */
+function publicationOf({ spec, args }: QueuedCommand): Publication {
+  checkPublish(args);
+  const word = (i: number) => args.bytes.subarray(args.start(i), args.end(i));
+  return { kind: spec.name === "SPUBLISH" ? "shard" : "channel", channel: word(1), message: word(2) };
 }
 
 function abandon(answers: readonly Answer[]): void {

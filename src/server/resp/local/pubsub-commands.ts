@@ -2,13 +2,14 @@
 import { Glob, patternArg } from "../../../commands/glob.js";
 import { checkPublish } from "../../../commands/pubsub.js";
 import { LongList, type Reply } from "../../../commands/reply.js";
+import type { Publication } from "../../../commands/script-runner.js";
 import { keyReply } from "../../../commands/spec.js";
 import type { Args } from "../../../commands/types.js";
 import { copyBytes, type Key } from "../../../core/bytes.js";
-import type { ChannelKind, TopicKind } from "../../../node/protocol/pubsub-control.js";
+import type { ChannelKind, PubSubControl, TopicKind } from "../../../node/protocol/pubsub-control.js";
 import { InTurn } from "../in-turn.js";
 import { Subscriptions } from "../subscriptions.js";
-import type { Client, LocalHandler, LocalServices } from "./services.js";
+import type { Client, LocalHandler, LocalServices, Outbox } from "./services.js";
 import { container, type Subcommand } from "./subcommands.js";
 
 // --- PUBLISH ---
@@ -28,6 +29,20 @@ const publish =
     };
     return new InTurn(send, undefined, send);
   };
+
+/** A message of a script or transaction. Without an `outbox` it leaves at once. Returns how many clients it is for. */
+export function publishIn(
+  outbox: Outbox | undefined,
+  pubsub: PubSubControl,
+  publication: Publication,
+): number {
+  const { kind, message: bytes } = publication;
+  const channel = publication.channel.latin1Slice();
+  const send = (): number => pubsub.publish({ kind, channel, bytes, start: 0, end: bytes.length });
+  if (outbox === undefined) return send();
+  outbox.push(send);
+  return pubsub.receiverCount(kind, channel);
+}
 
 // --- SUBSCRIBE, UNSUBSCRIBE ---
 

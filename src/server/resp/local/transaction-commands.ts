@@ -57,10 +57,13 @@ const watch: LocalHandler = (services, client, args) => {
   const number = selectedNumber(services.database, context);
   const keyspace = selectedKeyspace(services.database, context);
   transaction.checkWatch(keys, number);
-  return versionsOf(services, context, keys).then((versions) => {
+  const onVersions = (versions: readonly KeyVersion[]): Reply => {
     for (const [i, key] of keys.entries()) transaction.watch(key, versions[i], number);
     transaction.noteKeyspace(keyspace ?? selectedKeyspace(services.database, context));
     return OK;
+  };
+  return versionsOf(services, context, keys).then(onVersions, (error: unknown) => {
+    throw transaction.failWatch(error);
   });
 };
 
@@ -102,13 +105,13 @@ const exec =
       absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || commands.some(holdsUp);
     if (isLong || waits) return execInSteps(services, client, transaction, execution);
     for (const command of commands) execution.add(command);
-    if (forData.length < commands.length) return execInTurn(services, context, execution);
-    return bundle.isEmpty ? execution.finish([]) : new ForwardedExec(execution);
+    if (!bundle.isEmpty && !execution.hasLocalCommands) return new ForwardedExec(execution);
+    return forData.length < commands.length ? execInTurn(services, context, execution) : execution.finish([]);
   };
 
 const holdsUp = (command: QueuedCommand): boolean => isInfo(command) || changesSettings(command);
 
-/** Of commands that are all the data's. */
+/** Of commands that are all the data's, or messages: these leave as those of scripts do, with the data's reply. */
 class ForwardedExec extends Forwarded {
   readonly args: Args;
   readonly #execution: Execution;

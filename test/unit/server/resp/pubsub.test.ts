@@ -108,6 +108,21 @@ describe("PUBLISH", () => {
     }
   });
 
+  it("in a transaction leaves before that of a script which is answered next", async () => {
+    const waiting: (() => void)[] = [];
+    const running = await start((reply) => waiting.push(reply));
+    const subscriber = await client(running, "SUBSCRIBE", "c");
+    const [first, second] = [await client(running), await client(running)];
+    first.send(pipeline("MULTI", "SET a 1", "PUBLISH c 1", "EXEC"));
+    await waitFor("the transaction is under way", () => waiting.length === 1);
+    second.send(encodeRequest(["EVAL", "redis.call('SET', 'a', 2) redis.call('PUBLISH', 'c', 2)", "0"]));
+    await waitFor("the script is under way", () => waiting.length === 2);
+    for (const answer of waiting) answer();
+    for (const body of ["1", "2"]) assert.equal(await text(subscriber.reply()), message("c", body));
+    for (let left = 3; left > 0; left -= 1) await first.reply();
+    assert.equal(await text(first.reply()), "*2\r\n+OK\r\n:1\r\n");
+  });
+
   it("to a channel with too long a name is refused, from a script as well", async () => {
     const running = await start();
     const publisher = await client(running);

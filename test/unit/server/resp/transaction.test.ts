@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { MinikeyError } from "../../../../src/core/errors.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { type RespServer, startRespServer } from "../../../../src/server/resp/server.js";
 import { ClientTransaction } from "../../../../src/server/resp/transaction.js";
@@ -206,6 +207,27 @@ describe("MULTI", () => {
     const replies = await repliesTo("WATCH a", "SELECT 1", "MULTI", "SET a 1", "EXEC", "GET a");
     assert.match(replies[4], /^-ERR WATCH and EXEC are about one keyspace/);
     assert.equal(replies[5], "$-1\r\n");
+  });
+
+  it("does nothing behind a WATCH that has failed, until UNWATCH", async (t) => {
+    const noLeader = new MinikeyError("NO_QUORUM", "the partition has no leader");
+    const failOnce = () => submits.mockImplementationOnce((_args, _context, sink) => sink.onReply(noLeader));
+    const submits = t.mock.method(MemoryDatabase.prototype, "submit").mock;
+    const connection = await open();
+    const execute = async () => {
+      for (const line of ["MULTI", "INCR a"]) await say(connection, line);
+      return await say(connection, "EXEC");
+    };
+    const discarded = "-EXECABORT Transaction discarded because of a WATCH that has failed.\r\n";
+    failOnce();
+    assert.match(await say(connection, "WATCH a"), /^-CLUSTERDOWN/);
+    assert.deepEqual([await execute(), await execute()], [discarded, "*1\r\n:1\r\n"]);
+    assert.match(await say(connection, `WATCH${" k".repeat(65_537)}`), /^-ERR more than 65536 keys/);
+    assert.equal(await execute(), discarded);
+    failOnce();
+    for (const line of ["WATCH a", "UNWATCH"]) await say(connection, line);
+    assert.equal(await execute(), "*1\r\n:2\r\n");
+    connection.close();
   });
 
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
