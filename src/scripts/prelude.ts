@@ -43,7 +43,10 @@ local function behind(...)
   may_pause()
   return ...
 end
-function xpcall(...) return behind(raw_xpcall(...)) end
+function xpcall(...)
+  if select("#", ...) < 2 then error("bad argument #2 to 'xpcall' (value expected)", 2) end
+  return behind(raw_xpcall(...))
+end
 
 -- An error of redis.call is a table; who catches it gets its text.
 local function caught(ok, first, ...)

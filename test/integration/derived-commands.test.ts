@@ -88,6 +88,26 @@ describe("a command that is derived from others", () => {
     });
   }
 
+  it("finds a hash of 10 short fields no larger than redis-server does", {
+    skip: skipWithoutRedis(),
+  }, async (t) => {
+    const redis: RedisServer = await startRedis(DEFAULT_VALUE_BYTES_MAX);
+    const theirs = await RawConnection.open(redis.port);
+    t.after(() => redis.stop());
+    const fields = Array.from({ length: 10 }, (_, i) => [`field${i}`, `value${i}`]).flat();
+    const commands = [
+      ["HSET", "user:1", ...fields],
+      ["MEMORY", "USAGE", "user:1"],
+    ];
+    const bytesIn = async (server: RawConnection) => Number((await oneByOne(server, commands))[1].slice(1));
+    const [ownBytes, theirBytes] = [await bytesIn(own), await bytesIn(theirs)];
+    theirs.close();
+    assert.ok(
+      ownBytes > fields.join("").length && ownBytes <= theirBytes,
+      `${ownBytes} and ${theirBytes} bytes`,
+    );
+  });
+
   it("measures what its transaction has written", async () => {
     const commands = [["MULTI"], ["SET", "long", "x".repeat(1_000)], ["MEMORY", "USAGE", "long"], ["EXEC"]];
     const [reply] = (await oneByOne(own, commands)).slice(-1);

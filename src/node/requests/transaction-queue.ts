@@ -198,9 +198,13 @@ export class TransactionQueue implements TurnWork {
   #takeReady(awaited: Set<Claim>): Queued[] {
     const nowMs = this.#host.clock.monotonicMs();
     const ready: Queued[] = [];
-    // A long run has a limit of its own: whoever waits for it is not stuck.
+    // A long run has a limit of its own: whoever waits for it, or for those who do, is not stuck.
+    const behindLong = new Set<Claim>();
     for (const one of this.#queued) {
-      if (one.transaction.isLong && (one.isRunning || one.isAnswered)) addClaims(this.#moved, one);
+      const isLongRun = one.transaction.isLong && (one.isRunning || one.isAnswered);
+      if (!isLongRun && (behindLong.size === 0 || !hasClaimIn(behindLong, one))) continue;
+      addClaims(behindLong, one);
+      addClaims(this.#moved, one);
     }
     this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
     for (const queued of this.#queued) {

@@ -83,6 +83,10 @@ describe("Lua", () => {
     );
   });
 
+  it("names `xpcall` and the script's line when its handler is missing", () => {
+    assert.match(errorOf("return (xpcall(type))"), /user_script:1: bad argument #2 to 'xpcall'/);
+  });
+
   it("stops a script that never ends where it cannot pause, and one that wants all memory", (t) => {
     assert.throws(
       () => run("while true do pcall(function() while true do end end) end"),

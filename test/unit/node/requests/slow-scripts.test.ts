@@ -9,6 +9,7 @@ import { listOf } from "../../../../src/core/lists.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { TransactionSource } from "../../../../src/node/requests/transaction-source.js";
 import { LuaEngine } from "../../../../src/scripts/engine.js";
+import { ScriptTry } from "../../../../src/scripts/script-try.js";
 import { listen, replies, send } from "../connections.js";
 import { ask, keysApart, mostInOneTurn, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
@@ -100,6 +101,14 @@ test("one that nobody kills ends after 20 s: the scripts before it are not held 
   assert.equal(await ask(cluster, node, ["EXISTS", A]), 0);
 });
 
+test("nor is one refused that waits for another which waits for it", async () => {
+  const cluster = await busyCluster(200);
+  const count = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", B];
+  send(cluster, cluster.nodes[0], [ENDLESS, count]);
+  await pass(cluster, 1_000);
+  assert.equal(typeof (await replies(cluster, cluster.nodes[0], [count]))[0], "number");
+});
+
 test("one whose key is written between its steps runs again, with its keys locked", async (t) => {
   const cluster = await busyCluster(5);
   const reads = t.mock.method(StagedView.prototype, "get").mock;
@@ -125,6 +134,20 @@ test("on a node without replicas it fetches the keys that it finds together, and
     assert.ok(fetches.callCount() <= 2, `${fetches.callCount()} fetches`);
     assert.deepEqual(await replies(cluster, node, [slow("return #redis.call('KEYS', 'k1*')")]), [111]);
   }
+});
+
+test("one that runs again for each key that it lacks finds the same time and random numbers", async (t) => {
+  const cluster = await busyCluster(1, { nodes: 4, replicas: 1, partitions: 1, distanceMs: 5 });
+  await ask(cluster, cluster.nodes[0], ["MSET", "a", "b", "b", "c", "c", "end"]);
+  const logs = t.mock.method(ScriptTry.prototype, "log").mock;
+  const said = "redis.log(redis.LOG_DEBUG, table.concat(redis.call('TIME'), '.'), math.random())";
+  const chase = "return redis.call('GET', redis.call('GET', redis.call('GET', 'a') or '-') or '-')";
+  const far =
+    cluster.nodes.find(({ id, node }) => node?.status().partitions[0].leader !== id) ?? assert.fail();
+  assert.deepEqual(await replies(cluster, far, [["EVAL", `${said} ${chase}`, "0"]]), ["end"]);
+  const lines = logs.calls.map((call) => call.arguments[1]);
+  assert.ok(lines.length >= 3, `${lines.length} tries`);
+  assert.equal(new Set(lines).size, 1);
 });
 
 test("one that reads more than 1 GiB, or is about more than a million keys, is refused as it goes", async (t) => {
