@@ -22,6 +22,7 @@ import { Lrand48 } from "./random.js";
 import { type Protocol, popReply } from "./replies.js";
 import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { LuaThread, STATUS } from "./thread.js";
+import { boundUnpack } from "./unpack.js";
 import { addFunction, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
 
 /** A script in steps pauses after so long, as soon as it can. */
@@ -123,6 +124,7 @@ export class LuaEngine {
       lua.lua_pcall(stack.state, 0, 0, 0);
     }
     boundPatterns(stack, stopScript);
+    boundUnpack(stack);
     new Host(stack, {
       caller: () => this.#caller,
       carryOut: (args) => this.#carryOut(args),

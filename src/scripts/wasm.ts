@@ -75,6 +75,7 @@ type LuaFunction =
   | "lua_isnumber"
   | "lua_newthread"
   | "lua_next"
+  | "lua_objlen"
   | "lua_pcall"
   | "lua_pushboolean"
   | "lua_pushcclosure"

@@ -54,6 +54,23 @@ describe("Lua", () => {
     );
   });
 
+  it("refuses to unpack more than 32 bits count, and runs the next script", () => {
+    for (const range of [
+      "0, 2^31 - 1",
+      "-2^31, 2^31 - 1",
+      "-2^31",
+      "'-2147483647', '1'",
+      "1e300, 1",
+      "1, 1e6",
+    ]) {
+      assert.match(errorOf(`unpack({1, 2, 3}, ${range})`), /^ERR user_script:1: too many results to unpack/);
+    }
+    assert.deepEqual(run("return {unpack({1, 2, 3}, 2)}"), [2, 3]);
+    assert.deepEqual(run("return {unpack({1, 2, 3}, nil, 2)}"), [1, 2]);
+    assert.deepEqual(run("return {unpack({[2^31 - 1] = 7}, 2^31 - 1, 2^31 - 1)}"), [7]);
+    assert.match(errorOf("unpack(nil, -2^31)"), /^ERR user_script:1: bad argument #1 to 'unpack'/);
+  });
+
   it("takes a table for what its fields say, however many items it has beside them", () => {
     for (const count of [0, 1, 8, 9, 100]) {
       const list = `local t = {} for i = 1, ${count} do t[i] = i end`;
