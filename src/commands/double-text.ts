@@ -34,11 +34,15 @@ function parseHexadecimal(bytes: Bytes, start: number, end: number): number | un
 const ZEROS_MAX = 7;
 const DIGITS_MAX = 18;
 
-/** The shortest text that reads as the same number. */
+/** Whole numbers up to here are written with all their digits. */
+const WHOLE_MAX = 2 ** 62;
+
+/** A whole number in full; of others the shortest text that reads as the same number. */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return "nan";
   if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
+  if (Number.isInteger(value) && Math.abs(value) <= WHOLE_MAX) return String(BigInt(value));
   const [mantissa, power] = Math.abs(value).toExponential().split("e");
   const sign = value < 0 ? "-" : "";
   return sign + layOut(mantissa.replace(".", ""), Number(power));

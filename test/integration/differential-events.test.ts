@@ -1,5 +1,5 @@
 /**
- * Keyspace notifications against those of a real redis-server 7.0, from a whole node with several partitions in this process.
+ * Keyspace notifications against those of a real redis-server, from a whole node with several partitions in this process.
  * `MINIKEYDB_TEST_SEED=n` draws other commands; `DIFFERENTIAL_COMMANDS=n` makes it longer.
  */
 import assert from "node:assert/strict";
@@ -18,7 +18,7 @@ import {
 } from "../support/differential-commands.js";
 import { EventListener } from "../support/keyspace-events.js";
 import { encodeRequest, RawConnection } from "../support/raw-replies.js";
-import { skipWithoutRedis, startRedis } from "../support/redis-server.js";
+import { isRedis72, skipWithoutRedis, startRedis } from "../support/redis-server.js";
 import { Seeded, testSeed } from "../support/seeded.js";
 import { makeTempDir } from "../support/temp-dir.js";
 
@@ -220,7 +220,7 @@ describe("keyspace notifications, compared with those of redis-server", { skip: 
       await compare(
         random.chance(0.05) ? randomTransaction(random) : wrapped,
         `seed ${SEED}, command ${done}: `,
-        OF_CONSUMERS,
+        isRedis72() ? undefined : OF_CONSUMERS,
       );
     }
   });

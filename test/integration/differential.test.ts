@@ -1,5 +1,5 @@
 /**
- * The replies of the RESP server and of every command against those of a real redis-server 7.0. The data lies in
+ * The replies of the RESP server and of every command against those of a real redis-server. The data lies in
  * memory here, in one partition and in several; the same comparison runs against a cluster of real processes
  * with `compareServers` and its port.
  *

@@ -2,7 +2,9 @@
  * Random commands on streams: see differential-commands.ts. No id is made of the time, since two servers have two; and how
  * long ago something was is either some seconds or more than an hour.
  */
+
 import type { Generator, Maker, Words } from "./differential-commands.js";
+import { isRedis72 } from "./redis-server.js";
 import { type Decoded, decode, fieldsOf } from "./reply-text.js";
 
 const KEYS = ["x0", "x1", "{x}2"] as const;
@@ -130,13 +132,13 @@ const age = (passedMs: number): Decoded => ({
 /** What two servers answer alike, whose clocks and releases differ. */
 export function comparableStreamReply(words: Words, reply: Buffer): string {
   const [command, subcommand] = words.map((word) => String(word).toUpperCase());
-  if (reply.toString("latin1", 0, 15) === "-ERR Unbalanced") return "unbalanced";
+  if (!isRedis72() && reply.toString("latin1", 0, 15) === "-ERR Unbalanced") return "unbalanced";
   if (command === "XPENDING" && words.length > 3) return JSON.stringify(withAges(decode(reply), 2, age));
   if (command === "XINFO" && subcommand === "CONSUMERS") {
     return JSON.stringify(comparableConsumers(decode(reply)));
   }
   if (command === "XINFO") return JSON.stringify(comparableInfo(decode(reply)));
-  if (command === "XGROUP" && subcommand === "CREATECONSUMER" && reply[0] === 0x3a) return "created or not";
+  if (!isRedis72() && subcommand === "CREATECONSUMER" && reply[0] === 0x3a) return "created or not";
   return reply.toString("latin1");
 }
 
@@ -151,13 +153,13 @@ function mapItems(list: Decoded, change: (item: Decoded, i: number) => Decoded):
   return "items" in list ? { ...list, items: list.items.map(change) } : list;
 }
 
-/** Since 7.2 a consumer is there as soon as it asks, also when it gets nothing: left out are those that have nothing. */
+/** Since 7.2 a consumer is there as soon as it asks, also when it gets nothing: beside 7.0, those that have nothing are left out. */
 function comparableConsumers(list: Decoded): Decoded {
   if (!("items" in list)) return list;
   const busy = list.items.filter((consumer) => {
     const fields = fieldsOf(consumer);
     const count = fields.get("pel-count") ?? fields.get("pending");
-    return count !== undefined && "number" in count && count.number > 0;
+    return isRedis72() || (count !== undefined && "number" in count && count.number > 0);
   });
   return { ...list, items: busy.map(comparableInfo) };
 }
@@ -171,7 +173,7 @@ function comparableInfo(value: Decoded): Decoded {
   for (let i = 0; i + 1 < value.items.length; i += 2) {
     const [name, fact] = value.items.slice(i, i + 2);
     const text = "text" in name ? name.text : "";
-    const isCountOfConsumers = text === "consumers" && "number" in fact;
+    const isCountOfConsumers = !isRedis72() && text === "consumers" && "number" in fact;
     if (!OWN.has(text) && !isCountOfConsumers) kept.push(name, comparableFact(text, fact));
   }
   return { ...value, items: kept };

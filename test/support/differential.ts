@@ -12,6 +12,7 @@ import {
 } from "./differential-commands.js";
 import { comparableStreamReply } from "./differential-streams.js";
 import { encodeInline, encodeRequest, RawConnection } from "./raw-replies.js";
+import { isRedis72 } from "./redis-server.js";
 import { Seeded } from "./seeded.js";
 
 export interface DifferentialOptions {
@@ -41,7 +42,9 @@ export async function compareServers(options: DifferentialOptions): Promise<void
     const history: string[] = [];
     for (let left = options.commands; left > 0; ) {
       const size = mode === "pipelined" ? 1 + random.below(Math.min(left, PIPELINE_MAX)) : 1;
-      const batch = Array.from({ length: size }, () => nextCommands(random, databases)).flat();
+      const batch = Array.from({ length: size }, () => nextCommands(random, databases))
+        .flat()
+        .filter(isAnswered);
       if (random.chance(COUNT_CHANCE)) batch.push(NAME_ALL_KEYS, ["DBSIZE"]);
       left -= size;
       const encode = mode === "inline" ? encodeInline : encodeRequest;
@@ -59,6 +62,10 @@ export async function compareServers(options: DifferentialOptions): Promise<void
     for (const connection of connections) connection.close();
   }
 }
+
+/** Redis 7.2 gives no reply to a wrong password while earlier replies wait to be sent. */
+const isAnswered = (words: Words, place: number): boolean =>
+  place === 0 || !isRedis72() || !words.some((word) => String(word).toUpperCase() === "AUTH");
 
 const nextCommands = (random: Seeded, databases: readonly number[]): Words[] =>
   random.chance(TRANSACTION_CHANCE) ? randomTransaction(random) : [nextCommand(random, databases)];
@@ -99,6 +106,9 @@ function areAlike(words: Words, expected: Buffer, actual: Buffer): boolean {
   const name = String(words[0]).toUpperCase();
   // A command whose arguments are wrong, too, is not sent to the data.
   if (CHECKED_FIRST.has(name) && isError(expected) && isError(actual)) return true;
+  if (!isRedis72() && String(actual) === "-ERR timeout is out of range\r\n") return isError(expected);
+  // As in 7.0 here: it counts its own arguments first.
+  if (name === "COMMAND" && words.length === 3 && isRedis72()) return isError(expected) && isError(actual);
   if (name === "EXEC" && !isError(expected)) return withoutErrors(expected) === withoutErrors(actual);
   // Redis 7.0 writes 0.1 as 0.10000000000000001, and later ones as it is here.
   if (/^B?Z/.test(name) && name !== "ZRANDMEMBER") return withNumbers(expected) === withNumbers(actual);

@@ -1,5 +1,5 @@
 /** A real redis-server to compare with, where one is installed. */
-import { spawn, spawnSync } from "node:child_process";
+import { type SpawnSyncReturns, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,8 +8,14 @@ import { freePorts } from "../../torture/machine/ports.js";
 import { RawConnection } from "./raw-replies.js";
 import { skipWithout } from "./requirement.js";
 
-/** The release line whose replies are the reference. */
-const WANTED = /v=7\.0\./;
+/** The release lines whose replies are the reference. */
+const WANTED = /v=7\.[02]\./;
+
+let version: SpawnSyncReturns<string> | undefined;
+const askVersion = () => (version ??= spawnSync("redis-server", ["--version"], { encoding: "utf8" }));
+
+/** Whether the redis-server of the tests is 7.2. Else it is 7.0, or there is none. */
+export const isRedis72 = (): boolean => /v=7\.2\./.test(askVersion().stdout);
 
 /** For `skip` of a test that compares with redis-server. */
 export function skipWithoutRedis(): string | false {
@@ -17,10 +23,10 @@ export function skipWithoutRedis(): string | false {
 }
 
 function whyNoRedis(): string | undefined {
-  const { stdout, error } = spawnSync("redis-server", ["--version"], { encoding: "utf8" });
+  const { stdout, error } = askVersion();
   if (error !== undefined) return "redis-server is missing: differential test not run";
   if (!WANTED.test(stdout))
-    return `redis-server 7.0 is wanted, this is ${stdout.trim()}: differential test not run`;
+    return `redis-server 7.0 or 7.2 is wanted, this is ${stdout.trim()}: differential test not run`;
   return undefined;
 }
 

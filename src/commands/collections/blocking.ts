@@ -10,6 +10,7 @@ import { formatDouble, parseDouble } from "../double-text.js";
 import { keyArguments } from "../key-positions.js";
 import { DoubleReply, LongList, type Reply, Slice } from "../reply.js";
 import { TWO_KEYS } from "../spec.js";
+import { checkTimeout } from "../timeout-arg.js";
 import type { Args, CommandSpec, KeyPositions, Waiting } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countedKeys, keyCountArg } from "./count-args.js";
@@ -20,20 +21,13 @@ import {
   popFromFirst as popFromFirstSet,
 } from "./sorted-set-removal.js";
 
-const TIMEOUT_MS_MAX = 2 ** 63;
-
 /** Seconds, with a fraction; in milliseconds, rounded up. */
 function timeoutArg(args: Args, i: number): number {
   const seconds = parseDouble(args.bytes, args.start(i), args.end(i));
   if (seconds === undefined) {
     throw new MinikeyError("NOT_A_FLOAT", "timeout is not a float or out of range");
   }
-  const timeoutMs = Math.ceil(seconds * 1000);
-  // Redis takes what is too long for a negative number, too.
-  if (timeoutMs < 0 || timeoutMs >= TIMEOUT_MS_MAX) {
-    throw new MinikeyError("OUT_OF_RANGE", "timeout is negative");
-  }
-  return timeoutMs;
+  return checkTimeout(Math.ceil(seconds * 1000));
 }
 
 /** In memory of its own. */

@@ -8,7 +8,7 @@ import { repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
 import { valueBytesOf } from "../reply-encoding.js";
-import { isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
+import { integerArg, isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, itemCountAt, saving, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
@@ -264,9 +264,17 @@ function parsePositionOptions(args: Args): PositionOptions {
   return { rank, count, lookedAtMax };
 }
 
+const RANK_MAX = 2n ** 63n - 1n;
+
 function rankArg(args: Args, i: number): number {
-  const rank = numberArg(args, i);
-  if (rank !== 0) return rank;
+  const rank = integerArg(args, i);
+  if (rank < -RANK_MAX) {
+    throw new MinikeyError(
+      "OUT_OF_RANGE",
+      `value is out of range, value must between ${-RANK_MAX} and ${RANK_MAX}`,
+    );
+  }
+  if (rank !== 0) return Number(rank);
   throw new MinikeyError(
     "OUT_OF_RANGE",
     "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list",

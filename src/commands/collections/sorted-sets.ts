@@ -5,7 +5,7 @@ import type { SortedSet } from "../../collections/sorted-set.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { parseDouble } from "../double-text.js";
-import { notAFloat, syntaxError } from "../errors.js";
+import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { DoubleReply, NO_LIST, type Reply } from "../reply.js";
 import { isWord, numberArg, seedOf, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
@@ -154,7 +154,8 @@ function runRank(view: KeyValueView, args: Args, isReversed: boolean): Reply {
 
 /** `ZRANK key member [WITHSCORE]` */
 function checkRank(args: Args): void {
-  if (args.count > 4 || (args.count === 4 && !isWord(args, 3, "WITHSCORE"))) throw syntaxError();
+  if (args.count > 4) throw wrongArity(args.text(0).toLowerCase());
+  if (args.count === 4 && !isWord(args, 3, "WITHSCORE")) throw syntaxError();
 }
 
 function count(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
