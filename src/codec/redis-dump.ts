@@ -14,8 +14,10 @@ import { Crc64 } from "../core/crc64.js";
 import { parseInt64 } from "../core/int64.js";
 import { decompressLzf } from "./lzf.js";
 
-/** Of Redis 7.0. */
+/** What is written: that of Redis 7.0, which later ones read too. */
 const RDB_VERSION = 10;
+/** What is read: up to that of Redis 7.2, whose texts are the same. */
+const RDB_VERSION_MAX = 11;
 const TYPE_TEXT = 0;
 const FOOTER_BYTES = 10;
 
@@ -78,7 +80,7 @@ export type DumpProblem = "damaged" | "foreign" | "malformed" | "too large";
 /** The text in `dump`, or what is the matter with it. A compressed one of more than `textBytesMax` is left as it is. */
 export function decodeDump(dump: Bytes, textBytesMax: number): Bytes | DumpProblem {
   const footer = dump.length - FOOTER_BYTES;
-  if (footer < 0 || dump.readUIntLE(footer, 2) > RDB_VERSION) return "damaged";
+  if (footer < 0 || dump.readUIntLE(footer, 2) > RDB_VERSION_MAX) return "damaged";
   if (!new Crc64().add(dump, 0, footer + 2).matches(dump, footer + 2)) return "damaged";
   if (footer === 0) return "malformed";
   if (dump[0] !== TYPE_TEXT) return "foreign";

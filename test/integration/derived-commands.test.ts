@@ -4,6 +4,7 @@ import { after, before, describe, it } from "node:test";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
 import { type MemoryServer, startMemoryServer } from "../support/memory-server.js";
 import { RawConnection } from "../support/raw-replies.js";
+import { asExpectedHere } from "../support/redis-releases.js";
 import { type RedisServer, skipWithoutRedis, startRedis } from "../support/redis-server.js";
 
 /** `DUMP` of the text `dumped`. */
@@ -83,7 +84,7 @@ describe("a command that is derived from others", () => {
       const theirs = await RawConnection.open(redis.port);
       t.after(() => redis.stop());
       await say("FLUSHDB");
-      assert.deepEqual(await way(own, LINES), await way(theirs, LINES));
+      assert.deepEqual(await way(own, LINES), (await way(theirs, LINES)).map(asExpectedHere));
       theirs.close();
     });
   }

@@ -21,6 +21,9 @@ const VALUES: readonly (string | Buffer)[] = [
   ]),
 ];
 
+/** The version, which is that of 7.0 here, and the checksum. */
+const FOOTER_BYTES = 10;
+
 /** The bytes in a bulk reply. */
 const bulkOf = (reply: Buffer): Buffer => reply.subarray(reply.indexOf("\r\n") + 2, reply.length - 2);
 
@@ -41,7 +44,8 @@ describe("DUMP and RESTORE", { skip: skipWithoutRedis() }, () => {
       assert.equal(String(await own.call("RESTORE", "k", "0", given, "REPLACE")), "+OK\r\n", `value ${i}`);
       assert.deepEqual(bulkOf(await own.call("GET", "k")), Buffer.from(value), `value ${i}`);
       const back = bulkOf(await own.call("DUMP", "k"));
-      if (value.length <= 20) assert.deepEqual(back, given, `value ${i}`);
+      if (value.length <= 20)
+        assert.deepEqual(back.subarray(0, -FOOTER_BYTES), given.subarray(0, -FOOTER_BYTES), `value ${i}`);
       assert.equal(String(await theirs.call("RESTORE", "back", "0", back, "REPLACE")), "+OK\r\n");
       assert.deepEqual(bulkOf(await theirs.call("GET", "back")), Buffer.from(value), `value ${i}`);
     }

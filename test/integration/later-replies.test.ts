@@ -36,6 +36,9 @@ const RECORDED: Readonly<Record<string, string>> = {
     ZINCRBY z -1429100137114431232 b → $20 -1429100137114431232
     ZINCRBY z 1e19 c → $5 1e+19
     EVAL "return redis.call('echo', 2^62)" 0 → $19 4611686018427387904`,
+  "what it has dumped is restored": String.raw`
+    EVAL "return redis.call('restore', 'k', 0, '\0\8ohmytext\11\0\223\130V\146q\156\4\1')" 0 → +OK
+    GET k → $8 ohmytext`,
 };
 
 async function play(recorded: string, port: number): Promise<void> {
