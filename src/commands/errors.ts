@@ -17,6 +17,13 @@ export const noSuchKey = (): MinikeyError => new MinikeyError("NOT_FOUND", "no s
 export const wrongArity = (fullName: string): MinikeyError =>
   new MinikeyError("WRONG_ARITY", `wrong number of arguments for '${fullName}' command`);
 
+/** Of a subcommand whose arguments are not as many as its arity says. A script is told that in other words. */
+export class SubcommandArityError extends MinikeyError {
+  constructor(container: string, word: string) {
+    super("WRONG_ARITY", wrongArity(`${container}|${word}`.toLowerCase()).message);
+  }
+}
+
 /** Redis names a subcommand up to here. */
 const SHOWN_MAX = 128;
 

@@ -169,7 +169,7 @@ export class Host {
 
   #sha1hex(): number {
     const stack = this.#stack;
-    if (stack.top !== 1) stack.fail("wrong number of arguments");
+    if (stack.top !== 1) this.#raise("ERR wrong number of arguments");
     const { bytes, start, end } = stack.stringAt(1);
     stack.pushLatin1(sha1Hex(copyBytes(bytes, start, end)));
     return 1;
@@ -188,9 +188,9 @@ export class Host {
 
   #setProtocol(): number {
     const stack = this.#stack;
-    if (stack.top !== 1) stack.fail("redis.setresp() requires one argument.");
+    if (stack.top !== 1) this.#raise("ERR redis.setresp() requires one argument.");
     const wanted = stack.numberAt(1);
-    if (wanted !== 2 && wanted !== 3) stack.fail("RESP version must be 2 or 3.");
+    if (wanted !== 2 && wanted !== 3) this.#raise("ERR RESP version must be 2 or 3.");
     this.#engine.caller().protocol = wanted === 3 ? 3 : 2;
     return 0;
   }

@@ -7,6 +7,7 @@ import { type AdmissionRules, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import type { Derivation } from "../commands/derived/derivation.js";
 import { deriverOf } from "../commands/derived/table.js";
+import { SubcommandArityError, wrongArity as wrongArityOf } from "../commands/errors.js";
 import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
@@ -74,7 +75,8 @@ export class ScriptTry implements RunOptions {
       return this.#carryOut(args, onStep);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
-      return error.code === "WRONG_ARITY" ? wrongArity() : error;
+      if (error instanceof SubcommandArityError) return wrongArity();
+      return error.code === "UNKNOWN_COMMAND" ? unknownCommand() : error;
     }
   }
 
@@ -91,9 +93,7 @@ export class ScriptTry implements RunOptions {
 
   #carryOut(args: Args, onStep: () => void): Reply {
     const spec = specOf(args);
-    if (spec === undefined || spec.internal) {
-      return new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
-    }
+    if (spec === undefined || spec.internal) return unknownCommand();
     if (!hasArity(spec, args.count)) return wrongArity();
     const denied = this.#run.asked.refusal(spec, args);
     if (denied !== undefined) return denied;
@@ -132,6 +132,7 @@ export class ScriptTry implements RunOptions {
     }
     const { nowMs } = this.#view;
     if (name === "TIME") return [String(Math.floor(nowMs / 1000)), String(Math.floor(nowMs % 1000) * 1000)];
+    if (name === "PING" && args.count > 2) return wrongArityOf("ping");
     if (name === "PING") return args.count === 1 ? PONG : sliceOf(args, 1);
     if (name === "ECHO") return sliceOf(args, 1);
     if (name === "SELECT" && this.#run.asked.hasSelected(args.key(1))) return OK;
@@ -163,6 +164,9 @@ function withEmptyKeys(keys: readonly Span[], places: readonly number[]): readon
     return spanOf(EMPTY_BYTES);
   });
 }
+
+const unknownCommand = (): MinikeyError =>
+  new MinikeyError("UNKNOWN_COMMAND", "Unknown Redis command called from script");
 
 const wrongArity = (): MinikeyError =>
   new MinikeyError("WRONG_ARITY", "Wrong number of args calling Redis command from script");

@@ -1,6 +1,6 @@
 /** Commands on collections that contain others: `XGROUP CREATE`, `XINFO STREAM` … The key comes behind the second word. */
 import { hasArity } from "../check.js";
-import { unknownSubcommand, wrongArity } from "../errors.js";
+import { SubcommandArityError, unknownSubcommand } from "../errors.js";
 import { Status } from "../reply.js";
 import { command, withArgument } from "../spec.js";
 import type { Args, CommandSpec, KeyPositions, Run } from "../types.js";
@@ -50,7 +50,7 @@ export function collectionContainer(
     const upper = word.toUpperCase();
     if (!Object.hasOwn(subcommands, upper)) throw unknownSubcommand(name, word);
     const subcommand = subcommands[upper];
-    if (!hasArity(subcommand, args.count)) throw wrongArity(`${name}|${word}`.toLowerCase());
+    if (!hasArity(subcommand, args.count)) throw new SubcommandArityError(name, word);
     return subcommand;
   };
   const container = command({
@@ -65,7 +65,7 @@ export function collectionContainer(
     summary,
     prepare(args) {
       if (args.text(1).toUpperCase() === "HELP") {
-        if (args.count > 2) throw wrongArity(`${name}|help`.toLowerCase());
+        if (args.count > 2) throw new SubcommandArityError(name, "help");
         return withArgument(args, 0, helpName);
       }
       named(args).check?.(args);
