@@ -191,7 +191,7 @@ export class Accounts {
     try {
       const denial = this.denialOf(account, named, args, selected);
       if (denial === undefined) return undefined;
-      return account === this.#early ? notKnownYet() : new DeniedError(denial, named);
+      return account === this.#early ? notKnownYet() : new DeniedError(denial, named, account.user.name);
     } catch (error) {
       if (error instanceof MinikeyError) return error;
       throw error;

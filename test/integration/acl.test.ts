@@ -1,11 +1,12 @@
 /**
- * Users and their rights, compared with those of redis-server 7.0 reply by reply. Each line is sent on the connection that it
+ * Users and their rights, compared with those of redis-server reply by reply. Each line is sent on the connection that it
  * begins with; `closed` expects that both servers have ended that connection.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { besideRedis } from "../support/beside-redis.js";
 import { RawConnection } from "../support/raw-replies.js";
+import { asExpectedHere, withoutSanitizing } from "../support/redis-releases.js";
 import { skipWithoutRedis } from "../support/redis-server.js";
 import { wordsOf } from "../support/words.js";
 
@@ -198,13 +199,12 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 };
 
 /** What is kept of a password is another thing here, and `HELLO` tells another server. */
-const comparable = (reply: Buffer): string =>
-  reply
-    .toString("latin1")
+const comparable = (reply: string): string =>
+  withoutSanitizing(reply)
     .replace(/^(\*14|%7)\r\n\$6\r\nserver[^]*$/, "$1 <greeting>")
     .replaceAll(/\$\d+\r\n(?:scrypt:[\w:-]+|[0-9a-f]{64})\r\n/g, "<hash>");
 
-async function run(script: string, port: number): Promise<string[]> {
+async function run(script: string, port: number, rewrite = (reply: string) => reply): Promise<string[]> {
   const connections = new Map<string, RawConnection>();
   const replies: string[] = [];
   for (const line of script.trim().split("\n")) {
@@ -212,7 +212,10 @@ async function run(script: string, port: number): Promise<string[]> {
     const connection = connections.get(name) ?? (await RawConnection.open(port));
     connections.set(name, connection);
     if (words[0] === "closed") await connection.closed();
-    else replies.push(`${line.trim()} → ${JSON.stringify(comparable(await connection.call(...words)))}`);
+    else {
+      const reply = rewrite((await connection.call(...words)).toString("latin1"));
+      replies.push(`${line.trim()} → ${JSON.stringify(comparable(reply))}`);
+    }
   }
   for (const connection of connections.values()) connection.close();
   return replies;
@@ -223,7 +226,7 @@ describe("users and rights, as redis-server has them", { skip: skipWithoutRedis(
 
   for (const [name, script] of Object.entries(SCRIPTS)) {
     it(name, async () => {
-      const expected = await run(script, ports.redisPort);
+      const expected = await run(script, ports.redisPort, asExpectedHere);
       assert.deepEqual(await run(script, ports.ownPort), expected);
     });
   }

@@ -39,6 +39,13 @@ const RECORDED: Readonly<Record<string, string>> = {
   "what it has dumped is restored": String.raw`
     EVAL "return redis.call('restore', 'k', 0, '\0\8ohmytext\11\0\223\130V\146q\156\4\1')" 0 → +OK
     GET k → $8 ohmytext`,
+  "a refusal names the user": `
+    ACL SETUSER u on nopass ~k* +get +publish → +OK
+    ACL DRYRUN u GET x → $47 User u has no permissions to access the 'x' key
+    AUTH u x → +OK
+    DEL k → -NOPERM User u has no permissions to run the 'del' command
+    GET x → -NOPERM No permissions to access a key
+    PUBLISH c m → -NOPERM No permissions to access a channel`,
 };
 
 async function play(recorded: string, port: number): Promise<void> {

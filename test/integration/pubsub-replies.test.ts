@@ -1,11 +1,12 @@
 /**
- * Publish and subscribe, compared with redis-server 7.0 frame by frame. Each line is sent on the connection that it begins with,
+ * Publish and subscribe, compared with redis-server frame by frame. Each line is sent on the connection that it begins with,
  * which then reads one frame; `next` reads one more; `closed` expects that both servers have ended the connection.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { besideRedis } from "../support/beside-redis.js";
 import { encodeRequest, RawConnection } from "../support/raw-replies.js";
+import { asExpectedHere } from "../support/redis-releases.js";
 import { skipWithoutRedis } from "../support/redis-server.js";
 import { wordsOf } from "../support/words.js";
 
@@ -138,7 +139,12 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 /** After `CLIENT REPLY OFF` and `SKIP` nothing may come: a `next` behind it would wait for ever. */
 const SILENT = /^CLIENT REPLY (?:OFF|SKIP)$/;
 
-async function run(script: string, port: number, protocol: string): Promise<string[]> {
+async function run(
+  script: string,
+  port: number,
+  protocol: string,
+  rewrite = (frame: string) => frame,
+): Promise<string[]> {
   const connections = new Map<string, RawConnection>();
   const frames: string[] = [];
   for (const line of script.trim().split("\n")) {
@@ -154,7 +160,7 @@ async function run(script: string, port: number, protocol: string): Promise<stri
       const shown = (await frame)
         .toString("latin1")
         .replace(/^(\*14|%7)\r\n\$6\r\nserver[^]*$/, "$1 <greeting>");
-      frames.push(`${line.trim()} → ${JSON.stringify(shown)}`);
+      frames.push(`${line.trim()} → ${JSON.stringify(rewrite(shown))}`);
     }
   }
   for (const connection of connections.values()) connection.close();
@@ -167,7 +173,7 @@ describe("publish and subscribe, as redis-server has it", { skip: skipWithoutRed
   for (const [name, script] of Object.entries(SCRIPTS)) {
     for (const protocol of ["2", "3"]) {
       it(`${name}, in RESP${protocol}`, async () => {
-        const expected = await run(script, ports.redisPort, protocol);
+        const expected = await run(script, ports.redisPort, protocol, asExpectedHere);
         assert.deepEqual(await run(script, ports.ownPort, protocol), expected);
       });
     }

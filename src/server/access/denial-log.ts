@@ -1,4 +1,4 @@
-/** What was refused lately, for `ACL LOG`. Source: Redis 7.0, `acl.c` (`addACLLogEntry`). */
+/** What was refused lately, for `ACL LOG`. Source: Redis 7.2, `acl.c` (`addACLLogEntry`). */
 import type { Clock } from "../../ports/clock.js";
 
 export interface DenialRecord {
@@ -12,6 +12,10 @@ export interface DenialRecord {
 export interface DenialEntry extends DenialRecord {
   readonly count: number;
   readonly atMs: number;
+  /** Counted from 0 since the node started. */
+  readonly id: number;
+  readonly createdWallMs: number;
+  readonly updatedWallMs: number;
 }
 
 const ENTRIES_MAX = 128;
@@ -22,6 +26,7 @@ export class DenialLog {
   readonly #clock: Clock;
   /** The latest first. */
   #entries: readonly DenialEntry[] = [];
+  #nextId = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -37,7 +42,14 @@ export class DenialLog {
         atMs - entry.atMs <= SAME_WITHIN_MS,
     );
     const others = this.#entries.filter((entry) => entry !== same);
-    this.#entries = [{ ...record, count: (same?.count ?? 0) + 1, atMs }, ...others].slice(0, ENTRIES_MAX);
+    const updatedWallMs = Math.floor(this.#clock.wallMs());
+    const { id, count, createdWallMs } = same ?? {
+      id: this.#nextId++,
+      count: 0,
+      createdWallMs: updatedWallMs,
+    };
+    const latest = { ...record, id, count: count + 1, atMs, createdWallMs, updatedWallMs };
+    this.#entries = [latest, ...others].slice(0, ENTRIES_MAX);
   }
 
   /** The latest first. */

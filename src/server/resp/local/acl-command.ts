@@ -78,7 +78,7 @@ const tryOut: LocalHandler = ({ access }, { session }, args) => {
   if (spec === undefined) throw new MinikeyError("BAD_REQUEST", `Command '${args.text(3)}' not found`);
   if (!hasArity(spec, inner.count)) throw wrongArity(spec.name.toLowerCase());
   const denial = access.denialOf(account, spec, inner, session.context);
-  return denial === undefined ? OK : `This user has no permissions to ${describeDenial(denial, spec, true)}`;
+  return denial === undefined ? OK : describeDenial(denial, spec, account.user.name, true);
 };
 
 // --- Changes: every node has them at once, and after a restart ---
@@ -138,6 +138,9 @@ const refusals: LocalHandler = ({ access: { denials } }, _client, args) => {
         ["username", entry.user],
         ["age-seconds", new DoubleReply(entry.ageSeconds)],
         ["client-info", entry.client],
+        ["entry-id", entry.id],
+        ["timestamp-created", entry.createdWallMs],
+        ["timestamp-last-updated", entry.updatedWallMs],
       ]),
   );
 };

@@ -103,7 +103,7 @@ const hello: LocalHandler = (services, client, args) => {
 const helloWithoutLogin = (): MinikeyError =>
   new MinikeyError(
     "NO_AUTH",
-    "HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option " +
+    "HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option " +
       "can be used to authenticate the client and select the RESP protocol version at the same time",
   );
 

@@ -50,9 +50,9 @@ test("a script has the rights of the keyspace that it runs in, whatever is selec
   const { database, app } = await start(t, "+@all ~* db=0 (+select +eval +get ~* db=1)");
   await database.scripts.prepare();
   const [, alone] = await ask(app, "SELECT 1", WRITING_SCRIPT, "SELECT 0");
-  assert.match(alone, /^-.*no permissions/);
+  assert.match(alone, /^-.*no permissions/i);
   const inTransaction = await ask(app, "SELECT 1", "MULTI", WRITING_SCRIPT, "EXEC", "SELECT 0");
-  assert.match(inTransaction[3], /no permissions/);
+  assert.match(inTransaction[3], /no permissions/i);
   assert.deepEqual(await ask(app, "SELECT 1", "GET k"), ["+OK", "$-1"]);
 });
 

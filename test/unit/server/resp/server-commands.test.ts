@@ -191,6 +191,19 @@ test("CLIENT LIST shows what a client has said of itself, and its last command w
   assert.match(String(await ask("CLIENT LIST")), / flags=N /);
 });
 
+test("ACL LOG numbers its entries, and says when each was made and last counted", async () => {
+  const { ask } = await connect(await startServer());
+  const beforeMs = Date.now();
+  await ask("ACL SETUSER u on nopass +acl");
+  await ask("AUTH u x");
+  for (const line of ["GET a", "DEL a", "GET a"]) await ask(line);
+  const entries = (await ask("ACL LOG")) as readonly (readonly unknown[])[];
+  const all = (name: string) => entries.map((entry) => Number(entry[entry.indexOf(name) + 1]));
+  assert.deepEqual(all("entry-id"), [0, 1]);
+  const [[first, second], [last]] = [all("timestamp-created"), all("timestamp-last-updated")];
+  assert.ok(beforeMs - 1_000 <= first && first <= second && second <= last);
+});
+
 test("WAIT says how many other replicas certainly have the connection's writes", async () => {
   const database = new MemoryDatabase({ clock: systemClock() });
   const { ask } = await connect(await startServer(database));
