@@ -146,6 +146,14 @@ export const LOCAL_COMMANDS: readonly CommandSpec[] = [
     group: "generic",
     summary: "Wait for more replicas to have this connection's writes, and count them",
   }),
+  local({
+    name: "WAITAOF",
+    arity: 4,
+    flags: ["noscript"],
+    categories: ["@slow", "@connection"],
+    group: "generic",
+    summary: "Wait for more replicas to have this connection's writes on disk, and count them",
+  }),
   container("OBJECT", "generic", "Commands about how a value is kept"),
   local({
     name: "DUMP",

@@ -46,6 +46,19 @@ const RECORDED: Readonly<Record<string, string>> = {
     DEL k → -NOPERM User u has no permissions to run the 'del' command
     GET x → -NOPERM No permissions to access a key
     PUBLISH c m → -NOPERM No permissions to access a channel`,
+  "WAITAOF counts the disks that have a write": `
+    SET k v → +OK
+    WAITAOF 1 0 0 → *2 :1 :0
+    WAITAOF 0 1 1 → *2 :1 :0
+    MULTI → +OK
+    WAITAOF 1 1 0 → +QUEUED
+    EXEC → *1 *2 :1 :0
+    WAITAOF 2 0 0 → -ERR value is out of range, value must between 0 and 1
+    WAITAOF x 0 0 → -ERR value is not an integer or out of range
+    WAITAOF 0 x 0 → -ERR value is out of range, must be positive
+    WAITAOF 0 -1 0 → -ERR value is out of range, must be positive
+    WAITAOF 0 0 -1 → -ERR timeout is negative
+    EVAL "return redis.call('waitaof', 0, 0, 0)" 0 → -ERR This Redis command is not allowed from script …`,
 };
 
 async function play(recorded: string, port: number): Promise<void> {

@@ -37,7 +37,7 @@ import type { Container } from "./local/subcommands.js";
 import { bigKeysCommand, hotKeysCommand } from "./local/top-keys.js";
 import { transactionHandlers } from "./local/transaction-commands.js";
 import { memoryCommand, objectCommand } from "./local/value-commands.js";
-import { waitAtOnce, waitCommand } from "./local/wait-command.js";
+import { WAIT_HANDLERS } from "./local/wait-command.js";
 import type { QueuedCommand } from "./transaction.js";
 
 const CONTAINERS: ReadonlyMap<string, Container> = new Map([
@@ -85,13 +85,13 @@ const HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler
   ["COMMAND", COMMAND.run],
   ["HOTKEYS", hotKeysCommand],
   ["INFO", infoCommand],
-  ["WAIT", waitCommand],
+  ...[...WAIT_HANDLERS].map(([name, { alone }]) => [name, alone] as const),
   ...Object.entries(transactionHandlers(runQueued)),
 ]);
 
 /** A command that EXEC carries out: one that is answered at once. */
 function runQueued(services: LocalServices, client: Client, { spec, args }: QueuedCommand): Reply {
-  const handler = spec.name === "WAIT" ? waitAtOnce : HANDLERS.get(spec.name);
+  const handler = WAIT_HANDLERS.get(spec.name)?.atOnce ?? HANDLERS.get(spec.name);
   assert(handler !== undefined, "nothing answers %", spec.name);
   const answer = answerBy(handler, services, client, args);
   const reply = answer instanceof InTurn ? answer.run() : answer;

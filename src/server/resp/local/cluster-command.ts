@@ -224,6 +224,12 @@ export const clusterCommand = container(
       help: "-- Return this node's id.",
       run: ({ database }) => clusterNodeId(database.status().nodeId),
     },
+    MYSHARDID: {
+      arity: 2,
+      help: "-- Return the id of this node's shard: that of the node, which is its master.",
+      ...MAY_DIFFER,
+      run: ({ database }) => clusterNodeId(database.status().nodeId),
+    },
     NODES: { arity: 2, help: "-- Describe the nodes, one a line.", ...MAY_DIFFER, run: nodes },
     REPLICAS: {
       arity: 3,

@@ -1,15 +1,22 @@
 /**
  * `WAIT replicas timeout`: how many replicas beside the first certainly have every write of the connection. A majority has what
- * was answered; whoever asks for more waits for all. Source: Redis 7.0, `replication.c`.
+ * was answered; whoever asks for more waits for all.
+ *
+ * `WAITAOF local replicas timeout` counts the same, since a replica has a write when it is on its disk. The first is the local one,
+ * on whichever node it is. Source: Redis 7.2, `replication.c`.
  */
+import type { Reply } from "../../../commands/reply.js";
 import { integerArg } from "../../../commands/spec.js";
 import { timeoutArg } from "../../../commands/timeout-arg.js";
+import type { Args } from "../../../commands/types.js";
+import { MinikeyError } from "../../../core/errors.js";
 import type { KeyspaceId } from "../../../core/ids.js";
+import { parseInt64 } from "../../../core/int64.js";
 import { type ClusterStatus, DEFAULT_LEVELS } from "../../../node/protocol/database.js";
 import { within } from "../../../node/requests/within.js";
 import { presentId } from "../../public-keyspaces.js";
 import type { Session, Written } from "../session.js";
-import type { LocalHandler, LocalServices } from "./services.js";
+import type { Client, LocalHandler, LocalServices } from "./services.js";
 
 /** Beyond a request's time: the answer does not take so long. */
 const WAIT_MS_MAX = 60_000;
@@ -22,17 +29,56 @@ interface Copies {
   readonly possible: number;
 }
 
-/** Inside `MULTI`. Its answer leaves behind those of the writes. */
-export const waitAtOnce = ((services, { session }, args) => {
-  integerArg(args, 1);
-  timeoutArg(args, 2);
-  return fewest(copiesOf(services, session).map(({ certain }) => certain));
-}) satisfies LocalHandler;
+/** What a client asks for. */
+interface Demand {
+  readonly wanted: number;
+  /** 0: no limit. */
+  readonly timeoutMs: number;
+}
 
-export const waitCommand: LocalHandler = (services, client, args) => {
+const parseWait = (args: Args): Demand => ({
+  wanted: Number(integerArg(args, 1)),
+  timeoutMs: timeoutArg(args, 2),
+});
+
+function parseWaitAof(args: Args): Demand {
+  const local = integerArg(args, 1);
+  if (local < 0 || local > 1) {
+    throw new MinikeyError("OUT_OF_RANGE", "value is out of range, value must between 0 and 1");
+  }
+  const wanted = parseInt64(args.bytes, args.start(2), args.end(2)) ?? -1;
+  if (wanted < 0) throw new MinikeyError("OUT_OF_RANGE", "value is out of range, must be positive");
+  return { wanted: Number(wanted), timeoutMs: timeoutArg(args, 3) };
+}
+
+interface WaitHandlers {
+  readonly alone: LocalHandler;
+  /** Inside `MULTI`. Its answer leaves behind those of the writes. */
+  readonly atOnce: LocalHandler;
+}
+
+function handlersOf(parse: (args: Args) => Demand, replyOf: (count: number) => Reply): WaitHandlers {
+  return {
+    alone(services, client, args) {
+      const count = awaitCopies(services, client, parse(args));
+      return typeof count === "number" ? replyOf(count) : count.then(replyOf);
+    },
+    atOnce(services, { session }, args) {
+      parse(args);
+      return replyOf(fewest(copiesOf(services, session).map(({ certain }) => certain)));
+    },
+  };
+}
+
+export const WAIT_HANDLERS: ReadonlyMap<string, WaitHandlers> = new Map([
+  ["WAIT", handlersOf(parseWait, (count) => count)],
+  ["WAITAOF", handlersOf(parseWaitAof, (count) => [1, count])],
+]);
+
+function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
   const { session } = client;
-  const wanted = Number(integerArg(args, 1));
-  const timeoutMs = Math.min(timeoutArg(args, 2) || WAIT_MS_MAX, WAIT_MS_MAX);
+  const { wanted } = demand;
+  const timeoutMs = Math.min(demand.timeoutMs || WAIT_MS_MAX, WAIT_MS_MAX);
   const copies = copiesOf(services, session);
   if (!copies.some((one) => fallsShort(one, wanted))) return fewest(copies.map(({ certain }) => certain));
   if (session.written.length === 0) return fewest(copies.map(({ possible }) => possible));
@@ -42,7 +88,7 @@ export const waitCommand: LocalHandler = (services, client, args) => {
     if (written !== undefined) session.replaceWritten(written);
     return fewest(copiesOf(services, session).map(({ certain }) => certain));
   });
-};
+}
 
 /** The same writes: as of level `all`, once all replicas have confirmed them. */
 async function confirmed({ database }: LocalServices, written: Written, wanted: number): Promise<Written> {

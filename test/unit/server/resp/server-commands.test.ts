@@ -204,12 +204,18 @@ test("ACL LOG numbers its entries, and says when each was made and last counted"
   assert.ok(beforeMs - 1_000 <= first && first <= second && second <= last);
 });
 
+test("CLUSTER MYSHARDID names the shard by its master", async () => {
+  const { ask } = await connect(await startServer());
+  assert.equal(await ask("CLUSTER MYSHARDID"), await ask("CLUSTER MYID"));
+});
+
 test("WAIT says how many other replicas certainly have the connection's writes", async () => {
   const database = new MemoryDatabase({ clock: systemClock() });
   const { ask } = await connect(await startServer(database));
   assert.equal(await ask("WAIT 1 0"), 0, "a node alone has no others");
   database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
   assert.equal(await ask("WAIT 1 0"), 1, "a majority of three");
+  assert.deepEqual(await ask("WAITAOF 1 1 0"), [1, 1]);
   await ask("CONSISTENCY WRITE all");
   assert.equal(await ask("WAIT 1 0"), 2);
   await database.createKeyspace({ name: "loose", consistency: "eventual", storage: "disk" });
