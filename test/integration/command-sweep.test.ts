@@ -1,5 +1,5 @@
 /**
- * Every command of redis-server 7.0 about strings, keys, channels, the connection and the server: answered alike, or named in the
+ * Every command of redis-server about strings, keys, channels, the connection and the server: answered alike, or named in the
  * table of differences in docs/redis-compatibility.md. redis-server itself says which there are.
  */
 import assert from "node:assert/strict";
@@ -11,7 +11,8 @@ import { COMMANDS } from "../../src/commands/table.js";
 import { COMMAND_SAMPLES } from "../support/command-samples.js";
 import { type MemoryServer, startMemoryServer } from "../support/memory-server.js";
 import { RawConnection } from "../support/raw-replies.js";
-import { type RedisServer, skipWithoutRedis, startRedis } from "../support/redis-server.js";
+import { asExpectedHere, withoutSanitizing } from "../support/redis-releases.js";
+import { isRedis72, type RedisServer, skipWithoutRedis, startRedis } from "../support/redis-server.js";
 import { decode, fieldsOf, plainOf, shapeOf } from "../support/reply-text.js";
 import { repositoryRoot } from "../support/repository.js";
 import { waitFor } from "../support/wait.js";
@@ -29,11 +30,15 @@ function documentedCode(): string[] {
 
 const DOCUMENTED = documentedCode();
 
-/** `WITHSCORE` is from 7.2. */
-const LATER = new Set(["ZRANK", "ZREVRANK"]);
+/** Described here as the other release does. The table of differences has those of 7.2. */
+const DESCRIBED_OTHERWISE = new Set(
+  isRedis72()
+    ? ["wait", "command|getkeys", "command|getkeysandflags", "cluster|slots", "cluster|shards"]
+    : ["zrank", "zrevrank"],
+);
 const OF_COLLECTIONS = COMMANDS.specs
   .filter(({ group, needs }) => needs === "collections" && group !== "minikey")
-  .filter(({ internal, name }) => !internal && !LATER.has(name))
+  .filter(({ internal }) => !internal)
   .map(({ name }) => name);
 
 const isDocumented = (name: string): boolean =>
@@ -126,7 +131,10 @@ describe("the commands of redis-server", { skip: skipWithoutRedis() }, () => {
   }
 
   function compare(sample: Sample, expected: Buffer, actual: Buffer): string | undefined {
-    if (sample.rule === "equal") return expected.equals(actual) ? undefined : "not equal";
+    if (sample.rule === "equal") {
+      const wanted = withoutSanitizing(asExpectedHere(expected.toString("latin1")));
+      return wanted === actual.toString("latin1") ? undefined : "not equal";
+    }
     if (sample.rule === "alike") {
       const [a, b] = [expected, actual].map((reply) => shapeOf(decode(reply), 1));
       return a === b ? undefined : "not of the same kinds";
@@ -147,14 +155,13 @@ describe("the commands of redis-server", { skip: skipWithoutRedis() }, () => {
       return describeAll(infos);
     };
     const [theirs, own] = [await descriptions(redis.port), await descriptions(ownPort())];
-    const common = [...own.keys()].filter((name) => theirs.has(name));
+    const common = [...own.keys()].filter((name) => theirs.has(name) && !DESCRIBED_OTHERWISE.has(name));
     assert.ok(common.length > 120);
     for (const name of common) assert.deepEqual(own.get(name), theirs.get(name), name);
     const more = [...own.keys()].filter((name) => !theirs.has(name));
-    assert.deepEqual(more.toSorted(), [
-      ...["acl|revoke", "acl|token", "acl|tokens"],
-      ...["client|no-touch", "client|setinfo", "cluster|partitions", "cluster|secret"],
-    ]);
+    const added = ["acl|revoke", "acl|token", "acl|tokens", "cluster|partitions", "cluster|secret"];
+    const later = isRedis72() ? [] : ["client|no-touch", "client|setinfo", "cluster|myshardid"];
+    assert.deepEqual(more.toSorted(), [...added, ...later].toSorted());
   });
 
   it("are all among the samples", () => {

@@ -7,9 +7,15 @@
  *   ~          of the same kinds: they tell the time, or what the server is
  *   !          different on purpose: docs/redis-compatibility.md names the command
  *
+ * A line that ends with `# 7.2` is for that release alone.
+ *
  * Words are separated by spaces; `""` is an empty one, and quotes hold a word with spaces together. Lines follow on
  * each other. The random commands of `differential-commands.ts` go deeper into strings and keys.
  */
+import { isRedis72 } from "./redis-server.js";
+
+const ONLY_72 = " # 7.2";
+
 export const COMMAND_SAMPLES = `
 SET n 12
 SET text "some words"
@@ -147,6 +153,8 @@ WAIT 0
 WAIT x 0
 WAIT 0 x
 WAIT 0 -1
+! WAITAOF 0 0 0 # 7.2
+WAITAOF 0 0 # 7.2
 
 PING
 PING x
@@ -203,6 +211,11 @@ CLIENT REPLY ON
 CLIENT NO-EVICT x
 CLIENT NO-EVICT on
 CLIENT NO-EVICT off
+CLIENT NO-TOUCH x # 7.2
+CLIENT NO-TOUCH off # 7.2
+CLIENT SETINFO LIB-NAME mine # 7.2
+CLIENT SETINFO LIB-VER "a b" # 7.2
+CLIENT SETINFO NOSUCH x # 7.2
 CLIENT UNBLOCK 99999
 CLIENT UNBLOCK x
 CLIENT UNBLOCK 99999 TIMEOUT
@@ -240,6 +253,7 @@ COMMAND INFO get nosuch get|x config|nosuch
 ! COMMAND DOCS get
 COMMAND DOCS nosuch
 COMMAND GETKEYS
+! COMMAND GETKEYS GET # 7.2
 COMMAND GETKEYS GET a
 COMMAND GETKEYS GET a b
 COMMAND GETKEYS MSET a 1 b 2
@@ -437,4 +451,5 @@ RESET
 QUIT
 `
   .split("\n")
-  .filter((line) => line !== "");
+  .filter((line) => line !== "" && (isRedis72() || !line.endsWith(ONLY_72)))
+  .map((line) => line.replace(ONLY_72, ""));
