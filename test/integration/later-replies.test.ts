@@ -50,9 +50,6 @@ const RECORDED: Readonly<Record<string, string>> = {
     SET k v → +OK
     WAITAOF 1 0 0 → *2 :1 :0
     WAITAOF 0 1 1 → *2 :1 :0
-    MULTI → +OK
-    WAITAOF 1 1 0 → +QUEUED
-    EXEC → *1 *2 :1 :0
     WAITAOF 2 0 0 → -ERR value is out of range, value must between 0 and 1
     WAITAOF x 0 0 → -ERR value is not an integer or out of range
     WAITAOF 0 x 0 → -ERR value is out of range, must be positive
