@@ -22,10 +22,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     a ACL GETUSER u
     a ACL SETUSER u allkeys allchannels allcommands
     a ACL LIST
-    a ACL SETUSER u +get +@string
     a ACL SETUSER u -set
-    a ACL GETUSER u
-    a ACL SETUSER u +set
     a ACL GETUSER u
     a ACL SETUSER u ~x
     a ACL SETUSER u &x
@@ -230,4 +227,16 @@ describe("users and rights, as redis-server has them", { skip: skipWithoutRedis(
       assert.deepEqual(await run(script, ports.ownPort), expected);
     });
   }
+
+  it("but a rule that adds nothing is left out, which 7.2 keeps", async () => {
+    const script = `
+      a ACL SETUSER u +@all +get +@string -set
+      a ACL GETUSER u
+      a ACL SETUSER u +set
+      a ACL GETUSER u
+      a ACL DELUSER u`;
+    const [, without, , whole] = await run(script, ports.ownPort);
+    assert.match(without, /\\n\+@all -set\\r/);
+    assert.match(whole, /\\n\+@all\\r/);
+  });
 });

@@ -167,13 +167,19 @@ async function run(
   return frames;
 }
 
+/** Redis 7.2 answers a publisher before it sends it its own message; 7.0 and MinikeyDB send the message first. */
+function withOwnMessageFirst(frames: readonly string[]): string[] {
+  const answerFirst = /^((\w) PUBLISH .* → )(":.*)\n(\2 next → )(">.*)$/gm;
+  return frames.join("\n").replaceAll(answerFirst, "$1$5\n$4$3").split("\n");
+}
+
 describe("publish and subscribe, as redis-server has it", { skip: skipWithoutRedis() }, () => {
   const ports = besideRedis();
 
   for (const [name, script] of Object.entries(SCRIPTS)) {
     for (const protocol of ["2", "3"]) {
       it(`${name}, in RESP${protocol}`, async () => {
-        const expected = await run(script, ports.redisPort, protocol, asExpectedHere);
+        const expected = withOwnMessageFirst(await run(script, ports.redisPort, protocol, asExpectedHere));
         assert.deepEqual(await run(script, ports.ownPort, protocol), expected);
       });
     }
