@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
 import { COMMANDS } from "../../src/commands/table.js";
-import { COMMAND_SAMPLES } from "../support/command-samples.js";
+import { COMMAND_SAMPLES, ONLY_72 } from "../support/command-samples.js";
 import { type MemoryServer, startMemoryServer } from "../support/memory-server.js";
 import { RawConnection } from "../support/raw-replies.js";
 import { asExpectedHere, withoutSanitizing } from "../support/redis-releases.js";
@@ -64,7 +64,9 @@ function parseSample(line: string): Sample {
   return { line, rule, words: words.map(([, quoted, word]) => quoted ?? word) };
 }
 
-const SAMPLES = COMMAND_SAMPLES.map(parseSample);
+const SAMPLES = COMMAND_SAMPLES.filter((line) => isRedis72() || !line.endsWith(ONLY_72)).map((line) =>
+  parseSample(line.replace(ONLY_72, "")),
+);
 
 /** `CLIENT LIST` for a line of it, when there is such a subcommand; else `CLIENT`. */
 function commandOf({ words }: Sample, names: ReadonlySet<string>): string {

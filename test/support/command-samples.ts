@@ -12,9 +12,7 @@
  * Words are separated by spaces; `""` is an empty one, and quotes hold a word with spaces together. Lines follow on
  * each other. The random commands of `differential-commands.ts` go deeper into strings and keys.
  */
-import { isRedis72 } from "./redis-server.js";
-
-const ONLY_72 = " # 7.2";
+export const ONLY_72 = " # 7.2";
 
 export const COMMAND_SAMPLES = `
 SET n 12
@@ -451,5 +449,4 @@ RESET
 QUIT
 `
   .split("\n")
-  .filter((line) => line !== "" && (isRedis72() || !line.endsWith(ONLY_72)))
-  .map((line) => line.replace(ONLY_72, ""));
+  .filter((line) => line !== "");
