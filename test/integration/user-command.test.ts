@@ -16,7 +16,7 @@ test("users are made, changed, listed and removed", { skip }, async (t) => {
   const { address } = await startSecureRedis(t, { authority });
   const user = (args: readonly string[], input = ""): Promise<Ended> =>
     runMinikey(["user", ...args, "--connect", address], input, "pipe", { MINIKEY_PASSWORD: PASSWORD });
-  const rules = ["on", "~shop:*", "+@all", "-hset", "-@admin"];
+  const rules = ["on", "~shop:*", "+@all", "-@admin", "-hset"];
   const set = { status: 0, out: "set shop\n", err: "" };
   assert.deepEqual(await user(["set", "--new-password", "shop", ...rules], "from a pipe\n"), set);
   assert.deepEqual(await user(["set", "--new-password", "shop", "resetpass"], "the only one\n"), set);
