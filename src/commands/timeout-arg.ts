@@ -1,3 +1,4 @@
+/** Timeouts as arguments of commands. */
 import { MinikeyError } from "../core/errors.js";
 import { parseInt64 } from "../core/int64.js";
 import type { Args } from "./types.js";
