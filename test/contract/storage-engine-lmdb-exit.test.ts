@@ -31,7 +31,7 @@ test("the thread that writes opens nothing when its process is exiting", async (
   const workerData: WriterData = { path: join(makeTempDir(t), "disk"), mapBytes: undefined, gate: newGate() };
   closeGate(workerData.gate, 0);
   const worker = new Worker(writerThreadFile(), { workerData });
-  worker.postMessage({ kind: "close" });
+  worker.postMessage({ kind: "close" }, []);
   assert.deepEqual(await once(worker, "exit"), [0]);
   assert.equal(existsSync(workerData.path), false);
 });
