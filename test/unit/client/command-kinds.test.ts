@@ -31,3 +31,9 @@ test("a write that its caller numbered is not numbered again", () => {
 test("an unknown command is never sent again", () => {
   assert.equal(kindOf(["NO.SUCH", "k"]), "write");
 });
+
+test("a script that may write is not sent again, and neither is the removal of a user", () => {
+  for (const name of ["EVAL", "evalsha"]) assert.equal(kindOf([name, "script", 1, "k"]), "write");
+  for (const name of ["EVAL_RO", "EVALSHA_RO"]) assert.equal(kindOf([name, "script", 1, "k"]), "read");
+  assert.deepEqual([kindOf(["ACL", "deluser", "u"]), kindOf(["ACL", "LIST"])], ["write", "read"]);
+});
