@@ -23,7 +23,7 @@ import { type Protocol, popReply } from "./replies.js";
 import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { LuaThread, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
-import { addFunction, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
+import { addFunction, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
 
 /** A script in steps pauses after so long, as soon as it can. */
 const STEP_MS = 1;
@@ -363,7 +363,8 @@ const instructionsAfter = (looks: number): number =>
 /** What whoever runs a script is told of what has gone through it. */
 function reasonOf(error: unknown): unknown {
   if (error instanceof Thrown) return error.cause;
-  if (error instanceof LuaEnded || error instanceof SlowScript || error instanceof MinikeyError) return error;
+  if (error instanceof LuaEnded || isTrap(error)) return error;
+  if (error instanceof SlowScript || error instanceof MinikeyError) return error;
   const what =
     error instanceof ScriptStopped
       ? `stopped: it ran for longer than ${STEP_MS_MAX} ms without a pause`

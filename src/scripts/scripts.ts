@@ -14,7 +14,7 @@ import { LuaEngine, RunningScript } from "./engine.js";
 import { HeldPublications } from "./publications.js";
 import { ScriptLog } from "./script-log.js";
 import { type Run, ScriptTry, SEEDS } from "./script-try.js";
-import { LuaEnded } from "./wasm.js";
+import { isTrap, LuaEnded } from "./wasm.js";
 
 /**
  * Of the texts that are kept. Far more than are kept compiled: inside `MULTI` no client sends a script again when it is told
@@ -85,11 +85,12 @@ export class LuaScripts implements Scripts {
 
   /** What the caller is told of what the engine has thrown. */
   #failureOf(error: unknown): unknown {
-    if (!(error instanceof LuaEnded)) return error;
+    if (!(error instanceof LuaEnded || isTrap(error))) return error;
     // The next script gets another one.
     this.#engine = undefined;
     this.#loading = undefined;
-    return noMemoryLeft();
+    if (error instanceof LuaEnded) return noMemoryLeft();
+    return new MinikeyError("SCRIPT_ERROR", `ERR the script was ended: ${error.message}`);
   }
 
   // --- Texts ---

@@ -25,6 +25,7 @@ interface WasmInstance {
 }
 declare const WebAssembly: {
   instantiate(source: Uint8Array, imports: WasmImports): Promise<{ readonly instance: WasmInstance }>;
+  readonly RuntimeError: new () => Error;
   readonly Module: new (source: Uint8Array) => object;
   readonly Instance: new (module: object, imports: WasmImports) => WasmInstance;
 };
@@ -108,6 +109,9 @@ const LONG_JUMP = Symbol("longjmp");
 
 /** It has had no memory where it cannot do without: nothing runs in it any more. */
 export class LuaEnded extends Error {}
+
+/** Whether it is a fault of Lua's own code, after which its memory may hold anything. */
+export const isTrap = (error: unknown): error is Error => error instanceof WebAssembly.RuntimeError;
 
 /** A script has no files, no clock and no system: what asks for one is told so. */
 const NOT_THERE = -52;

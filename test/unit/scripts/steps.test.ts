@@ -257,3 +257,16 @@ test("redis.log writes to the node's log, a hundred short lines a second at each
   assert.equal(said("debug").length, 101);
   assert.match(String(said("debug").at(-1)?.message), /left out/);
 });
+
+test("after a fault in Lua's own code, scripts run in a new engine", async (t) => {
+  const { scripts, begin } = await open();
+  const { RuntimeError } = Reflect.get(globalThis, "WebAssembly") as { RuntimeError: ErrorConstructor };
+  const { run } = begin("return 1");
+  t.mock.method(LuaStack.prototype, "pushTable").mock.mockImplementationOnce(() => {
+    throw new RuntimeError("memory access out of bounds");
+  });
+  assert.match(String(run()), /the script was ended: memory access out of bounds/);
+  assert.equal(scripts.isReady, false);
+  await scripts.prepare();
+  assert.equal(begin("return 2").run(), 2);
+});
