@@ -43,6 +43,8 @@ const accountOf = (principal: Principal): Account | undefined =>
 /** What may be asked before the users are known: about the connection and the node, never the data. */
 const EARLY_RULES = [
   ...["+@connection", "+cluster", "+command", "+time", "-@admin", "-@dangerous", "+info"],
+  // Else what stands between them would be carried out one by one, once the users are known.
+  ...["+multi", "+discard", "+unwatch"],
   ...["-cluster|getkeysinslot", "-cluster|countkeysinslot"],
 ];
 

@@ -54,7 +54,7 @@ const AT_ONCE: ReadonlySet<string> = new Set(["MULTI", "EXEC", "DISCARD", "WATCH
 /** Commands of the node or the connection that can be answered when EXEC is. */
 const ANSWERED_IN_EXEC: ReadonlySet<string> = new Set(
   `ASKING BGREWRITEAOF BGSAVE CLIENT COMMAND CONFIG ECHO INFO LASTSAVE LATENCY LOLWUT MEMORY MODULE OBJECT PING PUBLISH
-  PUBSUB READONLY READWRITE ROLE SLOWLOG SPUBLISH TIME UNWATCH WAIT`.split(/\s+/),
+  PUBSUB READONLY READWRITE ROLE SLOWLOG SPUBLISH TIME UNWATCH WAIT WAITAOF`.split(/\s+/),
 );
 
 /** By the name of the command that has them. */
@@ -85,7 +85,7 @@ export class ClientTransaction {
 
   /** From WATCH or MULTI until EXEC, DISCARD or UNWATCH. */
   get isUnderWay(): boolean {
-    return this.isOpen || this.#watched.size > 0;
+    return this.isOpen || this.#watched.size > 0 || this.#hasWatchFailed;
   }
 
   /** As `CLIENT LIST` shows it: −1 outside MULTI. */
@@ -138,7 +138,7 @@ export class ClientTransaction {
 
   /** A command was refused: how that is answered. Inside MULTI nothing will be carried out, and a refused EXEC ends it. */
   refuse(refusal: MinikeyError, spec?: CommandSpec): MinikeyError {
-    if (!this.isOpen) return refusal;
+    if (!this.isOpen) return spec?.name === "WATCH" && refusal.retryable ? this.failWatch(refusal) : refusal;
     this.#isSpoilt = true;
     if (spec?.name !== "EXEC") return refusal;
     this.reset();

@@ -52,6 +52,7 @@ describe("a node that does not know the users yet", () => {
     assert.match(refusalOf(access, "GET a") ?? "", /^LOADING /);
     assert.equal(refusalOf(access, "PING"), undefined);
     assert.equal(refusalOf(access, "INFO"), undefined);
+    for (const name of ["MULTI", "DISCARD", "UNWATCH"]) assert.equal(refusalOf(access, name), undefined);
     assert.match(refusalOf(access, "CONFIG GET a") ?? "", /^LOADING /);
     assert.match(refusalOf(access, "CLUSTER GETKEYSINSLOT 0 9") ?? "", /^LOADING /);
     assert.match(refusalOf(access, "CLUSTER COUNTKEYSINSLOT 0") ?? "", /^LOADING /);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { COMMANDS } from "../../../../src/commands/table.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { type RespServer, startRespServer } from "../../../../src/server/resp/server.js";
@@ -228,6 +229,18 @@ describe("MULTI", () => {
     for (const line of ["WATCH a", "UNWATCH"]) await say(connection, line);
     assert.equal(await execute(), "*1\r\n:2\r\n");
     connection.close();
+  });
+
+  it("takes a WATCH that a starting node refuses for one that has failed, and keeps its connection", () => {
+    const transaction = new ClientTransaction(new Map());
+    transaction.refuse(new MinikeyError("NOT_READY", "not yet"), COMMANDS.byName("WATCH"));
+    assert.equal(transaction.isUnderWay, true);
+    transaction.begin();
+    assert.throws(() => transaction.end(), /a WATCH that has failed/);
+  });
+
+  it("takes WAITAOF", async () => {
+    assert.equal((await repliesTo("MULTI", "WAITAOF 1 0 0", "EXEC"))[2], "*1\r\n*2\r\n:1\r\n:0\r\n");
   });
 
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
