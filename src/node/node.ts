@@ -336,7 +336,7 @@ export class MinikeyNode implements Database {
       clock,
       logger,
       wanted: (group) => this.#moves.wantedMembers(group),
-      catchUpWithMap: async () => await this.#reconciler.editor.catchUp(),
+      catchUpWithMap: this.catchUpWithMap,
     });
   }
 
@@ -522,6 +522,7 @@ export class MinikeyNode implements Database {
   readonly keyspaceByName = (name: string) => keyspaceInfo(this.#router.keyspaceByName(name));
   readonly keyspaceByNumber = (number: number) => keyspaceInfo(this.#router.keyspaceByNumber(number));
   readonly keyspaceById = (id: KeyspaceId) => keyspaceInfo(this.#router.publicKeyspace(id));
+  readonly catchUpWithMap = async () => await this.#reconciler.editor.catchUp();
   readonly createKeyspace: Database["createKeyspace"] = async (to) => await this.#keyspaces.create(to);
   readonly awaitAllReplicas = (id: number) => awaitAllReplicas(this.#requests, this.#router.keyspaceById(id));
   readonly expiryInfo: Database["expiryInfo"] = (of) => expiryInfo(this.#statusSource(), of, this.nowMs());

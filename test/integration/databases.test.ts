@@ -56,8 +56,7 @@ test("each client finds its database empty, writes to it, and to no other", asyn
       body: '{"name":"over-http","number":20,"partitions":1}',
     });
     assert.equal(response.status, 201);
-    // The other nodes hear of it a moment later.
-    await waitFor("n3 has all keyspaces", async () => (await admin.call("SELECT", "20")) === "OK");
+    assert.equal(await admin.call("SELECT", "20"), "OK");
     const made = await waitFor("n1 has all keyspaces", async () => {
       const found = await library.keyspaces();
       return found.some(({ name }) => name === "over-http") ? found : undefined;

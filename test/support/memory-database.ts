@@ -535,6 +535,10 @@ export class MemoryDatabase implements Database {
     return Promise.resolve();
   }
 
+  catchUpWithMap(): Promise<void> {
+    return Promise.resolve();
+  }
+
   dropKeyspace(name: string): Promise<void> {
     const index = this.#keyspaces.findIndex((keyspace) => keyspace.name === name);
     if (index === -1) {

@@ -316,6 +316,8 @@ export interface Database {
   keyspaceByName(name: string): KeyspaceInfo | undefined;
   keyspaceById(id: KeyspaceId): KeyspaceInfo | undefined;
   keyspaceByNumber(number: number): KeyspaceInfo | undefined;
+  /** Resolves once those three know all that were made before the call, on any node. Rejects with `MinikeyError`. */
+  catchUpWithMap(): Promise<void>;
   /** Rejects with `MinikeyError` `KEYSPACE_EXISTS`, `UNSUPPORTED`, `NO_QUORUM` … */
   createKeyspace(options: {
     name: string;

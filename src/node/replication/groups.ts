@@ -9,6 +9,7 @@ import {
   type KeyspaceId,
   keyspaceOf,
   type LogIndex,
+  META_GROUP,
   memberNumberOf,
   type NodeId,
 } from "../../core/ids.js";
@@ -248,8 +249,9 @@ export class Groups implements GroupHost {
 
   sendMessage(group: GroupReplica, message: Message): void {
     const node = this.#events.nodeOfMember(memberNumberOf(message.to));
-    if (node !== undefined)
-      this.#transport.send(node, encodeRaftFrame(group.id, message), isCommitNews(message));
+    // Whoever has changed the map may ask any node next.
+    const mayWait = isCommitNews(message) && group.id !== META_GROUP;
+    if (node !== undefined) this.#transport.send(node, encodeRaftFrame(group.id, message), mayWait);
   }
 
   async awaitSnapshotTurn(...turn: Parameters<GroupHost["awaitSnapshotTurn"]>): Promise<number> {

@@ -22,6 +22,15 @@ function describe(services: HttpServices, request: IncomingMessage): PublicKeysp
   return publicKeyspace(services.database.status().keyspaces.find(({ id }) => id === info.id) ?? info);
 }
 
+/** For all routes whose path names one: it may have just been made through another node. */
+export function awaitNewKeyspaces(app: App, { database }: HttpServices): void {
+  app.addHook("preHandler", ({ params }, _reply, done) => {
+    const { keyspace } = params as { readonly keyspace?: string };
+    if (keyspace === undefined || database.keyspaceByName(keyspace) !== undefined) done();
+    else database.catchUpWithMap().then(() => done(), done);
+  });
+}
+
 export function registerKeyspaceRoutes(app: App, services: HttpServices): void {
   const { database } = services;
 

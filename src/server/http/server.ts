@@ -38,7 +38,7 @@ import { answerFailure, toAnswer, toMinikeyError } from "./errors.js";
 import type { Answer, Headers } from "./exchange.js";
 import { registerFrontPage } from "./front-page.js";
 import { registerKeyRoutes } from "./key-routes.js";
-import { registerKeyspaceRoutes } from "./keyspace-routes.js";
+import { awaitNewKeyspaces, registerKeyspaceRoutes } from "./keyspace-routes.js";
 import { Logins } from "./login.js";
 import { allowedMethods, type DeclaredRoute } from "./methods.js";
 import { registerMetricsRoute } from "./metrics-route.js";
@@ -122,6 +122,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const entrance = new Entrance({ guard, origins, connections, logins, measures: measures.http });
   openShortWay(app.server, services, entrance, logger);
   routeThrough(app, entrance, logger);
+  awaitNewKeyspaces(app, services);
   const routes = collectRoutes(app);
   refuseUnmatched(app, routes);
   const declareRoutes = (on: App): void => {

@@ -156,8 +156,23 @@ const select: LocalHandler = (services, client, args) => {
   // A number may have got its keyspace since WATCH.
   transaction.noteKeyspace(selectedKeyspace(services.database, context));
   if (selectNumber(services.database, context, number)) return OK;
-  throw new MinikeyError("KEYSPACE_NOT_FOUND", "DB index is out of range");
+  if (number < 0) throw noSuchDatabase();
+  return selectNew(services, client, number);
 };
+
+/** It may have just been made through another node. Clients go on in the old keyspace when they are refused. */
+async function selectNew({ database }: LocalServices, client: Client, number: number): Promise<Reply> {
+  try {
+    await database.catchUpWithMap();
+  } catch (error) {
+    client.finish();
+    throw error;
+  }
+  if (selectNumber(database, client.session.context, number)) return OK;
+  throw noSuchDatabase();
+}
+
+const noSuchDatabase = (): MinikeyError => new MinikeyError("KEYSPACE_NOT_FOUND", "DB index is out of range");
 
 /** The reply goes out before the connection ends. */
 const quit: LocalHandler = (_services, client) => {

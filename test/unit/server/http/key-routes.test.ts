@@ -68,6 +68,15 @@ describe("PUT, GET and DELETE of one key", () => {
     assert.equal(missing.status, 404);
     assert.deepEqual(missing.json(), { error: 'there is no keyspace "none"', code: "KEYSPACE_NOT_FOUND" });
   });
+
+  it("finds a keyspace that has just been made through another node", async (t) => {
+    const { send, database } = await startHarness(t);
+    const made = { name: "new", consistency: "strong", storage: "disk" } as const;
+    const catchUps = t.mock.method(database, "catchUpWithMap", () => database.createKeyspace(made)).mock;
+    await send("PUT", "/keyspaces/new/kv/k", { body: { value: "v" } });
+    assert.equal((await send("GET", "/keyspaces/new/kv/k")).text, '{"value":"v","version":1}');
+    assert.equal(catchUps.callCount(), 1);
+  });
 });
 
 describe("keys in the path", () => {
