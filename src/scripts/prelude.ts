@@ -10,6 +10,7 @@ local host, globals = host, _G
 local getinfo = debug.getinfo
 local raw_pcall, raw_rawset, raw_loadstring, raw_next = pcall, rawset, loadstring, next
 local type, error, tostring, setmetatable, ipairs, rawget = type, error, tostring, setmetatable, ipairs, rawget
+local raw_tonumber = tonumber
 local floor, byte, concat, unpack, select = math.floor, string.byte, table.concat, unpack, select
 
 local function readonly() error("Attempt to modify a readonly table", 2) end
@@ -31,9 +32,14 @@ function rawset(t, k, v)
   return raw_rawset(t, k, v)
 end
 
+-- C moves all from the end down to the position, without a look at the clock. It has 32 bits for that.
 local raw_insert = table.insert
 function table.insert(t, ...)
   if protected[t] then readonly() end
+  local position = select("#", ...) > 1 and raw_tonumber((...))
+  if position and not (position > -2^16 and position < 2^31) then
+    error("bad argument #2 to 'insert' (position out of bounds)", 2)
+  end
   return raw_insert(t, ...)
 end
 
@@ -75,7 +81,7 @@ function load(f, name)
 end
 
 -- C has integers of 32 bits here, where Redis has 64.
-local raw_tonumber, modf = tonumber, math.modf
+local modf = math.modf
 function tonumber(...)
   local number, text, base = raw_tonumber(...), ...
   if base == nil or number == nil or raw_tonumber(base) == 10 then return number end
@@ -105,12 +111,19 @@ function collectgarbage(what, ...)
   return raw_collectgarbage(what, ...)
 end
 
--- Nothing, two billion times, takes long.
+-- C copies byte by byte, without a look at the clock. Even nothing, two billion times, takes long.
 local raw_rep = string.rep
-function string.rep(text, count)
+local function rep(text, count)
   if text == "" then return "" end
-  return raw_rep(text, count)
+  local kind, times = type(text), raw_tonumber(count or "")
+  if kind == "number" then text, kind = tostring(text), "string" end
+  if kind ~= "string" or not times or not (times >= 2 and #text * times > 2^16) then return raw_rep(text, count) end
+  if times > 2^31 then times = 2^31 end
+  local half = rep(text, floor(times / 2))
+  may_pause()
+  return half .. half .. (times % 2 >= 1 and text or "")
 end
+string.rep = rep
 
 -- Of 32 bits, too.
 local raw_format, gsub, find = string.format, string.gsub, string.find

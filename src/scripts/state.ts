@@ -228,6 +228,7 @@ export class LuaStack {
     } finally {
       if (at !== this.#scratch) this.lua.free(at);
     }
+    if (at !== this.#scratch) this.onWork();
   }
 
   pushTable(items = 0, fields = 0): void {

@@ -10,6 +10,9 @@ const INTEGER_BYTES_MAX = 32;
 const ALIGN_DEFAULT = 8;
 /** What C makes an integer of that is none. */
 const NO_INTEGER = -(2n ** 63n);
+/** Each option makes objects, and a script cannot pause between them. */
+const FORMAT_LENGTH_MAX = 65_536;
+const SHORT_FORMAT_MAX = 256;
 
 interface Option {
   readonly kind: string;
@@ -25,6 +28,8 @@ function* optionsOf(
   format: string,
   sizeOf: (kind: string) => number,
 ): IterableIterator<Option> {
+  if (format.length > FORMAT_LENGTH_MAX) stack.fail(`a format has at most ${FORMAT_LENGTH_MAX} characters`);
+  if (format.length > SHORT_FORMAT_MAX) stack.onWork();
   let isLittle = true;
   let align = 1;
   let total = 0;

@@ -152,6 +152,24 @@ describe("Lua", () => {
     assert.ok(looks.callCount() >= 20, `${looks.callCount()} looks`);
   });
 
+  it("refuses at once what would keep Lua's own functions from looking at it", (t) => {
+    stopClock(t);
+    for (const position of ["-2^22", "'-4194304'", "2^31"]) {
+      assert.match(errorOf(`table.insert({}, ${position}, 1)`), /position out of bounds/);
+    }
+    assert.match(errorOf("return struct.size(('x'):rep(65537))"), /a format has at most 65536 characters/);
+    assert.equal(run("local t = {2} table.insert(t, 1, 1) table.insert(t, 2^40) return #t"), 3);
+  });
+
+  it("looks at it while it repeats a text many times, and for each long text that it is handed", (t) => {
+    const looks = t.mock.method(performance, "now", () => 0).mock;
+    assert.equal(run("return ('abc'):rep(1000001.5)"), "abc".repeat(1_000_001));
+    assert.ok(looks.callCount() >= 6, `${looks.callCount()} looks`);
+    looks.resetCalls();
+    run("redis.call('MGET')", () => Array.from({ length: 20 }, () => "x".repeat(100_000)));
+    assert.ok(looks.callCount() >= 20, `${looks.callCount()} looks`);
+  });
+
   it("looks at it while it is handed a long list", (t) => {
     const looks = t.mock.method(performance, "now", () => 0).mock;
     run("redis.call('LRANGE')", () => Array.from({ length: 20_000 }, () => 1));
@@ -192,7 +210,7 @@ describe("Lua", () => {
 
   it("has its memory again after a script that filled it, or told the collector to stop", (t) => {
     stopClock(t);
-    const filling = "local a = {} for i = 1, 14 do a[i] = string.rep(i .. 'x', 5000000) end";
+    const filling = "local a = {} for i = 1, 30 do a[i] = string.rep(i .. 'x', 5000000) end";
     assert.throws(() => run(filling), /not enough memory/);
     const piling =
       "collectgarbage('stop') for i = 1, 100 do local t = string.rep(i .. 'x', 50000) end return 'well'";
