@@ -17,7 +17,14 @@ import {
   WRITE_LEVELS,
   type WriteLevel,
 } from "../../client/wire.js";
+import {
+  answerInRefusedBlock,
+  answerTransactionCommand,
+  type Sender,
+} from "../../commands/refused-transaction.js";
 import { OK } from "../../commands/reply.js";
+import { makeArgs } from "../../commands/types.js";
+import { asBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Endpoints, Login } from "../endpoints.js";
 import { allKeys } from "./all-keys.js";
@@ -42,6 +49,8 @@ export interface ShellOptions {
 
 const COMPLETION_TIMEOUT_MS = 1_000;
 const NOTHING: ShellResult = { kind: "nothing" };
+/** Of lines that ask no node. */
+const OWN_NAMES: ReadonlySet<string> = new Set(["", "EXIT", "QUIT", "HELP", "?"]);
 
 /** From here on a node may also be silent for so long: what it is asked for takes its time. */
 const LONG_TIMEOUT_MS = 10_000;
@@ -88,6 +97,7 @@ function toMinikeyError(error: unknown): MinikeyError {
 
 export class Shell {
   readonly #options: ShellOptions;
+  readonly #sender: Sender = { isInRefusedBlock: false };
   /** With the login of the last `AUTH`. */
   #endpoints: Endpoints;
   #channel: Channel;
@@ -140,6 +150,8 @@ export class Shell {
   async execute(line: string): Promise<ShellResult> {
     try {
       const { name, rest } = splitName(line);
+      const refusal = this.#answerAboutTransaction(name, line);
+      if (refusal !== undefined) return { kind: "reply", reply: refusal };
       if (name === "QUERY") return await runQuery(this.#ask, rest);
       if (name === "COMPUTE") return await runCompute(this.#ask, rest);
       return await this.#executeWords(name, line);
@@ -180,6 +192,16 @@ export class Shell {
       writeLevel: this.#writeLevel,
       timeoutMs: this.#options.timeoutMs,
     });
+
+  /** Undefined for a line that is carried out. */
+  #answerAboutTransaction(name: string, line: string): WireReply | undefined {
+    if (OWN_NAMES.has(name)) return undefined;
+    const split = splitWords(line);
+    const args = makeArgs(split.kind === "unbalanced" ? [name] : split.words.map(asBytes));
+    const answer = this.#sender.isInRefusedBlock ? answerInRefusedBlock : answerTransactionCommand;
+    const reply = answer(this.#sender, args);
+    return reply === undefined || reply instanceof MinikeyError ? reply : OK;
+  }
 
   async #executeWords(name: string, line: string): Promise<ShellResult> {
     const split = splitWords(line);
@@ -269,6 +291,7 @@ export class Shell {
   }
 
   async #reset(): Promise<void> {
+    this.#sender.isInRefusedBlock = false;
     this.#readLevel = undefined;
     this.#writeLevel = undefined;
     await this.#switchTo(undefined, this.#options.endpoints);

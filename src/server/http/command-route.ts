@@ -6,6 +6,11 @@
 import type { IncomingMessage } from "node:http";
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
+import {
+  answerInRefusedBlock,
+  answerTransactionCommand,
+  type Sender,
+} from "../../commands/refused-transaction.js";
 import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import { toArgs } from "../../commands/words.js";
@@ -21,7 +26,6 @@ import { readJsonRequest } from "./body-values.js";
 import { readCommands, type Words } from "./command-words.js";
 import { type Answer, type Exchange, throughRouter } from "./exchange.js";
 import { readContext, writeContext } from "./levels.js";
-import { answerInRefusedBlock, answerTransactionCommand, type Sender } from "./refused-transaction.js";
 import { JSON_TYPE } from "./replies.js";
 import { type Json, replyJson } from "./reply-json.js";
 import { commandSchema } from "./schemas.js";

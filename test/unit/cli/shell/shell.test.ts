@@ -52,6 +52,20 @@ test("commands are answered in any case, with quoted arguments", async () => {
   assert.equal(await run(shell, "QUIT"), "<exit>");
 });
 
+test("MULTI is refused with all up to EXEC, and so is WATCH: the shell connects anew by itself", async () => {
+  const shell = await openShell((await startServer()).address);
+  assert.match(await run(shell, "watch a"), /WATCH is not supported/);
+  assert.match(await run(shell, "multi"), /MULTI is not supported/);
+  for (const line of ["MSET a 1 b 2", "SELECT 0", "MSET a 1 b 2", "QUERY a"]) {
+    assert.match(await run(shell, line), /not carried out: it follows a MULTI/);
+  }
+  assert.equal(await run(shell, "exit"), "<exit>");
+  assert.match(await run(shell, "EXEC"), /EXECABORT/);
+  assert.equal(await run(shell, "GET a"), "NOT FOUND");
+  for (const line of ["MULTI", "RESET"]) await run(shell, line);
+  assert.equal(await run(shell, "SET a 1"), "OK");
+});
+
 test("help names every command that clients may send, and describes one", async () => {
   const shell = await openShell((await startServer()).address);
   const overview = await run(shell, "help");

@@ -1,15 +1,16 @@
 /**
- * MULTI, EXEC, DISCARD, WATCH and UNWATCH among the commands of an HTTP request, which has no transactions: they are for
- * connections.
+ * MULTI, EXEC, DISCARD, WATCH and UNWATCH where there are no transactions, for want of a connection that lasts: in an
+ * HTTP request, and in the shell, which connects anew by itself.
  *
  * A refused MULTI begins a block all the same, in which every command is refused up to EXEC or DISCARD: else part of the
  * block, or all of it, would be carried out, and once more by a program that tries again.
  * Source of the replies: Redis 7.0, `multi.c` and `processCommand` in `server.c`.
  */
-import { wrongArity } from "../../commands/errors.js";
-import { OK, type Reply } from "../../commands/reply.js";
-import type { Args } from "../../commands/types.js";
-import { MinikeyError } from "../../core/errors.js";
+
+import { MinikeyError } from "../core/errors.js";
+import { wrongArity } from "./errors.js";
+import { OK, type Reply } from "./reply.js";
+import type { Args } from "./types.js";
 
 /** Whose commands they are. */
 export interface Sender {
