@@ -15,7 +15,8 @@ import { WireMap, type WireReply, WireSet } from "./wire.js";
 /** A line is a length, a number, a status or an error: longer means that this is not RESP. */
 const LINE_BYTES_MAX = 1 << 20;
 const BULK_BYTES_MAX = 1 << 30;
-const NESTING_MAX = 128;
+/** More than a script may answer with. */
+const NESTING_MAX = 1_024;
 
 const LF = 10;
 const ZERO = 48;

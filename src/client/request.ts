@@ -36,9 +36,15 @@ export function requestOf(
     checkLevel(levels.readLevel, READ_LEVELS);
     checkLevel(levels.writeLevel, WRITE_LEVELS);
     const onReply = (reply: WireReply): void =>
-      reply instanceof MinikeyError ? reject(reply) : resolve(reply);
+      reply instanceof MinikeyError ? reject(withOutcome(reply, args)) : resolve(reply);
     channel.submit(new Request(args, levels, onReply));
   });
+}
+
+/** What a script has written before its error stays. */
+function withOutcome(error: MinikeyError, args: readonly Argument[]): MinikeyError {
+  if (error.code !== "SCRIPT_ERROR" || kindOf(args) === "read") return error;
+  return new MinikeyError(error.code, error.message, { outcome: "unknown" });
 }
 
 /**

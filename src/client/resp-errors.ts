@@ -3,7 +3,7 @@
  * table of core/errors.ts, else by Redis's fixed texts. Whatever else starts with `ERR` was refused before
  * anything was done: outcomes that are not certain have words of their own.
  */
-import { ERROR_CLASSES, type ErrorCode, MinikeyError } from "../core/errors.js";
+import { ERROR_CLASSES, type ErrorCode, MinikeyError, SCRIPT_ERROR_MARK } from "../core/errors.js";
 
 /** First words that name exactly one code. */
 const CODE_BY_WORD: ReadonlyMap<string, ErrorCode> = uniqueWords();
@@ -46,6 +46,8 @@ function uniqueWords(): ReadonlyMap<string, ErrorCode> {
 
 /** `line` without its `-` and line end: `WRONGTYPE Operation against …`. */
 export function parseRespError(line: string): MinikeyError {
+  if (line.startsWith(SCRIPT_ERROR_MARK))
+    return new MinikeyError("SCRIPT_ERROR", line.slice(SCRIPT_ERROR_MARK.length));
   const space = line.indexOf(" ");
   const word = space < 0 ? line : line.slice(0, space);
   const text = space < 0 ? line : line.slice(space + 1);

@@ -87,6 +87,9 @@ export const ERROR_CLASSES = {
 
 export type ErrorCode = keyof typeof ERROR_CLASSES;
 
+/** Stands before a script's own error for the library, which would take `LOADING …` for the node's, and ask again. */
+export const SCRIPT_ERROR_MARK = "SCRIPT ";
+
 /** A caller's mistake or a condition the caller can act on. `message` has no prefix and no full stop. */
 export class MinikeyError extends Error {
   override readonly name = "MinikeyError";

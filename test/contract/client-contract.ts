@@ -384,6 +384,21 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     await assert.rejects(missing.get("k"), { code: "KEYSPACE_NOT_FOUND" });
   });
 
+  testIt("a script runs once, whatever its error says, and what it wrote before stays", async (client) => {
+    const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
+    for (const message of ["LOADING the cache", "TRYAGAIN later", "ERR no funds"]) {
+      const error = { code: "SCRIPT_ERROR", message, retryable: false, outcome: "unknown" };
+      await assert.rejects(client.command("EVAL", script, 1, "runs", message), error);
+    }
+    assert.equal(await client.get("runs"), "3");
+    await assert.rejects(client.command("EVAL_RO", script, 1, "runs", "x"), { outcome: "not-applied" });
+  });
+
+  testIt("a script's reply may be nested as deep as the node allows", async (client) => {
+    const reply = await client.command("EVAL", "local t = 1 for _ = 1, 900 do t = {t} end return t", 0);
+    assert.equal(JSON.stringify(reply), `${"[".repeat(900)}1${"]".repeat(900)}`);
+  });
+
   testIt("after close every call is refused", async (client) => {
     await client.put("k", "v");
     await client.close();

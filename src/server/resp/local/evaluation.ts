@@ -5,7 +5,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
-import { MinikeyError } from "../../../core/errors.js";
+import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
 import { publishIn } from "./pubsub-commands.js";
@@ -73,6 +73,15 @@ export class Evaluation extends Forwarded implements ScriptRun {
 
   abandon(): void {
     this.#scripts.end(this.#run);
+  }
+}
+
+/** For MinikeyDB's own library, which has to tell the script's errors from the node's. */
+export class LibraryEvaluation extends Evaluation {
+  override finish(answer: Reply, outbox?: Outbox): Reply {
+    const reply = super.finish(answer, outbox);
+    if (!(reply instanceof MinikeyError) || reply.code !== "SCRIPT_ERROR") return reply;
+    return new MinikeyError(reply.code, SCRIPT_ERROR_MARK + reply.message);
   }
 }
 

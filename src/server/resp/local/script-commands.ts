@@ -9,8 +9,9 @@ import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.j
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Database } from "../../../node/protocol/database.js";
+import { goesByItself } from "../leaving.js";
 import { askThis } from "./ask.js";
-import { Evaluation } from "./evaluation.js";
+import { Evaluation, LibraryEvaluation } from "./evaluation.js";
 import { type LocalHandler, type LocalServices } from "./services.js";
 import { container } from "./subcommands.js";
 
@@ -20,11 +21,12 @@ const evaluate =
   (spec: CommandSpec): LocalHandler =>
   (services, client, args) => {
     const scripts = scriptsOf(services);
-    if (scripts.isReady) return new Evaluation(scripts, services, client.session, { spec, args });
+    const Kind = goesByItself(client.session) ? LibraryEvaluation : Evaluation;
+    if (scripts.isReady) return new Kind(scripts, services, client.session, { spec, args });
     // The first script of a node, or of a new engine.
     const own = copyArgs(args);
     return Promise.all([scripts.prepare(), client.awaitEarlier()]).then(async () => {
-      const evaluation = new Evaluation(scripts, services, client.session, { spec, args: own });
+      const evaluation = new Kind(scripts, services, client.session, { spec, args: own });
       return evaluation.finish(await askThis(services, client.session.context, evaluation.args));
     });
   };
