@@ -65,9 +65,9 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     name: "served-element-put-back",
     mistake: "What was taken for a client whose time ran out meanwhile is put back, and answered too.",
     file: "src/server/resp/blocked-command.ts",
-    text: "    else if (!waitsOn) this.#finish(reply);",
+    text: "    else if (!waitsOn || (isRefused && this.#isTimeOver)) this.#finish(reply);",
     replacement:
-      "    else if (!waitsOn) {\n      if (this.#last !== undefined) this.#putBack(from, reply);\n      this.#finish(reply);\n    }",
+      "    else if (!waitsOn || (isRefused && this.#isTimeOver)) {\n      if (this.#last !== undefined) this.#putBack(from, reply);\n      this.#finish(reply);\n    }",
     attack: BLOCKED,
   },
   {

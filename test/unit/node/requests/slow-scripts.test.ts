@@ -104,9 +104,11 @@ test("one that nobody kills ends after 20 s: the scripts before it are not held 
 test("nor is one refused that waits for another which waits for it", async () => {
   const cluster = await busyCluster(200);
   const count = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", B];
-  send(cluster, cluster.nodes[0], [ENDLESS, count]);
+  const sent = send(cluster, cluster.nodes[0], [ENDLESS, count]);
   await pass(cluster, 1_000);
-  assert.equal(typeof (await replies(cluster, cluster.nodes[0], [count]))[0], "number");
+  const [counted] = await replies(cluster, cluster.nodes[0], [count]);
+  const [, countedBehind] = await outcomeOf(cluster, "it ends", sent);
+  assert.deepEqual(new Set([counted, countedBehind]), new Set([1, 2]));
 });
 
 test("one whose key is written between its steps runs again, with its keys locked", async (t) => {

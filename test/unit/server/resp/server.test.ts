@@ -208,7 +208,7 @@ describe("a RESP connection", () => {
     });
     const [one, other] = [await client(running), await client(running)];
     one.send(Buffer.concat([encodeRequest(["SELECT", "20"]), encodeRequest(["SET", "a", "1"])]));
-    assert.equal(`${await one.reply()}${await one.reply()}`, "+OK\r\n+OK\r\n");
+    assert.equal(String(await one.reply()) + String(await one.reply()), "+OK\r\n+OK\r\n");
     assert.equal(await call(other, "GET", "a"), "$-1\r\n");
   });
 
