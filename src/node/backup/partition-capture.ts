@@ -15,13 +15,13 @@ import { FIRST_NEW_PAGE, writePatch } from "../../collections/page-patch.js";
 import type { PageReader } from "../../collections/tree.js";
 import type { StagedWrite } from "../../commands/draft.js";
 import type { Entry } from "../../commands/types.js";
-import type { Bytes, Key } from "../../core/bytes.js";
+import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
 import { ChunkReader } from "../../storage/snapshot-chunk.js";
 import { tableNumber } from "../../storage/tables.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
-import { BeforeImages, withOwnBytes } from "../partition/before-images.js";
+import { BeforeImages } from "../partition/before-images.js";
 import { recordsOf } from "../partition/copied-records.js";
 import { readRecord } from "../partition/record.js";
 import type { Prepared, TransactionId } from "../partition/transactions.js";
@@ -29,6 +29,7 @@ import type { GroupReplica } from "../replication/group-replica.js";
 import { HeldSnapshot } from "./held-snapshot.js";
 import { Pieces, type RecordsPiece } from "./pieces.js";
 
+/** A piece ends with the record that fills it. A part of a collection has as much, or one leaf. */
 const PIECE_BYTES = 512 * 1024;
 /** Records between two looks at the clock. */
 const RECORDS_A_LOOK = 64;
@@ -52,10 +53,10 @@ export class PartitionCapture {
   readonly #patched = new Map<number, NodeBytes>();
   readonly #releasePages: () => void;
   readonly #snapshot = new HeldSnapshot();
-  /** Collections that are too large for one piece, and so have been begun alone. */
-  readonly #unfinished: { readonly key: Key; readonly entry: Entry }[] = [];
-  /** That, and what takes the place of the snapshot's records, once all of these are read. */
-  #rest: Iterator<BackedUpRecord> | undefined;
+  /** What is left of the snapshot's latest chunk, or of the images. Roots may lead to any number of pieces. */
+  #records: Iterator<BackedUpRecord> | undefined;
+  /** Where the records after those come from: chunks of the snapshot, then what takes the place of some of its keys. */
+  #upNext: "snapshot" | "images" | "nothing" = "snapshot";
 
   /** The partition as it is now. `nowMs`: the cluster's time. Throws `CONFLICT` while another backup captures it. */
   constructor({ machine, store }: Pick<GroupReplica, "machine" | "store">, clock: Clock, nowMs: number) {
@@ -134,67 +135,66 @@ export class PartitionCapture {
   async #next(): Promise<RecordsPiece> {
     const writer = new ByteWriter(PIECE_BYTES);
     let count = 0;
-    while (writer.length === 0 && this.#rest === undefined) {
-      const chunk = await this.#snapshot.next();
-      const read = chunk === undefined ? undefined : await this.#copy(chunk, writer);
-      count += read?.count ?? 0;
-      if (read?.isEnd !== false) {
-        this.#rest = this.#restRecords();
-        this.#snapshot.finish();
-      }
+    while (writer.length === 0 && !this.#isRead) {
+      this.#records ??= await this.#nextRecords();
+      count += await this.#fill(writer, this.#records);
     }
-    if (writer.length > 0) return { records: writer.toBytes(), count, isLast: false };
-    return this.#copyRest(writer);
+    return { records: writer.toBytes(), count, isLast: this.#isRead };
   }
 
-  /** What was not changed since the moment. `isEnd`: there are no more keys. */
-  async #copy(chunk: Bytes, writer: ByteWriter): Promise<{ count: number; isEnd: boolean }> {
+  get #isRead(): boolean {
+    return this.#upNext === "nothing" && this.#records === undefined;
+  }
+
+  async #nextRecords(): Promise<Iterator<BackedUpRecord>> {
+    const chunk = this.#upNext === "snapshot" ? await this.#snapshot.next() : undefined;
+    if (chunk !== undefined) return this.#unchangedRecords(chunk);
+    this.#snapshot.finish();
+    this.#upNext = "nothing";
+    return this.#changedRecords();
+  }
+
+  /** Until the piece is full or the records end. Returns how many keys it has begun. */
+  async #fill(writer: ByteWriter, records: Iterator<BackedUpRecord>): Promise<number> {
     const slices = new TurnSlices(this.#clock);
-    const reader = new ChunkReader(chunk);
     let count = 0;
-    let looked = 0;
-    while (reader.advance()) {
-      if (reader.table !== DATA) return { count, isEnd: true };
-      const { key } = reader;
-      if (!this.#images.entries.has(key)) {
-        const entry = readRecord({ bytes: chunk, start: reader.valueStart, end: reader.valueEnd });
-        const records = recordsOf(key, entry, this.#pages, PIECE_BYTES);
-        const first = records.next();
-        if (first.done !== true) count += this.#write(writer, first.value);
-        if (records.next().done !== true) this.#unfinished.push({ key, entry: withOwnBytes(entry) });
+    for (let written = 1; writer.length < PIECE_BYTES; written += 1) {
+      const next = records.next();
+      if (next.done === true) {
+        this.#records = undefined;
+        break;
       }
-      looked += 1;
-      if (looked % RECORDS_A_LOOK === 0 && slices.isDue()) await slices.pause();
+      writeBackupRecord(writer, next.value.key, next.value);
+      if (isFirstRecord(next.value)) count += 1;
+      if (written % RECORDS_A_LOOK === 0 && slices.isDue()) await slices.pause();
     }
-    return { count, isEnd: false };
+    return count;
   }
 
-  *#restRecords(): IterableIterator<BackedUpRecord> {
-    for (const { key, entry } of this.#unfinished) {
-      const records = recordsOf(key, entry, this.#pages, PIECE_BYTES);
-      records.next();
-      yield* records;
+  /** What was not changed since the moment. */
+  *#unchangedRecords(chunk: Bytes): IterableIterator<BackedUpRecord> {
+    const reader = new ChunkReader(chunk);
+    while (reader.advance()) {
+      if (reader.table !== DATA) {
+        this.#upNext = "images";
+        return;
+      }
+      const { key } = reader;
+      if (this.#images.entries.has(key)) continue;
+      const entry = readRecord({ bytes: chunk, start: reader.valueStart, end: reader.valueEnd });
+      if (this.#isLive(entry)) yield* recordsOf(key, entry, this.#pages, PIECE_BYTES);
     }
+  }
+
+  *#changedRecords(): IterableIterator<BackedUpRecord> {
     for (const [key, entry] of this.#images.entries) {
-      if (entry !== undefined) yield* recordsOf(key, entry, this.#pages, PIECE_BYTES);
+      if (entry !== undefined && this.#isLive(entry)) yield* recordsOf(key, entry, this.#pages, PIECE_BYTES);
     }
   }
 
-  #copyRest(writer: ByteWriter): RecordsPiece {
-    let count = 0;
-    while (writer.length < PIECE_BYTES) {
-      const next = this.#rest?.next();
-      if (next === undefined || next.done === true) return { records: writer.toBytes(), count, isLast: true };
-      count += this.#write(writer, next.value);
-    }
-    return { records: writer.toBytes(), count, isLast: false };
-  }
-
-  /** Returns how many keys it begins: 0 also for one whose time had come. */
-  #write(writer: ByteWriter, record: BackedUpRecord): 0 | 1 {
-    if (record.expiresAtMs !== 0 && record.expiresAtMs <= this.#nowMs) return 0;
-    writeBackupRecord(writer, record.key, record);
-    return isFirstRecord(record) ? 1 : 0;
+  /** Its time had not come at the moment. */
+  #isLive({ expiresAtMs }: Entry): boolean {
+    return expiresAtMs === 0 || expiresAtMs > this.#nowMs;
   }
 }
 
