@@ -18,6 +18,7 @@ import type { Clock } from "../../ports/clock.js";
 import { overlappingPartitions, partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "../partition/changed-collections.js";
+import { estimatePagedBytes } from "../partition/copied-records.js";
 import { type NodeCommandSpec } from "../partition/node-commands.js";
 import {
   type CopiedKey,
@@ -211,7 +212,10 @@ export class PartitionCopy {
     return taken;
   }
 
-  /** What is copied next, all as of this moment. */
+  /**
+   * What is copied next, all as of this moment. The pages of changed keys do not end a step: one busy queue would fill each,
+   * and the keys in order would never have their turn. Those get as many bytes of pages, and `STEP_BYTES` at least.
+   */
   #nextKeys(source: SplitSource): {
     readonly keys: readonly CopiedKey[];
     readonly progress: Omit<CopyProgress, "taken">;
@@ -224,6 +228,7 @@ export class PartitionCopy {
       const entry = view.peek(key);
       keys.push({ key, entry });
       bytes += key.length + (entry === undefined ? 0 : entry.end - entry.start);
+      return entry;
     };
     let { copiedTo, isAtEnd } = source;
     for (const [key, revision] of source.changed) {
@@ -232,12 +237,14 @@ export class PartitionCopy {
     }
     if (!isAtEnd) {
       isAtEnd = true;
+      const changedBytes = keys.reduce((sum, { entry }) => sum + estimatePagedBytes(entry, view.pages), 0);
+      let pagedBytesLeft = Math.max(STEP_BYTES, changedBytes);
       for (const key of view.storedKeys(copiedTo)) {
-        if (isFull()) {
+        if (isFull() || pagedBytesLeft <= 0) {
           isAtEnd = false;
           break;
         }
-        add(key);
+        pagedBytesLeft -= estimatePagedBytes(add(key), view.pages);
         copiedTo = key;
       }
     }

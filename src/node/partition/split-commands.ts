@@ -35,11 +35,11 @@ import type { Args, Entry } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { keyspaceId } from "../../core/ids.js";
-import { isCollection } from "../../core/value-types.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
+import { withOwnBytes } from "./before-images.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "./changed-collections.js";
-import { recordsOf } from "./copied-records.js";
+import { isPaged, recordsOf } from "./copied-records.js";
 import type { NodeCommandSpec, PartitionState } from "./node-commands.js";
 import { Sessions } from "./sessions.js";
 import { type CopyProgress, readTaken, writeTaken } from "./split-source.js";
@@ -219,31 +219,30 @@ export interface CopiedKey {
 export const STEP_BYTES = 256 * 1024;
 
 /**
- * What one step after another is to carry. The first of them holds all but the rest of large collections: entries lie in
- * the engine's memory, so it is to be had before anything else happens. `pages` are to be kept until the end.
+ * What one `SPLIT.PUT` after another is to carry. The first holds all keys without pages, which the caller bounds: entries lie
+ * in the engine's memory, so it is to be had before anything else happens. What lies in pages is added up to `STEP_BYTES`, or
+ * goes alone, and is read when its turn comes: `pages` are to be kept until the end.
  */
 export function* encodeCopiedKeys(keys: readonly CopiedKey[], pages: PageReader): IterableIterator<Bytes> {
   const writer = new ByteWriter(1024);
-  const rest: IterableIterator<BackedUpRecord>[] = [];
+  const paged: [Key, Entry][] = [];
   for (const { key, entry } of keys) {
     if (entry === undefined) {
       writer.u8(GONE);
       writer.latin1(key);
-      continue;
+    } else if (isPaged(entry)) paged.push([key, withOwnBytes(entry)]);
+    else for (const record of recordsOf(key, entry, pages, STEP_BYTES)) writeCopied(writer, record);
+  }
+  for (const [key, entry] of paged) {
+    for (const part of recordsOf(key, entry, pages, STEP_BYTES)) {
+      if (writer.length > 0 && writer.length + part.end - part.start > STEP_BYTES) {
+        yield writer.toBytes();
+        writer.clear();
+      }
+      writeCopied(writer, part);
     }
-    const parts = recordsOf(key, entry, pages, STEP_BYTES);
-    const first = parts.next();
-    if (first.done !== true) writeCopied(writer, first.value);
-    if (isCollection(entry.type)) rest.push(parts);
   }
   yield writer.toBytes();
-  for (const parts of rest) {
-    for (const part of parts) {
-      writer.clear();
-      writeCopied(writer, part);
-      yield writer.toBytes();
-    }
-  }
 }
 
 /** Before a key that is not there, and before a record as a backup has it. */

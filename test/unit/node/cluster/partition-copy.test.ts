@@ -48,6 +48,8 @@ class Copying {
   givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
+  /** The bytes of each `SPLIT.PUT` so far, by the step that it belongs to. */
+  readonly putBytes: number[][] = [[]];
   /** Called when a step that has waited has its turn. */
   onTurn = (): void => {};
   /** What the replica that copies has, when that is not what its partition has. */
@@ -119,6 +121,8 @@ class Copying {
       },
       write: async (id, command, words) => {
         this.beforeStep(command.name);
+        if (command.name === "SPLIT.PUT") this.putBytes.at(-1)?.push(words[4].length);
+        if (command.name === "SPLIT.COPIED") this.putBytes.push([]);
         await Promise.resolve();
         return this.write(this.machines.get(id)!, ...words).replies[0];
       },
@@ -221,6 +225,55 @@ test("a collection that changes between its parts arrives whole, as it is in the
   const [was, is] = [copying.source, copying.targetOf("list")].map((one) => plain(one.read(spec, args, 0)));
   assert(Array.isArray(is) && is.length === 10);
   assert.deepEqual(is, was);
+});
+
+const LISTS = Array.from({ length: 30 }, (_, i) => `{tag}${i}`);
+const PUT_BYTES_MAX = 300_000;
+
+/** Adds 200 KB to each. */
+function pushToAll(copying: Copying, keys: readonly string[]): void {
+  const elements = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(10_000));
+  for (const key of keys) copying.write(copying.source, "RPUSH", key, ...elements);
+}
+
+function assertCopiedInSmallPuts(copying: Copying): void {
+  const largest = Math.max(...copying.putBytes.flat());
+  assert(largest < PUT_BYTES_MAX, `a SPLIT.PUT of ${largest} bytes`);
+  for (const key of LISTS) {
+    const { spec, args } = readOf("LRANGE", key, "0", "-1");
+    const [was, is] = [copying.source, copying.targetOf(key)].map((one) => plain(one.read(spec, args, 0)));
+    assert.deepEqual(is, was);
+  }
+}
+
+test("a step of the keys in order ends by what the pages of its collections hold", async () => {
+  const copying = await Copying.start();
+  pushToAll(copying, LISTS);
+  await copying.copy();
+  assertCopiedInSmallPuts(copying);
+  const most = Math.max(...copying.putBytes.map((puts) => puts.length));
+  assert(most <= 2, `${most} SPLIT.PUT in one step`);
+});
+
+test("many collections that have changed are copied again a little at a time", async () => {
+  const copying = await Copying.start();
+  await copying.copy();
+  pushToAll(copying, LISTS);
+  copying.isTakenOver = true;
+  await copying.copy();
+  assertCopiedInSmallPuts(copying);
+});
+
+test("a queue that changes with every step takes no more than half of the copy", async () => {
+  const copying = await withList(20);
+  pushToAll(copying, LISTS);
+  copying.beforeStep = (name) => {
+    if (name !== "SPLIT.COPIED" || copying.source.split.source?.isAtEnd === true) return;
+    assert(copying.putBytes.length <= 6, "6 MB beside a queue of 2 MB take a few steps");
+    copying.write(copying.source, "RPUSH", "list", "more");
+  };
+  await copying.copy();
+  assertCopiedInSmallPuts(copying);
 });
 
 test("clients never wait for a very large collection to be copied again: one that keeps changing ends the split", async () => {

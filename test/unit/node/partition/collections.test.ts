@@ -9,6 +9,7 @@ import { runCommand } from "../../../../src/commands/run.js";
 import { type Bytes, concatBytes, copyBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { PartitionCapture } from "../../../../src/node/backup/partition-capture.js";
+import { withOwnBytes } from "../../../../src/node/partition/before-images.js";
 import { answerAt, fieldArgs, KV_FIELD } from "../../../../src/node/partition/field-command.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { encodeCopiedKeys } from "../../../../src/node/partition/split-commands.js";
@@ -150,6 +151,63 @@ test("a backup has a large collection as it was at its moment, however it change
   capture.release();
   for (let i = 0; i < 100; i += 1) write(machine, ["GET", "s"]);
   assert.equal(store.count("meta"), 0);
+});
+
+const KIB = 1024;
+const LISTS = 40;
+
+/** Lists of 200 KB whose roots together are a few kilobytes. */
+function fillLists(machine: PartitionMachine): void {
+  const elements = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(10_000));
+  for (let i = 0; i < LISTS; i += 1) write(machine, ["RPUSH", `list ${i}`, ...elements]);
+}
+
+const lengthsOfLists = ({ view }: PartitionMachine): number[] =>
+  Array.from(view.storedKeys(undefined), (key) => itemTree("list", view.peek(key)!, view.pages).size);
+
+test("a backup of many collections comes in pieces that are bounded by what their pages hold", async () => {
+  const { store, machine } = await newReplica();
+  fillLists(machine);
+  const capture = new PartitionCapture({ machine, store }, systemClock(), 1);
+  for (let i = 0; i < LISTS; i += 4) write(machine, ["LPOP", `list ${i}`]);
+  const target = await newMachine();
+  let keys = 0;
+  for (let number = 0; ; number += 1) {
+    const { records, count, isLast } = await capture.read(number);
+    assert.ok(records.length < 1024 * KIB, `a piece of ${records.length} bytes`);
+    for (const record of readBackupRecords(records)) target.view.putCopy(record.key, record);
+    keys += count;
+    if (isLast) break;
+  }
+  assert.equal(keys, LISTS);
+  assert.deepEqual(lengthsOfLists(target), Array(LISTS).fill(20));
+});
+
+test("a backup reads no page of a collection whose time had come", async (t) => {
+  const { store, machine } = await newReplica();
+  fill(machine, "h", 3000);
+  write(machine, ["PEXPIREAT", "h", "2000"]);
+  const found = t.mock.method(machine.view.pages, "find").mock;
+  const { records, isLast } = await new PartitionCapture({ machine, store }, systemClock(), 2000).read(0);
+  assert.deepEqual([records.length, isLast, found.callCount()], [0, true, 0]);
+});
+
+test("many collections are copied into a new partition in bounded steps, and their roots are read before the first", async () => {
+  const source = await newMachine();
+  fillLists(source);
+  const { view } = source;
+  const copied = Array.from(view.storedKeys(undefined), (key) => ({
+    key,
+    entry: withOwnBytes(view.peek(key)!),
+  }));
+  const target = await newMachine([3]);
+  for (const records of encodeCopiedKeys(copied, view.pages)) {
+    assert.ok(records.length < 300 * KIB, `a step of ${records.length} bytes`);
+    write(target, ["SPLIT.PUT", "3", "1", "0", records]);
+    // As the engine may, with its memory.
+    for (const { entry } of copied) entry.bytes.fill(0);
+  }
+  assert.deepEqual(lengthsOfLists(target), Array(LISTS).fill(20));
 });
 
 test("a backup of a keyspace that is emptied meanwhile fails, and says so", async () => {
