@@ -174,11 +174,9 @@ export function checkAllPages(cluster: SimCluster): void {
   }
 }
 
-/** Replicas of the default keyspace that keep dropped pages, in words. Others get no writes, which are what sweeps. */
+/** Replicas that keep dropped pages, in words. */
 export function unsweptReplicas(cluster: SimCluster): string[] {
-  const keyspace = cluster.newestMap?.keyspaces[0].id;
-  const groups = [...replicasOf(cluster)].filter(([id]) => keyspaceOf(id) === keyspace);
-  return groups.flatMap(([id, replicas]) =>
+  return [...replicasOf(cluster)].flatMap(([id, replicas]) =>
     replicas.flatMap(({ node, group }) => {
       const marks = countMarks(group.captureTables());
       return marks === 0 ? [] : [`group ${id} on ${node} keeps ${marks} dropped pages`];

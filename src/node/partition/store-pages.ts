@@ -184,13 +184,19 @@ export class StorePages implements Pages {
   /** Removes up to so many pages that were dropped, and those that are stored ahead. */
   sweep(countMax: number): void {
     this.removeAhead();
-    if (this.#readers > 0) return;
-    for (let left = countMax; left > 0; left -= 1) {
-      if (this.#marks.length === 0) this.#listMarks(left);
+    this.removeDropped(countMax);
+  }
+
+  /** Removes up to so many pages that were dropped, and returns how many. At any time between two entries. */
+  removeDropped(countMax: number): number {
+    if (this.#readers > 0) return 0;
+    for (let count = 0; count < countMax; count += 1) {
+      if (this.#marks.length === 0) this.#listMarks(countMax - count);
       const mark = this.#marks.pop();
-      if (mark === undefined) return;
+      if (mark === undefined) return count;
       this.#remove(mark);
     }
+    return countMax;
   }
 
   #listMarks(countMax: number): void {

@@ -195,6 +195,14 @@ export class GroupReplica {
     if (this.core.hasReady()) this.#host.wake(this);
   }
 
+  /**
+   * Removes up to so many pages of collections that are gone, and returns how many: a partition without writes has no batches
+   * that would. Not while a snapshot is stored: the store has the new state before the state machine hears of it.
+   */
+  removeDroppedPages(countMax: number): number {
+    return this.#isClosed || this.#receiver.isBusy ? 0 : this.machine.view.pages.removeDropped(countMax);
+  }
+
   /** As `RaftCore` has it. */
   releaseReserve(): void {
     this.core.releaseReserve();

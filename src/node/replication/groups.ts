@@ -27,6 +27,9 @@ import { Reserve } from "./reserve.js";
 import { SharedHeartbeats } from "./shared-heartbeats.js";
 import { SnapshotPace } from "./snapshot-pace.js";
 
+/** Of all groups together: a few milliseconds' work, and about 10 MB a second. */
+const DROPPED_PAGES_A_TICK = 512;
+
 export interface GroupEvents {
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void;
   placesIn(group: GroupId): BatchPlaces | undefined;
@@ -166,6 +169,12 @@ export class Groups implements GroupHost {
     for (const group of this.#groups.values()) group.tick(isHeartbeatDue && this.heartbeats.take(group));
     if (isHeartbeatDue) this.heartbeats.send();
     this.reserve.tick();
+    this.#removeDroppedPages();
+  }
+
+  #removeDroppedPages(): void {
+    let left = DROPPED_PAGES_A_TICK;
+    for (const group of this.#groups.values()) left -= group.removeDroppedPages(left);
   }
 
   /** Lets the groups that have something to do do it. What they append is written together. */

@@ -79,3 +79,15 @@ test("a page that is not adopted goes with the entry", async () => {
   pages.sweep(1);
   assert.equal(store.count("meta"), 0);
 });
+
+test("between two entries dropped pages go, but none that is kept for a reader or stored ahead", async () => {
+  const pages = new StorePages(await newStore());
+  dropKept(pages, 5);
+  pages.storeAhead(6, spanOf(latin1ToBytes("page")));
+  const release = pages.keep();
+  assert.equal(pages.removeDropped(3), 0);
+  release();
+  assert.deepEqual([pages.removeDropped(3), pages.removeDropped(3), pages.removeDropped(3)], [3, 2, 0]);
+  pages.adoptAhead(6, 4);
+  assert.notEqual(pages.find(6), undefined);
+});
