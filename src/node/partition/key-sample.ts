@@ -21,12 +21,12 @@ type DataTable = Pick<GroupStore, "range">;
 const WALKS = 4;
 /** A branch with fewer keys is read whole. */
 const NEIGHBOURS = 16;
-/** An engine may copy each value that is passed. After so much, walks end where they are: the keys there stand for the rest. */
+/** An engine may copy each value or page that is passed. After so much, walks end where they are: the keys there stand for the rest. */
 const READ_BYTES_MAX = 32 * 1024 * 1024;
 const CODE_MAX = 0xff;
 
-/** What a record takes, with what it leads to. */
-export type Measure = (stored: StoredValue) => number;
+/** What a record takes, with what it leads to. `onRead` is told the size of whatever else is read to find that out. */
+export type Measure = (stored: StoredValue, onRead: (sizeBytes: number) => void) => number;
 
 const ownBytes: Measure = ({ start, end }) => end - start;
 
@@ -59,7 +59,7 @@ class Sample {
 
   /** Takes keys of a branch that stands for `standsFor` like it. */
   visit(prefix: Key, walks: number, standsFor: number): void {
-    const neighbours = this.#read({ prefix }, NEIGHBOURS);
+    const neighbours = this.#read({ prefix }, NEIGHBOURS, this.#measure);
     const add = ([key, sizeBytes]: Measured) => this.keys.push({ key, sizeBytes, standsFor });
     if (neighbours.length < NEIGHBOURS || this.#leftBytes <= 0) {
       neighbours.forEach(add);
@@ -77,7 +77,7 @@ class Sample {
     const branches: Key[] = [];
     let start = `${prefix}\0`;
     for (;;) {
-      const [found] = this.#read({ prefix, start }, 1);
+      const [found] = this.#read({ prefix, start }, 1, ownBytes);
       if (found === undefined) return branches;
       const [key] = found;
       branches.push(key.slice(0, prefix.length + 1));
@@ -87,11 +87,14 @@ class Sample {
     }
   }
 
-  #read(range: RangeOptions, countMax: number): Measured[] {
+  #read(range: RangeOptions, countMax: number, measure: Measure): Measured[] {
+    const onRead = (sizeBytes: number): void => {
+      this.#leftBytes -= sizeBytes;
+    };
     const read: Measured[] = [];
     for (const [key, stored] of this.#table.range("data", range)) {
-      read.push([key, key.length + this.#measure(stored)]);
-      this.#leftBytes -= stored.end - stored.start;
+      read.push([key, key.length + measure(stored, onRead)]);
+      onRead(stored.end - stored.start);
       if (read.length === countMax) break;
     }
     return read;

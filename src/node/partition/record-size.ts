@@ -9,11 +9,16 @@ import type { Measure } from "./key-sample.js";
 import { readRecord } from "./record.js";
 
 export function measureIn(pages: PageReader): Measure {
-  return (stored) => {
+  return (stored, onRead) => {
     const recordBytes = stored.end - stored.start;
     const entry = readRecord(stored);
     if (!isCollection(entry.type) || isLeaf(rootsOf(entry)[0])) return recordBytes;
+    const read = (page: number) => {
+      const node = pages.read(page);
+      onRead(node.end - node.start);
+      return node;
+    };
     // Reading pages may move what the engine has given before.
-    return estimateBytes(entry.type, spanOf(copyBytes(entry.bytes, entry.start, entry.end)), pages);
+    return estimateBytes(entry.type, spanOf(copyBytes(entry.bytes, entry.start, entry.end)), { read });
   };
 }

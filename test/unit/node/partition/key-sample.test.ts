@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Key } from "../../../../src/core/bytes.js";
 import { type SampledKey, sampleKeys } from "../../../../src/node/partition/key-sample.js";
+import { measureIn } from "../../../../src/node/partition/record-size.js";
 import type { GroupStore, StoredValue } from "../../../../src/ports/storage-engine.js";
 import { Seeded } from "../../../support/seeded.js";
+import { apply, machineOn, newStore } from "./partition-fixture.js";
 
 /** A `data` table, which counts what is read of it. */
 function tableOf(sizes: ReadonlyMap<Key, number>): Pick<GroupStore, "range"> & { reads: number } {
@@ -67,4 +69,37 @@ test("a small partition is told as it is", () => {
     { key: "c", sizeBytes: 4, standsFor: 1 },
   ]);
   assert.deepEqual(sampleKeys(tableOf(new Map()), new Seeded(1)), []);
+});
+
+test("the pages that a sample reads of collections count as read, and none is read to find a branch", async () => {
+  const store = await newStore();
+  const machine = machineOn(store);
+  const element = "x".repeat(200_000);
+  const commands = Array.from({ length: 64 }, (_, i) => [
+    "RPUSH",
+    String.fromCharCode(48 + i),
+    element,
+    element,
+  ]);
+  apply(machine, { session: 1, sequence: 1, commands });
+  let readBytes = 0;
+  const read = (page: number) => {
+    const node = machine.view.pages.read(page);
+    readBytes += node.end - node.start;
+    return node;
+  };
+  const measure = measureIn({ read });
+  sampleKeys(store, new Seeded(1), measure);
+  assert.ok(readBytes > 0 && readBytes < 40_000_000, `${readBytes} bytes of pages were read`);
+  let toldBytes = 0;
+  readBytes = 0;
+  measure(store.get("data", "0")!, (sizeBytes) => {
+    toldBytes += sizeBytes;
+  });
+  assert.equal(toldBytes, readBytes);
+  const costly = sampleKeys(store, new Seeded(1), (_, onRead) => {
+    onRead(4_000_000);
+    return 1;
+  });
+  assert.equal(costly.length, 16, "the walk ends with the first neighbours");
 });
