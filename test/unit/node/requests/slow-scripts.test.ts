@@ -107,7 +107,7 @@ test("nor is one refused that waits for another which waits for it", async () =>
   const sent = send(cluster, cluster.nodes[0], [ENDLESS, count]);
   await pass(cluster, 1_000);
   const [counted] = await replies(cluster, cluster.nodes[0], [count]);
-  const [, countedBehind] = await outcomeOf(cluster, "it ends", sent);
+  const [, countedBehind] = (await outcomeOf(cluster, "it ends", sent)) as unknown[];
   assert.deepEqual(new Set([counted, countedBehind]), new Set([1, 2]));
 });
 
