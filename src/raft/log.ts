@@ -15,6 +15,8 @@ import { type LogIndex, logIndex, type Term, term } from "../core/ids.js";
 
 const NO_TERM: Term = term(0);
 const NO_ENTRIES: readonly Entry[] = [];
+/** What an entry takes in memory beside its data, which is often less. */
+const ENTRY_BYTES = 256;
 
 export class RaftLog {
   #startIndex: LogIndex;
@@ -102,13 +104,13 @@ export class RaftLog {
     return bytes;
   }
 
-  /** The last index after which at least `bytes` of data are held; the log's start when there is none. */
+  /** The last index after which entries take at least `bytes` of memory; the log's start when there is none. */
   indexBefore(bytes: number): LogIndex {
-    let after = this.#bytes;
+    let after = this.#bytes + ENTRY_BYTES * this.#entries.length;
     let offset = 0;
-    while (offset < this.#entries.length && after - this.#entries[offset].data.length >= bytes) {
-      after -= this.#entries[offset].data.length;
-      offset += 1;
+    for (; offset < this.#entries.length; offset += 1) {
+      after -= ENTRY_BYTES + this.#entries[offset].data.length;
+      if (after < bytes) break;
     }
     return logIndex(this.#startIndex + offset);
   }

@@ -207,7 +207,7 @@ export interface RaftCore {
    * and has not applied a change of members: it does not know who they were, and so could give nobody a snapshot.
    */
   compact(index: LogIndex): void;
-  /** The last index after which at least `bytes` of data are held; the log's start when there is none. */
+  /** The last index after which entries take at least `bytes` of memory; the log's start when there is none. */
   indexBefore(bytes: number): LogIndex;
   /** Bytes of the data of the entries held in memory after `index`; infinite when some of them are not held. */
   logBytesAfter(index: LogIndex): number;

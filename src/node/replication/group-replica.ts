@@ -75,6 +75,8 @@ const AHEAD_MAX_MS = 2 * HELD_WITHIN_MS;
 
 /** Entry bytes kept in memory for a follower that can be heard but is behind; past it, it gets a snapshot. */
 const LOG_BYTES_KEPT = 4 * 1024 * 1024;
+/** A log is trimmed at so many times what it keeps, and not at each tick: that moves all entries which stay. */
+const TRIMMED_FROM = 1.125;
 /** A log that reaches back to the group's beginning fills a new replica while it is no longer than this. */
 const FILLING_LOG_BYTES_MAX = 64 * 1024;
 
@@ -314,6 +316,7 @@ export class GroupReplica {
    * up to `snapshotBytesMax` for each of those to whom a snapshot is under way.
    */
   trimLog(bytesKept: number, snapshotBytesMax: number): void {
+    if (this.core.indexBefore(TRIMMED_FROM * bytesKept) <= this.#trimmedTo) return;
     const upTo = logIndex(Math.min(this.machine.appliedIndex, this.core.indexBefore(bytesKept)));
     if (upTo <= this.#trimmedTo) return;
     this.#trimmedTo = this.isLeader ? this.#keptFrom(upTo, snapshotBytesMax) : upTo;

@@ -97,6 +97,19 @@ test("what was kept for a follower goes when it has caught up, even if nothing m
   assert(leader.firstIndex > 35, `the log starts at ${leader.firstIndex}`);
 });
 
+test("a log is trimmed once it has grown by an eighth, and small entries count with what they take in memory", async () => {
+  const leader = await new LoneLeader().start();
+  const keptAfter = async (writes: number): Promise<number> => {
+    await leader.write(writes);
+    await leader.has(OTHER, leader.lastIndex);
+    leader.replica.group.trimLog(40_000, 0);
+    return leader.lastIndex - leader.firstIndex + 1;
+  };
+  const kept = await keptAfter(100);
+  assert.ok(kept > 20 && kept < 35, `${kept} entries of a kilobyte`);
+  assert.deepEqual([await keptAfter(2), await keptAfter(4)], [kept + 2, kept]);
+});
+
 /** A leader that sends a snapshot, of which the first chunk has been stored. */
 async function sending(): Promise<LoneLeader> {
   const leader = await new LoneLeader().start();
