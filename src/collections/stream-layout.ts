@@ -15,7 +15,7 @@
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
-import { Cursor, itemBytes, type Shape, type Span, spanOf, writeItem } from "./node.js";
+import { behindItem, Cursor, itemBytes, type Shape, type Span, spanOf, writeItem } from "./node.js";
 import { ID_BYTES, readId, readUint64, type StreamId, writeUint64 } from "./stream-id.js";
 
 export const STREAM_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: false };
@@ -95,6 +95,17 @@ export const ownedKey = (group: number, consumer: number, id?: StreamId): Span =
 /** The id at the end of an item's key. */
 export const idOf = ({ bytes, keyEnd }: { readonly bytes: Bytes; readonly keyEnd: number }): StreamId =>
   readId(bytes, keyEnd - ID_BYTES);
+
+/** The number of the group in the key of a consumer, or of a pending entry. */
+export const groupInKey = ({ bytes, start }: Span): number =>
+  bytes.readUIntBE(start + KIND_BYTES, NUMBER_BYTES);
+
+/** The name in the key of a group, or of a consumer. */
+export const nameInKey = ({ bytes, start, end }: Span): Span => ({
+  bytes,
+  start: start + KIND_BYTES + (bytes[start] === CONSUMER ? NUMBER_BYTES : 0),
+  end,
+});
 
 /** Of an entry. */
 export const fieldsOf = (
@@ -192,7 +203,7 @@ export function fieldsValue(texts: readonly Span[]): Span {
   return spanOf(fields);
 }
 
-/** The reverse. The last may reach beyond what is no entry's value. */
+/** The reverse. */
 export function fieldsIn({ bytes, start, end }: Span): Span[] {
   const texts: Span[] = [];
   const cursor = new Cursor();
@@ -216,10 +227,27 @@ export function countTexts({ bytes, start, end }: Span, total: { count: number; 
 
 // --- From outside ---
 
+/** `name`: its key. */
+export interface StreamItem {
+  readonly name: Span;
+  readonly value: Span;
+}
+
 export const isEntry = ({ bytes, start }: Span): boolean => bytes[start] === ENTRY;
 
 /** Whether more numbers come behind the one at that offset than groups and consumers could ever be made. */
 const leavesRoom = ({ bytes, start }: Span, offset: number): boolean => bytes[start + offset] < 0x80;
+
+/** Whether the count at that offset is one that a reply can hold: a signed 64-bit integer. */
+const isCount = ({ bytes, start }: Span, offset: number): boolean => bytes[start + offset] < 0x80;
+
+/** Whether the names and values of at least one field fill the span. */
+function areFields({ bytes, start, end }: Span): boolean {
+  let at = start;
+  do at = behindItem(bytes, at, STREAM_SHAPE);
+  while (at < end);
+  return at === end;
+}
 
 /** Whether a stream can have such an item. */
 export function isStreamItem(key: Span, value: Span): boolean {
@@ -229,29 +257,30 @@ export function isStreamItem(key: Span, value: Span): boolean {
   switch (key.bytes[key.start]) {
     case FACTS:
       return (
-        keyBytes === KIND_BYTES && valueBytes === FACTS_BYTES && leavesRoom(value, FACTS_BYTES - NUMBER_BYTES)
+        keyBytes === KIND_BYTES &&
+        valueBytes === FACTS_BYTES &&
+        isCount(value, 2 * ID_BYTES) &&
+        leavesRoom(value, FACTS_BYTES - NUMBER_BYTES)
       );
-    case GROUP:
-      return (
-        (valueBytes === GROUP_BYTES || valueBytes === GROUP_BYTES + UINT64_BYTES) && leavesRoom(value, 0)
-      );
+    case GROUP: {
+      const hasCount = valueBytes === GROUP_BYTES + UINT64_BYTES && isCount(value, GROUP_BYTES);
+      return (valueBytes === GROUP_BYTES || hasCount) && leavesRoom(value, 0);
+    }
     case CONSUMER:
       return keyBytes >= KIND_BYTES + NUMBER_BYTES && valueBytes === CONSUMER_BYTES && leavesRoom(value, 0);
     case PENDING:
-      return keyBytes === KIND_BYTES + NUMBER_BYTES + ID_BYTES && valueBytes === PENDING_BYTES;
+      return (
+        keyBytes === KIND_BYTES + NUMBER_BYTES + ID_BYTES &&
+        valueBytes === PENDING_BYTES &&
+        isCount(value, 2 * NUMBER_BYTES)
+      );
     case OWNED: {
       const ownerBytes = KIND_BYTES + 2 * NUMBER_BYTES;
       return keyBytes === ownerBytes || (keyBytes === ownerBytes + ID_BYTES && valueBytes === 0);
     }
     case ENTRY:
-      return keyBytes === KIND_BYTES + ID_BYTES && fieldsIn(value).at(-1)?.end === value.end;
+      return keyBytes === KIND_BYTES + ID_BYTES && areFields(value);
     default:
       return false;
   }
-}
-
-/** The number that an item gives to a group or a consumer; 0 for others. */
-export function numberGivenBy(key: Span, value: Span): number {
-  const kind = key.bytes[key.start];
-  return kind === GROUP || kind === CONSUMER ? value.bytes.readUIntBE(value.start, NUMBER_BYTES) : 0;
 }

@@ -20,11 +20,12 @@ import {
   factsValue,
   GROUP,
   type Group,
+  groupInKey,
   groupValue,
   idOf,
   keyOf,
   NO_SPAN,
-  numberGivenBy,
+  nameInKey,
   OWNED,
   ownedKey,
   PENDING,
@@ -37,6 +38,7 @@ import {
   readLastId,
   readPending,
   type StreamFacts,
+  type StreamItem,
 } from "./stream-layout.js";
 import type { Tree, Walk } from "./tree.js";
 
@@ -51,6 +53,15 @@ export interface Named<T> {
   readonly name: Span;
   readonly value: T;
 }
+
+/** Positions in the tree, up to before `to`. */
+interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** All that it takes to find what belongs to a group. */
+type Numbered = Pick<Group, "number">;
 
 export class Stream<T extends Tree = Tree> {
   protected readonly tree: T;
@@ -143,7 +154,7 @@ export class Stream<T extends Tree = Tree> {
   }
 
   /** Positions of all items whose keys begin so. */
-  protected range(prefix: Bytes): { readonly from: number; readonly to: number } {
+  protected range(prefix: Bytes): Range {
     const from = this.tree.seek(spanOf(prefix)).position;
     return { from, to: this.tree.seek(spanOf(nextAfter(prefix))).position };
   }
@@ -178,7 +189,7 @@ export class Stream<T extends Tree = Tree> {
     return this.#named(keyOf(GROUP, []), readGroup);
   }
 
-  consumer({ number }: Group, name: Span): Consumer | undefined {
+  consumer({ number }: Numbered, name: Span): Consumer | undefined {
     const { isFound, value } = this.tree.seek(spanOf(keyOf(CONSUMER, [number], name)));
     return isFound ? readConsumer(value) : undefined;
   }
@@ -191,8 +202,12 @@ export class Stream<T extends Tree = Tree> {
     return this.#named(keyOf(CONSUMER, [number]), readConsumer);
   }
 
+  hasConsumer({ number }: Numbered, consumer: number): boolean {
+    return this.tree.seek(ownedKey(number, consumer)).isFound;
+  }
+
   /** Of a consumer that is there. */
-  nameOf({ number }: Group, consumer: number): Span {
+  nameOf({ number }: Numbered, consumer: number): Span {
     return this.tree.seek(ownedKey(number, consumer)).value;
   }
 
@@ -205,8 +220,8 @@ export class Stream<T extends Tree = Tree> {
 
   pendingCount({ number }: Group, consumer?: Consumer): number {
     if (consumer === undefined) return this.#countOf(keyOf(PENDING, [number]));
-    // The first item is its name.
-    return this.#countOf(keyOf(OWNED, [number, consumer.number])) - 1;
+    const { from, to } = this.#ownedFrom(number, consumer, ID_MIN);
+    return to - from;
   }
 
   /** Of a group, or of one of its consumers, in order from `first` on. */
@@ -232,8 +247,14 @@ export class Stream<T extends Tree = Tree> {
 
   /** The items that say which of those are a consumer's. */
   protected owned({ number }: Group, consumer: Consumer, first: StreamId): IterableIterator<Walk> {
-    const from = this.tree.seek(ownedKey(number, consumer.number, first)).position;
-    return this.#walk(from, this.range(keyOf(OWNED, [number, consumer.number])).to);
+    const { from, to } = this.#ownedFrom(number, consumer, first);
+    return this.#walk(from, to);
+  }
+
+  /** Their positions. The consumer's name lies before them. */
+  #ownedFrom(group: number, { number }: Consumer, first: StreamId): Range {
+    const from = this.tree.seek(ownedKey(group, number, first)).position;
+    return { from, to: this.tree.seek(spanOf(nextAfter(keyOf(OWNED, [group, number])))).position };
   }
 
   /** The last that a group has yet to acknowledge. */
@@ -257,15 +278,28 @@ export class EditableStream extends Stream<EditableTree> {
     this.tree.put(FACTS_KEY, factsValue(facts));
   }
 
-  /** Items from outside, which belong to a stream each by itself (`isStreamItem`). */
-  fill(items: Iterable<{ readonly name: Span; readonly value: Span }>): void {
-    let numbers = 0;
-    for (const { name, value } of items) {
-      numbers = Math.max(numbers, numberGivenBy(name, value));
-      this.tree.put(name, value);
-    }
+  /** Items from outside that `checkStreamItems` has let pass; stream-fill.ts says what holds afterwards. */
+  fill(items: Iterable<StreamItem>): void {
+    let { numbers } = this.facts;
+    for (const item of items) numbers = Math.max(numbers, this.#fillIn(item));
     const { facts } = this;
     if (numbers > facts.numbers) this.remember({ ...facts, numbers });
+  }
+
+  /** Returns the number that the item gives to a group or a consumer; 0 for others. */
+  #fillIn({ name: key, value }: StreamItem): number {
+    const kind = key.bytes[key.start];
+    if (kind === OWNED) return 0;
+    if (kind === PENDING) {
+      const id = idOf({ bytes: key.bytes, keyEnd: key.end });
+      this.putPending({ number: groupInKey(key) }, id, readPending(value.bytes, value.start));
+      return 0;
+    }
+    this.tree.put(key, value);
+    if (kind !== CONSUMER) return kind === GROUP ? readGroup(value).number : 0;
+    const { number } = readConsumer(value);
+    this.tree.put(ownedKey(groupInKey(key), number), nameInKey(key));
+    return number;
   }
 
   // --- Entries ---
@@ -349,7 +383,7 @@ export class EditableStream extends Stream<EditableTree> {
   // --- What they have yet to acknowledge ---
 
   /** In the place of what was there, whoever had it. */
-  putPending({ number }: Group, id: StreamId, pending: Pending): void {
+  putPending({ number }: Numbered, id: StreamId, pending: Pending): void {
     const key = pendingKey(number, id);
     const { isFound, value } = this.tree.seek(key);
     const old = isFound ? readPending(value.bytes, value.start) : undefined;

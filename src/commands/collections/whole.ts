@@ -15,6 +15,7 @@ import { checkLeaf, itemsOf } from "../../collections/items.js";
 import type { Span } from "../../collections/node.js";
 import { partAt } from "../../collections/parts.js";
 import { itemsOfWhole, itemTree } from "../../collections/record.js";
+import { checkStreamItems } from "../../collections/stream-fill.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, VALUE_TYPES } from "../../core/value-types.js";
 import { notAnInteger, syntaxError } from "../errors.js";
@@ -23,7 +24,7 @@ import { command, isWord, numberArg, ONE_KEY } from "../spec.js";
 import type { Args, CommandSpec, EventualRule, KeyValueView } from "../types.js";
 import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
 import { countArg } from "./count-args.js";
-import { noCollections, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
+import { noCollections, readStream, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
 import { collectionName } from "./read-by.js";
 
 /** Of what one answer holds of a collection: a millisecond or two of work. */
@@ -80,8 +81,11 @@ function runFill(view: KeyValueView, args: Args): Reply {
   const expiresAtMs = numberArg(args, EXPIRY_ARG);
   // The items before these have expired.
   if (after > 0 && old === undefined && expiresAtMs !== 0 && expiresAtMs <= view.nowMs) return [0, 0];
+  if (after > 0) checkBefore(view, args, type, after);
+  if (type === "stream") {
+    checkStreamItems(itemsOf(type, spanArg(args, ITEMS_ARG)), after > 0 ? readStream(view, key) : undefined);
+  }
   if (after === 0) view.delete(key);
-  else checkBefore(view, args, type, after);
   putItems(view, args, type, after);
   const dueVersion = after === 0 && expiresAtMs !== 0 ? view.setExpiry(key, expiresAtMs) : undefined;
   return [old === undefined ? 1 : 0, dueVersion ?? view.get(key)?.version ?? 0];
