@@ -7,6 +7,25 @@ import { type CollectionType, isCollection } from "../../core/value-types.js";
 import type { Entry } from "./keyspace-reader.js";
 
 const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const SPACE = 0x20;
+/** Backspace, tab, line feed, form feed and carriage return. */
+const SHORT_ESCAPES: ReadonlySet<number> = new Set([0x08, 0x09, 0x0a, 0x0c, 0x0d]);
+
+/** So many bytes fit a line that `load` reads, even when each is an escape of six characters. */
+const ANY_TEXT_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Whether the bytes are many, and their escapes may add more than the third that base64 does. */
+function hasTooManyEscapes(bytes: Bytes): boolean {
+  if (bytes.length <= ANY_TEXT_BYTES_MAX) return false;
+  let addedBytes = 0;
+  for (let i = 0; i < bytes.length; i += 1) {
+    const byte = bytes[i];
+    if (byte < SPACE) addedBytes += SHORT_ESCAPES.has(byte) ? 1 : 5;
+    else if (byte === QUOTE || byte === BACKSLASH) addedBytes += 1;
+  }
+  return addedBytes > bytes.length / 3;
+}
 
 export function recordLine(entry: Entry): string {
   const { key, expiresAtMs } = entry;
@@ -22,7 +41,7 @@ function valueFields({ type, value, after = 0 }: Entry): string {
 }
 
 const field = (name: string, bytes: Bytes): string =>
-  isUtf8(bytes)
+  isUtf8(bytes) && !hasTooManyEscapes(bytes)
     ? `"${name}":${JSON.stringify(bytes.utf8Slice())}`
     : `"${name}Base64":"${Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64")}"`;
 
@@ -34,6 +53,6 @@ function itemsField(type: CollectionType, leaf: Bytes): string {
   const json = (isPacked: boolean) => [
     ...itemsToJson(type, spanOf(leaf), isPacked, Number.POSITIVE_INFINITY),
   ];
-  const [text] = json(false);
+  const [text] = hasTooManyEscapes(leaf) ? [null] : json(false);
   return text === null ? `"valueBase64":${json(true)[0]}` : `"value":${text}`;
 }

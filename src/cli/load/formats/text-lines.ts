@@ -2,8 +2,8 @@
 import { isUtf8 } from "node:buffer";
 import { LineSplitter } from "./line-splitter.js";
 
-/** A value of 8 MiB, all of it escapes, and its key. */
-export const LINE_BYTES_MAX = 64 * 1024 * 1024;
+/** The largest item that a command can write, of 128 MiB, in base64, and its key. */
+export const LINE_BYTES_MAX = 192 * 1024 * 1024;
 export const NOT_UTF8 = "not UTF-8";
 export const TOO_LONG = "the line is too long for a record";
 

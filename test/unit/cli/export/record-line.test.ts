@@ -80,6 +80,31 @@ test("every entry comes back from its line as it was", () => {
   );
 });
 
+test("a large value is written in base64 where escapes would make its line longer", () => {
+  const lineOf = (type: "string" | "list", sizeBytes: number, text: string): string => {
+    const bytes = asBytes(Buffer.alloc(sizeBytes, text));
+    const leaf = new LeafWriter("list");
+    leaf.add({ value: spanOf(bytes) });
+    return recordLine({
+      key: utf8ToBytes("k"),
+      type,
+      value: type === "list" ? leaf.take() : bytes,
+      expiresAtMs: 0,
+    });
+  };
+  const large = 9_000_000;
+  for (const type of ["string", "list"] as const) {
+    for (const text of ["\0abcde", '"a']) assert.ok(lineOf(type, large, text).length < (large * 4) / 3 + 100);
+    assert.ok(lineOf(type, large, "text\n").includes('"value":'));
+    assert.ok(lineOf(type, 100, "\0").includes('"value":'));
+  }
+});
+
+test("a line of more than 64 MiB, as a large entry of a stream takes in base64, is read", () => {
+  const padding = " ".repeat(65 * 1024 * 1024);
+  assert.equal(typeof readBack(`{"key":"k","value":"v"}${padding}\n`), "object");
+});
+
 test("numbers of documents keep their digits", () => {
   const value = utf8ToBytes('{"n":12345678901234567890.10,"e":1E400}');
   const line = recordLine({ key: utf8ToBytes("k"), type: "json", value, expiresAtMs: 0 });

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { LINE_BYTES_MAX } from "../../../../src/cli/load/formats/text-lines.js";
 import { connect } from "../../../../src/client/connect.js";
 import { encodeDump } from "../../../../src/codec/redis-dump.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
@@ -150,7 +151,7 @@ test("a load that goes on at a bad line keeps the file's format", async () => {
 
 test("a line that is too long is named, even the first", async () => {
   const server = await startServer();
-  const tooLong = Buffer.alloc(64 * 1024 * 1024 + 1, "x");
+  const tooLong = Buffer.alloc(LINE_BYTES_MAX + 1, "x");
   const input = Buffer.concat([tooLong, Buffer.from("\na:1\n")]);
   const { status, out, err } = await load(["-", "--connect", server.address], input);
   assert.equal(err, "standard input:1:1: the line is too long for a record\n");
