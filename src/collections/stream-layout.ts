@@ -15,7 +15,17 @@
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
-import { behindItem, Cursor, itemBytes, type Shape, type Span, spanOf, writeItem } from "./node.js";
+import {
+  behindItem,
+  behindSize,
+  behindSpan,
+  Cursor,
+  itemBytes,
+  type Shape,
+  type Span,
+  spanOf,
+  writeItem,
+} from "./node.js";
 import { ID_BYTES, readId, readUint64, type StreamId, writeUint64 } from "./stream-id.js";
 
 export const STREAM_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: false };
@@ -213,6 +223,12 @@ export function fieldsIn({ bytes, start, end }: Span): Span[] {
     texts.push({ bytes, start: cursor.valueStart, end: cursor.valueEnd });
   }
   return texts;
+}
+
+/** Tells where each name and each value lies, and makes no object for it. */
+export function forEachText({ bytes, start, end }: Span, visit: (start: number, end: number) => void): void {
+  for (let at = start; at < end; at = behindSpan(bytes, at))
+    visit(behindSize(bytes, at), behindSpan(bytes, at));
 }
 
 /** Adds how many names and values there are, and what they take without their sizes. */

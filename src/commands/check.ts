@@ -9,9 +9,11 @@ import { firstKeyArgument, lastKeyArgument, nextKeyArgument } from "./key-positi
 import type { Args, CommandSpec } from "./types.js";
 
 export const DEFAULT_VALUE_BYTES_MAX = 8 * 1024 * 1024;
+/** No node has a lower limit for values: the least that `--max-value-size` takes. */
+export const VALUE_LIMIT_BYTES_MIN = 1024;
 
 export interface Limits {
-  /** The longest value, and the longest argument of any kind. */
+  /** The longest value, and the longest argument that a client may send. */
   readonly valueBytesMax: number;
 }
 
@@ -33,7 +35,7 @@ export function checkCommand(spec: CommandSpec, args: Args, rules: AdmissionRule
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
   checkKeySizes(spec, args);
   // What a node puts together itself may be longer than each of its parts, which it has checked.
-  const valueBytesMax = spec.internal ? Number.POSITIVE_INFINITY : rules.valueBytesMax;
+  const valueBytesMax = spec.internal || spec.checksSizes ? Number.POSITIVE_INFINITY : rules.valueBytesMax;
   for (let i = 1; i < args.count; i += 1) {
     const sizeBytes = args.lengthBytes(i);
     if (sizeBytes > valueBytesMax) throw valueTooLarge(sizeBytes, valueBytesMax);

@@ -32,6 +32,7 @@ type Optional =
   | "slices"
   | "isLong"
   | "internal"
+  | "checksSizes"
   | "check"
   | "prepare"
   | "run"
@@ -65,6 +66,7 @@ export function command(fields: CommandFields): CommandSpec {
     slices: fields.slices,
     isLong: fields.isLong ?? false,
     internal: fields.internal ?? false,
+    checksSizes: fields.checksSizes ?? false,
     check: fields.check,
     prepare: fields.prepare,
     run: fields.run,
@@ -192,6 +194,23 @@ export function withArgument(args: Args, at: number, text: string): Args {
     changed.push(start, end);
   }
   return changed;
+}
+
+/** The command with its arguments from `first` on as one: a copy, unless they are one already. */
+export function withJoinedArguments(args: Args, first: number): Args {
+  if (args.count <= first + 1) return args;
+  const joined = new Args(allocUnsafeBytes(args.bytesUsed));
+  let start = 0;
+  let end = 0;
+  for (let i = 0; i < args.count; i += 1) {
+    copyInto(joined.bytes, end, args.bytes, args.start(i), args.end(i));
+    end += args.lengthBytes(i);
+    if (i >= first) continue;
+    joined.push(start, end);
+    start = end;
+  }
+  joined.push(start, end);
+  return joined;
 }
 
 /** The entry of a key that must hold bytes, not a document. */

@@ -362,6 +362,8 @@ export interface CommandSpec {
   readonly needs: "collections" | "transactions" | undefined;
   /** Not listed, not accepted from RESP clients: the node's own. */
   readonly internal: boolean;
+  /** An argument holds many values: `prepare` applies the limit to each of these, and nothing does to the arguments. */
+  readonly checksSizes: boolean;
   /**
    * Checks what can be checked without the data, on the node that received the command: throws `MinikeyError`
    * (`SYNTAX`, `NOT_AN_INTEGER`, `OUT_OF_RANGE` …) with Redis's text, and nothing is replicated.

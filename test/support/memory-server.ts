@@ -18,6 +18,7 @@ export async function startMemoryServer(
   port = 0,
   database = newDatabase(),
   clock: Clock = systemClock(),
+  valueBytesMax = VALUE_BYTES_MAX,
 ): Promise<MemoryServer> {
   const server: RespServer = await startRespServer({
     host: "127.0.0.1",
@@ -25,7 +26,7 @@ export async function startMemoryServer(
     database,
     clock,
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
-    limits: { valueBytesMax: VALUE_BYTES_MAX },
+    limits: { valueBytesMax },
   });
   const address = `127.0.0.1:${server.port}`;
   database.respAddress = address;

@@ -11,6 +11,7 @@
 import { expectArray, expectNumber } from "../../client/values.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { RECORD_JSON } from "../../codec/record-batch.js";
+import { piecesOf } from "../../commands/collections/fill-size.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
@@ -208,7 +209,7 @@ function commandOf(batch: Batch): readonly Argument[] {
   const { collection, expiresAtMs } = batch;
   if (collection !== undefined) {
     const terms = [collection.type, "any", "0", expiresAtMs, collection.after];
-    return ["KV.FILL", key, ...terms, bytes.subarray(valueStart, valueEnd)];
+    return ["KV.FILL", key, ...terms, ...piecesOf(collection.type, bytes.subarray(valueStart, valueEnd))];
   }
   const typeName = type === RECORD_JSON ? "json" : "string";
   return ["KV.PUT", key, typeName, "any", "0", expiresAtMs, bytes.subarray(valueStart, valueEnd)];

@@ -4,12 +4,12 @@
  * | command | arguments | reply |
  * | --- | --- | --- |
  * | `KV.ITEMS` | key after bytes [`STRICT`] | null or [type, version, expiresAtMs, value, after] |
- * | `KV.FILL` | key type condition version expiresAtMs-or-ttl after items | as `KV.PUT` |
+ * | `KV.FILL` | key type condition version expiresAtMs-or-ttl after items [more …] | as `KV.PUT` |
  *
  * `KV.ITEMS` answers as `KV.GET`, but of a large collection no more than about so many bytes, from the item on that has
  * `after` others before it; then it says where to go on, and 0 at the end. With `STRICT` the value is null
  * where it would have more than those bytes. `KV.FILL` puts such items in the place of what the key holds, or, with `after`,
- * behind the first so many. It may be sent again.
+ * behind the first so many. It may be sent again. Its items may be cut into several arguments anywhere (fill-size.ts).
  */
 import { checkLeaf, itemsOf } from "../../collections/items.js";
 import type { Span } from "../../collections/node.js";
@@ -18,17 +18,16 @@ import { itemsOfWhole, itemTree } from "../../collections/record.js";
 import { checkStreamItems } from "../../collections/stream-fill.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, VALUE_TYPES } from "../../core/value-types.js";
+import type { Limits } from "../check.js";
 import { notAnInteger, syntaxError } from "../errors.js";
 import { type Reply, Slice } from "../reply.js";
-import { command, isWord, numberArg, ONE_KEY } from "../spec.js";
+import { command, isWord, numberArg, ONE_KEY, withJoinedArguments } from "../spec.js";
 import type { Args, CommandSpec, EventualRule, KeyValueView } from "../types.js";
 import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
 import { countArg } from "./count-args.js";
+import { checkFillSize, PART_BYTES_MAX } from "./fill-size.js";
 import { noCollections, readStream, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
 import { collectionName } from "./read-by.js";
-
-/** Of what one answer holds of a collection: a millisecond or two of work. */
-export const PART_BYTES_MAX = 1024 * 1024;
 
 const STRICT_ARG = 4;
 
@@ -65,11 +64,12 @@ function typeArg(args: Args): CollectionType {
   return type;
 }
 
-function checkFill(args: Args): void {
+function checkFill(args: Args, { valueBytesMax }: Limits): void {
   const type = typeArg(args);
   checkConditionArgs(args);
   if (numberArg(args, EXPIRY_ARG) < 0 || numberArg(args, AFTER_ARG) < 0) throw notAnInteger();
   checkLeaf(type, spanArg(args, ITEMS_ARG));
+  checkFillSize(type, spanArg(args, ITEMS_ARG), valueBytesMax);
 }
 
 function runFill(view: KeyValueView, args: Args): Reply {
@@ -153,7 +153,7 @@ export const WHOLE_COMMANDS: readonly CommandSpec[] = [
   command({
     name: "KV.FILL",
     opcode: 181,
-    arity: 8,
+    arity: -8,
     keys: ONE_KEY,
     routing: "single",
     access: "write",
@@ -163,9 +163,10 @@ export const WHOLE_COMMANDS: readonly CommandSpec[] = [
     categories: ["@keyspace", "@write", "@slow"],
     group: "minikey",
     summary: "Set a collection as a whole or in parts, under a condition, and get its version",
+    checksSizes: true,
     prepare(args, rules) {
-      const prepared = withExpiryMoment(args, rules, "kv.fill");
-      checkFill(prepared);
+      const prepared = withExpiryMoment(withJoinedArguments(args, ITEMS_ARG), rules, "kv.fill");
+      checkFill(prepared, rules);
       return prepared;
     },
     run: runFill,

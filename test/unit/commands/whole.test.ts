@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cutLeaf, itemsOf, sortedLeaf } from "../../../src/collections/items.js";
+import { cutLeaf, itemsOf, LeafWriter, type NewItem, sortedLeaf } from "../../../src/collections/items.js";
 import { type Span, spanOf } from "../../../src/collections/node.js";
-import { PART_BYTES_MAX } from "../../../src/commands/collections/whole.js";
+import { makeId } from "../../../src/collections/stream-id.js";
+import { entryKey, fieldsValue } from "../../../src/collections/stream-layout.js";
+import { PART_BYTES_MAX } from "../../../src/commands/collections/fill-size.js";
 import { type Reply, Slice } from "../../../src/commands/reply.js";
 import { type Word } from "../../../src/commands/words.js";
-import { concatBytes } from "../../../src/core/bytes.js";
+import { asBytes, concatBytes } from "../../../src/core/bytes.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import type { CollectionType } from "../../../src/core/value-types.js";
 import { execute } from "../../../src/server/execute.js";
@@ -15,7 +17,11 @@ import { MemoryDatabase } from "../../support/memory-database.js";
 const CONTEXT = { keyspace: keyspaceId(0), readLevel: "linearizable", writeLevel: "quorum" } as const;
 
 class Client {
-  readonly #database = new MemoryDatabase({ clock: new HandClock() });
+  readonly #database: MemoryDatabase;
+
+  constructor(limits?: { readonly valueBytesMax: number }) {
+    this.#database = new MemoryDatabase({ clock: new HandClock(), ...limits });
+  }
 
   run(...command: readonly Word[]): Promise<Reply> {
     return execute(this.#database, CONTEXT, command);
@@ -133,6 +139,39 @@ test("so is a stream that has used up the numbers of its groups and consumers", 
   }
   await client.fill("copy", "stream", [{ after: 0, items }]);
   assert.equal(await client.run("XGROUP", "CREATECONSUMER", "copy", "group", "next"), 1);
+});
+
+test("the limit for values holds for each text of a part, and a part is of bounded work", async () => {
+  const client = new Client({ valueBytesMax: 2_000 });
+  const text = (sizeBytes: number): Span => spanOf(asBytes(Buffer.alloc(sizeBytes)));
+  const entry = (value: Span): NewItem => ({ name: entryKey(makeId(1, 1)), value });
+  const fill = (type: CollectionType, items: readonly NewItem[]) => {
+    const leaf = new LeafWriter(type);
+    for (const item of items) leaf.add(item);
+    return client.fill("k", type, [{ after: 0, items: leaf.take() }]);
+  };
+  const holding = (value: Span): readonly (readonly [CollectionType, NewItem])[] => [
+    ["list", { value }],
+    ["hash", { name: text(1), value }],
+    ["set", { name: value }],
+    ["zset", { name: value }],
+    ["stream", entry(fieldsValue([text(1), value]))],
+  ];
+  for (const [type, item] of holding(text(2_000))) await fill(type, [item]);
+  for (const [type, item] of holding(text(2_001))) {
+    await assert.rejects(fill(type, [item]), /value of 2001 bytes is larger than the limit of 2000/);
+  }
+  const many = Array.from({ length: 600 }, () => text(2_000));
+  await fill("stream", [entry(fieldsValue(many))]);
+  await assert.rejects(
+    fill(
+      "list",
+      many.map((value) => ({ value })),
+    ),
+    /store them in several/,
+  );
+  // Each zero is an empty text.
+  await assert.rejects(fill("stream", [entry(text(PART_BYTES_MAX + 2))]), /store them in several/);
 });
 
 test("KV.ITEMS with STRICT tells no value that has more than the bytes asked for", async () => {

@@ -7,6 +7,8 @@ import { gunzipSync } from "node:zlib";
 import { openChannel } from "../../../../src/client/connect.js";
 import { requestOf } from "../../../../src/client/request.js";
 import type { Argument } from "../../../../src/client/wire.js";
+import { systemClock } from "../../../../src/platform/clock.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { runMinikey } from "../../../support/run-minikey.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
@@ -98,3 +100,36 @@ test("an export that fails leaves the file as it was", async (t) => {
   assert.equal((await run("/dev/null")).status, 0);
   assert.equal(statSync("/dev/null").isCharacterDevice(), true);
 });
+
+for (const valueBytesMax of [1_024, 200_000]) {
+  test(`collections of texts as long as a limit of ${valueBytesMax} bytes allows are loaded whole`, async (t) => {
+    const start = async () => {
+      const clock = systemClock();
+      const server = await startMemoryServer(
+        0,
+        new MemoryDatabase({ clock, valueBytesMax }),
+        clock,
+        valueBytesMax,
+      );
+      t.after(() => server.stop());
+      return server.address;
+    };
+    const [first, second] = [await start(), await start()];
+    const [a, b] = ["a".repeat(valueBytesMax), "b".repeat(valueBytesMax)];
+    await fill(first, [
+      ["RPUSH", "list", "first", a, "last"],
+      ["HSET", "hash", a, b, b, a],
+      ["SADD", "set", a, b],
+      ["ZADD", "scores", 1, a, 2, b],
+      ["RPUSH", "long", ...Array.from({ length: 30_000 }, (_, i) => `item ${i}`)],
+      ["XADD", "stream", "1-1", a, b, b, a, "f", a],
+      ["XGROUP", "CREATE", "stream", a, 0],
+      ["XREADGROUP", "GROUP", a, b, "STREAMS", "stream", ">"],
+    ]);
+    const exported = await runMinikey(["export", "-", "--connect", first]);
+    const loaded = await runMinikey(["load", "-", "--connect", second], exported.out);
+    assert.deepEqual([loaded.status, loaded.err], [0, ""]);
+    const again = await runMinikey(["export", "-", "--connect", second]);
+    assert.ok(again.out.length > 10 * valueBytesMax && again.out === exported.out);
+  });
+}
