@@ -141,22 +141,28 @@ async function sample(type: CollectionType, count: number): Promise<Item[]> {
 const fieldsOf = (reply: Reply) =>
   Object.fromEntries((reply as MapReply).entries as [string, Reply][]) as Record<string, Reply>;
 const textOf = (reply: Reply): string =>
-  reply instanceof Slice ? sliceBytes(reply).latin1Slice() : String(reply);
+  reply instanceof Slice ? sliceBytes(reply).latin1Slice() : (reply as string);
 
 function checkCount(count: Reply): void {
-  assert.ok((count as number) >= 0 && (count as number) <= INT64_MAX, `${count} is a count`);
+  assert.ok(
+    (count as number) >= 0 && (count as number) <= INT64_MAX,
+    "a count is an unsigned 63-bit integer",
+  );
 }
 
-/** Returns how many consumers it has. */
+/** Returns how many consumers the group has. */
 function checkGroup(group: Record<string, Reply>): number {
   const pending = group["pending"] as Reply[][];
   const consumers = (group["consumers"] as Reply[]).map(fieldsOf);
   const owned = consumers.flatMap((consumer) => {
     const own = consumer["pending"] as Reply[][];
     assert.equal(consumer["pel-count"], own.length);
-    return own.map(([id]) => `${id} ${textOf(consumer["name"])}`);
+    return own.map(([id]) => `${textOf(id)} ${textOf(consumer["name"])}`);
   });
-  assert.deepEqual(pending.map(([id, owner]) => `${id} ${textOf(owner)}`).toSorted(), owned.toSorted());
+  assert.deepEqual(
+    pending.map(([id, owner]) => `${textOf(id)} ${textOf(owner)}`).toSorted(),
+    owned.toSorted(),
+  );
   for (const count of [group["entries-read"] ?? 0, ...pending.map((one) => one[3])]) checkCount(count);
   return consumers.length;
 }
@@ -292,7 +298,9 @@ test("what is claimed or made between two parts stays so", async () => {
   await checkStream(client, "k");
 });
 
-/** With bytes of its name or its value set. */
+const reasonOf = (reply: Reply): string => (reply instanceof MinikeyError ? reply.message : "it is stored");
+
+/** With one byte of its name or its value set. */
 function changed(item: Item, part: "name" | "value", at: number, byte: number): Item {
   const { bytes, start, end } = item[part];
   const copy = copyBytes(bytes, start, end);
@@ -322,8 +330,8 @@ test("items that contradict others are refused, in the same part or a later one,
   const client = new Client();
   await fillStream(client, items);
   for (const [item, reason] of wrong) {
-    assert.match(String(await fillStream(client, [...items, item])), reason);
-    assert.match(String(await fillStream(client, [item], items.length)), reason);
+    assert.match(reasonOf(await fillStream(client, [...items, item])), reason);
+    assert.match(reasonOf(await fillStream(client, [item], items.length)), reason);
     assert.deepEqual(await client.whole("k", "stream"), leafOf("stream", items));
   }
 });
