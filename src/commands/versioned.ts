@@ -20,7 +20,7 @@ import { MinikeyError } from "../core/errors.js";
 import { checkCanonical } from "./canonical.js";
 import type { AdmissionRules } from "./check.js";
 import { wholeEntry } from "./collections/whole-entry.js";
-import { notAnInteger, syntaxError } from "./errors.js";
+import { invalidExpireTime, notAnInteger, syntaxError } from "./errors.js";
 import { resolveExpiry } from "./expiry-options.js";
 import { type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
@@ -49,7 +49,14 @@ function checkKvPut(args: Args): void {
     checkCanonical(new JsonTextScanner(), args.bytes, args.start(VALUE_ARG), args.end(VALUE_ARG));
   }
   checkConditionArgs(args);
-  if (numberArg(args, EXPIRY_ARG) < 0) throw notAnInteger();
+  checkExpiryArg(args, "kv.put");
+}
+
+/** A moment that a number holds exactly, as that of every other command: an export could not tell a later one. */
+export function checkExpiryArg(args: Args, commandName: string): void {
+  const expiresAtMs = numberArg(args, EXPIRY_ARG);
+  if (expiresAtMs < 0) throw notAnInteger();
+  if (expiresAtMs > Number.MAX_SAFE_INTEGER) throw invalidExpireTime(commandName);
 }
 
 /** Of arguments 3 and 4, a condition and its version. */

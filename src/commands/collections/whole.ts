@@ -23,7 +23,13 @@ import { notAnInteger, syntaxError } from "../errors.js";
 import { type Reply, Slice } from "../reply.js";
 import { command, isWord, numberArg, ONE_KEY, withJoinedArguments } from "../spec.js";
 import type { Args, CommandSpec, EventualRule, KeyValueView } from "../types.js";
-import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
+import {
+  checkConditionArgs,
+  checkExpiryArg,
+  checkFoundVersion,
+  EXPIRY_ARG,
+  withExpiryMoment,
+} from "../versioned.js";
 import { countArg } from "./count-args.js";
 import { checkFillSize, PART_BYTES_MAX } from "./fill-size.js";
 import { noCollections, readStream, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
@@ -67,7 +73,8 @@ function typeArg(args: Args): CollectionType {
 function checkFill(args: Args, { valueBytesMax }: Limits): void {
   const type = typeArg(args);
   checkConditionArgs(args);
-  if (numberArg(args, EXPIRY_ARG) < 0 || numberArg(args, AFTER_ARG) < 0) throw notAnInteger();
+  checkExpiryArg(args, "kv.fill");
+  if (numberArg(args, AFTER_ARG) < 0) throw notAnInteger();
   checkLeaf(type, spanArg(args, ITEMS_ARG));
   checkFillSize(type, spanArg(args, ITEMS_ARG), valueBytesMax);
 }

@@ -174,6 +174,17 @@ test("the limit for values holds for each text of a part, and a part is of bound
   await assert.rejects(fill("stream", [entry(text(PART_BYTES_MAX + 2))]), /store them in several/);
 });
 
+test("an expiry that a line of an export could not hold is refused", async () => {
+  const client = new Client();
+  const items = Uint8Array.of(0, 1, 97);
+  const write = (expiresAtMs: number) => [
+    client.run("KV.FILL", "list", "list", "any", "0", String(expiresAtMs), "0", items),
+    client.run("KV.PUT", "text", "string", "any", "0", String(expiresAtMs), "a"),
+  ];
+  await Promise.all(write(Number.MAX_SAFE_INTEGER));
+  await Promise.all(write(2 ** 53).map((written) => assert.rejects(written, /invalid expire time/)));
+});
+
 test("KV.ITEMS with STRICT tells no value that has more than the bytes asked for", async () => {
   const client = new Client();
   await client.run("SET", "text", "x".repeat(100));
