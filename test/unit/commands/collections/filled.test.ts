@@ -61,25 +61,16 @@ function leafOf(type: CollectionType, items: readonly Item[]): Bytes {
 const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => ["a", "b", "c", "", "12"].at(i) ?? `item ${i}`);
 
-const streamOf = (key: string, count: number): string[][] => [
-  ...names(count).map((name, i) => ["XADD", key, `${1 + (i >> 3)}-${i & 7}`, "f", name]),
-  ...["g0", "g1"].flatMap((group) => [
-    ["XGROUP", "CREATE", key, group, "0"],
-    ...["c0", "c1"].map((name) => [
-      "XREADGROUP",
-      "GROUP",
-      group,
-      name,
-      "COUNT",
-      `${count >> 2}`,
-      "STREAMS",
-      key,
-      ">",
-    ]),
-  ]),
-  ["XGROUP", "CREATECONSUMER", key, "g0", "c2"],
-  ["XDEL", key, "1-1"],
-];
+function streamOf(key: string, count: number): string[][] {
+  const commands = names(count).map((name, i) => ["XADD", key, `${1 + (i >> 3)}-${i & 7}`, "f", name]);
+  for (const group of ["g0", "g1"]) {
+    commands.push(["XGROUP", "CREATE", key, group, "0"]);
+    for (const name of ["c0", "c1"]) {
+      commands.push(["XREADGROUP", "GROUP", group, name, "COUNT", `${count >> 2}`, "STREAMS", key, ">"]);
+    }
+  }
+  return [...commands, ["XGROUP", "CREATECONSUMER", key, "g0", "c2"], ["XDEL", key, "1-1"]];
+}
 
 interface Subject {
   readonly key: string;
