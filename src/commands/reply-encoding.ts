@@ -83,6 +83,30 @@ export function valueBytesOf(reply: Reply, itemBytes = 0): number {
   return items.reduce<number>((sum, item) => sum + itemBytes + valueBytesOf(item, itemBytes), 0);
 }
 
+/**
+ * As `valueBytesOf`, and the texts in it. Those do not count towards the limit of a batch: replicas of version 0.1.0 leave
+ * them out, and all must refuse the same commands.
+ */
+export const replyBytesOf = (reply: Reply, itemBytes = 0): number =>
+  valueBytesOf(reply, itemBytes) + textBytesOf(reply);
+
+/** A longer one is a script's, or quotes an argument. Shorter ones do not count, so that a release may reword them. */
+const USUAL_MESSAGE_MAX = 4 * 1024;
+
+/** A UTF-16 unit counts as a byte. */
+function textBytesOf(reply: Reply): number {
+  if (typeof reply === "string") return reply.length;
+  if (typeof reply !== "object" || reply === null || reply instanceof Slice) return 0;
+  if (Array.isArray(reply)) {
+    return (reply as readonly Reply[]).reduce<number>((sum, item) => sum + textBytesOf(item), 0);
+  }
+  if (reply instanceof Status || reply instanceof VerbatimReply) return reply.text.length;
+  if (reply instanceof SetReply) return textBytesOf(reply.items);
+  if (reply instanceof MapReply) return textBytesOf(reply.entries);
+  if (reply instanceof ProtocolReply) return textBytesOf(reply.resp2) + textBytesOf(reply.resp3);
+  return reply instanceof MinikeyError && reply.message.length > USUAL_MESSAGE_MAX ? reply.message.length : 0;
+}
+
 /** Appends `reply` to `writer`. */
 export function encodeReply(writer: ByteWriter, reply: Reply): void {
   if (reply === null) writer.u8(TAG.NULL);

@@ -21,8 +21,9 @@ import { decodeCommandFrom } from "./encoding.js";
 import { refusedEventually } from "./eventual.js";
 import { lookupsOf, resolveAll } from "./look.js";
 import { lookAmong } from "./look-all.js";
+import { ReadTooLarge } from "./read-size.js";
 import type { Reply } from "./reply.js";
-import { valueBytesOf } from "./reply-encoding.js";
+import { replyBytesOf } from "./reply-encoding.js";
 import { runCommand, runInSteps } from "./run.js";
 import { listsKeys } from "./scan.js";
 import { SCRIPT_RUN, scriptSteps } from "./scripting.js";
@@ -133,11 +134,14 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
     const steps = findsKeys ? (view: KeyValueView) => eachInSteps(view, commands, roomBytes) : undefined;
     const own = yield { run, steps, work, findsKeys };
     if (!Array.isArray(own)) throw own;
-    replyBytes += valueBytesOf(own, REPLY_ITEM_BYTES);
+    replyBytes += sizeOf(own);
     replies.push(...own);
   }
   return replies;
 }
+
+const sizeOf = (reply: Reply): number =>
+  reply instanceof ReadTooLarge ? Number.POSITIVE_INFINITY : replyBytesOf(reply, REPLY_ITEM_BYTES);
 
 /** An error in place of all replies when these take more than `roomBytes`. */
 function runEach(
@@ -149,7 +153,7 @@ function runEach(
   let replyBytes = 0;
   for (const { spec, args } of commands) {
     const reply = runInTransaction(spec, view, args);
-    replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
+    replyBytes += sizeOf(reply);
     if (replyBytes > roomBytes) return tooLongReplies();
     replies.push(reply);
   }
@@ -199,7 +203,7 @@ function* eachInSteps(
   let replyBytes = 0;
   for (const { spec, args } of commands) {
     const reply = yield* stepsOf(spec, view, args);
-    replyBytes += valueBytesOf(reply, REPLY_ITEM_BYTES);
+    replyBytes += sizeOf(reply);
     if (replyBytes > roomBytes) return tooLongReplies();
     replies.push(reply);
     yield;

@@ -1,5 +1,5 @@
 /** `JSON.MGET` and `JSON.MSET`: several documents at one moment. */
-import type { Key } from "../../core/bytes.js";
+import { concatBytes, type Key, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { JsonText } from "../../document/json-edit.js";
 import type { JsonPath } from "../../document/json-path.js";
@@ -9,7 +9,7 @@ import { singleCandidate } from "../../document/path-candidates.js";
 import type { PathList } from "../../document/path-list.js";
 import { valueTooLarge, wrongArity } from "../errors.js";
 import { OK, type Reply, Slice } from "../reply.js";
-import { command } from "../spec.js";
+import { bytesReply, command } from "../spec.js";
 import type { Args, CommandSpec, Entry, KeyValueView, Looked, QueryPlan } from "../types.js";
 import { documentOf, pathArg, valueArg, withCanonicalValues } from "./documents.js";
 import { textReply, valueAt } from "./values.js";
@@ -44,7 +44,7 @@ function planGet(args: Args, paths: PathList): QueryPlan {
       return results.map((looked) => {
         if (looked?.type !== "json") return null;
         const { found } = looked;
-        // Before it is read as text: a key may be named many times.
+        // Before it is copied: a key may be named many times.
         if (names !== undefined && found.kind !== "missing") sizeBytes += found.end - found.start;
         if (sizeBytes > REPLY_BYTES_MAX) throw replyTooLarge();
         if (names !== undefined) return foundReply(looked, path);
@@ -68,9 +68,14 @@ function sizeOfDifferent(keys: readonly Key[], results: readonly (Looked | undef
   return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }
 
+const OPEN_LIST = latin1ToBytes("[");
+const CLOSE_LIST = latin1ToBytes("]");
+
 function foundReply({ bytes, found }: Looked, path: JsonPath): Reply {
   if (path.isLegacy) return found.kind === "missing" ? null : new Slice(bytes, found.start, found.end);
-  return found.kind === "missing" ? "[]" : `[${bytes.utf8Slice(found.start, found.end)}]`;
+  if (found.kind === "missing") return "[]";
+  // As bytes, which every bound on replies counts.
+  return bytesReply(concatBytes([OPEN_LIST, bytes.subarray(found.start, found.end), CLOSE_LIST]));
 }
 
 function valueOrNull({ bytes, found }: Looked, path: JsonPath, work: DocumentWork): Slice | null {
