@@ -13,6 +13,7 @@ import { isCollection } from "../core/value-types.js";
 import { collectionsOf, replaceCollection } from "./collections/open.js";
 import { noSuchKey, syntaxError, wrongArity } from "./errors.js";
 import { BOTH_FIND_NONE, NOT_BOTH_KEYS, refusedEventually } from "./eventual.js";
+import { ReadSize } from "./read-size.js";
 import { OK, type Reply } from "./reply.js";
 import { ALL_KEYS, command, integerArg, isWord, KEY_VALUE_PAIRS, TWO_KEYS, valueReply } from "./spec.js";
 import { stepwise } from "./stepwise.js";
@@ -20,8 +21,10 @@ import type { Args, CommandSpec, Entry, KeyValueView, LastingView, Steps, Weigh 
 
 function runGetAll(view: KeyValueView, args: Args): Reply {
   const replies: Reply[] = [];
+  const size = new ReadSize();
   for (let i = 1; i < args.count; i += 1) {
     const entry = view.get(args.key(i));
+    if (entry !== undefined) size.add(entry.end - entry.start);
     replies.push(entry === undefined || isCollection(entry.type) ? null : valueReply(entry));
   }
   return replies;

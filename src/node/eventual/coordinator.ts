@@ -21,7 +21,7 @@ import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { innerArgs, ONCE } from "../partition/node-commands.js";
-import { retainReply } from "../partition/retain-reply.js";
+import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
 import type { CommandKind } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { type EventualLevel, type EventualLevels, noLevelForScans, noSuchLevel } from "../protocol/levels.js";
@@ -476,9 +476,10 @@ export class EventualCoordinator {
       if (spec.routing === "sum") done(sumOf(replies, spec.access));
       else done(spec.routing === "gather" ? inOrder(shares, replies) : eachDone(replies));
     });
+    const retain = spec.access === "read" ? newReadRetainer() : retainReply;
     shares.forEach((share, i) => {
       const group = groupIn(route.keyspace, share.partition);
-      this.#ask(spec, share.args, group, route, (reply) => finish(i, retainReply(reply)));
+      this.#ask(spec, share.args, group, route, (reply) => finish(i, retain(reply)));
     });
   }
 

@@ -3,6 +3,7 @@
  * Where that takes long, others have their turns in between.
  */
 import { slotOfArg } from "../../commands/plan.js";
+import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import { LongList, type Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
@@ -18,8 +19,6 @@ import type { EventualHost } from "./parts.js";
 const TURN_BYTES = 1024 * 1024;
 /** Looking for a key takes as long as copying so many. */
 const KEY_BYTES = 256;
-/** Read for one command. */
-const VALUE_BYTES_MAX = 1024 * 1024 * 1024;
 
 export class ValuesRead {
   readonly #host: Pick<EventualHost, "clock" | "nowMs" | "replica">;
@@ -70,8 +69,8 @@ export class ValuesRead {
       this.#values.push(value);
       this.#valueBytes += sizeBytes;
       work += KEY_BYTES + sizeBytes;
-      if (this.#valueBytes > VALUE_BYTES_MAX) {
-        done(tooMuchAtOnce());
+      if (this.#valueBytes > READ_BYTES_MAX) {
+        done(new ReadTooLarge());
         return;
       }
     }
@@ -97,9 +96,3 @@ export class ValuesRead {
     return new LongList(values.length, this.#valueBytes, (i) => values[i]);
   }
 }
-
-const tooMuchAtOnce = (): MinikeyError =>
-  new MinikeyError(
-    "OVERLOADED",
-    `the values take more than ${VALUE_BYTES_MAX / 1024 / 1024} MiB: ask for fewer at a time`,
-  );

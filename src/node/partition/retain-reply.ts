@@ -1,6 +1,7 @@
 /** Replies that are kept for longer than the turn in which they came. */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { hasLongList } from "../../commands/long-lists.js";
+import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import { LongList, MapReply, PairsReply, type Reply, Slice, Status } from "../../commands/reply.js";
 import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
 import { allocUnsafeBytes, copyBytes } from "../../core/bytes.js";
@@ -20,6 +21,16 @@ export function retainReply(reply: Reply): Reply {
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
   return decodeOwnReply(writer.toBytes());
+}
+
+/** As `retainReply`, for the replies to one read: an error in place of those that make them too large together. */
+export function newReadRetainer(sizeBytesMax = READ_BYTES_MAX): (reply: Reply) => Reply {
+  let sizeBytes = 0;
+  return (reply) => {
+    // Pairs are copied and sent once, not for each protocol.
+    sizeBytes += valueBytesOf(reply instanceof PairsReply ? reply.pairs : reply, ITEM_BYTES);
+    return sizeBytes > sizeBytesMax ? new ReadTooLarge(sizeBytesMax) : retainReply(reply);
+  };
 }
 
 /** Its long lists need no copy. */

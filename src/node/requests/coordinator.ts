@@ -8,6 +8,7 @@
 
 import { type FanOut, type FanOutStep, fanOut } from "../../commands/fan-out.js";
 import { planQuery, type Share, splitByPartition } from "../../commands/plan.js";
+import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { cursorOffset, ScanCursors } from "../../commands/scan-cursor.js";
@@ -28,7 +29,7 @@ import { singleCandidate } from "../../document/path-candidates.js";
 import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
-import { retainReply } from "../partition/retain-reply.js";
+import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
@@ -183,8 +184,9 @@ export class Coordinator implements KeyLister {
     if (route.guarantee === "stale") {
       const shares = splitByPartition(spec, args, route.partitionOf);
       const finish = gatherAll(shares.length, (replies) => done(inOrder(shares, replies)));
+      const retain = newReadRetainer();
       shares.forEach((share, i) =>
-        this.#ask(spec, share.partition, share.args, route, (reply) => finish(i, retainReply(reply))),
+        this.#ask(spec, share.partition, share.args, route, (reply) => finish(i, retain(reply))),
       );
       return;
     }
@@ -197,8 +199,10 @@ export class Coordinator implements KeyLister {
         return;
       }
       const values = results.map(valueOf);
+      const sizeBytes = valueBytesOf(values);
+      if (sizeBytes > READ_BYTES_MAX) done(new ReadTooLarge());
       // It may be sent by and by.
-      done(isKept === true ? new LongList(values.length, valueBytesOf(values), (i) => values[i]) : values);
+      else done(isKept === true ? new LongList(values.length, sizeBytes, (i) => values[i]) : values);
     };
     this.#reads.look(first, route, { onResolved });
   }

@@ -3,6 +3,7 @@
  * checked before it is carried out, and what becomes of it goes back to the node that asked.
  */
 
+import { FRAME_BYTES_MAX } from "../../codec/frame.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { Args, type CommandSpec } from "../../commands/types.js";
@@ -11,7 +12,7 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Transport } from "../../ports/transport.js";
 import { readBatchHeader } from "../partition/batch.js";
 import type { AppliedBatch } from "../partition/partition-machine.js";
-import { retainReply } from "../partition/retain-reply.js";
+import { newReadRetainer } from "../partition/retain-reply.js";
 import type { ReplySink } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import { encodeReadResultFrame, encodeWriteResultFrame, type PeerFrame } from "../protocol/peer-frames.js";
@@ -112,6 +113,9 @@ export class PeerRequestServer {
   }
 }
 
+/** Of one reply: with the megabyte of those before it, it fits into a frame. */
+const FORWARDED_BYTES_MAX = FRAME_BYTES_MAX - 2 * ANSWERED_BYTES_MAX;
+
 /** Gathers the replies to one request, and sends them when the first ones are all, or enough. */
 class ReadAnswer {
   isSent = false;
@@ -140,7 +144,7 @@ class ReadAnswer {
       return;
     }
     const [replies, ready] = [this.#replies, this.#ready];
-    replies[i] = retainReply(reply);
+    replies[i] = newReadRetainer(FORWARDED_BYTES_MAX)(reply);
     for (let next = replies[ready.length]; next !== undefined; next = replies[ready.length]) {
       ready.push(next);
       this.#readyBytes += valueBytesOf(next);

@@ -29,7 +29,9 @@
 
 import { lookupsOf, resolveAll } from "../../commands/look.js";
 import { lookAmong } from "../../commands/look-all.js";
+import { ReadSize } from "../../commands/read-size.js";
 import type { Reply } from "../../commands/reply.js";
+import { valueBytesOf } from "../../commands/reply-encoding.js";
 import type { AskedPaths, Entry, Looked, Lookup, Resolved } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
@@ -152,6 +154,8 @@ class SnapshotRead {
   #sink: LookSink | undefined;
   /** Partitions asked that have not answered yet. */
   #open = 0;
+  /** Of the answers to the latest questions. */
+  #copied = new ReadSize();
   #round = 0;
   /** The one that has changed, while the others are asked again whether they have not. */
   #changed: Part | undefined;
@@ -213,6 +217,7 @@ class SnapshotRead {
   #ask(parts: readonly Part[]): void {
     const { requests } = this.#host;
     this.#open = parts.length;
+    this.#copied = new ReadSize();
     for (const part of parts) {
       const args = fieldArgs(this.#lookups, part.positions, this.#results);
       requests.read(part.group, KV_FIELD, args, this.#route.guarantee, part, undefined);
@@ -249,12 +254,14 @@ class SnapshotRead {
     this.#askAll();
   }
 
-  /** Throws `MinikeyError` when another node has answered what is no answer. */
+  /** Throws `MinikeyError` when another node has answered what is no answer, or the values are too large. */
   #note(part: Part, reply: Reply): void {
     part.revision = revisionOf(reply);
     part.changedAt = 0;
     // Other parts answer later; there may be more of them since a split.
     const keeps = this.#keeps || this.#parts.length > 1;
+    // A client may name a key many times. Those who keep entries name each once, and have bounds of their own.
+    if (keeps && !this.#keeps) this.#copied.add(valueBytesOf(reply));
     part.positions.forEach((position, i) => {
       const { changedAt, looked } = answerAt(reply, i, this.#results[position], keeps);
       part.changedAt = Math.max(part.changedAt, changedAt);

@@ -370,3 +370,18 @@ test("rounds that would take too long together end in time", async () => {
   assert(outcome instanceof MinikeyError && outcome.code === "NO_QUORUM");
   partitions.deliverAll();
 });
+
+test("a key that is named until its copies would be too large is refused", async () => {
+  const partitions = await Partitions.open();
+  partitions.write({ [a]: "x".repeat(1_000_000) });
+  partitions.catchUp();
+  const read = look(partitions, [...new Array<Key>(269).fill(a), b]);
+  for (const question of partitions.open) {
+    // As a replica on this node answers: without a copy.
+    question.reply = runCommand(KV_FIELD, partitions.views[question.partition], question.args);
+  }
+  partitions.deliverAll();
+  const outcome = read();
+  assert(outcome instanceof MinikeyError, "it is refused");
+  assert.match(outcome.message, /more than 256 MiB/);
+});
