@@ -8,13 +8,14 @@ import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
+import { ReadSize } from "../read-size.js";
 import { OK, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { integerArg, isWord, seedOf } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, rowReply } from "./item-replies.js";
-import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
+import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
@@ -244,8 +245,13 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     summary: "Get the values of all the given hash fields",
     ...answeringEach((view, args) => {
-      const tree = read(view, args);
-      return (i) => valueReply(valueOf(tree, spanArg(args, i)));
+      const tree = readTree(view, args.key(1), "hash", forManySearches);
+      const size = new ReadSize();
+      return (i) => {
+        const value = valueOf(tree, spanArg(args, i));
+        if (value !== undefined) size.add(value.end - value.start);
+        return valueReply(value);
+      };
     }),
   }),
   hash({

@@ -1,10 +1,11 @@
 /** How commands get at collections: for reading, and to change them. */
 import { EditableTree, EMPTY_ROOT } from "../../collections/editable-tree.js";
+import { LargePages } from "../../collections/large-pages.js";
 import type { NodeBytes, Span } from "../../collections/node.js";
 import { itemTree, recordOf, rootsOf, SHAPES } from "../../collections/record.js";
 import { EditableSortedSet, SortedSet } from "../../collections/sorted-set.js";
 import { EditableStream, Stream } from "../../collections/stream.js";
-import type { Tree } from "../../collections/tree.js";
+import type { PageReader, Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { CollectionType } from "../../core/value-types.js";
@@ -49,15 +50,25 @@ export function replaceCollection(
   collectionsOf(view).put(key, type, record, expiresAtMs);
 }
 
+type Reading = (pages: PageReader) => PageReader;
+
+const directly: Reading = (pages) => pages;
+export const forManySearches: Reading = (pages) => new LargePages(pages);
+
 /** A hash, list or set to read; undefined when the key is not there. */
-export function readTree(view: Source, key: Key, type: Exclude<CollectionType, "zset">): Tree | undefined {
+export function readTree(
+  view: Source,
+  key: Key,
+  type: Exclude<CollectionType, "zset">,
+  reading = directly,
+): Tree | undefined {
   const entry = entryOf(view, key, type);
-  return entry && itemTree(type, entry, collectionsOf(view).pagesOf(key));
+  return entry && itemTree(type, entry, reading(collectionsOf(view).pagesOf(key)));
 }
 
-export function readSortedSet(view: Source, key: Key): SortedSet | undefined {
+export function readSortedSet(view: Source, key: Key, reading = directly): SortedSet | undefined {
   const entry = entryOf(view, key, "zset");
-  return entry && SortedSet.read(rootsOf(entry), collectionsOf(view).pagesOf(key));
+  return entry && SortedSet.read(rootsOf(entry), reading(collectionsOf(view).pagesOf(key)));
 }
 
 /**

@@ -14,7 +14,7 @@ import { storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { answeringEach, counting, type ItemEdit, itemByItem } from "./item-by-item.js";
 import { membersReply } from "./item-replies.js";
-import { readSortedSet, SortedSetEdit, spanArg, spanReply } from "./open.js";
+import { forManySearches, readSortedSet, SortedSetEdit, spanArg, spanReply } from "./open.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
 import { checkReplyBytes } from "./reply-size.js";
 import { checkScanCursor, scanSortedSet } from "./scan-items.js";
@@ -385,7 +385,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     arity: -3,
     summary: "Get the score associated with the given members in a sorted set",
     ...answeringEach((view, args) => {
-      const set = read(view, args);
+      const set = readSortedSet(view, args.key(1), forManySearches);
       return (i) => scoreReply(set?.scoreOf(spanArg(args, i)));
     }),
   }),

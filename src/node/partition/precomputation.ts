@@ -7,6 +7,7 @@
  * - The entry does the same to the byte with and without this. So it can be given up at any step, each replica for itself.
  */
 import type { Pages } from "../../collections/editable-tree.js";
+import { LargePages } from "../../collections/large-pages.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import type { Args, CommandSpec, Entry, EventRecorder, LastingView, Run } from "../../commands/types.js";
 import { BATCH_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
@@ -99,6 +100,7 @@ function lastingView({ view, nowMs, events }: Circumstances, pages: Pages): Last
 /** Gives the numbers that the partition would give, without using them up, and holds new pages back. */
 class LastingPages implements Pages {
   readonly #below: StorePages;
+  readonly #copies = new LargePages({ read: (page) => copyOfSpan(this.#below.peek(page)) });
   #made: number;
   /** Undefined once the entry is applied. */
   #held: [page: number, node: NodeBytes][] | undefined = [];
@@ -134,7 +136,7 @@ class LastingPages implements Pages {
   }
 
   read(page: number): NodeBytes {
-    return copyOfSpan(this.#below.peek(page));
+    return this.#copies.read(page);
   }
 
   peek(page: number): NodeBytes {
