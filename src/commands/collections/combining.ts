@@ -8,14 +8,9 @@ import { listOf } from "../../core/lists.js";
 import { itemCountAt } from "../stepwise.js";
 import type { Args, LastingView, Steps, WeighedView } from "../types.js";
 import { collectionsOf, replaceCollection } from "./open.js";
+import type { KeyArgs } from "./repeated-keys.js";
 
 export type Operation = "union" | "intersection" | "difference";
-
-/** Arguments in a row that are keys. */
-export interface KeyArgs {
-  readonly first: number;
-  readonly count: number;
-}
 
 /** How many members it goes through. An intersection searches the members of its smallest source, and a difference those of its first. */
 export function combinedCount(

@@ -8,21 +8,21 @@ import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { listOf } from "../../core/lists.js";
 import { atOnce, countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
-import { combinedCount, type KeyArgs, type Operation, storeMembers } from "./combining.js";
+import { combinedCount, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, rowReply, slicesOf, stringsReply } from "./item-replies.js";
-import { readTree, spanArg, spanReply, TreeEdit } from "./open.js";
+import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
 import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { distinctKeys, type KeyArgs } from "./repeated-keys.js";
 import { checkReplyBytes, checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
@@ -50,7 +50,7 @@ const REMOVE = itemByItem(1, (view, args) => {
 });
 
 const ARE_MEMBERS = answeringEach((view, args) => {
-  const set = read(view, args);
+  const set = readTree(view, args.key(1), "set", forManySearches);
   return (i) => (hasMember(set, spanArg(args, i)) ? 1 : 0);
 });
 
@@ -129,9 +129,15 @@ function choose(view: KeyValueView, seededArgs: Args): Reply {
 
 // --- Several sets ---
 
-/** Throws when one of them is no set. */
-const sourcesAt = (view: LastingView, args: Args, { first, count }: KeyArgs): readonly Source[] =>
-  listOf(count, (i) => new Source(readTree(view, args.key(first + i), "set")));
+/** Each key once; the first of a difference may also be among those that are taken from it. Throws when one is no set. */
+function sourcesAt(view: LastingView, args: Args, keys: KeyArgs, operation: Operation): readonly Source[] {
+  const { first, count } = keys;
+  const distinct =
+    operation === "difference"
+      ? [args.key(first), ...distinctKeys(args, { first: first + 1, count: count - 1 })]
+      : distinctKeys(args, keys);
+  return distinct.map((key) => new Source(readTree(view, key, "set")));
+}
 
 const COMBINING: Readonly<Record<Operation, (sources: readonly Source[]) => Work<Members>>> = {
   union,
@@ -149,7 +155,7 @@ function combining(
   return stepwise(
     (view, args) => itemWeight * combinedCount(view, args, keysOf(args), operation),
     function* (view, args) {
-      const members = yield* COMBINING[operation](sourcesAt(view, args, keysOf(args)));
+      const members = yield* COMBINING[operation](sourcesAt(view, args, keysOf(args), operation));
       if (result === "shown") return () => stringsReply(members.names, "set");
       return yield* storeMembers(view, args.key(1), "set", members);
     },
@@ -175,7 +181,7 @@ const CARDINALITY = stepwise(
     ITEM_WEIGHT.matched * combinedCount(view, args, parseCardinality(args).keys, "intersection"),
   function* (view, args) {
     const { keys, limit } = parseCardinality(args);
-    const count = yield* countShared(sourcesAt(view, args, keys), limit);
+    const count = yield* countShared(sourcesAt(view, args, keys, "intersection"), limit);
     return () => count;
   },
 );

@@ -19,11 +19,12 @@ import { syntaxError } from "../errors.js";
 import { isWord, numberArg } from "../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, LastingView, Steps, Weigh } from "../types.js";
-import { combinedCount, type KeyArgs, type Operation, storeMembers } from "./combining.js";
+import { combinedCount, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption } from "./count-args.js";
 import { membersReply } from "./item-replies.js";
 import { readSortedSet, readTree } from "./open.js";
+import { checkRepeats, type KeyArgs } from "./repeated-keys.js";
 import { multiPop, parseMultiPop } from "./sorted-set-removal.js";
 
 // --- Arguments ---
@@ -44,6 +45,7 @@ function checkKeyCount(name: string, at: number): (args: Args) => void {
       throw new MinikeyError("BAD_REQUEST", `at least 1 input key is needed for '${name}' command`);
     }
     if (count > args.count - at - 1) throw syntaxError();
+    checkRepeats(args, { first: at + 1, count });
   };
 }
 

@@ -137,10 +137,10 @@ test("XCLAIM refuses what is too long for a reply, and changes nothing", async (
   assert.equal((await run<string[]>(`XCLAIM s g new 0 ${ids} JUSTID`)).length, 69);
 });
 
-/** A list, set, sorted set and hash of two items each. */
+/** A list, two sets, a sorted set and a hash of two items each. */
 async function withCollections(): Promise<(text: string) => Promise<Reply>> {
   const run = newClient();
-  for (const text of ["RPUSH l a b", "SADD s a b", "ZADD z 1 a 2 b", "HSET h a 1 b 2"])
+  for (const text of ["RPUSH l a b", "SADD s a b", "SADD t a b", "ZADD z 1 a 2 b", "HSET h a 1 b 2"])
     await run(...text.split(" "));
   return (text) => run(...text.split(" "));
 }
@@ -166,7 +166,7 @@ for (const text of [
   });
 }
 
-for (const text of ["SUNION s s", "SUNIONSTORE s s s", "ZUNION 2 z s", "ZUNIONSTORE z 2 z s"]) {
+for (const text of ["SUNION s t", "SUNIONSTORE s s t", "ZUNION 2 z s", "ZUNIONSTORE z 2 z s"]) {
   test(`${text} is refused for more members than a Set or a Map holds`, async (t) => {
     const run = await withCollections();
     t.mock.getter(Tree.prototype, "size", () => 9_000_000);
