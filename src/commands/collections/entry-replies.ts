@@ -9,6 +9,8 @@ import { spanReply } from "./open.js";
 
 /** More are copied into one piece of memory, and sent in parts. */
 const SHORT_ENTRIES_MAX = 1_024;
+/** So are entries with more names and values together. Each of those takes a byte at least. */
+const SHORT_TEXTS_MAX = 65_536;
 
 /** No entry is without fields, but one that was deleted. */
 const entryReply = (id: string, fields: Span): Reply => [
@@ -18,6 +20,8 @@ const entryReply = (id: string, fields: Span): Reply => [
 
 export class EntryReplies {
   length = 0;
+  /** Of ids and fields, as they are stored. */
+  sizeBytes = 0;
   readonly #short: (readonly [id: StreamId, fields: Span])[] = [];
   /** Ids and fields, in turns. */
   #long: ByteStrings | undefined;
@@ -26,23 +30,37 @@ export class EntryReplies {
   /** `fields`: undefined for an entry that was deleted. */
   add(id: StreamId, fields: Span = NO_SPAN): void {
     this.length += 1;
+    this.sizeBytes += ID_BYTES + fields.end - fields.start;
     this.#short.push([id, fields]);
     if (this.length > SHORT_ENTRIES_MAX) this.#copyShort();
   }
 
-  #copyShort(): void {
-    const long = (this.#long ??= new ByteStrings(4 * SHORT_ENTRIES_MAX));
+  #copyShort(): ByteStrings {
+    const long = (this.#long ??= new ByteStrings(4 * this.length));
     for (const [id, fields] of this.#short) {
       long.push(id, 0, ID_BYTES);
       long.push(fields.bytes, fields.start, fields.end);
       countTexts(fields, this.#texts);
     }
     this.#short.length = 0;
+    return long;
+  }
+
+  #hasManyTexts(): boolean {
+    if (this.sizeBytes <= SHORT_TEXTS_MAX) return false;
+    const texts = { count: 0, sizeBytes: 0 };
+    for (const [, fields] of this.#short) countTexts(fields, texts);
+    return texts.count > SHORT_TEXTS_MAX;
   }
 
   get reply(): Reply {
-    const long = this.#long;
-    if (long === undefined) return this.#short.map(([id, fields]) => entryReply(idText(id), fields));
+    if (this.#long !== undefined || this.#hasManyTexts()) return this.longReply;
+    return this.#short.map(([id, fields]) => entryReply(idText(id), fields));
+  }
+
+  /** However few they are. */
+  get longReply(): LongList {
+    const long = this.#copyShort();
     const entryAt = (i: number): Reply => {
       const id = long.at(2 * i);
       return entryReply(idText(id.bytes, id.start), long.at(2 * i + 1));

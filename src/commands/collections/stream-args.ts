@@ -70,3 +70,15 @@ export function shownArg(args: Args, i: number): string {
   const zero = text.indexOf("\0");
   return zero === -1 ? text : text.slice(0, zero);
 }
+
+/** A name is stored in each stream that a command names, and shown with each pending entry. */
+const NAME_BYTES_MAX = 1_024;
+
+/** Argument i names a group or a consumer that may be new. Throws `VALUE_TOO_LARGE`. */
+export function checkName(args: Args, i: number): void {
+  if (args.end(i) - args.start(i) <= NAME_BYTES_MAX) return;
+  throw new MinikeyError(
+    "VALUE_TOO_LARGE",
+    `the name of a group or a consumer has at most ${NAME_BYTES_MAX} bytes`,
+  );
+}

@@ -14,7 +14,7 @@ import { type CollectionContainer, collectionContainer } from "./containers.js";
 import { isOption } from "./count-args.js";
 import { counting, type ItemEdit, itemByItem, NO_ITEMS } from "./item-by-item.js";
 import { readStream, StreamEdit, spanArg } from "./open.js";
-import { boundArg, idArg, idArgs, shownArg } from "./stream-args.js";
+import { boundArg, checkName, idArg, idArgs, shownArg } from "./stream-args.js";
 
 /** `XGROUP word key group …`: where the key and the group are. */
 const KEY = 2;
@@ -62,6 +62,7 @@ function startArg(args: Args, stream: Stream, parse: (args: Args, i: number) => 
 }
 
 function createGroup(view: KeyValueView, args: Args): Reply {
+  checkName(args, GROUP);
   const { makesStream, entriesRead } = parseGroupOptions(args, "CREATE");
   const edit = new StreamEdit(view, args.key(KEY));
   if (edit.before === undefined && !makesStream) throw noKey();
@@ -118,6 +119,7 @@ function destroyGroup(view: KeyValueView, args: Args): Reply {
 }
 
 function createConsumer(view: KeyValueView, args: Args): Reply {
+  checkName(args, 4);
   const { edit, group } = openGroup(view, args);
   const name = spanArg(args, 4);
   if (edit.before.consumer(group, name) !== undefined) return 0;

@@ -26,8 +26,7 @@ import { collectionCommand } from "./command.js";
 import { countArg, isOption } from "./count-args.js";
 import { EntryReplies } from "./entry-replies.js";
 import { readStream, StreamEdit, spanArg, spanReply } from "./open.js";
-import { checkReplyBytes } from "./reply-size.js";
-import { boundArg, idArg, shownArg } from "./stream-args.js";
+import { boundArg, checkName, idArg, shownArg } from "./stream-args.js";
 import { PORTION_ENTRIES, Portion, weightOfPortion } from "./stream-portion.js";
 
 const GROUP = 2;
@@ -267,14 +266,12 @@ function parseClaim(args: Args, nowMs: number): ClaimAsked {
 /** XCLAIM has no cursor with which to give a part: it refuses, before the stream is changed. */
 function* checkingSize(stream: Stream, group: Group, { ids, terms }: ClaimAsked, nowMs: number): Work {
   if (terms.onlyIds) return;
-  let count = 0;
-  let sizeBytes = 0;
+  const claimed = new Portion();
   const add = (i: number): void => {
     const fields = mayClaim(terms, stream.pending(group, ids[i]), nowMs) ? stream.entry(ids[i]) : undefined;
     if (fields === undefined) return;
-    count += 1;
-    sizeBytes += fields.end - fields.start;
-    checkReplyBytes(count, sizeBytes);
+    claimed.add(fields);
+    claimed.checkWhole();
   };
   yield* countUpTo(ids.length, add, TREE_ITEMS_A_STEP);
 }
@@ -371,6 +368,7 @@ export const STREAM_PENDING_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW update",
     tips: MAY_DIFFER,
     summary: "Take over entries that another consumer has yet to acknowledge",
+    check: (args) => checkName(args, CONSUMER),
     ...stepwise((_view, args) => weightOfPortion(args.count, undefined), claim),
   }),
   collectionCommand("stream", {
@@ -383,6 +381,7 @@ export const STREAM_PENDING_COMMANDS: readonly CommandSpec[] = [
     summary: "Take over entries that nobody has acknowledged for some time",
     check: (args) => {
       parseAutoClaim(args);
+      checkName(args, CONSUMER);
     },
     ...stepwise(weighAutoClaim, claimIdle),
   }),

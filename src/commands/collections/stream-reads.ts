@@ -9,7 +9,8 @@ import { MinikeyError } from "../../core/errors.js";
 import { listOf } from "../../core/lists.js";
 import { atOnce, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
-import { NO_LIST, PairsReply, type Reply, Slice } from "../reply.js";
+import { READ_BYTES_MAX, ReadTooLarge } from "../read-size.js";
+import { LongList, NO_LIST, PairsReply, type Reply, Slice } from "../reply.js";
 import { isWord, keyReply, numberArg } from "../spec.js";
 import { stepwise } from "../stepwise.js";
 import { timeoutArg } from "../timeout-arg.js";
@@ -28,7 +29,8 @@ import { collectionCommand } from "./command.js";
 import { isOption } from "./count-args.js";
 import { entriesIn } from "./entry-replies.js";
 import { readStream, spanArg } from "./open.js";
-import { idArg, shownArg } from "./stream-args.js";
+import { checkRepeats } from "./repeated-keys.js";
+import { checkName, idArg, shownArg } from "./stream-args.js";
 import { countDeliverable, type Delivered, type Delivery, delivering, NEW_ONES } from "./stream-delivery.js";
 import { Portion, weightOfPortion } from "./stream-portion.js";
 
@@ -95,6 +97,12 @@ function parseRead(args: Args, command: "XREAD" | "XREADGROUP"): ReadOptions {
   return { countMax, needsNoAck, groupAt, first, streams: (args.count - first) / 2 };
 }
 
+function checkRead(args: Args, command: "XREAD" | "XREADGROUP"): void {
+  const { groupAt, first, streams } = parseRead(args, command);
+  if (groupAt !== 0) checkName(args, groupAt + 1);
+  checkRepeats(args, { first, count: streams });
+}
+
 type StreamEntries = readonly [key: Reply, entries: Reply];
 
 const streamsReply = (found: readonly StreamEntries[]): Reply =>
@@ -112,6 +120,9 @@ function afterArg(args: Args, i: number, stream: Stream | undefined): StreamId {
   );
 }
 
+/** Of the streams behind so many bytes, no entry is an object before it is sent. */
+const SHORT_STREAMS_BYTES_MAX = 1024 * 1024;
+
 function read(view: KeyValueView, args: Args): Reply {
   const { countMax, first, streams } = parseRead(args, "XREAD");
   const asked = Array.from({ length: streams }, (_, i) => {
@@ -119,11 +130,16 @@ function read(view: KeyValueView, args: Args): Reply {
     return { stream, after: afterArg(args, first + streams + i, stream) };
   });
   const found: StreamEntries[] = [];
+  let sizeBytes = 0;
   for (const [i, { stream, after }] of asked.entries()) {
     const from = nextId(after);
     if (stream === undefined || from === undefined) continue;
     const entries = entriesIn(stream, { first: from, last: ID_MAX, countMax });
-    if (entries.length > 0) found.push([keyReply(args.key(first + i)), entries.reply]);
+    if (entries.length === 0) continue;
+    const isLong = sizeBytes > SHORT_STREAMS_BYTES_MAX;
+    sizeBytes += entries.sizeBytes;
+    if (found.length > 0 && sizeBytes > READ_BYTES_MAX) throw new ReadTooLarge();
+    found.push([keyReply(args.key(first + i)), isLong ? entries.longReply : entries.reply]);
   }
   return streamsReply(found);
 }
@@ -238,7 +254,8 @@ function announce(args: Args, key: Key): readonly string[] {
 
 /** Of the only entry. */
 function idIn(reply: Reply): string {
-  const entry = Array.isArray(reply) ? (reply as readonly Reply[]).at(0) : undefined;
+  const entries = reply instanceof LongList ? reply.toArray() : reply;
+  const entry = Array.isArray(entries) ? (entries as readonly Reply[]).at(0) : undefined;
   const id = Array.isArray(entry) ? (entry as readonly Reply[])[0] : undefined;
   if (id instanceof Slice) return id.bytes.latin1Slice(id.start, id.end);
   return typeof id === "string" ? id : "0-0";
@@ -255,9 +272,7 @@ export const STREAM_READS: readonly CommandSpec[] = [
     keys: streamKeys(1),
     keyAccess: "RO access",
     summary: "Return the entries of one or more streams behind the given IDs",
-    check: (args) => {
-      parseRead(args, "XREAD");
-    },
+    check: (args) => checkRead(args, "XREAD"),
     run: read,
     waits: waitsWith("XREAD"),
   }),
@@ -269,9 +284,7 @@ export const STREAM_READS: readonly CommandSpec[] = [
     keys: streamKeys(4),
     keyAccess: "RO access",
     summary: "Return entries that no other consumer of a group gets, or those yet to be acknowledged",
-    check: (args) => {
-      parseRead(args, "XREADGROUP");
-    },
+    check: (args) => checkRead(args, "XREADGROUP"),
     ...stepwise(weighGroupRead, readGroup),
     waits: {
       ...waitsWith("XREADGROUP"),
