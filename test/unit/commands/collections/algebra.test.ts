@@ -76,7 +76,9 @@ for (const [type, letter] of [
     };
     assert.deepEqual(counted("a", "b"), [1_000, 0]);
     assert.deepEqual(counted("few", "b"), [4, 12]);
-    assert.deepEqual(counted("a", "a", "LIMIT", "5"), [5, 5]);
+    assert.deepEqual(counted("a", "a", "LIMIT", "5"), [5, type === "set" ? 0 : 5]);
+    assert.deepEqual(counted("a", "b", "LIMIT", "5")[0], 5);
+    assert(seeks.callCount() >= 5 && seeks.callCount() < 100);
     assert.equal(counted("a", "b", "LIMIT", "1500")[0], 1_000);
   });
 

@@ -14,7 +14,7 @@ import { MemoryDatabase } from "../../../support/memory-database.js";
 const CONTEXT = { keyspace: keyspaceId(0), readLevel: "linearizable", writeLevel: "quorum" } as const;
 const LARGE = "x".repeat(1_000_000);
 
-const times = (count: number, word: string): string[] => new Array<string>(count).fill(word);
+const times = (count: number, word: string): string[] => Array.from({ length: count }, () => word);
 
 /** A text is cut into words; those of a list are taken as they are. Replies come as commands make them. */
 function newClient(): (...parts: readonly (string | readonly string[])[]) => Promise<Reply> {

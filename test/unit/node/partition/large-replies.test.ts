@@ -10,7 +10,7 @@ import { plain } from "../../../support/commands.js";
 import { batchOf, commandEntry, newMachine, readOf, type Words } from "./partition-fixture.js";
 
 const LARGE = "x".repeat(1_000_000);
-const times = <T>(count: number, item: T): T[] => new Array<T>(count).fill(item);
+const times = <T>(count: number, item: T): T[] => Array.from({ length: count }, () => item);
 const multi = (...commands: string[][]) => transactionWords(commands, new Map());
 
 async function newReplica() {

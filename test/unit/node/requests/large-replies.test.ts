@@ -6,7 +6,7 @@ import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { ask, keysApart, pass, startedCluster } from "../scenario.js";
 
 const VALUE = "x".repeat(256 * 1024);
-const times = (count: number, word: string): string[] => new Array<string>(count).fill(word);
+const times = (count: number, word: string): string[] => Array.from({ length: count }, () => word);
 
 function assertRefused(answer: unknown, message: RegExp): void {
   assert(answer instanceof MinikeyError, "it is refused");

@@ -375,7 +375,7 @@ test("a key that is named until its copies would be too large is refused", async
   const partitions = await Partitions.open();
   partitions.write({ [a]: "x".repeat(1_000_000) });
   partitions.catchUp();
-  const read = look(partitions, [...new Array<Key>(269).fill(a), b]);
+  const read = look(partitions, [...Array.from({ length: 269 }, () => a), b]);
   for (const question of partitions.open) {
     // As a replica on this node answers: without a copy.
     question.reply = runCommand(KV_FIELD, partitions.views[question.partition], question.args);

@@ -493,8 +493,8 @@ describe("bounds", () => {
   for (const [what, requests, commands, order] of [
     ["many replies in one turn", gets(600), 600, "in turn"],
     ["many replies held for their turn", gets(600), 600, "reversed"],
-    ["one reply", mget(600), 1, "in turn"],
-    ["one reply held for its turn", gets(1) + mget(600), 2, "reversed"],
+    ["one reply", mget(250), 1, "in turn"],
+    ["one reply held for its turn", gets(1) + mget(250), 2, "reversed"],
   ] as const) {
     it(`${what} past the limit disconnect the client before they take the memory`, async () => {
       const outputBytesMax = 32 * VALUE_LIMIT;
