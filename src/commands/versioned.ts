@@ -21,7 +21,6 @@ import { checkCanonical } from "./canonical.js";
 import type { AdmissionRules } from "./check.js";
 import { wholeEntry } from "./collections/whole-entry.js";
 import { invalidExpireTime, notAnInteger, syntaxError } from "./errors.js";
-import { resolveExpiry } from "./expiry-options.js";
 import { type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
 import { TombstoneBudget } from "./tombstone-budget.js";
@@ -49,14 +48,7 @@ function checkKvPut(args: Args): void {
     checkCanonical(new JsonTextScanner(), args.bytes, args.start(VALUE_ARG), args.end(VALUE_ARG));
   }
   checkConditionArgs(args);
-  checkExpiryArg(args, "kv.put");
-}
-
-/** A moment that a number holds exactly, as that of every other command: an export could not tell a later one. */
-export function checkExpiryArg(args: Args, commandName: string): void {
-  const expiresAtMs = numberArg(args, EXPIRY_ARG);
-  if (expiresAtMs < 0) throw notAnInteger();
-  if (expiresAtMs > Number.MAX_SAFE_INTEGER) throw invalidExpireTime(commandName);
+  if (numberArg(args, EXPIRY_ARG) < 0) throw notAnInteger();
 }
 
 /** Of arguments 3 and 4, a condition and its version. */
@@ -80,8 +72,10 @@ export function withExpiryMoment(args: Args, { nowMs }: AdmissionRules, commandN
   if (!isTimeToLive || nowMs === undefined) return args;
   const timeToLive = new Args(args.bytes);
   timeToLive.push(args.start(EXPIRY_ARG) + 1, args.end(EXPIRY_ARG));
-  const option = { valueIndex: 0, unitMs: 1, absolute: false } as const;
-  return withArgument(args, EXPIRY_ARG, String(resolveExpiry(timeToLive, option, nowMs(), commandName)));
+  const ttlMs = numberArg(timeToLive, 0);
+  if (ttlMs <= 0) throw invalidExpireTime(commandName);
+  // Programs give the largest number for "as long as can be".
+  return withArgument(args, EXPIRY_ARG, String(Math.min(nowMs() + ttlMs, Number.MAX_SAFE_INTEGER)));
 }
 
 const versionMismatch = (wanted: number, found: number | undefined): MinikeyError =>

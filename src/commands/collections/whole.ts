@@ -19,17 +19,11 @@ import { checkStreamItems } from "../../collections/stream-fill.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, VALUE_TYPES } from "../../core/value-types.js";
 import type { Limits } from "../check.js";
-import { notAnInteger, syntaxError } from "../errors.js";
+import { invalidExpireTime, notAnInteger, syntaxError } from "../errors.js";
 import { type Reply, Slice } from "../reply.js";
 import { command, isWord, numberArg, ONE_KEY, withJoinedArguments } from "../spec.js";
 import type { Args, CommandSpec, EventualRule, KeyValueView } from "../types.js";
-import {
-  checkConditionArgs,
-  checkExpiryArg,
-  checkFoundVersion,
-  EXPIRY_ARG,
-  withExpiryMoment,
-} from "../versioned.js";
+import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
 import { countArg } from "./count-args.js";
 import { checkFillSize, PART_BYTES_MAX } from "./fill-size.js";
 import { noCollections, readStream, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
@@ -73,8 +67,8 @@ function typeArg(args: Args): CollectionType {
 function checkFill(args: Args, { valueBytesMax }: Limits): void {
   const type = typeArg(args);
   checkConditionArgs(args);
-  checkExpiryArg(args, "kv.fill");
-  if (numberArg(args, AFTER_ARG) < 0) throw notAnInteger();
+  if (numberArg(args, EXPIRY_ARG) < 0 || numberArg(args, AFTER_ARG) < 0) throw notAnInteger();
+  if (numberArg(args, EXPIRY_ARG) > Number.MAX_SAFE_INTEGER) throw invalidExpireTime("kv.fill");
   checkLeaf(type, spanArg(args, ITEMS_ARG));
   checkFillSize(type, spanArg(args, ITEMS_ARG), valueBytesMax);
 }

@@ -174,15 +174,16 @@ test("the limit for values holds for each text of a part, and a part is of bound
   await assert.rejects(fill("stream", [entry(text(PART_BYTES_MAX + 2))]), /store them in several/);
 });
 
-test("an expiry that a line of an export could not hold is refused", async () => {
+test("KV.FILL refuses an expiry beyond 2^53, and KV.PUT takes it, as version 0.1.0 did", async () => {
   const client = new Client();
-  const items = Uint8Array.of(0, 1, 97);
-  const write = (expiresAtMs: number) => [
-    client.run("KV.FILL", "list", "list", "any", "0", String(expiresAtMs), "0", items),
-    client.run("KV.PUT", "text", "string", "any", "0", String(expiresAtMs), "a"),
-  ];
-  await Promise.all(write(Number.MAX_SAFE_INTEGER));
-  await Promise.all(write(2 ** 53).map((written) => assert.rejects(written, /invalid expire time/)));
+  const fill = (expiry: number) =>
+    client.run("KV.FILL", "list", "list", "any", "0", String(expiry), "0", Uint8Array.of(0, 1, 97));
+  await fill(Number.MAX_SAFE_INTEGER);
+  await assert.rejects(fill(2 ** 53), /invalid expire time/);
+  for (const expiry of [String(2 ** 53), `+${Number.MAX_SAFE_INTEGER}`]) {
+    await client.run("KV.PUT", expiry, "string", "any", "0", expiry, "a");
+    assert.equal(await client.run("EXISTS", expiry), 1);
+  }
 });
 
 test("KV.ITEMS with STRICT tells no value that has more than the bytes asked for", async () => {
