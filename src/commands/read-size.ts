@@ -2,8 +2,10 @@
 import { MinikeyError } from "../core/errors.js";
 
 const MIB = 1024 * 1024;
-/** The most that a connection may have unsent. */
-export const READ_BYTES_MAX = 256 * MIB;
+/** A program gets so much of strings from a node inside it. */
+export const READ_BYTES_MAX = 1024 * MIB;
+/** Of collections: the most that a connection may have unsent. */
+export const ITEM_BYTES_MAX = 256 * MIB;
 
 /** A transaction counts it as the reply that it stands for, and is refused as a whole. */
 export class ReadTooLarge extends MinikeyError {
@@ -17,11 +19,16 @@ export class ReadTooLarge extends MinikeyError {
 
 /** Counts values as they are read: the `disk` engine copies one each time. */
 export class ReadSize {
+  readonly #sizeBytesMax: number;
   #sizeBytes = 0;
+
+  constructor(sizeBytesMax = READ_BYTES_MAX) {
+    this.#sizeBytesMax = sizeBytesMax;
+  }
 
   /** Throws `VALUE_TOO_LARGE`. */
   add(sizeBytes: number): void {
     this.#sizeBytes += sizeBytes;
-    if (this.#sizeBytes > READ_BYTES_MAX) throw new ReadTooLarge();
+    if (this.#sizeBytes > this.#sizeBytesMax) throw new ReadTooLarge(this.#sizeBytesMax);
   }
 }

@@ -8,7 +8,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
-import { ReadSize } from "../read-size.js";
+import { ITEM_BYTES_MAX, ReadSize } from "../read-size.js";
 import { OK, ProtocolReply, type Reply, Slice } from "../reply.js";
 import { integerArg, isWord, seedOf } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
@@ -246,7 +246,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     summary: "Get the values of all the given hash fields",
     ...answeringEach((view, args) => {
       const tree = readTree(view, args.key(1), "hash", forManySearches);
-      const size = new ReadSize();
+      const size = new ReadSize(ITEM_BYTES_MAX);
       return (i) => {
         const value = valueOf(tree, spanArg(args, i));
         if (value !== undefined) size.add(value.end - value.start);

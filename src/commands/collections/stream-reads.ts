@@ -9,7 +9,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { listOf } from "../../core/lists.js";
 import { atOnce, type Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
-import { READ_BYTES_MAX, ReadTooLarge } from "../read-size.js";
+import { ITEM_BYTES_MAX, ReadTooLarge } from "../read-size.js";
 import { LongList, NO_LIST, PairsReply, type Reply, Slice } from "../reply.js";
 import { isWord, keyReply, numberArg } from "../spec.js";
 import { stepwise } from "../stepwise.js";
@@ -138,7 +138,7 @@ function read(view: KeyValueView, args: Args): Reply {
     if (entries.length === 0) continue;
     const isLong = sizeBytes > SHORT_STREAMS_BYTES_MAX;
     sizeBytes += entries.sizeBytes;
-    if (found.length > 0 && sizeBytes > READ_BYTES_MAX) throw new ReadTooLarge();
+    if (found.length > 0 && sizeBytes > ITEM_BYTES_MAX) throw new ReadTooLarge(ITEM_BYTES_MAX);
     found.push([keyReply(args.key(first + i)), isLong ? entries.longReply : entries.reply]);
   }
   return streamsReply(found);

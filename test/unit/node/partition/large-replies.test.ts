@@ -59,8 +59,8 @@ test("texts do not count towards the limit of a batch, as in version 0.1.0", () 
 test("MGET stops reading when its reply is too large", async () => {
   const { write, read } = await newReplica();
   write(["SET", "k", LARGE]);
-  assert(read("MGET", ...times(269, "k")) instanceof MinikeyError);
-  assert(Array.isArray(read("MGET", ...times(268, "k"))));
+  assert(read("MGET", ...times(1_074, "k")) instanceof MinikeyError);
+  assert(Array.isArray(read("MGET", ...times(1_073, "k"))));
 });
 
 test("a page with a large item is read once for all searches of a command", async (t) => {

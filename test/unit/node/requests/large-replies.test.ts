@@ -21,8 +21,8 @@ test("MGET is refused at every level", async () => {
   await pass(cluster, 1_000);
   for (const readLevel of ["stale", "linearizable"] as const) {
     // What either partition answers is within the limit.
-    const answer = await ask(cluster, node, ["MGET", b, ...times(1_024, a)], { readLevel });
-    assertRefused(answer, /more than 256 MiB/);
+    const answer = await ask(cluster, node, ["MGET", b, ...times(4_096, a)], { readLevel });
+    assertRefused(answer, /more than 1024 MiB/);
   }
 });
 
@@ -43,7 +43,9 @@ test("MGET in an eventual keyspace is refused, with the replicas on this node or
     const keys = keysApart(3, 3);
     for (const key of keys) await ask(cluster, node, ["SET", key, VALUE], { keyspace });
     await pass(cluster, 1_000);
-    const words = ["MGET", ...keys.flatMap((key) => times(342, key))];
-    assertRefused(await ask(cluster, node, words, { keyspace, readLevel: "one" }), /more than 256 MiB/);
+    // Another node answers less for one partition.
+    const limit = replicas === 3 ? /more than 1024 MiB/ : /more than 128 MiB/;
+    const words = ["MGET", ...keys.flatMap((key) => times(1_366, key))];
+    assertRefused(await ask(cluster, node, words, { keyspace, readLevel: "one" }), limit);
   }
 });

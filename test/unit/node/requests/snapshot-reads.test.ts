@@ -375,7 +375,7 @@ test("a key that is named until its copies would be too large is refused", async
   const partitions = await Partitions.open();
   partitions.write({ [a]: "x".repeat(1_000_000) });
   partitions.catchUp();
-  const read = look(partitions, [...Array.from({ length: 269 }, () => a), b]);
+  const read = look(partitions, [...Array.from({ length: 1_075 }, () => a), b]);
   for (const question of partitions.open) {
     // As a replica on this node answers: without a copy.
     question.reply = runCommand(KV_FIELD, partitions.views[question.partition], question.args);
@@ -383,5 +383,5 @@ test("a key that is named until its copies would be too large is refused", async
   partitions.deliverAll();
   const outcome = read();
   assert(outcome instanceof MinikeyError, "it is refused");
-  assert.match(outcome.message, /more than 256 MiB/);
+  assert.match(outcome.message, /more than 1024 MiB/);
 });
