@@ -62,7 +62,6 @@ function startArg(args: Args, stream: Stream, parse: (args: Args, i: number) => 
 }
 
 function createGroup(view: KeyValueView, args: Args): Reply {
-  checkName(args, GROUP);
   const { makesStream, entriesRead } = parseGroupOptions(args, "CREATE");
   const edit = new StreamEdit(view, args.key(KEY));
   if (edit.before === undefined && !makesStream) throw noKey();
@@ -119,7 +118,6 @@ function destroyGroup(view: KeyValueView, args: Args): Reply {
 }
 
 function createConsumer(view: KeyValueView, args: Args): Reply {
-  checkName(args, 4);
   const { edit, group } = openGroup(view, args);
   const name = spanArg(args, 4);
   if (edit.before.consumer(group, name) !== undefined) return 0;
@@ -164,6 +162,7 @@ export const XGROUP: CollectionContainer = collectionContainer(
       summary: "Create a consumer group, and with MKSTREAM the stream",
       check(args) {
         parseGroupOptions(args, "CREATE");
+        checkName(args, GROUP);
       },
       run: createGroup,
     },
@@ -192,6 +191,7 @@ export const XGROUP: CollectionContainer = collectionContainer(
       keyAccess: "RW insert",
       takes: "<key> <groupname> <consumer>",
       summary: "Create a consumer in a consumer group",
+      check: (args) => checkName(args, 4),
       run: createConsumer,
     },
     DELCONSUMER: {

@@ -123,8 +123,8 @@ for (const valueBytesMax of [1_024, 200_000]) {
       ["ZADD", "scores", 1, a, 2, b],
       ["RPUSH", "long", ...Array.from({ length: 30_000 }, (_, i) => `item ${i}`)],
       ["XADD", "stream", "1-1", a, b, b, a, "f", a],
-      ["XGROUP", "CREATE", "stream", a, 0],
-      ["XREADGROUP", "GROUP", a, b, "STREAMS", "stream", ">"],
+      ["XGROUP", "CREATE", "stream", a.slice(0, 1_024), 0],
+      ["XREADGROUP", "GROUP", a.slice(0, 1_024), b.slice(0, 1_024), "STREAMS", "stream", ">"],
     ]);
     const exported = await runMinikey(["export", "-", "--connect", first]);
     const loaded = await runMinikey(["load", "-", "--connect", second], exported.out);
