@@ -240,17 +240,16 @@ export class NodeConnection {
 
   /** By number at once; a name's number is looked up first. */
   #selectKeyspace(keyspace: string): void {
-    const select = (id: string | number): void => {
-      this.#control(["SELECT", id], { onOk: () => this.#onHandshakeDone() });
-    };
     if (/^\d+$/.test(keyspace)) {
+      // First: by it the node learns of a keyspace that has just been made.
+      this.#control(["SELECT", keyspace]);
       // A server that has numbers only (a plain Redis) refuses this, and has no eventual ones.
       this.#control(["KEYSPACE", "LIST"], {
         onReply: (reply) => {
           this.#kind = kindIn(reply, keyspace);
+          this.#onHandshakeDone();
         },
       });
-      select(keyspace);
       return;
     }
     this.#control(["KEYSPACE", "LIST"], {
@@ -261,7 +260,7 @@ export class NodeConnection {
           return;
         }
         this.#kind = kindIn(reply, keyspace);
-        select(found.id);
+        this.#control(["SELECT", found.id], { onOk: () => this.#onHandshakeDone() });
         this.flush();
       },
     });

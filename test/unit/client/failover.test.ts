@@ -419,8 +419,8 @@ test("another keyspace has its own connection, selected before its first command
     "KEYSPACE LIST",
     "SELECT 3",
     "GET k",
-    "KEYSPACE LIST",
     "SELECT 3",
+    "KEYSPACE LIST",
     "GET k",
   ]);
   assert.equal(node.connections, 2);
@@ -436,7 +436,7 @@ test("a keyspace that does not exist fails every call with that error, and none 
     cleanups.push(() => client.close());
     await assert.rejects(getText(client, "k"), { code: "KEYSPACE_NOT_FOUND" });
   }
-  assert.deepEqual(node.received, ["KEYSPACE LIST", "KEYSPACE LIST", "SELECT 9"]);
+  assert.deepEqual(node.received, ["KEYSPACE LIST", "SELECT 9", "KEYSPACE LIST"]);
 });
 
 test("close waits for what is on its way and refuses what comes after", async () => {

@@ -7,7 +7,7 @@ import { COMMANDS } from "../../../src/commands/table.js";
 import { makeArgs } from "../../../src/commands/types.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { plain } from "../../support/commands.js";
-import { MemoryView } from "../../support/memory-database.js";
+import { MemoryView } from "../../support/memory-view.js";
 import { recordsOf, type TestRecord } from "../../support/records.js";
 
 const SPEC = COMMANDS.byName("KV.LOAD")!;

@@ -8,7 +8,7 @@ import type { Args, CommandSpec, Entry, KeyValueView } from "../../../src/comman
 import { allocBytes, latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { argsOf, plain } from "../../support/commands.js";
-import { MemoryView } from "../../support/memory-database.js";
+import { MemoryView } from "../../support/memory-view.js";
 
 const specOf = (args: Args): CommandSpec => COMMANDS.lookup(args.bytes, args.start(0), args.end(0))!;
 const TERMS = { nowMs: 1_000, valueBytesMax: 1_000 };

@@ -11,7 +11,7 @@ import { ONCE } from "../../../src/node/partition/node-commands.js";
 import { admit } from "../../../src/node/requests/admission.js";
 import { checkPeerBatch } from "../../../src/node/requests/peer-commands.js";
 import { argsOf, plain } from "../../support/commands.js";
-import { MemoryView } from "../../support/memory-database.js";
+import { MemoryView } from "../../support/memory-view.js";
 
 const LIMITS = { valueBytesMax: 1024 * 1024 };
 

@@ -100,7 +100,7 @@ test("the writes of a pipeline that meets a sealed partition are carried out onc
   const origin = cluster.nodes.findLast(({ id }) => id !== leader) ?? assert.fail();
   // It hears late that others have taken over, and goes on sending to the old partition.
   for (const { id } of cluster.nodes.filter((sim) => sim !== origin))
-    cluster.world.network.setDistance(origin.id, id, 30);
+    cluster.world.network.setDistance(origin.id, id, 60);
   assert.equal(await outcomeOf(cluster, "it has begun", first.node?.splitKeyspace("default", 2)), undefined);
   const keys = keysApart(2, 2);
   const context = newContext();

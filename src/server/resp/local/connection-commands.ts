@@ -8,6 +8,7 @@ import { hostAndPort } from "../../../core/address.js";
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { parseInt64 } from "../../../core/int64.js";
+import { KEYSPACES_MAX } from "../../../node/cluster/keyspace-room.js";
 import { selectedKeyspace, selectNumber } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
 import { isInSubscribedMode } from "../subscribed-mode.js";
@@ -156,7 +157,7 @@ const select: LocalHandler = (services, client, args) => {
   // A number may have got its keyspace since WATCH.
   transaction.noteKeyspace(selectedKeyspace(services.database, context));
   if (selectNumber(services.database, context, number)) return OK;
-  if (number < 0) throw noSuchDatabase();
+  if (number < 0 || number >= KEYSPACES_MAX) throw noSuchDatabase();
   return selectNew(services, client, number);
 };
 

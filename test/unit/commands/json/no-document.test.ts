@@ -7,7 +7,7 @@ import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { lookUp } from "../../../../src/document/lookup.js";
 import { argsOf } from "../../../support/commands.js";
-import { MemoryView } from "../../../support/memory-database.js";
+import { MemoryView } from "../../../support/memory-view.js";
 
 const TEXTS = [
   ...[

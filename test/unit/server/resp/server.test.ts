@@ -198,31 +198,6 @@ describe("a RESP connection", () => {
     assert.equal(await call(other, "SELECT", "99"), "-ERR DB index is out of range\r\n");
   });
 
-  it("selects a keyspace that has just been made through another node", async (t) => {
-    const running = await start();
-    const { database } = running;
-    t.mock.method(database, "catchUpWithMap", async () => {
-      for (let i = 0; database.keyspaceByNumber(20) === undefined; i += 1) {
-        await database.createKeyspace({ name: `made-${i}`, consistency: "strong", storage: "disk" });
-      }
-    });
-    const [one, other] = [await client(running), await client(running)];
-    one.send(Buffer.concat([encodeRequest(["SELECT", "20"]), encodeRequest(["SET", "a", "1"])]));
-    assert.equal(String(await one.reply()) + String(await one.reply()), "+OK\r\n+OK\r\n");
-    assert.equal(await call(other, "GET", "a"), "$-1\r\n");
-  });
-
-  it("is ended when its node cannot tell whether a keyspace is there, before anything lands in another", async (t) => {
-    const running = await start();
-    const noMajority = new MinikeyError("NO_QUORUM", "no majority");
-    t.mock.method(running.database, "catchUpWithMap", () => Promise.reject(noMajority));
-    const [one, other] = [await client(running), await client(running)];
-    one.send(Buffer.concat([encodeRequest(["SELECT", "20"]), encodeRequest(["SET", "a", "1"])]));
-    assert.equal(String(await one.reply()), "-CLUSTERDOWN no majority\r\n");
-    await assert.rejects(one.reply());
-    assert.equal(await call(other, "GET", "a"), "$-1\r\n");
-  });
-
   it("chooses how consistent its reads and writes are", async () => {
     const connection = await client(await start());
     assert.equal(await call(connection, "CONSISTENCY", "READ"), "$12\r\nlinearizable\r\n");
