@@ -11,11 +11,17 @@ import {
 } from "../wire.js";
 import type { Keyspace, SharedConnections } from "./shared-connections.js";
 
+const NAMING_KEYSPACES = /^(?:keyspace|select)$/i;
 const CHANGING_CONNECTION = /^(?:reset|quit|auth|hello|consistency)$/i;
+
+interface Selection {
+  readonly keyspace: Keyspace;
+}
 
 export class SharedChannel implements Channel {
   readonly #connections: SharedConnections;
-  #keyspace: Keyspace;
+  /** The latest that is confirmed, and those behind it that have no answer yet. */
+  readonly #selections: Selection[];
   readonly #listening = new Set<StopListening>();
   #open = 0;
   #isClosed = false;
@@ -23,7 +29,11 @@ export class SharedChannel implements Channel {
 
   constructor(connections: SharedConnections, keyspace: Keyspace = 0) {
     this.#connections = connections;
-    this.#keyspace = keyspace;
+    this.#selections = [{ keyspace }];
+  }
+
+  get #keyspace(): Keyspace {
+    return this.#selections[this.#selections.length - 1].keyspace;
   }
 
   submit(request: WireRequest): void {
@@ -40,20 +50,32 @@ export class SharedChannel implements Channel {
     }
     this.#open += 1;
     // A `SELECT` must not change a connection that others use: this client goes over to that of the keyspace.
-    const before = this.#keyspace;
-    const keyspace = selectedBy(request.args) ?? before;
-    this.#keyspace = keyspace;
+    const selected = selectedBy(request.args);
+    // What is no number is refused where the client is.
+    const selection = selected !== undefined && /^\d+$/.test(selected) ? { keyspace: selected } : undefined;
+    if (selection !== undefined) this.#selections.push(selection);
+    const keyspace = this.#keyspace;
     const connection = this.#connections.of(keyspace);
     const onReply = (reply: WireReply): void => {
-      if (reply instanceof MinikeyError) {
-        if (reply.code === "KEYSPACE_NOT_FOUND") this.#connections.retire(keyspace, connection);
-        if (keyspace !== before && keyspace === this.#keyspace) this.#keyspace = before;
-      }
+      const isRefused = reply instanceof MinikeyError;
+      // Not for an error about another keyspace: calls on a new connection would overtake those on this one.
+      const isMissing = isRefused && reply.code === "KEYSPACE_NOT_FOUND";
+      if (isMissing && (selection !== undefined || !NAMING_KEYSPACES.test(name)))
+        this.#connections.retire(keyspace, connection);
+      if (selection !== undefined) this.#settle(selection, isRefused);
       this.#open -= 1;
       request.onReply(reply);
       if (this.#open === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
     };
     connection.submit({ ...request, onReply });
+  }
+
+  /** A `SELECT` is answered, perhaps after a later one, which went over another connection. */
+  #settle(selection: Selection, isRefused: boolean): void {
+    const at = this.#selections.indexOf(selection);
+    if (at === -1) return;
+    if (isRefused) this.#selections.splice(at, 1);
+    else this.#selections.splice(0, at);
   }
 
   /** On the connection of the default keyspace, which is never gone. */

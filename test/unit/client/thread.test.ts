@@ -127,6 +127,26 @@ test("a SELECT holds for the client that has sent it, and for no other", async (
   assert.deepEqual([await selecting.get("k"), await other.get("k")], ["second", "default"]);
 });
 
+test("calls behind a refused SELECT stay in the keyspace that was confirmed last", async (t) => {
+  const { node } = await start(t, {});
+  const db = node.client();
+  await db.createKeyspace("named", { partitions: 1 });
+  await Promise.all([assert.rejects(db.command("SELECT", "named")), db.put("k", "default")]);
+  await Promise.all([2_000, 2_001].map((number) => assert.rejects(db.command("SELECT", number))));
+  assert.deepEqual([await db.get("k"), await db.keyspace("named").get("k")], ["default", null]);
+});
+
+test("calls keep their order around an error about another keyspace", async (t) => {
+  const { node } = await start(t, {});
+  await node.client().createKeyspace("named", { partitions: 1 });
+  const db = node.client().keyspace("named");
+  const refused = assert.rejects(db.dropKeyspace("none"), { code: "KEYSPACE_NOT_FOUND" });
+  const earlier = Array.from({ length: 20_000 }, (_, i) => db.put("k", `${i}`));
+  await refused;
+  await Promise.all([db.put("k", "last"), ...earlier]);
+  assert.equal(await db.get("k"), "last");
+});
+
 test("no client resets the connection that it shares with others", async (t) => {
   const { node } = await start(t, { respPort: 0 });
   const [one, other] = [node.client().keyspace(5), node.client().keyspace(5)];
