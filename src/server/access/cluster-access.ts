@@ -159,6 +159,15 @@ export class ClusterAccess implements AccessControl {
     return !this.#accounts.areKnown && this.#parts.firstPassword !== undefined;
   }
 
+  /** There is nobody to log in as: no user but `default`, which needs no password and has no tokens. */
+  get hasNoLogins(): boolean {
+    const { users } = this.#document;
+    return (
+      !this.needsPassword &&
+      users.every(({ name, tokens = [] }) => name === DEFAULT_USER && tokens.length === 0)
+    );
+  }
+
   async whenKnown(): Promise<void> {
     await this.#known;
   }

@@ -80,7 +80,8 @@ export class Logins {
     authorization: string | undefined,
   ): Promise<MinikeyError | undefined> {
     if (authorization !== undefined || this.#options.hasCluster()) await this.#access.expectKnown();
-    if (authorization === undefined) return this.#tryCertificate(request);
+    // Without logins here, the header is that of a proxy in front, which has its own.
+    if (authorization === undefined || this.#access.hasNoLogins) return this.#tryCertificate(request);
     const principal = await this.#login(request, authorization);
     if (principal === undefined) return new MinikeyError("WRONG_PASSWORD", "wrong user, password or token");
     this.#principals.set(request, principal);

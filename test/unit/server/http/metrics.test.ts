@@ -65,6 +65,22 @@ describe("/metrics", () => {
     ]);
   });
 
+  it("takes a proxy's login for none while the cluster has no logins of its own", async (t) => {
+    const clock = systemClock();
+    const database = new MemoryDatabase({ clock });
+    const { send } = await startHarness(t, { database, clock });
+    const logins = ["Basic YTpi", "Bearer abc"];
+    const statuses = () =>
+      Promise.all(
+        logins.map(
+          async (authorization) => (await send("GET", "/metrics", { headers: { authorization } })).status,
+        ),
+      );
+    assert.deepEqual(await statuses(), [200, 200]);
+    await accessTo({ database, clock, logger: silentLogger }).setUser("monitor", ["on", ">m"]);
+    assert.deepEqual(await statuses(), [401, 401]);
+  });
+
   it("is for a user who may see the cluster, and nothing else", async (t) => {
     const clock = systemClock();
     const database = new MemoryDatabase({ clock });
