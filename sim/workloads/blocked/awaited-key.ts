@@ -64,15 +64,20 @@ export class AwaitedKey {
     this.waiting.add(connection);
     const reply = await connection.send(this.command.wait(this.name, timeoutMs), limitMs * TEMPO_MAX);
     this.waiting.delete(connection);
+    const waitedMs = world.nowMs - sinceMs;
+    const isTimeOver = waitedMs * TEMPO_MAX >= limitMs;
     if (!isKnown(reply)) {
-      expect(!isSentAwayAtStart(reply), `a client of ${this.name} may not wait: ${String(reply)}`);
+      // At its end it is told why nobody could look: nil would say that there was nothing.
+      expect(
+        isTimeOver || !isSentAwayAtStart(reply),
+        `a client of ${this.name} may not wait: ${String(reply)}`,
+      );
       if (!isRefused(reply)) this.#unanswered += 1;
       return undefined;
     }
     if (reply === null) {
-      const waitedMs = world.nowMs - sinceMs;
       const text = `a client of ${this.name} got nothing after ${waitedMs.toFixed(0)} of ${limitMs} ms`;
-      expect(waitedMs * TEMPO_MAX >= limitMs, text);
+      expect(isTimeOver, text);
       return null;
     }
     const element = this.command.elementOf(reply);
