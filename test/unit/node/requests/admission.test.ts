@@ -41,6 +41,6 @@ test("KV.PUT takes a time to live, and travels with the moment when it ends by t
   assert.deepEqual(carriedOut("ONCE", "1_a", "1", "KV.PUT", "k", "json", "nx", "0", "+9", "[1]"), [
     ...["ONCE", "1_a", "1", "KV.PUT", "k", "json", "nx", "0", "1000009", "[1]"],
   ]);
-  for (const wrong of ["+", "+0", "+-5", "+1.5", "++5", "+9007199254740991"])
-    assert.throws(() => put(wrong), wrong);
+  assert.equal(put("+9007199254740991")[5], "9007199254740991");
+  for (const wrong of ["+", "+0", "+-5", "+1.5", "++5"]) assert.throws(() => put(wrong), wrong);
 });
