@@ -11,7 +11,7 @@ import {
 } from "../wire.js";
 import type { Keyspace, SharedConnections } from "./shared-connections.js";
 
-const NAMING_KEYSPACES = /^(?:keyspace|select)$/i;
+const NAMING_KEYSPACES = /^(?:keyspace|backup|select)$/i;
 const CHANGING_CONNECTION = /^(?:reset|quit|auth|hello|consistency)$/i;
 
 interface Selection {

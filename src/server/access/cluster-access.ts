@@ -161,11 +161,8 @@ export class ClusterAccess implements AccessControl {
 
   /** There is nobody to log in as: no user but `default`, which needs no password and has no tokens. */
   get hasNoLogins(): boolean {
-    const { users } = this.#document;
-    return (
-      !this.needsPassword &&
-      users.every(({ name, tokens = [] }) => name === DEFAULT_USER && tokens.length === 0)
-    );
+    const isDefaultAlone = this.#document.users.every(({ name }) => name === DEFAULT_USER);
+    return isDefaultAlone && !this.needsPassword && this.tokensOf(DEFAULT_USER).length === 0;
   }
 
   async whenKnown(): Promise<void> {

@@ -127,7 +127,7 @@ test("a SELECT holds for the client that has sent it, and for no other", async (
   assert.deepEqual([await selecting.get("k"), await other.get("k")], ["second", "default"]);
 });
 
-test("calls behind a refused SELECT stay in the keyspace that was confirmed last", async (t) => {
+test("a client whose SELECT is refused stays in the keyspace that was confirmed last, and writes to no other", async (t) => {
   const { node } = await start(t, {});
   const db = node.client();
   await db.createKeyspace("named", { partitions: 1 });
@@ -140,7 +140,10 @@ test("calls keep their order around an error about another keyspace", async (t) 
   const { node } = await start(t, {});
   await node.client().createKeyspace("named", { partitions: 1 });
   const db = node.client().keyspace("named");
-  const refused = assert.rejects(db.dropKeyspace("none"), { code: "KEYSPACE_NOT_FOUND" });
+  const aboutOthers = [db.command("BACKUP", "START", "KEYSPACE", "none"), db.dropKeyspace("none")];
+  const refused = Promise.all(
+    aboutOthers.map((call) => assert.rejects(call, { code: "KEYSPACE_NOT_FOUND" })),
+  );
   const earlier = Array.from({ length: 20_000 }, (_, i) => db.put("k", `${i}`));
   await refused;
   await Promise.all([db.put("k", "last"), ...earlier]);
