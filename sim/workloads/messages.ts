@@ -19,6 +19,7 @@ const LONG_BYTES = 1_500_000;
 /** From when the cluster is whole until every node knows all listeners. */
 const KNOWN_LIMIT_MS = 5_000;
 const HEARD_LIMIT_MS = 2_000;
+const CONFIRMED_LIMIT_MS = 100;
 const READY_LIMIT_MS = 20_000;
 
 /** A client that listens; it goes with the process that it is connected to. */
@@ -160,9 +161,8 @@ export class Messages implements SimWorkload {
         }),
       );
     assert(await world.run(HEARD_LIMIT_MS, isHeard), "somebody who listens has not heard the last messages");
-    assert(
-      alive.every(({ isConfirmed }) => isConfirmed),
-      "a subscription was never confirmed",
-    );
+    // The last word of it may be on its way when the messages have come.
+    const areConfirmed = () => alive.every(({ isConfirmed }) => isConfirmed);
+    assert(await world.run(CONFIRMED_LIMIT_MS, areConfirmed), "a subscription was never confirmed");
   }
 }

@@ -133,7 +133,11 @@ class OwnValues {
   }
 
   async #send({ commands }: Operation): Promise<Answer> {
-    const answer = (await this.#sendAll(commands)).at(-1);
+    const answers = await this.#sendAll(commands);
+    const answer = answers.at(-1);
+    // Behind a `WATCH` that has failed, that is what became of the transaction.
+    if (answer instanceof MinikeyError && answer.code === "TRANSACTION_ABORTED")
+      return answers.find(isFailure) ?? answer;
     return answer instanceof Error && answer.message.includes("no such key") ? MISSING : answer;
   }
 
