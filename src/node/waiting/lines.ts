@@ -119,12 +119,17 @@ export class Lines {
     if (places === undefined) this.#places.set(node, (places = new Map()));
     places.set(number, place);
     line.add(place);
-    const isOtherType = (group.view.get(key)?.type ?? type) !== type;
+    const hasOtherType = () =>
+      this.#host.viewOf(id) === group.view && (group.view.get(key)?.type ?? type) !== type;
+    const isOtherType = hasOtherType();
     // Only trying tells a new client of the wrong type, and a reader whether what a stream has is old to it.
     if (isOtherType ? isNew : line.isOfReaders) this.#host.call(place);
     this.#callFor(group, line);
     this.#host.after(GATHERING_MS, () => {
-      if (this.#places.get(node)?.get(number) === place) this.#host.confirm(place);
+      if (this.#places.get(node)?.get(number) !== place) return;
+      // This replica may have lacked the client's earlier write when it came.
+      if (isNew && !isOtherType && hasOtherType()) this.#host.call(place);
+      else this.#host.confirm(place);
     });
   }
 

@@ -32,6 +32,8 @@ import { Lines } from "./lines.js";
 const RETRY_MS = 10;
 /** In one frame, with a key of a kilobyte at most each. */
 const NEWS_MAX = 128;
+/** For so long a client that nobody has confirmed is new to each leader. */
+const NEW_FOR_MS = 500;
 /** How often is looked for whoever may have been forgotten. */
 const REVIEW_MS = 1_000;
 
@@ -191,8 +193,10 @@ export class Waits implements WaitControl {
   }
 
   #introduce(place: Place, to: NodeId): void {
-    const { number, key, type, consumerGroup, count, sinceMs, isNew, group } = place;
+    const { number, key, type, consumerGroup, count, sinceMs, group } = place;
     if (group === undefined) return;
+    // Whoever was told first may have stopped leading just then, and not have had the client's earlier write.
+    const isNew = place.isNew || (!place.isHeard && this.#host.nowMs() - sinceMs < NEW_FOR_MS);
     place.isNew = false;
     place.isHeard = false;
     place.isCalled = false;

@@ -184,3 +184,10 @@ test("the time of one that its leader has heard of ends without a request", asyn
   await until(cluster, "it is answered", () => answers.length > 0);
   assert.deepEqual([answers, submits.callCount()], [[NO_LIST], 0]);
 });
+
+test("a client hears of another type that the replica which it was told to gets a moment later", async () => {
+  const { cluster, other, answers } = await waitingClient(["BLPOP", "q", "2"]);
+  await ask(cluster, other, ["SET", "q", "text"]);
+  await until(cluster, "it is answered", () => answers.length > 0);
+  assert.deepEqual(answers, ["WRONG_TYPE"]);
+});
