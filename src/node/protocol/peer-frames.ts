@@ -88,7 +88,7 @@ export type PeerFrame =
       readonly type: "read-result";
       readonly group: GroupId;
       readonly request: number;
-      /** Undefined: the node could not carry them out. */
+      /** Undefined: the node could not carry them out. None: they may be waiting for a lock, and the answer is yet to come. */
       readonly replies: readonly Reply[] | undefined;
     }
   | { readonly type: "note"; readonly text: string }

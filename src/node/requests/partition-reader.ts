@@ -30,7 +30,7 @@ import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReaderHost } from "./reader-host.js";
-import { RequestClock } from "./request-clock.js";
+import { RequestClock, SHORT_LOCK_TRIES_MAX } from "./request-clock.js";
 import type { Awaited } from "./turn-work.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
 
@@ -46,7 +46,7 @@ export class PartitionReader implements BatchPlaces {
   readonly group: GroupId;
   isAwake = false;
   readonly #host: ReaderHost<PartitionReader>;
-  readonly #requestClock: RequestClock;
+  readonly clock: RequestClock;
   /** Those of this node's clients, among which reads have places. */
   readonly writes = new WritePlaces();
   /** The batch that is applied now. */
@@ -74,7 +74,7 @@ export class PartitionReader implements BatchPlaces {
   constructor(group: GroupId, host: ReaderHost<PartitionReader>) {
     this.group = group;
     this.#host = host;
-    this.#requestClock = new RequestClock(group, host);
+    this.clock = new RequestClock(group, host);
     this.#kept = new KeptReplies(host.replyBudget);
   }
 
@@ -118,8 +118,7 @@ export class PartitionReader implements BatchPlaces {
     let batch = this.#gathering;
     if (batch === undefined || batch.guarantee !== guarantee) {
       this.flush();
-      const deadlineMs = this.#requestClock.nowMs() + this.#host.requestTimeoutMs;
-      batch = new ReadBatch(guarantee, deadlineMs);
+      batch = new ReadBatch(guarantee, this.clock.newDeadlineMs());
       this.#gathering = batch;
     }
     batch.add(spec, args, sink, context, this.writes, behind);
@@ -331,8 +330,7 @@ export class PartitionReader implements BatchPlaces {
       const isRefused = isLost && batch.guarantee !== "stale";
       // Nothing is missing for what was put off: it neither fails nor is asked for again.
       if (batch.late.size === batch.open) continue;
-      if (isRefused || this.#requestClock.nowMs() >= batch.deadlineMs)
-        this.#expire(batch, refusalError(batch.refusal));
+      if (isRefused || this.clock.isOver(batch.deadlineMs)) this.#expire(batch, refusalError(batch.refusal));
       else if (nowMs - batch.askedMs > ASK_AGAIN_MS) this.#ask(batch);
     }
   }
@@ -341,7 +339,7 @@ export class PartitionReader implements BatchPlaces {
   onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
     const batch = this.#asked.find((asked) => asked.forwarded?.isAsked(request) === true);
     if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
-    if (replies === undefined || replies.length === 0) {
+    if (replies === undefined) {
       this.#askLater(batch, "unreachable");
       return;
     }
@@ -381,7 +379,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
   #extendDeadlines(batch: ReadBatch): void {
-    const deadlineMs = this.#requestClock.nowMs() + this.#host.requestTimeoutMs;
+    const deadlineMs = this.clock.newDeadlineMs();
     for (const each of this.#asked.slice(this.#asked.indexOf(batch))) each.deadlineMs = deadlineMs;
   }
 
@@ -501,6 +499,7 @@ export class PartitionReader implements BatchPlaces {
       // As a rule the transaction is over, and this replica has only to hear of it: asking tells.
       retryMs = Math.min(2 ** batch.lockedTimes - 1, RETRY_MS);
       batch.lockedTimes += 1;
+      if (batch.lockedTimes > SHORT_LOCK_TRIES_MAX) this.clock.noteLastingLock();
     }
     batch.askedMs = this.#host.monotonicMs() - ASK_AGAIN_MS + retryMs;
     this.#host.wakeReaderAfter(this, retryMs + 1);

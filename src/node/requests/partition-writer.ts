@@ -26,14 +26,13 @@ import type { GroupReplica } from "../replication/group-replica.js";
 import { BatchBuilder } from "./batch-builder.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
-import { RequestClock, type RequestClockHost } from "./request-clock.js";
+import { RequestClock, type RequestClockHost, SHORT_LOCK_TRIES_MAX } from "./request-clock.js";
 import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 import { WriteWeights } from "./write-weights.js";
 
 /** What a writer needs of its node. */
 export interface WriterHost extends RequestClockHost {
-  readonly requestTimeoutMs: number;
   readonly writtenElsewhere: { add(group: GroupId): void };
   wallMs(): number;
   newSession(): number;
@@ -118,11 +117,11 @@ export class PartitionWriter {
   #leaveByMs = 0;
   #pending = 0;
 
-  /** `places`: for reads that are carried out among these writes, if there are any such. */
-  constructor(group: GroupId, host: WriterHost, places?: WritePlaces) {
+  /** `places` and `clock`: of the reads that are carried out among these writes, if there are any such. */
+  constructor(group: GroupId, host: WriterHost, places?: WritePlaces, clock = new RequestClock(group, host)) {
     this.group = group;
     this.#host = host;
-    this.#requestClock = new RequestClock(group, host);
+    this.#requestClock = clock;
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
     this.#weights = new WriteWeights(this.#places, () => host.replica(group)?.readable?.view);
@@ -161,7 +160,7 @@ export class PartitionWriter {
     const weight = this.#weights.weigh(opcode, args);
     if (!this.#building.takes(args, weight, level)) this.#cutBatch();
     if (this.#building.isEmpty) {
-      this.#building.begin(level, this.#requestClock.nowMs() + this.#host.requestTimeoutMs);
+      this.#building.begin(level, this.#requestClock.newDeadlineMs());
       this.#host.wakeWriter(this);
     }
     this.#pending += 1;
@@ -218,8 +217,7 @@ export class PartitionWriter {
     this.#cutBatch();
     const isLost = this.#host.isLost(this.group);
     for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) {
-      const isOver = nowMs >= batch.deadlineMs;
-      if (isOver || (isLost && batch.uncertain === 0))
+      if (this.#requestClock.isOver(batch.deadlineMs) || (isLost && batch.uncertain === 0))
         this.#expire(batch, refusalError(this.#refusalOf(batch)));
     }
     this.#forgetExpired(nowMs);
@@ -489,6 +487,7 @@ export class PartitionWriter {
     const isOvertaken = before > 0 && this.#hasLockGone;
     this.#hasLockGone = false;
     this.#blockedInARow = isOvertaken ? 1 : before + 1;
+    if (this.#blockedInARow > SHORT_LOCK_TRIES_MAX) this.#requestClock.noteLastingLock();
     this.#isLockSeen = this.#host.isHeld(this.group, data);
     // The next transaction was faster, and would be again when its end is seen here. Sent now, the write comes right behind that.
     if (isOvertaken) return 0;

@@ -33,6 +33,7 @@ export interface PeerRequestServerHost {
   specOf(opcode: number): CommandSpec | undefined;
   /** Whether reads of the group can be carried out here. */
   canRead(group: GroupId): boolean;
+  hasLastingLock(group: GroupId): boolean;
   read(group: GroupId, spec: CommandSpec, args: Args, guarantee: ReadGuarantee, sink: ReplySink): void;
 }
 
@@ -81,7 +82,8 @@ export class PeerRequestServer {
 
   /**
    * Answers the first reads, as many as make a megabyte: the node that asks comes back for the rest (forwarded-reads.ts).
-   * It also does when the answer is lost, as in a full queue. Throws `MinikeyError` for anything but reads.
+   * It also does when the answer is lost, as in a full queue, or late; then an empty one tells it that a lock is in the way.
+   * Throws `MinikeyError` for anything but reads.
    */
   onRead(from: NodeId, frame: Extract<PeerFrame, { type: "read" }>): void {
     const { group, request } = frame;
@@ -99,6 +101,7 @@ export class PeerRequestServer {
       const { spec, args } = commands[i];
       this.#host.read(group, spec, args, frame.guarantee, new ReadSink(owner, answer, i));
     }
+    if (!answer.isSent && this.#host.hasLastingLock(group) && this.#takesParts(from)) send([]);
   }
 
   #ownerOf(node: NodeId, group: GroupId): object {

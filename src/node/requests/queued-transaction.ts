@@ -39,7 +39,7 @@ export interface Transaction extends TransactionSink {
   /** `known`: of those that are still so, the values do not travel. */
   readTogether(keys: readonly Key[], known?: KnownEntries): Promise<Entries>;
   readonly place: TransactionPlace;
-  /** `MSET`, `RENAME` and their kin: it may read nothing, and waits for others no longer than any request. */
+  /** `MSET`, `RENAME` and their kin: it may read nothing, and waits for others no longer than any request does for a lock. */
   readonly isPlain: boolean;
   /** All nodes know version 7 of the log: its keys may be locked while it runs, and one partition commits it in one step. */
   readonly isKnownToAll: boolean;

@@ -1,11 +1,16 @@
 /**
- * The clock by which requests to one partition run out of time. It goes slowly while the replica here works off committed
- * entries: the partition has its majority and is only busy, so its clients see a pause and no errors (docs/adr/0041).
+ * The clock by which requests to one partition run out of time. Where the partition has its majority and is only busy, its
+ * clients are to see a pause and no errors:
+ *
+ * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
+ * - Requests wait twice as long while a transaction's lock stays in the way: those of a slow one outlast a request's time
+ *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  */
 import type { GroupId } from "../../core/ids.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 
 export interface RequestClockHost {
+  readonly requestTimeoutMs: number;
   monotonicMs(): number;
   /** The replica here, if it applies what is written to the group. */
   applyingReplica(group: GroupId): Pick<GroupReplica, "backlogMs"> | undefined;
@@ -13,6 +18,10 @@ export interface RequestClockHost {
 
 /** A server's 2.5 s become 30. */
 const SLOWDOWN = 12;
+/** In times of a request, for which it waits for a lock. A server's 5 s outlast `ABANDONED_AFTER_MS`. */
+export const LOCKED_TIMEOUTS = 2;
+/** A lock that is met more often in a row is not that of an ordinary commit. */
+export const SHORT_LOCK_TRIES_MAX = 4;
 
 export class RequestClock {
   readonly #group: GroupId;
@@ -20,6 +29,8 @@ export class RequestClock {
   /** As seen last. A new replica counts from 0. */
   #backlogMs = 0;
   #lagMs = 0;
+  /** A request's time after a lasting lock was last met: who has waited for it has that long to end. */
+  #lockedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(group: GroupId, host: RequestClockHost) {
     this.#group = group;
@@ -31,5 +42,25 @@ export class RequestClock {
     this.#lagMs += Math.max(0, backlogMs - this.#backlogMs) * (1 - 1 / SLOWDOWN);
     this.#backlogMs = backlogMs;
     return this.#host.monotonicMs() - this.#lagMs;
+  }
+
+  /** Of a request that begins now. */
+  newDeadlineMs(): number {
+    return this.nowMs() + this.#host.requestTimeoutMs;
+  }
+
+  /** A request has met a lock more than `SHORT_LOCK_TRIES_MAX` times in a row. */
+  noteLastingLock(): void {
+    this.#lockedUntilMs = this.newDeadlineMs();
+  }
+
+  get hasLastingLock(): boolean {
+    return this.nowMs() < this.#lockedUntilMs;
+  }
+
+  isOver(deadlineMs: number): boolean {
+    const lateMs = this.nowMs() - deadlineMs;
+    if (lateMs < 0) return false;
+    return !this.hasLastingLock || lateMs >= (LOCKED_TIMEOUTS - 1) * this.#host.requestTimeoutMs;
   }
 }

@@ -103,6 +103,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),
       canRead: (group) => host.replica(group) !== undefined && !host.isReplaced(group) && !this.isClosed,
+      hasLastingLock: (group) => this.hasLastingLock(group),
       read: (group, spec, args, guarantee, sink) => this.read(group, spec, args, guarantee, sink, undefined),
     });
     this.paused = new PausedWrites(this.#proposals, this.#served, this.#writerOfSession);
@@ -199,6 +200,11 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   applyingReplica(group: GroupId): GroupReplica | undefined {
     return this.#host.applyingReplica(group);
+  }
+
+  /** As the group's `RequestClock` says. */
+  hasLastingLock(group: GroupId): boolean {
+    return this.#readers.get(group)?.clock.hasLastingLock === true;
   }
 
   /** Whether reads of the group are carried out here, and so can have places. */
@@ -337,7 +343,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
         this.#served.onRead(from, frame);
         break;
       case "read-result":
-        this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
+        if (frame.replies?.length === 0) this.#readers.get(frame.group)?.clock.noteLastingLock();
+        else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
         break;
     }
   }
@@ -502,7 +509,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   #newWriter(group: GroupId): PartitionWriter | undefined {
     const reader = this.#readers.get(group) ?? this.#newReader(group);
     if (reader === undefined) return undefined;
-    const writer = new PartitionWriter(group, this, reader.writes);
+    const writer = new PartitionWriter(group, this, reader.writes, reader.clock);
     this.#writers.set(group, writer);
     return writer;
   }

@@ -77,7 +77,7 @@ interface LookSink {
 export interface SnapshotHost {
   readonly requests: Pick<
     Requests,
-    "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute"
+    "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute" | "hasLastingLock"
   > &
     LocalReadsHost;
   readonly clock: Clock;
@@ -150,7 +150,7 @@ class SnapshotRead {
   readonly #host: SnapshotHost;
   #parts: Part[] = [];
   readonly #results: (Looked | undefined)[];
-  readonly #deadlineMs: number;
+  #deadlineMs: number;
   #sink: LookSink | undefined;
   /** Partitions asked that have not answered yet. */
   #open = 0;
@@ -315,11 +315,15 @@ class SnapshotRead {
       );
   }
 
-  /** Each question ends in time by itself; several in a row must, too. */
+  /** Each question ends in time by itself; several in a row must, too. Time behind a lock does not count for the first. */
   #limitTime(): void {
-    const { clock } = this.#host;
-    const leftMs = Math.max(0, this.#deadlineMs - clock.monotonicMs());
-    this.#cancelTimer ??= clock.after(leftMs, () => this.#finish(refusalError("unreachable")));
+    if (this.#cancelTimer !== undefined) return;
+    const { clock, requests } = this.#host;
+    const nowMs = clock.monotonicMs();
+    if (this.#parts.some(({ group }) => requests.hasLastingLock(group)))
+      this.#deadlineMs = nowMs + requests.requestTimeoutMs;
+    const leftMs = Math.max(0, this.#deadlineMs - nowMs);
+    this.#cancelTimer = clock.after(leftMs, () => this.#finish(refusalError("unreachable")));
   }
 
   #finish(results: readonly (Looked | undefined)[] | MinikeyError): void {

@@ -18,6 +18,7 @@ import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
+import { LOCKED_TIMEOUTS } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
@@ -83,9 +84,13 @@ export class TransactionRunner {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const timeMs = this.#requests.requestTimeoutMs + Math.floor(blind.writes.length / WRITES_A_MS);
-    const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, this.#write(transaction, blind, timeMs));
-    if (reply === undefined) throw unknownOutcome();
-    return reply;
+    for (let timeouts = 1; ; timeouts += 1) {
+      const writing = this.#write(transaction, blind, timeMs).catch(asReply);
+      const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, writing);
+      if (reply === undefined) throw unknownOutcome();
+      const isLocked = reply instanceof MinikeyError && reply.code === "CONFLICT";
+      if (!isLocked || timeouts === LOCKED_TIMEOUTS) return reply;
+    }
   }
 
   contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {

@@ -75,6 +75,7 @@ class Partitions implements SnapshotHost {
     this.views = views;
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      hasLastingLock: () => false,
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),
