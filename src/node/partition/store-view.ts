@@ -94,12 +94,12 @@ export class StoreView implements KeyValueView {
     this.#noteAllDeleted();
   }
 
-  /** Of a key that does not exist: it has not since this revision at the latest. */
+  /** Of a key that does not exist: it has not since this revision at the latest. One that is due goes with a later one. */
   absentSince(key: Key): number {
-    return this.#deletedAt[deleteSetOf(key)];
+    return this.isOverdue(key) ? this.#revision + 1 : this.#deletedAt[deleteSetOf(key)];
   }
 
-  /** Whether a key that does not exist has not since `revision` at the latest: no wrong yes, but perhaps a wrong no. */
+  /** Whether a key that is not stored has not been since `revision` at the latest: no wrong yes, but perhaps a wrong no. */
   isAbsentSince(key: Key, revision: number): boolean {
     return this.#deletedLast <= revision || this.absentSince(key) <= revision;
   }

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../src/core/ids.js";
 import { readBatchHeader } from "../../../../src/node/partition/batch.js";
-import { ask, pass, startedCluster, until } from "../scenario.js";
+import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 const GROUP = groupOf(keyspaceId(0), partitionId(0));
 const TTL_MS = 1_010;
@@ -138,4 +139,23 @@ test("a batch that is sent again answers its reads as at its first place, never 
   await until(cluster, "all are answered", () => !answers.includes(undefined));
   assert.deepEqual(answers, ["OK", "1", 2, "2"]);
   assert.equal(await ask(cluster, origin, ["GET", "k"]), "later");
+});
+
+test("EXEC behind a write does nothing when a watched key has come and is due, though it is not removed yet", async () => {
+  const { cluster, leader, other } = await startRoles();
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(leader);
+  const send = (...commands: readonly string[]) =>
+    outcomeOf(
+      cluster,
+      "all are answered",
+      Promise.all(commands.map((line) => connection.send(line.split(" ")))),
+    );
+  for (let i = 0; i < 10; i += 1) {
+    await send(`WATCH k${i}`);
+    await ask(cluster, other, ["SET", `k${i}`, "v", "PX", "1"]);
+    const answers = await send("SET x 1", "MULTI", "SET out 1", "EXEC");
+    assert.deepEqual(answers, ["OK", "OK", "QUEUED", null]);
+  }
 });
