@@ -1,13 +1,13 @@
 /**
- * What the nodes of a cluster together take for the time of day: each its own wall clock, held to within half a
- * second of the median of all clocks that it has heard of. A clock that jumps or is hours off is overruled by the
- * others, as long as these are the majority; of two clocks the earlier counts.
+ * What the nodes of a cluster together take for the time of day: each its own wall clock while that is within half a
+ * second of the median of all clocks that it has heard of, and the median when it is a second off, or more. A clock that
+ * jumps or is hours off is overruled by the others, as long as these are the majority; of two clocks the earlier counts.
  *
  * ```
- *                     ┊← 500 ms →┊← 500 ms →┊
- *   ──────┬───────────┊──────────┬──────────┊────────────────────────┬──→ time
- *       n2's                   n3's, the median                     own
- *                                           └ what is called now
+ *   what is called now,    500 ms ┤      ╱╲
+ *   less the median               │    ╱    ╲         so a clock that drifts makes no jump
+ *                               0 ┼──╱────────╲────→  the own clock, less the median
+ *                                    0   500  1,000 ms
  * ```
  * What was heard of another's clock goes on with this node's monotonic clock, which neither jumps nor is set. The two
  * drift apart by up to 0.01 %, so what was heard is forgotten after an hour.
@@ -91,7 +91,8 @@ export class ClusterClock {
       this.#isHeld = true;
       this.#host.onHeld(Math.round(aheadMs));
     }
-    return Math.floor(medianMs) + Math.sign(aheadMs) * HELD_WITHIN_MS;
+    const keptMs = Math.max(0, 2 * HELD_WITHIN_MS - Math.abs(aheadMs));
+    return Math.floor(medianMs + Math.sign(aheadMs) * keptMs);
   }
 
   /** Of the other offsets and this one. With it among n others it is the one with ⌊n / 2⌋ before it. */

@@ -62,7 +62,7 @@ test("a node that has heard of no other has its own clock", () => {
 test("of two clocks the earlier counts", () => {
   const ahead = new Node(HOUR_MS);
   ahead.hear("n2", 0);
-  assert.equal(ahead.offMs, HELD_WITHIN_MS);
+  assert.equal(ahead.offMs, 0);
   const behind = new Node(0);
   behind.hear("n2", HOUR_MS);
   assert.equal(behind.offMs, 0);
@@ -73,7 +73,7 @@ test("of three clocks the one that is hours off is overruled, whichever it is", 
     const wrong = new Node(sign * 5 * HOUR_MS);
     wrong.hear("n2", 20);
     wrong.hear("n3", -10);
-    assert.equal(wrong.offMs, (sign > 0 ? 20 : -10) + sign * HELD_WITHIN_MS);
+    assert.equal(wrong.offMs, sign > 0 ? 20 : -10);
     const right = new Node(0);
     right.hear("n2", sign * 5 * HOUR_MS);
     right.hear("n3", -10);
@@ -88,10 +88,10 @@ test("of five clocks two that are hours off are overruled", () => {
   node.hear("n3", 5);
   node.hear("n4", 0);
   node.hear("n5", 1);
-  assert.equal(node.offMs, -HELD_WITHIN_MS);
+  assert.equal(node.offMs, 0);
 });
 
-test("what is called now is within half a second of the median, and the own clock if that is", () => {
+test("what is called now is within half a second of the median: the own clock if that is, and the median if that is far off", () => {
   const offs = fc.oneof(fc.integer({ min: -2000, max: 2000 }), fc.integer({ min: -1e8, max: 1e8 }));
   fc.assert(
     fc.property(offs, fc.array(offs, { maxLength: 8 }), (own, others) => {
@@ -99,10 +99,25 @@ test("what is called now is within half a second of the median, and the own cloc
       for (const [i, off] of others.entries()) node.hear(`n${i}`, off);
       const sorted = [own, ...others].toSorted((a, b) => a - b);
       const median = sorted[Math.floor((sorted.length - 1) / 2)];
-      const held = Math.min(Math.max(own, median - HELD_WITHIN_MS), median + HELD_WITHIN_MS);
-      assert.equal(node.offMs, held);
+      const apartMs = Math.abs(own - median);
+      assert.ok(Math.abs(node.offMs - median) <= HELD_WITHIN_MS);
+      if (apartMs <= HELD_WITHIN_MS) assert.equal(node.offMs, own);
+      if (apartMs >= 2 * HELD_WITHIN_MS) assert.equal(node.offMs, median);
     }),
   );
+});
+
+test("a clock that drifts away makes no jump in what is called now", () => {
+  for (const sign of [1, -1]) {
+    const node = new Node(0);
+    node.hear("n2", 0);
+    node.hear("n3", 0);
+    for (let ms = 0; ms < 3 * HELD_WITHIN_MS; ms += 1) {
+      const beforeMs = node.offMs;
+      node.jump(sign);
+      assert.ok(Math.abs(node.offMs - beforeMs) <= 1);
+    }
+  }
 });
 
 test("a clock that jumps is held at once, follows its old way, and is told of once", () => {
@@ -111,9 +126,9 @@ test("a clock that jumps is held at once, follows its old way, and is told of on
   node.hear("n3", 10);
   assert.equal(node.offMs, 3);
   node.jump(HOUR_MS);
-  assert.equal(node.offMs, 10 + HELD_WITHIN_MS);
+  assert.equal(node.offMs, 10);
   node.pass(60_000);
-  assert.equal(node.offMs, 10 + HELD_WITHIN_MS);
+  assert.equal(node.offMs, 10);
   node.jump(-HOUR_MS);
   assert.equal(node.offMs, 3);
   assert.deepEqual(node.said, [`held, ${HOUR_MS - 7} ms ahead`, "released"]);
@@ -158,7 +173,7 @@ test("clocks that have gone back are believed when nothing else has been heard f
     node.pass(500);
   }
   hearBoth();
-  assert.equal(node.offMs, -HOUR_MS + HELD_WITHIN_MS);
+  assert.equal(node.offMs, -HOUR_MS);
 });
 
 test("that messages took a little longer before does not put that off", () => {
@@ -172,7 +187,7 @@ test("that messages took a little longer before does not put that off", () => {
     node.hear("n2", -HOUR_MS);
     if (ms < GONE_BACK_AFTER_MS) node.pass(500);
   }
-  assert.equal(node.offMs, -HOUR_MS + HELD_WITHIN_MS);
+  assert.equal(node.offMs, -HOUR_MS);
 });
 
 test("what was heard long ago says nothing any more", () => {
@@ -180,9 +195,9 @@ test("what was heard long ago says nothing any more", () => {
   node.hear("n2", -HOUR_MS);
   node.pass(STALE_AFTER_MS / 2);
   node.hear("n3", -HOUR_MS);
-  assert.equal(node.offMs, -HOUR_MS + HELD_WITHIN_MS);
+  assert.equal(node.offMs, -HOUR_MS);
   node.pass(STALE_AFTER_MS / 2);
-  assert.equal(node.offMs, -HOUR_MS + HELD_WITHIN_MS);
+  assert.equal(node.offMs, -HOUR_MS);
   assert.equal(node.clock.others, 1);
   node.pass(STALE_AFTER_MS / 2);
   assert.equal(node.offMs, 0);

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../sim/cluster/node-scripts.js";
+import { replies } from "./connections.js";
 import { ask, keysApart, pass, startedCluster, until } from "./scenario.js";
 
 const HOUR_MS = 3_600_000;
@@ -118,3 +120,23 @@ test("what has gone while a clock was ahead does not come back with the right ti
   await pass(cluster, 1_000);
   for (const key of KEYS) assert.equal(await ask(cluster, via, ["GET", key]), null);
 });
+
+for (const offMs of [HOUR_MS, -HOUR_MS]) {
+  test(`a short lock that a script takes lasts its time, on any node, while one clock is ${offMs} ms off`, async () => {
+    await loadLua();
+    const cluster = await startedCluster({ partitions: PARTITIONS, skewMs: 0 });
+    setClocks([cluster.nodes[2]], offMs);
+    await pass(cluster, 4_000);
+    const take = ["EVAL", "return redis.call('SET', KEYS[1], 'me', 'NX', 'PX', 400)", "1"];
+    for (const via of cluster.nodes) {
+      for (const lock of KEYS.map((key) => `{${key}}${via.id}`)) {
+        const other = () => ask(cluster, cluster.nodes[0], ["SET", lock, "you", "NX"]);
+        assert.deepEqual(await replies(cluster, via, [[...take, lock]]), ["OK"]);
+        await pass(cluster, 200);
+        assert.equal(await other(), null, `${lock} has two holders`);
+        await pass(cluster, 300);
+        assert.equal(await other(), "OK", `${lock} is still held`);
+      }
+    }
+  });
+}

@@ -31,7 +31,7 @@ test("a node that has just started waits for those that are there to tell their 
   assert.equal(time.isSettled, false);
   time.onTold(C, rightMs());
   assert.equal(time.isSettled, true);
-  assert.equal(time.nowMs(), rightMs() + 500);
+  assert.equal(time.nowMs(), rightMs());
   time.onUp(C);
   assert.equal(time.isSettled, true, "one that comes back later holds up nothing");
 });
