@@ -7,15 +7,13 @@ import type { CommandSpec } from "../commands/types.js";
 import type { Argument, CommandKind } from "./wire.js";
 
 /** Answered by the node itself, and yet they change something; so do those with the flag `write`, as FLUSHALL. */
-const CHANGING_LOCALS: ReadonlySet<string> = new Set([
-  ...["EVAL", "EVALSHA", "PUBLISH", "SPUBLISH"],
-  ...["KEYSPACE", "NODE"],
-]);
+const CHANGING_LOCALS: ReadonlySet<string> = new Set(["PUBLISH", "SPUBLISH", "KEYSPACE", "NODE"]);
 
 /** @param args with the command's name first */
 export function kindOf(args: readonly Argument[]): CommandKind {
   const spec = COMMANDS.byName(String(args[0]));
   if (spec === undefined) return "write";
+  if (spec.script !== undefined) return spec.script.access;
   if (spec.access === "read" || (spec.name === "KEYSPACE" && /^list$/i.test(String(args[1])))) return "read";
   // A repeat would answer that there is no such user.
   if (spec.name === "ACL" && /^deluser$/i.test(String(args[1]))) return "write";

@@ -4,10 +4,10 @@
  */
 import { countedKeys } from "./collections/count-args.js";
 import { ALL_KEYS, command, ONE_KEY, TWO_KEYS } from "./spec.js";
-import type { CommandSpec } from "./types.js";
+import type { CommandSpec, ScriptForm } from "./types.js";
 
 type LocalFields = Pick<CommandSpec, "name" | "arity" | "group" | "summary"> &
-  Partial<Pick<CommandSpec, "flags" | "categories" | "tips" | "keys" | "keyAccess">>;
+  Partial<Pick<CommandSpec, "flags" | "categories" | "tips" | "keys" | "keyAccess" | "script">>;
 
 function local(fields: LocalFields): CommandSpec {
   return command({ ...fields, routing: "local", access: "none" });
@@ -79,10 +79,11 @@ function transaction(name: string, flags: readonly string[], summary: string): C
 const AT_ANY_TIME = ["noscript", "loading", "stale", "fast", "allow_busy"] as const;
 
 /** Of a script, whose keys come behind their number. */
-function evaluation(name: string, what: string): CommandSpec {
-  const isReadOnly = name.endsWith("_RO");
+function evaluation(name: string, script: ScriptForm, what: string): CommandSpec {
+  const isReadOnly = script.access === "read";
   return local({
     name,
+    script,
     arity: -3,
     flags: [
       ...["noscript", "stale", "skip_monitor", "no_mandatory_keys", "movablekeys"],
@@ -97,10 +98,10 @@ function evaluation(name: string, what: string): CommandSpec {
 }
 
 export const LOCAL_COMMANDS: readonly CommandSpec[] = [
-  evaluation("EVAL", ""),
-  evaluation("EVALSHA", ", named by its SHA-1"),
-  evaluation("EVAL_RO", " that only reads"),
-  evaluation("EVALSHA_RO", " that only reads, named by its SHA-1"),
+  evaluation("EVAL", { givenAs: "source", access: "write" }, ""),
+  evaluation("EVALSHA", { givenAs: "sha1", access: "write" }, ", named by its SHA-1"),
+  evaluation("EVAL_RO", { givenAs: "source", access: "read" }, " that only reads"),
+  evaluation("EVALSHA_RO", { givenAs: "sha1", access: "read" }, " that only reads, named by its SHA-1"),
   container("SCRIPT", "scripting", "Commands about scripts"),
   connection("PING", -1, ["fast"], "Ping the server"),
   connection("ECHO", 2, ["loading", "stale", "fast"], "Echo the given string"),

@@ -28,6 +28,7 @@ type Optional =
   | "categories"
   | "tips"
   | "needs"
+  | "script"
   | "isStaged"
   | "slices"
   | "isLong"
@@ -54,6 +55,7 @@ export function command(fields: CommandFields): CommandSpec {
     keyAccess: fields.keyAccess ?? [fields.access === "write" ? "RW access update" : "RO access"],
     keysInside: fields.keysInside,
     routing: fields.routing,
+    script: fields.script,
     access: fields.access,
     eventual: fields.eventual ?? "as is",
     flags: fields.flags ?? [],

@@ -308,6 +308,13 @@ export interface Unsupported {
  */
 export type EventualRule = "as is" | "each key" | ((args: Args) => Unsupported | undefined);
 
+/** How a command gives its script, and what that may do. A script may touch keys that it has not declared. */
+export interface ScriptForm {
+  /** What the first argument is: the script's text, or its SHA-1. */
+  readonly givenAs: "source" | "sha1";
+  readonly access: "read" | "write";
+}
+
 export interface CommandSpec {
   /** Upper case; `CLIENT` has its subcommands inside. */
   readonly name: string;
@@ -327,6 +334,8 @@ export interface CommandSpec {
    */
   readonly keysInside: ((args: Args) => readonly number[]) | undefined;
   readonly routing: Routing;
+  /** Of a command by which a client has a script carried out: `EVAL` and its kin. */
+  readonly script: ScriptForm | undefined;
   /** Carried out by the node that was asked, on a staged view, also when all keys are in one partition. */
   readonly isStaged: boolean;
   /** Of a staged command, for when it is too long for one turn: what `run` does, in parts. */

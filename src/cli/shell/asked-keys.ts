@@ -21,8 +21,7 @@ const NOTHING: Asked = { access: "none", keys: [] };
 export function askedBy(words: readonly Argument[]): Asked {
   const spec = COMMANDS.byName(String(words[0]));
   // A script may touch keys that it has not declared.
-  if (spec?.name.startsWith("EVAL"))
-    return { access: spec.name.endsWith("_RO") ? "read" : "write", keys: "all" };
+  if (spec?.script !== undefined) return { access: spec.script.access, keys: "all" };
   const access = spec && accessOf(spec);
   if (spec === undefined || access === undefined) return NOTHING;
   if (spec.keys.first > 0) return { access, keys: keysAt(spec, words) };

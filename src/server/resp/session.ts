@@ -84,9 +84,9 @@ export class Session {
   }
 }
 
-function mayWrite({ access, flags, name }: CommandSpec): boolean {
+function mayWrite({ access, flags, script }: CommandSpec): boolean {
   if (access !== "none") return access === "write";
-  return flags.includes("write") || name === "EVAL" || name === "EVALSHA";
+  return flags.includes("write") || script?.access === "write";
 }
 
 function freshContext(): RequestContext {

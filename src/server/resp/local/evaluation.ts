@@ -38,10 +38,11 @@ export class Evaluation extends Forwarded implements ScriptRun {
   ) {
     super();
     const keyCount = keyCountOf(args);
-    this.name = spec.name.startsWith("EVALSHA")
-      ? args.key(1).toLowerCase()
-      : scripts.load(args.bytes.subarray(args.start(1), args.end(1)));
-    this.isReadOnly = spec.name.endsWith("_RO");
+    this.name =
+      spec.script?.givenAs === "sha1"
+        ? args.key(1).toLowerCase()
+        : scripts.load(args.bytes.subarray(args.start(1), args.end(1)));
+    this.isReadOnly = spec.script?.access === "read";
     this.emptyKeys = emptyKeysOf(args, keyCount);
     this.#scripts = scripts;
     this.#services = services;

@@ -101,9 +101,7 @@ export const scriptCommand = container("SCRIPT", {
   },
 });
 
-const EVALUATIONS = ["EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO"] as const;
-
-export const isEvaluation = ({ name }: CommandSpec): boolean => EVALUATIONS.some((one) => one === name);
+export const isEvaluation = ({ script }: CommandSpec): boolean => script !== undefined;
 
 export const SCRIPT_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map(
   COMMANDS.specs.filter(isEvaluation).map((spec) => [spec.name, evaluate(spec)]),
