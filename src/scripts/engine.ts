@@ -21,6 +21,7 @@ import { PRELUDE } from "./prelude.js";
 import { Lrand48 } from "./random.js";
 import { type Protocol, popReply } from "./replies.js";
 import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
+import { boundTableLoops } from "./table-loops.js";
 import { LuaThread, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
 import { addFunction, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
@@ -125,6 +126,7 @@ export class LuaEngine {
     }
     boundPatterns(stack, stopScript);
     boundUnpack(stack);
+    boundTableLoops(stack);
     new Host(stack, {
       caller: () => this.#caller,
       carryOut: (args) => this.#carryOut(args),

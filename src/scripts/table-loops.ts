@@ -1,0 +1,107 @@
+/**
+ * `table.insert`, `remove`, `sort` and `foreachi`, within a script's time. Source: Lua 5.1.5, `ltablib.c`.
+ *
+ * Lua's own go up to a table's border without a look at the clock. Thirty values at the powers of two make a border of half a
+ * billion, and each nil that is moved may make Lua hash the whole table anew. `concat` and a plain `sort` end at the first nil,
+ * `maxn` and `foreach` visit only what is there, and a function of a script looks at the clock by itself.
+ *
+ * The checks are no functions of Lua, since errors would then name their line and not the script's.
+ */
+import { FIRST_UPVALUE, GLOBALS, type LuaStack, TYPES } from "./state.js";
+
+/** Of moves that may each hash the table anew, between two looks at the clock. */
+const MOVES_A_LOOK = 16;
+/** The clock is looked at before more moves than these within a table's array part. */
+const ARRAY_MOVES_A_LOOK = 4_096;
+/** Where `sizearray` lies in a `Table` with pointers of 32 bits (Lua 5.1.5, `lobject.h`). */
+const ARRAY_SIZE_AT = 28;
+
+/** Replaces these functions of the table `table`, and adds `insert_at`: `insert` with a position, for the prelude. */
+export function boundTableLoops(stack: LuaStack): void {
+  stack.getField(GLOBALS, "table");
+  const [insert, remove] = [ownFunction(stack, "insert"), ownFunction(stack, "remove")];
+  stack.pushFunction(() => (insertInSteps(stack) ? 0 : insert(stack.state)));
+  stack.setField(-2, "insert_at");
+  stack.pushFunction(() => (removeInSteps(stack) ? 1 : remove(stack.state)));
+  stack.setField(-2, "remove");
+  const watched = stack.pointerTo(callBehindLook);
+  for (const name of ["sort", "foreachi"]) {
+    const loop = ownFunction(stack, name);
+    stack.pushFunction(() => {
+      watchCallback(stack, watched);
+      return loop(stack.state);
+    });
+    stack.setField(-2, name);
+  }
+  stack.pop();
+}
+
+/** Of the table on top. */
+function ownFunction(stack: LuaStack, name: string): (state: number) => number {
+  stack.getField(-1, name);
+  const pointer = stack.lua.lua_tocfunction(stack.state, -1);
+  stack.pop();
+  return stack.lua.__indirect_function_table.get(pointer) as (state: number) => number;
+}
+
+/** The position is a number. False when it is left to Lua, which also refuses wrong arguments. */
+function insertInSteps(stack: LuaStack): boolean {
+  const { lua, state } = stack;
+  if (stack.top !== 3 || stack.typeAt(1) !== TYPES.table) return false;
+  const position = lua.lua_tointeger(state, 2);
+  const end = lua.lua_objlen(state, 1) + 1;
+  if (isQuick(stack, position, end)) return false;
+  moveItems(stack, end, position, -1);
+  stack.setItem(1, position);
+  return true;
+}
+
+/** False when it is left to Lua. Else what is removed lies on top. */
+function removeInSteps(stack: LuaStack): boolean {
+  const { lua, state } = stack;
+  // 0 for what is missing, or no number.
+  const position = lua.lua_tointeger(state, 2);
+  if (position < 1 || stack.typeAt(1) !== TYPES.table) return false;
+  const end = lua.lua_objlen(state, 1);
+  if (isQuick(stack, position, end)) return false;
+  lua.lua_rawgeti(state, 1, position);
+  moveItems(stack, position, end, 1);
+  stack.pushNil();
+  stack.setItem(1, end);
+  return true;
+}
+
+/** Whether the items between two places are few, or lie in the array part, whose size memory bounds. */
+function isQuick(stack: LuaStack, first: number, last: number): boolean {
+  if (last - first <= MOVES_A_LOOK) return true;
+  if (last - first > ARRAY_MOVES_A_LOOK) stack.onWork();
+  const arraySize = stack.heap.readUInt32LE(stack.lua.lua_topointer(stack.state, 1) + ARRAY_SIZE_AT);
+  return first >= 1 && last <= arraySize + MOVES_A_LOOK;
+}
+
+/** `t[i] = t[i + step]`, for i from `from` to before `to`. */
+function moveItems(stack: LuaStack, from: number, to: number, step: 1 | -1): void {
+  const { lua, state } = stack;
+  for (let i = from; i !== to; i += step) {
+    if (i % MOVES_A_LOOK === 0) stack.onWork();
+    lua.lua_rawgeti(state, 1, i + step);
+    lua.lua_rawseti(state, 1, i);
+  }
+}
+
+/** Where the second argument is a function of C, a closure of `watched` with that function takes its place. */
+function watchCallback({ lua, state }: LuaStack, watched: number): void {
+  if (lua.lua_tocfunction(state, 2) === 0) return;
+  lua.lua_pushvalue(state, 2);
+  lua.lua_pushcclosure(state, watched, 1);
+  lua.lua_replace(state, 2);
+}
+
+function callBehindLook(stack: LuaStack): number {
+  const { lua, state, top } = stack;
+  stack.onWork();
+  lua.lua_pushvalue(state, FIRST_UPVALUE);
+  lua.lua_insert(state, 1);
+  lua.lua_call(state, top, 1);
+  return 1;
+}
