@@ -24,6 +24,10 @@ export interface ScriptRun {
   readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
+  /** The script runs from its start, for the first time or again. */
+  readonly onTry: () => void;
+  /** The script has called a command that has this `refusal`. */
+  readonly onRefused: (refusal: MinikeyError) => void;
   /** Whether that is the number of the keyspace that it runs in: it can select no other. */
   readonly hasSelected: (number: string) => boolean;
   /** How many clients listen now. */

@@ -96,7 +96,10 @@ export class ScriptTry implements RunOptions {
     if (spec === undefined || spec.internal) return unknownCommand();
     if (!hasArity(spec, args.count)) return wrongArity();
     const denied = this.#run.asked.refusal(spec, args);
-    if (denied !== undefined) return denied;
+    if (denied !== undefined) {
+      this.#run.asked.onRefused(denied);
+      return denied;
+    }
     if (spec.routing === "local") return this.#answerLocally(spec, args, onStep);
     if (!FOR_SCRIPTS.has(spec)) return notAllowed();
     if (this.#run.isReadOnly && spec.access === "write") return notReadOnly();

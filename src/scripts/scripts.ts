@@ -218,6 +218,7 @@ export class LuaScripts implements Scripts {
     const run = this.#runs.get(number) ?? giveUp(view, clientGone());
     this.#giveUpSteps(run);
     run.publications.take();
+    run.asked.onTry();
     run.hasEnded = false;
     return run;
   }

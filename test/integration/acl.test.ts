@@ -8,6 +8,7 @@ import { besideRedis } from "../support/beside-redis.js";
 import { RawConnection } from "../support/raw-replies.js";
 import { asExpectedHere, withoutSanitizing } from "../support/redis-releases.js";
 import { skipWithoutRedis } from "../support/redis-server.js";
+import { decode, plainOf } from "../support/reply-text.js";
 import { wordsOf } from "../support/words.js";
 
 const SCRIPTS: Readonly<Record<string, string>> = {
@@ -227,6 +228,38 @@ describe("users and rights, as redis-server has them", { skip: skipWithoutRedis(
       assert.deepEqual(await run(script, ports.ownPort), expected);
     });
   }
+
+  it("ACL LOG says what was refused in a script or a transaction, and where", async () => {
+    const script = `
+      a ACL SETUSER logged on nopass ~a* resetchannels +@all -incr
+      a ACL LOG RESET
+      b AUTH logged x
+      b EVAL "redis.pcall('INCR', 'a') redis.pcall('INCR', 'a') redis.pcall('PUBLISH', 'c', 'm')" 0
+      b EVAL "redis.acl_check_cmd('GET', 'asked') return redis.call('GET', 'called')" 0
+      b INCR a
+      b MULTI
+      b GET queued
+      b EXEC
+      b MULTI
+      b EVAL "return redis.call('GET', 'inner')" 0
+      b EXEC
+      b MULTI
+      b GET a
+      a ACL SETUSER logged -get
+      b EXEC
+      a ACL DELUSER logged`;
+    const logOf = async (port: number): Promise<string[]> => {
+      await run(script, port);
+      const connection = await RawConnection.open(port);
+      const entries = plainOf(decode(await connection.call("ACL", "LOG"))) as readonly unknown[][];
+      connection.close();
+      // From `count` to `username`.
+      return entries.map((entry) => entry.slice(0, 10).join(" "));
+    };
+    const expected = await logOf(ports.redisPort);
+    assert.equal(expected.length, 7);
+    assert.deepEqual(await logOf(ports.ownPort), expected);
+  });
 
   it("but a rule that adds nothing is left out, which 7.2 keeps", async () => {
     const script = `

@@ -1,8 +1,13 @@
 /** What was refused lately, for `ACL LOG`. Source: Redis 7.2, `acl.c` (`addACLLogEntry`). */
+import type { Principal } from "../../access/access-control.js";
+import type { DeniedError } from "../../access/denied.js";
+import { DEFAULT_USER } from "../../access/users-document.js";
 import type { Clock } from "../../ports/clock.js";
 
 export interface DenialRecord {
   readonly reason: "command" | "key" | "channel" | "database" | "auth";
+  /** `multi`: of a command in a transaction, when it is queued or at `EXEC`. `lua`: of one that a script calls. */
+  readonly context: "toplevel" | "multi" | "lua";
   readonly object: string;
   readonly user: string;
   /** The latest client that it happened to, as `CLIENT LIST` describes it. */
@@ -32,11 +37,22 @@ export class DenialLog {
     this.#clock = clock;
   }
 
+  /** Of a command. */
+  addDenied(
+    { reason, object }: DeniedError,
+    context: DenialRecord["context"],
+    principal: Principal | undefined,
+    client: string,
+  ): void {
+    this.add({ reason, context, object, user: principal?.user ?? DEFAULT_USER, client });
+  }
+
   add(record: DenialRecord): void {
     const atMs = this.#clock.monotonicMs();
     const same = this.#entries.find(
       (entry) =>
         entry.reason === record.reason &&
+        entry.context === record.context &&
         entry.object === record.object &&
         entry.user === record.user &&
         atMs - entry.atMs <= SAME_WITHIN_MS,

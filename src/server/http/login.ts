@@ -98,7 +98,13 @@ export class Logins {
     const name = user === "" ? DEFAULT_USER : user;
     const principal = await this.#access.authenticate(name, password.join(":"), from);
     if (principal === undefined) {
-      this.#access.denials.add({ reason: "auth", object: "HTTP", user: name, client: `addr=${from}` });
+      this.#access.denials.add({
+        reason: "auth",
+        context: "toplevel",
+        object: "HTTP",
+        user: name,
+        client: `addr=${from}`,
+      });
     }
     return principal;
   }

@@ -4,7 +4,6 @@ import type { IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
 import type { SelectedKeyspace } from "../../access/access-control.js";
 import { DeniedError } from "../../access/denied.js";
-import { DEFAULT_USER } from "../../access/users-document.js";
 import type { Reply } from "../../commands/reply.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
@@ -123,9 +122,7 @@ export function demand(
   if (refusal === undefined) return spec;
   requests.onRefused(requests.of(spec, selected.keyspace), refusal);
   if (refusal instanceof DeniedError) {
-    const { reason, object } = refusal;
-    const client = `addr=${request.socket.remoteAddress}`;
-    access.denials.add({ reason, object, user: principal?.user ?? DEFAULT_USER, client });
+    access.denials.addDenied(refusal, "toplevel", principal, `addr=${request.socket.remoteAddress}`);
   }
   throw refusal;
 }

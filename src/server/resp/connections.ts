@@ -4,7 +4,6 @@
  */
 import type { Principal } from "../../access/access-control.js";
 import { DeniedError } from "../../access/denied.js";
-import { DEFAULT_USER } from "../../access/users-document.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { hostAndPort } from "../../core/address.js";
 import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
@@ -380,10 +379,9 @@ export class Connections implements ConnectionHost {
 
   onDenied(connection: Connection, error: MinikeyError): void {
     if (!(error instanceof DeniedError)) return;
-    const { reason, object } = error;
-    const { principal } = connection.session;
-    const client = this.#local.describe(connection);
-    this.access.denials.add({ reason, object, user: principal?.user ?? DEFAULT_USER, client });
+    const { principal, transaction } = connection.session;
+    const context = transaction.isOpen ? "multi" : "toplevel";
+    this.access.denials.addDenied(error, context, principal, this.#local.describe(connection));
   }
 
   onError(error: MinikeyError): void {

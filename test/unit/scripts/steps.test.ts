@@ -38,6 +38,8 @@ async function open(msALook = 1 / 8) {
       isReadOnly: false,
       emptyKeys: [],
       refusal: () => undefined,
+      onTry: () => undefined,
+      onRefused: () => undefined,
       hasSelected: () => true,
       receiverCount: () => 0,
     });

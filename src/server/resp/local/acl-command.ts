@@ -133,7 +133,7 @@ const refusals: LocalHandler = ({ access: { denials } }, _client, args) => {
       new MapReply([
         ["count", entry.count],
         ["reason", entry.reason],
-        ["context", "toplevel"],
+        ["context", entry.context],
         ["object", entry.object],
         ["username", entry.user],
         ["age-seconds", new DoubleReply(entry.ageSeconds)],

@@ -50,7 +50,13 @@ async function logIn(
   const [machine] = hostAndPort(session.remoteAddress);
   const principal = await access.authenticate(user, password, machine);
   if (principal === undefined) {
-    access.denials.add({ reason: "auth", object: by, user, client: describeClient(services, client) });
+    access.denials.add({
+      reason: "auth",
+      context: "toplevel",
+      object: by,
+      user,
+      client: describeClient(services, client),
+    });
     throw wrongPassword();
   }
   const refusal = user === DEFAULT_USER ? refusalOfDefault(services, session) : undefined;

@@ -1,4 +1,5 @@
 /** One `EVAL`, or one of its kin, from when it is read until it is answered. Source: Redis 7.2, `eval.c`. */
+import { DeniedError } from "../../../access/denied.js";
 import type { Reply } from "../../../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
@@ -7,9 +8,11 @@ import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
+import { ScriptDenials } from "../../access/script-denials.js";
 import type { Session } from "../session.js";
+import { describeClient } from "./client-list.js";
 import { publishIn } from "./pubsub-commands.js";
-import { Forwarded, type LocalServices, type Outbox } from "./services.js";
+import { type Client, Forwarded, type LocalServices, type Outbox } from "./services.js";
 
 const FIRST_KEY = 3;
 const NO_PLACES: readonly number[] = [];
@@ -24,17 +27,20 @@ export class Evaluation extends Forwarded implements ScriptRun {
   readonly args: Args;
   readonly #scripts: Scripts;
   readonly #services: LocalServices;
+  readonly #client: Client;
   readonly #principal: Refusal[0];
   /** A copy: the commands behind the script may select another keyspace before it runs. */
   readonly #selected: Refusal[3];
   readonly #run: number;
+  #denials: ScriptDenials | undefined;
 
   /** `scripts` are ready. Throws `MinikeyError` for what is no script, or none that is known. */
   constructor(
     scripts: Scripts,
     services: LocalServices,
-    { principal, context }: Pick<Session, "principal" | "context">,
+    client: Client,
     { spec, args }: { readonly spec: CommandSpec; readonly args: Args },
+    { principal, context }: Pick<Session, "principal" | "context"> = client.session,
   ) {
     super();
     const keyCount = keyCountOf(args);
@@ -46,6 +52,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
     this.emptyKeys = emptyKeysOf(args, keyCount);
     this.#scripts = scripts;
     this.#services = services;
+    this.#client = client;
     this.#principal = principal;
     this.#selected = { keyspace: context.keyspace, number: context.number };
     this.#run = scripts.begin(this);
@@ -54,6 +61,16 @@ export class Evaluation extends Forwarded implements ScriptRun {
 
   refusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
+  }
+
+  onTry(): void {
+    this.#denials?.beginTry();
+  }
+
+  onRefused(refusal: MinikeyError): void {
+    if (!(refusal instanceof DeniedError) || !(this.#denials ??= new ScriptDenials()).count(refusal)) return;
+    const client = describeClient(this.#services, this.#client);
+    this.#services.access.denials.addDenied(refusal, "lua", this.#principal, client);
   }
 
   hasSelected(number: string): boolean {

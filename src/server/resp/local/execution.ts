@@ -1,4 +1,5 @@
 /** What one `EXEC` carries out: a bundle for the data, and how each of its commands is answered when that has been. */
+import { DeniedError } from "../../../access/denied.js";
 import { admitted, askedBy } from "../../../commands/admitted.js";
 import { Bundle, type BundledCommand } from "../../../commands/bundle.js";
 import type { AdmissionRules } from "../../../commands/check.js";
@@ -12,6 +13,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
+import { describeClient } from "./client-list.js";
 import { Evaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
 import { publishIn } from "./pubsub-commands.js";
@@ -93,9 +95,17 @@ export class Execution {
     const client = this.#client;
     const { spec, args } = queued;
     const denied = services.access.refusal(this.#asker.principal, spec, args, this.#asker.context);
+    if (denied instanceof DeniedError) {
+      services.access.denials.addDenied(
+        denied,
+        "multi",
+        this.#asker.principal,
+        describeClient(services, client),
+      );
+    }
     if (denied !== undefined) throw deniedSince(denied);
     if (isEvaluation(spec)) {
-      const evaluation = new Evaluation(scriptsOf(services), services, this.#asker, queued);
+      const evaluation = new Evaluation(scriptsOf(services), services, client, queued, this.#asker);
       return this.#bundle({ spec: SCRIPT_RUN, args: evaluation.args }, evaluation);
     }
     if (WITHOUT_EFFECT.has(spec.name)) return { make: () => OK };

@@ -22,11 +22,11 @@ const evaluate =
   (services, client, args) => {
     const scripts = scriptsOf(services);
     const Kind = goesByItself(client.session) ? LibraryEvaluation : Evaluation;
-    if (scripts.isReady) return new Kind(scripts, services, client.session, { spec, args });
+    if (scripts.isReady) return new Kind(scripts, services, client, { spec, args });
     // The first script of a node, or of a new engine.
     const own = copyArgs(args);
     return Promise.all([scripts.prepare(), client.awaitEarlier()]).then(async () => {
-      const evaluation = new Kind(scripts, services, client.session, { spec, args: own });
+      const evaluation = new Kind(scripts, services, client, { spec, args: own });
       return evaluation.finish(await askThis(services, client.session.context, evaluation.args));
     });
   };

@@ -204,6 +204,38 @@ test("ACL LOG numbers its entries, and says when each was made and last counted"
   assert.ok(beforeMs - 1_000 <= first && first <= second && second <= last);
 });
 
+test("ACL LOG counts a script's denial once, however often the node runs the script", async (t) => {
+  const database = new MemoryDatabase({ clock: systemClock() });
+  const { scripts } = database;
+  const carryOut = scripts.carryOut.bind(scripts);
+  t.mock.method(scripts, "carryOut", (...run: Parameters<typeof carryOut>) => {
+    carryOut(...run);
+    return carryOut(...run);
+  });
+  const { ask, connection } = await connect(await startServer(database));
+  await ask("ACL SETUSER u on nopass ~own +@all");
+  await ask("AUTH u x");
+  const logOf = async (script: string): Promise<string[]> => {
+    await ask("ACL LOG RESET");
+    await connection.call("EVAL", script, "0");
+    const entries = (await ask("ACL LOG 1000")) as readonly (readonly unknown[])[];
+    return entries.map(([, count, , , , context, , object]) => [count, context, object].join(" "));
+  };
+  assert.deepEqual(await logOf("for _, key in ipairs({'a', 'b', 'a'}) do redis.pcall('GET', key) end"), [
+    "2 lua a",
+    "1 lua b",
+  ]);
+  assert.deepEqual(
+    await logOf("for i = 1, 200 do redis.pcall('GET', i) end"),
+    Array.from({ length: 128 }, (_, i) => `1 lua ${200 - i}`),
+  );
+  // The second try reads what the first has written.
+  assert.deepEqual(await logOf("redis.pcall('GET', 'try' .. redis.call('INCR', 'own'))"), [
+    "1 lua try2",
+    "1 lua try1",
+  ]);
+});
+
 test("CLUSTER MYSHARDID names the shard by its master", async () => {
   const { ask } = await connect(await startServer());
   assert.equal(await ask("CLUSTER MYSHARDID"), await ask("CLUSTER MYID"));
