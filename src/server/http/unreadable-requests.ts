@@ -1,11 +1,15 @@
 /** What the HTTP parser cannot read ends its connection, with an answer that says why. */
-import type { ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { TLS_HANDSHAKE } from "../tls/client-tls.js";
 import { HANDSHAKE_FAILURE, type MissingCertificate } from "../tls/no-certificate.js";
 import { fromParserError, toRawResponse } from "./errors.js";
 
 type ParserError = NodeJS.ErrnoException & { reason?: string; rawPacket?: unknown };
+
+/** It is carried out before the body that it announces has come, so a refusal must not stand for its answer. */
+const needsNoBody = ({ method, headers }: IncomingMessage): boolean =>
+  method === "DELETE" && headers["transfer-encoding"] === undefined;
 
 export class UnreadableRequests {
   readonly #missingCertificate: MissingCertificate | undefined;
@@ -23,15 +27,16 @@ export class UnreadableRequests {
 
   /** The refusal waits for the answers to earlier requests: sent sooner, it would read as the answer to one of them. */
   #answerInTurn(error: ParserError, socket: Socket): void {
-    const answering = (socket as Socket & { _httpMessage?: ServerResponse })._httpMessage;
-    const isBehindOthers = answering?.req.complete === true;
+    const answering = (socket as Socket & { _httpMessage?: ServerResponse | null })._httpMessage ?? undefined;
+    const isBehindOthers = answering !== undefined && (answering.req.complete || needsNoBody(answering.req));
     // A timeout cannot wait: the client may not be reading at all, or its request may yet come whole. Earlier answers are lost.
     if (isBehindOthers && error.code === "ERR_HTTP_REQUEST_TIMEOUT") socket.destroy();
     else if (isBehindOthers) {
       this.#waiting.add(socket);
       answering.once("close", () => {
         this.#waiting.delete(socket);
-        this.refuse(error, socket);
+        if (answering.req.complete) this.refuse(error, socket);
+        else socket.end();
       });
     } else if (answering?.headersSent === true) socket.destroy();
     else if (error.rawPacket instanceof Uint8Array && error.rawPacket[0] === TLS_HANDSHAKE) {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { text as textOf } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 import * as fc from "fast-check";
 import type { MinikeyError } from "../../../../src/core/errors.js";
+import { UnreadableRequests } from "../../../../src/server/http/unreadable-requests.js";
 import { anyCharacter } from "../../../support/any-character.js";
 import { type Answer, type Harness, startHarness, until } from "./harness.js";
 
@@ -389,6 +391,19 @@ describe("bytes that are not HTTP", () => {
     assert.deepEqual(statuses(await raw(Buffer.from(`${head}zz\r\n`))), ["400"]);
     assert.equal((await send("GET", "/kv/k")).status, 200);
     assert.deepEqual(statuses(await raw(Buffer.from(`${head}1\r\nz\r\n0\r\n\r\n`))), ["200"]);
+    assert.equal((await send("GET", "/kv/k")).status, 404);
+  });
+
+  it("leave a DELETE that is under way its own answer when its body is cut short", async (t) => {
+    const { send, server, database } = await startHarness(t);
+    await send("PUT", "/kv/k", { body: { value: "v" } });
+    const refusals = t.mock.method(UnreadableRequests.prototype, "refuse").mock;
+    database.holding = true;
+    const socket = connect(server.port, "127.0.0.1");
+    socket.end("DELETE /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\nab");
+    await until(() => refusals.callCount() > 0);
+    database.release();
+    assert.deepEqual(statuses(await textOf(socket)), ["200"]);
     assert.equal((await send("GET", "/kv/k")).status, 404);
   });
 
