@@ -31,25 +31,28 @@ export function execute(
   return executeArgs(database, context, toArgs(command));
 }
 
-/**
- * As {@link execute}, of a command in its arguments. `onAnswer` is told of the reply, errors included. Rejects with
- * `VALUE_TOO_LARGE` when the reply is over `bytesMax`.
- */
+export interface ReplyTerms {
+  /** A longer reply is rejected with `VALUE_TOO_LARGE`. */
+  readonly bytesMax?: number | undefined;
+  /** The caller takes a `LongList` as it is: to make it whole may take seconds. */
+  readonly keepsLongLists?: boolean;
+}
+
+/** As {@link execute}, of a command in its arguments. `onAnswer` is told of the reply, errors included. */
 export function executeArgs(
   database: Database,
   context: RequestContext,
   args: Args,
   onAnswer?: (reply: Reply) => void,
-  bytesMax = Number.POSITIVE_INFINITY,
+  { bytesMax, keepsLongLists = false }: ReplyTerms = {},
 ): Promise<Reply> {
   return new Promise((resolve, reject) => {
     database.submit(args, context, {
       onReply: (reply) => {
         onAnswer?.(reply);
         if (reply instanceof MinikeyError) reject(reply);
-        else if (bytesMax < Number.POSITIVE_INFINITY && estimateReplyBytes(reply) > bytesMax)
-          reject(replyTooLong());
-        else resolve(copyReply(reply));
+        else if (bytesMax !== undefined && estimateReplyBytes(reply) > bytesMax) reject(replyTooLong());
+        else resolve(copyReply(reply, keepsLongLists));
       },
     });
   });
@@ -65,17 +68,18 @@ export const replyTooLong = (): MinikeyError =>
 export const sliceBytes = (slice: Slice): Bytes => slice.bytes.subarray(slice.start, slice.end);
 
 /** The same reply with its bytes in memory of its own. */
-function copyReply(reply: Reply): Reply {
+export function copyReply(reply: Reply, keepsLongLists: boolean): Reply {
   if (reply === null || typeof reply !== "object") return reply;
   if (reply instanceof Slice) return copySlice(reply);
-  if (Array.isArray(reply)) return (reply as readonly Reply[]).map((item) => copyReply(item));
-  if (reply instanceof LongList) return reply.whole();
+  const copy = (inner: Reply): Reply => copyReply(inner, keepsLongLists);
+  if (Array.isArray(reply)) return (reply as readonly Reply[]).map(copy);
+  if (reply instanceof LongList) return keepsLongLists ? reply : reply.whole();
   if (reply instanceof MapReply) {
-    return new MapReply(reply.entries.map(([key, value]) => [copyReply(key), copyReply(value)] as const));
+    return new MapReply(reply.entries.map(([key, value]) => [copy(key), copy(value)] as const));
   }
-  if (reply instanceof SetReply) return new SetReply(reply.items.map((item) => copyReply(item)));
+  if (reply instanceof SetReply) return new SetReply(reply.items.map(copy));
   if (reply instanceof ProtocolReply && reply !== NO_LIST) {
-    return new ProtocolReply(copyReply(reply.resp2), copyReply(reply.resp3));
+    return new ProtocolReply(copy(reply.resp2), copy(reply.resp3));
   }
   return reply;
 }

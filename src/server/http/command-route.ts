@@ -4,6 +4,7 @@
  */
 
 import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
 import {
@@ -17,17 +18,17 @@ import { toArgs } from "../../commands/words.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceInfo, RequestContext } from "../../node/protocol/database.js";
 import { inOrderOf } from "../../node/protocol/same-order.js";
-import { replyTooLong } from "../execute.js";
+import { copyReply, replyTooLong } from "../execute.js";
 import { familyOf } from "../metrics/family.js";
 import { unknownCommand } from "../resp/bad-requests.js";
 import type { Connections } from "../resp/connections.js";
 import { estimateReplyBytes } from "../resp/reply-size.js";
 import { readJsonRequest } from "./body-values.js";
 import { readCommands, type Words } from "./command-words.js";
-import { type Answer, type Exchange, throughRouter } from "./exchange.js";
+import { type Exchange, throughRouter } from "./exchange.js";
 import { readContext, writeContext } from "./levels.js";
 import { JSON_TYPE } from "./replies.js";
-import { type Json, replyJson } from "./reply-json.js";
+import { replyJson } from "./reply-json.js";
 import { commandSchema } from "./schemas.js";
 import {
   type App,
@@ -39,10 +40,11 @@ import {
   keyspaceOf,
   queryOf,
 } from "./services.js";
+import { slicedBody } from "./sliced-body.js";
 
 /** Longer values go by `/kv`. */
 const REQUEST_BYTES_MAX = 1024 * 1024;
-/** Of all replies to a request: JSON is made of them in one turn of the event loop. */
+/** Of all replies to a request. Only that of a write may go beyond it, and nothing is carried out behind that. */
 const REPLY_BYTES_MAX = 2 * 1024 * 1024;
 /** They are about a connection, and a request has none that lasts. */
 const ABOUT_CONNECTIONS: ReadonlySet<string> = new Set([
@@ -68,31 +70,38 @@ interface Parts {
   readonly connections: Connections;
 }
 
-async function answer(parts: Parts, named: boolean, exchange: Exchange): Promise<Answer["body"]> {
+async function answer(
+  parts: Parts,
+  named: boolean,
+  exchange: Exchange,
+): Promise<string | Readable | undefined> {
   const { services } = parts;
   const { request, response } = exchange;
   const level = queryOf(request, ["consistency"]).get("consistency");
   const keyspace = keyspaceOf(services, request, named);
   const body = await readJsonRequest(exchange, services, ["command", "commands"], REQUEST_BYTES_MAX);
   const { isOne, commands } = readCommands(body);
-  const replies: Json[] = [];
+  const replies: Reply[] = [];
   const sender: Terms["sender"] = { isInRefusedBlock: false };
+  const held = services.held.open(response);
   let leftBytes = REPLY_BYTES_MAX;
   for (const words of commands) {
     try {
       const reply = await carryOut(parts, request, { keyspace, level, sender, bytesMax: leftBytes }, words);
-      leftBytes -= estimateReplyBytes(reply);
-      replies.push(replyJson(reply));
+      const sizeBytes = estimateReplyBytes(reply);
+      leftBytes -= sizeBytes;
+      held.count(sizeBytes);
+      replies.push(reply);
     } catch (error) {
       // Of several, each has its own reply.
       if (isOne || !(error instanceof MinikeyError)) throw error;
-      replies.push(replyJson(error));
+      replies.push(error);
     }
   }
   exchange.headers = { "content-type": JSON_TYPE, "cache-control": "no-store" };
-  const text = JSON.stringify(isOne ? { reply: replies[0] } : { replies });
-  services.held.open(response).count(text.length);
-  return text;
+  return await slicedBody(exchange, () =>
+    isOne ? replyJson("reply", replies[0]) : replyJson("replies", replies),
+  );
 }
 
 /** What holds for all commands of a request. */
@@ -122,7 +131,8 @@ async function carryOut(
   const context = inOrderOf(sender, (family === "write" ? writeContext : readContext)(keyspace, level));
   // A write is done by the time that it is answered: its reply is told, however long it is.
   const boundBytes = family === "write" || family === "other" ? undefined : bytesMax;
-  if (spec.routing !== "local") return await askArgs(services, request, context, args, boundBytes);
+  if (spec.routing !== "local")
+    return await askArgs(services, request, context, args, { bytesMax: boundBytes, keepsLongLists: true });
   if (family !== "other") demandRoom(services);
   demand(services, request, args, context);
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
@@ -133,7 +143,8 @@ async function carryOut(
   onAnswer(reply);
   if (reply instanceof MinikeyError) throw reply;
   if (boundBytes !== undefined && estimateReplyBytes(reply) > boundBytes) throw replyTooLong();
-  return reply;
+  // What the data has answered is in memory of its own already.
+  return family === "other" ? copyReply(reply, true) : reply;
 }
 
 const noRoom = (): MinikeyError =>

@@ -3,6 +3,7 @@
  * (`throughRouter`) or the request took the short way past it (`short-way.ts`).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Readable } from "node:stream";
 import type { FastifyReply, FastifyRequest } from "fastify";
 
 /** By lower-case names; a list has a line each. */
@@ -31,9 +32,9 @@ export class Exchange {
 /** Resolves with the body. */
 export type Handler = (exchange: Exchange) => Promise<Answer["body"]>;
 
-/** `handle` as the router's framework calls it. */
+/** `handle` as the router's framework calls it. That also sends a stream, as fast as the client takes it. */
 export const throughRouter =
-  (handle: Handler) =>
+  (handle: (exchange: Exchange) => Promise<Answer["body"] | Readable>) =>
   async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
     const exchange = new Exchange(request.raw, reply.raw);
     try {

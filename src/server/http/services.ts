@@ -14,7 +14,7 @@ import { keyspaceId } from "../../core/ids.js";
 import type { Database, KeyspaceInfo, RequestContext } from "../../node/protocol/database.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ClusterAccess } from "../access/cluster-access.js";
-import { executeArgs } from "../execute.js";
+import { executeArgs, type ReplyTerms } from "../execute.js";
 import type { RequestMeter } from "../metrics/request-meter.js";
 import { toStamp } from "../metrics/request-meter.js";
 import type { HeldBytes } from "./body.js";
@@ -61,17 +61,17 @@ export function ask(
   return askArgs(services, request, context, toArgs(command));
 }
 
-/** As {@link ask}, of a command in its arguments, and with a bound on its reply. */
+/** As {@link ask}, of a command in its arguments, and with terms for its reply. */
 export function askArgs(
   services: HttpServices,
   request: IncomingMessage,
   context: RequestContext,
   args: Args,
-  bytesMax?: number,
+  terms?: ReplyTerms,
 ): Promise<Reply> {
   demandRoom(services);
   const onAnswer = countCommand(services, demand(services, request, args, context), args, context);
-  return executeArgs(services.database, context, args, onAnswer, bytesMax);
+  return executeArgs(services.database, context, args, onAnswer, terms);
 }
 
 /** For one more request to the data; throws `OVERLOADED`. */

@@ -85,7 +85,7 @@ async function escapeLong(value: Bytes): Promise<Bytes[]> {
 }
 
 /** `at`, or where the character begins that `at` is inside of. */
-function characterStart(value: Bytes, at: number): number {
+export function characterStart(value: Bytes, at: number): number {
   let start = at;
   while (start < value.length && (value[start] & 0xc0) === 0x80) start -= 1;
   return start;

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { text as textOf } from "node:stream/consumers";
 import { describe, it } from "node:test";
+import { LongList } from "../../../../src/commands/reply.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../src/platform/logger.js";
 import { accessTo } from "../../../../src/server/access-to.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
-import { startHarness } from "./harness.js";
+import { startHarness, until } from "./harness.js";
 
 describe("POST /command", () => {
   it("carries out any command, and several in their order", async (t) => {
@@ -141,7 +145,76 @@ describe("POST /command", () => {
     });
   });
 
-  it("answers no more than it can in one turn", async (t) => {
+  it("makes a long reply in slices, no faster than its client takes them", async (t) => {
+    const { send, server, database } = await startHarness(t);
+    const [length, item] = [64_000, "x".repeat(1_000)];
+    const seen = { items: 0, ofTurn: 0, ofTurnMax: 0 };
+    const itemAt = (): string => {
+      if (seen.ofTurn === 0) setImmediate(() => (seen.ofTurn = 0));
+      seen.items += 1;
+      seen.ofTurn += 1;
+      seen.ofTurnMax = Math.max(seen.ofTurnMax, seen.ofTurn);
+      return item;
+    };
+    const list = new LongList(length, length * item.length, itemAt);
+    t.mock.method(database, "submit", (...[, , sink]: Parameters<typeof database.submit>) =>
+      sink.onReply(list),
+    );
+    const headers = { "content-type": "application/json" };
+    const asked = request({
+      host: "127.0.0.1",
+      port: server.port,
+      method: "POST",
+      path: "/command",
+      headers,
+    });
+    asked.end(JSON.stringify({ command: ["LPOP", "list", length] }));
+    const [response] = (await once(asked, "response")) as [IncomingMessage];
+    const counted = seen.items;
+    // Each of these takes a turn at least, which is enough for a slice.
+    for (let i = 0; i < 1_000; i += 1) await send("GET", "/health");
+    assert.ok(seen.items - counted < length / 2, `${seen.items - counted} items that nobody has taken`);
+    const expected = JSON.stringify({ reply: Array.from({ length }, () => item) });
+    assert.equal(response.headers["content-length"], String(expected.length));
+    assert.ok((await textOf(response)) === expected);
+    assert.ok(seen.ofTurnMax <= 1_000, `${seen.ofTurnMax} items in one turn`);
+  });
+
+  it("holds a long reply against the bound on all requests until its client leaves", async (t) => {
+    const { send, server, errors } = await startHarness(t, { limits: { heldBytesMax: 1_000_000 } });
+    const headers = { "content-type": "application/json" };
+    const asked = request({
+      host: "127.0.0.1",
+      port: server.port,
+      method: "POST",
+      path: "/command",
+      headers,
+    });
+    asked.end(JSON.stringify({ command: ["EVAL", "return ('\\1'):rep(8e6)", 0] }));
+    const [response] = (await once(asked, "response")) as [IncomingMessage];
+    const ping = async () => (await send("POST", "/command", { body: { command: ["PING"] } })).status;
+    assert.equal(await ping(), 429);
+    response.destroy();
+    await until(async () => (await ping()) === 200);
+    assert.deepEqual(errors, []);
+  });
+
+  it("tells all that a script or a pop has answered, however long", async (t) => {
+    const { send } = await startHarness(t);
+    const fill = "for i = 1, 20000 do redis.call('RPUSH', 'list', i .. ('é'):rep(100)) end";
+    await send("POST", "/command", { body: { command: ["EVAL", fill, 0] } });
+    const popped = await send("POST", "/command", {
+      body: { commands: [["PING"], ["LPOP", "list", 20_000]] },
+    });
+    const items = Array.from({ length: 20_000 }, (_, i) => `${i + 1}${"é".repeat(100)}`);
+    assert.ok(popped.text === JSON.stringify({ replies: ["PONG", items] }));
+    const script = await send("POST", "/command", {
+      body: { command: ["EVAL", "return ('\\1'):rep(3e6)", 0] },
+    });
+    assert.ok(script.text === JSON.stringify({ reply: "\u0001".repeat(3e6) }));
+  });
+
+  it("refuses a read whose reply is beyond the bound", async (t) => {
     const { send } = await startHarness(t);
     await send("PUT", "/kv/long", { body: { value: "x".repeat(1_500_000) } });
     const run = async (body: object) => await send("POST", "/command", { body });
