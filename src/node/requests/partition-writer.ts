@@ -27,6 +27,7 @@ import { BatchBuilder } from "./batch-builder.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { RequestClock, type RequestClockHost, SHORT_LOCK_TRIES_MAX } from "./request-clock.js";
+import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
 import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 import { WriteWeights } from "./write-weights.js";
@@ -85,6 +86,7 @@ export class PartitionWriter {
   readonly #weights: WriteWeights;
   readonly #requestClock: RequestClock;
   readonly #building = new BatchBuilder();
+  readonly #unacknowledged = new UnacknowledgedReplies();
   /** Cut, waiting for a place in the window. */
   #cut: Batch[] = [];
   #cutBytes = 0;
@@ -222,7 +224,14 @@ export class PartitionWriter {
     }
     this.#forgetExpired(nowMs);
     this.#resend();
+    if (this.isIdle && !this.#isLeaving) this.#acknowledge();
     this.flush();
+  }
+
+  #acknowledge(): void {
+    if (!this.#unacknowledged.needBatch(this.#host.monotonicMs() - this.#lastUsedMs)) return;
+    this.#building.begin("majority", this.#requestClock.newDeadlineMs());
+    this.#keepCut();
   }
 
   /** The leader refused to propose the batch: it is not in its log. */
@@ -271,6 +280,7 @@ export class PartitionWriter {
       this.#goOnAfter(batch, result.replies.length);
     } else {
       this.#blockedInARow = 0;
+      this.#unacknowledged.add(result.replies);
       this.#shiftDone();
     }
     // It may stay in line behind one that is not done, but nobody waits for it any more.
@@ -356,7 +366,10 @@ export class PartitionWriter {
 
   /** Of what has gathered, if anything has. */
   #cutBatch(): void {
-    if (this.#building.isEmpty) return;
+    if (!this.#building.isEmpty) this.#keepCut();
+  }
+
+  #keepCut(): void {
     const batch = this.#building.cut(this.#places.given);
     this.#cutBytes += batch.data.length;
     this.#cut.push(batch);
@@ -367,6 +380,7 @@ export class PartitionWriter {
     const isUnused = this.#session === 0 || isUsedUp || nowMs - this.#lastUsedMs > SESSION_IDLE_MS;
     if (isUnused && this.#inFlight.length === 0) this.#openSession();
     this.#lastUsedMs = nowMs;
+    this.#unacknowledged.clear();
     this.#lastSequence += 1;
     batch.session = this.#session;
     batch.sequence = this.#lastSequence;

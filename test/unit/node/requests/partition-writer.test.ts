@@ -1,9 +1,10 @@
 /** The origin's side of writes, against a host that does what each test says: what is sent, and who is told what. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OK, type Reply } from "../../../../src/commands/reply.js";
+import { OK, type Reply, Slice } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
+import { allocBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { WritePlaces } from "../../../../src/node/requests/write-places.js";
 import { codesOf, ScriptedHost, type Sent, TIMEOUT_MS } from "./writer-fixture.js";
@@ -502,4 +503,23 @@ test("an overdue write keeps up a handover for a request's time at most", () => 
   assert(!host.writer.hasLeft);
   host.at(2 * TIMEOUT_MS);
   assert(host.writer.hasLeft);
+});
+
+test("large replies that no later write acknowledges get one empty batch, and small ones none", () => {
+  const host = new ScriptedHost();
+  host.send("a");
+  host.result(host.last);
+  host.at(10_000);
+  assert.equal(host.sent.length, 1);
+  host.send("b");
+  const replies = [new Slice(allocBytes(100_000), 0, 100_000)];
+  host.writer.onResult({ ...host.last, status: "applied", replies });
+  host.at(11_000);
+  assert.equal(host.sent.length, 2, "the next write may come yet");
+  host.at(16_000);
+  const { session, sequence, acked, keys } = host.last;
+  assert.deepEqual([session, sequence, acked, keys], [host.sent[0].session, 3, 2, []]);
+  host.result(host.last);
+  host.at(30_000);
+  assert.deepEqual([host.sent.length, host.writer.isIdle], [3, true]);
 });
