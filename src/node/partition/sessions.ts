@@ -15,8 +15,9 @@
 import type { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { type Reply, Slice } from "../../commands/reply.js";
-import { decodeReplyFrom, encodeReply } from "../../commands/reply-encoding.js";
+import { decodeReplyFrom, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
 import type { Bytes } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
 import { RecentlyUsed } from "../../core/recently-used.js";
 import { retainReply } from "./retain-reply.js";
 
@@ -32,15 +33,23 @@ const CLIENTS_MAX = 16_384;
 const REPLIES_PER_CLIENT_MAX = 256;
 /** How far a client's clock may be ahead of the partition's time. Wrong clocks do no harm, so there is much room. */
 const AHEAD_SECONDS_MAX = 366 * 24 * 60 * 60;
-/** Of all clients' replies in one partition. */
+/** Of all clients' replies in one partition, without what is in lists; and as much of that. */
 const CLIENT_REPLY_BYTES_MAX = 16 * 1024 * 1024;
 /** What a reply counts beside its bytes. */
 const REPLY_OVERHEAD_BYTES = 64;
+/** The same of each item of a list. */
+const ITEM_OVERHEAD_BYTES = 16;
 /** Log entries after which an origin has either got its replies or will not ask for them. */
 const ORIGIN_REPLIES_KEPT_ENTRIES = 100_000;
 
 /** For `forgottenUpTo`: the session's replies are given again, and it carries out nothing new. */
 const ENDED = 2 ** 48 - 1;
+
+/** In the place of a list for which there is no room. */
+const LIST_FORGOTTEN = new MinikeyError(
+  "SESSION_FORGOTTEN",
+  "this number of the session was carried out, and is not again: its reply is forgotten",
+);
 
 export interface OriginSession {
   /** In seconds, by the origin's clock. */
@@ -56,12 +65,19 @@ interface ClientSession {
   /** Replies of numbers up to here are forgotten: a repeat of one is refused. */
   forgottenUpTo: number;
   bytes: number;
+  listBytes: number;
   readonly replies: Map<number, Reply>;
   /** Replies since `noteCopied`, the latest ones. Each replica's own count. */
   uncopied: number;
 }
 
-const newClient = (): ClientSession => ({ forgottenUpTo: 0, bytes: 0, replies: new Map(), uncopied: 0 });
+const newClient = (): ClientSession => ({
+  forgottenUpTo: 0,
+  bytes: 0,
+  listBytes: 0,
+  replies: new Map(),
+  uncopied: 0,
+});
 
 export class Sessions {
   readonly #origins = new RecentlyUsed<number, OriginSession>();
@@ -71,6 +87,7 @@ export class Sessions {
   #originsForgotten = -1;
   #clientsForgotten = -1;
   #clientBytes = 0;
+  #listBytes = 0;
 
   /** Undefined for a session never seen, or forgotten. */
   origin(id: number): OriginSession | undefined {
@@ -151,10 +168,27 @@ export class Sessions {
     this.#clients.use(client, session);
     session.replies.set(sequence, reply);
     session.uncopied += 1;
-    this.#count(session, bytesOf(reply));
+    this.#count(session, reply, 1);
     if (session.replies.size > REPLIES_PER_CLIENT_MAX) this.#forgetReply(session);
     if (this.#clientBytes > CLIENT_REPLY_BYTES_MAX || this.#clients.size > CLIENTS_MAX)
       this.#forgetClients(client);
+    if (this.#listBytes > CLIENT_REPLY_BYTES_MAX) this.#forgetLists(reply);
+  }
+
+  /**
+   * Half of them, so that it is seldom. Their numbers stay: replicas of version 0.1.0 do not count lists, and all must refuse
+   * the same commands. `latest`: it has not been sent yet, and stays.
+   */
+  #forgetLists(latest: Reply): void {
+    for (const [, session] of this.#clients) {
+      for (const [sequence, reply] of session.listBytes > 0 ? session.replies : []) {
+        if (2 * this.#listBytes <= CLIENT_REPLY_BYTES_MAX) return;
+        if (reply === latest || listBytesOf(reply) === 0) continue;
+        this.#count(session, reply, -1);
+        session.replies.set(sequence, LIST_FORGOTTEN);
+        this.#count(session, LIST_FORGOTTEN, 1);
+      }
+    }
   }
 
   /** What there is no room for. `latest`: its newest reply has not been sent yet, and stays. */
@@ -166,7 +200,7 @@ export class Sessions {
     while (this.#clients.size > CLIENTS_MAX) {
       const [[oldest, old]] = this.#clients;
       this.#clientsForgotten = Math.max(this.#clientsForgotten, openedOf(oldest));
-      this.#count(old, -old.bytes);
+      for (const reply of old.replies.values()) this.#count(old, reply, -1);
       this.#clients.delete(oldest);
     }
   }
@@ -175,12 +209,16 @@ export class Sessions {
     const [[sequence, reply]] = session.replies;
     session.replies.delete(sequence);
     session.forgottenUpTo = Math.max(session.forgottenUpTo, sequence);
-    this.#count(session, -bytesOf(reply));
+    this.#count(session, reply, -1);
   }
 
-  #count(session: ClientSession, bytes: number): void {
+  #count(session: ClientSession, reply: Reply, sign: 1 | -1): void {
+    const bytes = sign * bytesOf(reply);
+    const listBytes = sign * listBytesOf(reply);
     session.bytes += bytes;
+    session.listBytes += listBytes;
     this.#clientBytes += bytes;
+    this.#listBytes += listBytes;
   }
 
   encode(writer: ByteWriter): void {
@@ -210,6 +248,7 @@ export class Sessions {
     this.#closed.clear();
     this.#clients.clear();
     this.#clientBytes = 0;
+    this.#listBytes = 0;
     this.#originsForgotten = reader.varint() - 1;
     this.#clientsForgotten = reader.varint() - 1;
     for (let left = reader.varint(); left > 0; left -= 1) {
@@ -242,7 +281,7 @@ export class Sessions {
         const reply = retainReply(decodeReplyFrom(reader));
         if (session.replies.has(sequence)) continue;
         session.replies.set(sequence, reply);
-        this.#count(session, bytesOf(reply));
+        this.#count(session, reply, 1);
       }
       if (known !== undefined) sortReplies(known.replies);
       while (session.replies.size > REPLIES_PER_CLIENT_MAX) this.#forgetReply(session);
@@ -266,7 +305,8 @@ export class Sessions {
     let at = 0;
     do {
       const first = at;
-      for (let bytes = 0; at < clients.length && bytes < partBytes; at += 1) bytes += clients[at][1].bytes;
+      for (let bytes = 0; at < clients.length && bytes < partBytes; at += 1)
+        bytes += clients[at][1].bytes + clients[at][1].listBytes;
       const part = new ByteWriter();
       part.varint(this.#clientsForgotten + 1);
       part.varint(at - first);
@@ -320,4 +360,11 @@ function openedOf(client: string): number {
 /** The same on every replica, however the reply came to be. */
 function bytesOf(reply: Reply): number {
   return REPLY_OVERHEAD_BYTES + (reply instanceof Slice ? reply.end - reply.start : 0);
+}
+
+/** What `bytesOf` leaves out. A short list, as a version or a member with its score, is covered by the overhead. */
+function listBytesOf(reply: Reply): number {
+  if (typeof reply !== "object" || reply instanceof Slice) return 0;
+  const sizeBytes = valueBytesOf(reply, ITEM_OVERHEAD_BYTES);
+  return sizeBytes > REPLY_OVERHEAD_BYTES ? sizeBytes : 0;
 }

@@ -7,6 +7,7 @@ import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { OK, type Reply, Slice } from "../../../../src/commands/reply.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
 import { Sessions } from "../../../../src/node/partition/sessions.js";
 
 function encoded(sessions: Sessions): Bytes {
@@ -79,6 +80,28 @@ test("clients' replies are bounded by bytes, those of the client used least rece
   assert(encoded(sessions).length <= 16 * megabyte);
   sessions.remember("huge", 1, bytesReply(20 * megabyte));
   assert.notEqual(sessions.repeatOf("huge", 1), "forgotten", "the newest has not been sent yet");
+});
+
+test("so are their lists, also when restored; which numbers are taken does not depend on that", () => {
+  const popped = () => [bytesReply(512 * 1024), bytesReply(512 * 1024)];
+  const kept = new Sessions();
+  let restored = new Sessions();
+  for (let number = 2; number <= 40; number += 1) {
+    if (number % 10 === 0) restored = decoded(encoded(restored));
+    for (const sessions of [kept, restored]) sessions.remember(`client${number % 2}`, number, popped());
+  }
+  assert.ok(encoded(kept).length < 17 * 1024 * 1024);
+  assert.ok(encoded(kept).equals(encoded(restored)));
+  const [old, latest] = [2, 40].map((number) => (kept.repeatOf("client0", number) as { reply: Reply }).reply);
+  assert.deepEqual(
+    [old instanceof MinikeyError && old.code, Array.isArray(latest)],
+    ["SESSION_FORGOTTEN", true],
+  );
+  assert.equal(
+    kept.repeatOf("client0", 1),
+    undefined,
+    "a number that comes late is new, as for version 0.1.0",
+  );
 });
 
 test("clients are bounded by number", () => {
