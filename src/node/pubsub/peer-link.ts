@@ -102,6 +102,11 @@ export class PeerLink {
   /** The number of this node's clients that listen to it has changed. To be followed by `flush`. */
   tell(kind: TopicKind, name: Key, announcement?: Announcement): void {
     const id = `${kind} ${name}`;
+    // A node that is heard and never reached has been told nothing, and would keep all names that ever were.
+    if (this.#isAnew && !this.isUp && this.#host.ownSubscribers(kind, name) === 0) {
+      this.#untold.delete(id);
+      return;
+    }
     let untold = this.#untold.get(id);
     if (untold === undefined) this.#untold.set(id, (untold = { kind, name, announcements: [] }));
     if (announcement === undefined || !this.isUp) return;

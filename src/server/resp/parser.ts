@@ -177,7 +177,9 @@ export class RequestParser {
   #emptyCarry(): void {
     this.#carryStart = 0;
     this.#carryEnd = 0;
-    if (this.#carry.length > CARRY_KEPT_MAX) this.#carry = EMPTY_BYTES;
+    if (this.#carry.length <= CARRY_KEPT_MAX) return;
+    this.#carry = EMPTY_BYTES;
+    this.#args.bytes = EMPTY_BYTES;
   }
 
   /** No negation: −0 is a floating-point number, and V8 would keep the offsets of all later commands as such. */

@@ -7,9 +7,11 @@ import { type Protocol, RespWriter } from "./resp-writer.js";
 /** Small, as a client that does not read keeps its copies for long. */
 const BLOCK_BYTES = 16 * 1024;
 const SCRATCH_BYTES = 16 * 1024;
+/** What has grown beyond is not kept for the next reply. */
+const SCRATCH_BYTES_MAX = 2 * 1024 * 1024;
 
 export class ReplyCopies {
-  readonly #scratch = new RespWriter(SCRATCH_BYTES);
+  #scratch = new RespWriter(SCRATCH_BYTES);
   readonly #copies = new BlockCopies(BLOCK_BYTES);
 
   /** Of `bytes[start, end)`. */
@@ -22,6 +24,8 @@ export class ReplyCopies {
   encode(reply: Reply, protocol: Protocol): Slice {
     this.#scratch.clear();
     this.#scratch.write(reply, protocol);
-    return this.of(this.#scratch.bytes, 0, this.#scratch.length);
+    const copy = this.of(this.#scratch.bytes, 0, this.#scratch.length);
+    if (this.#scratch.length > SCRATCH_BYTES_MAX) this.#scratch = new RespWriter(SCRATCH_BYTES);
+    return copy;
   }
 }

@@ -33,3 +33,31 @@ test("parts whose beginning or end was lost are in no message", () => {
   join("a", "first");
   assert.equal(join("b", "last"), "ab");
 });
+
+test("of channels that came and went while the other node could not be reached, nothing is kept", () => {
+  const sent: Uint8Array[] = [];
+  const listeners = new Map<string, number>();
+  let isUp = false;
+  const link = new PeerLink(nodeId("n2"), {
+    clock: new HandClock(),
+    transport: { send: (_to, frame) => sent.push(...frame) > 0, isUp: () => isUp },
+    ownSubscribers: (_kind, name) => listeners.get(name) ?? 0,
+    nextNumber: () => 1,
+  });
+  for (const [name, count] of [
+    ["gone", 1],
+    ["stays", 1],
+    ["gone", 0],
+  ] as const) {
+    listeners.set(name, count);
+    link.tell("channel", name);
+  }
+  isUp = true;
+  link.flush();
+  assert.deepEqual(
+    Buffer.concat(sent)
+      .toString("latin1")
+      .match(/gone|stays/g),
+    ["stays"],
+  );
+});

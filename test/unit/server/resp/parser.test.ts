@@ -286,3 +286,16 @@ describe("the request parser", () => {
     assert.equal(recorder.calls[1], '["PING"]');
   });
 });
+
+it("a parser that has nothing to do holds no memory of a large command", () => {
+  const sizeBytes = 8 * 1024 * 1024;
+  const recorder = new Recorder({ ...LIMITS, valueBytesMax: sizeBytes, commandBytesMax: 2 * sizeBytes });
+  let last: Args | undefined;
+  recorder.onCommand = (args) => {
+    last = args;
+  };
+  const bytes = latin1ToBytes(`*2\r\n$4\r\nECHO\r\n$${sizeBytes}\r\n${"x".repeat(sizeBytes)}\r\n`);
+  recorder.parser.feed(bytes, 0, 100);
+  recorder.parser.feed(bytes, 100, bytes.length);
+  assert.equal(last?.bytes.length, 0);
+});
