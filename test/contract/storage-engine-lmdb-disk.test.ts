@@ -14,9 +14,10 @@ import { groupId } from "../../src/core/ids.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { COMPLETE_KEYS, type LmdbStore, openStore } from "../../src/platform/lmdb/binding.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
-import { newGate, waitersAt } from "../../src/platform/lmdb/gate.js";
+import { waitersAt } from "../../src/platform/lmdb/gate.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION } from "../../src/platform/lmdb/layout.js";
+import type { WriterData } from "../../src/platform/lmdb/messages.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { type FullDiskReport, MANY } from "../support/engine-full-disk-child.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
@@ -56,7 +57,7 @@ function openRaw(t: TestContext, path: string): LmdbStore {
 }
 
 /** Until the test is over, this runs instead of starting a thread; `start` starts the one that was wanted. */
-function onThreadStart(t: TestContext, run: (start: () => Worker) => Worker): void {
+function onThreadStart(t: TestContext, run: (start: () => Worker, data: WriterData) => Worker): void {
   const threads = createRequire(import.meta.url)("node:worker_threads") as { Worker: unknown };
   const Thread = Worker;
   const set = (value: unknown): void => {
@@ -64,7 +65,7 @@ function onThreadStart(t: TestContext, run: (start: () => Worker) => Worker): vo
     syncBuiltinESMExports();
   };
   set(function Started(...args: ConstructorParameters<typeof Worker>) {
-    return run(() => new Thread(...args));
+    return run(() => new Thread(...args), args[1]?.workerData as WriterData);
   });
   t.after(() => set(Thread));
 }
@@ -222,11 +223,15 @@ describe("storage engine on LMDB: what is on the disk", () => {
   });
 
   it("hurries gentle work while a checkpoint, an installation or its end waits for it, and no longer", async (t) => {
-    const exitGate = newGate();
-    const isHurried = () => waitersAt(exitGate)[0] > 0;
-    const options = { path: makeTempDir(t), clock: systemClock(), logger: new LogRecorder(), exitGate };
-    const engine = await openLmdbEngine(options);
+    const gates: Int32Array[] = [];
+    onThreadStart(t, (start, { gate }) => {
+      gates.push(gate);
+      return start();
+    });
+    const isHurried = () => waitersAt(gates[0])[0] > 0;
+    const engine = await openEngine(t, makeTempDir(t));
     const store = await openGroup(engine);
+    await waitFor("the thread is started", () => gates.length === 1);
     const install = () => store.beginInstall().commit(appliedState(100));
     for (const work of [() => engine.checkpoint(), install, () => engine.close()]) {
       putMany(store, 1000, "value");

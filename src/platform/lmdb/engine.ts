@@ -63,15 +63,13 @@ export interface LmdbEngineOptions {
   readonly path: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of the thread that writes, as gate.ts has it; a new one unless given. */
-  readonly exitGate?: Int32Array | undefined;
   /** Called once, as soon as nothing more can be written, with what every checkpoint will reject with. */
   readonly onFailure?: (error: MinikeyError) => void;
 }
 
 /** Rejects with `DATA_NEWER`, `DATA_CORRUPT` or `DISK_FAILED`, naming the path, or with `BAD_CONFIG`. */
 export async function openLmdbEngine(options: LmdbEngineOptions): Promise<StorageEngine> {
-  const { path, clock, exitGate, onFailure = () => {} } = options;
+  const { path, clock, onFailure = () => {} } = options;
   // Before anything is opened.
   writerThreadFile();
   const lmdb = await loadLmdb();
@@ -100,7 +98,7 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
     copies,
     pool: new BlockPool(clock),
   };
-  return new LmdbEngine(options, overlayParts, reader, new Writer({ path, mapBytes, exitGate, onFailure }));
+  return new LmdbEngine(options, overlayParts, reader, new Writer({ path, mapBytes, onFailure }));
 }
 
 function wrongVersion(path: string, version: number | undefined): MinikeyError {

@@ -29,8 +29,6 @@ export interface WriterOptions {
   readonly path: string;
   /** As for `openStore`. */
   readonly mapBytes: number | undefined;
-  /** As for the engine. */
-  readonly exitGate?: Int32Array | undefined;
   /** Called once, when nothing more can be written; every job rejects with the same error. */
   readonly onFailure: (error: MinikeyError) => void;
 }
@@ -48,7 +46,7 @@ interface Running {
 
 export class Writer {
   readonly #options: WriterOptions;
-  readonly #gate: Int32Array;
+  readonly #gate = newGate();
   readonly #waiting = new Map<number, Waiting>();
   readonly #startsLatest: NodeJS.Timeout;
   #running: Running | undefined;
@@ -60,7 +58,6 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.#options = options;
-    this.#gate = options.exitGate ?? newGate();
     this.#startsLatest = setTimeout(() => this.#start(), STARTS_WITHIN_MS).unref();
   }
 
