@@ -32,6 +32,10 @@ export function selectedBy(args: readonly Argument[]): string | undefined {
   return mayBe && String(name).toLowerCase() === "select" ? String(args[1]) : undefined;
 }
 
+/** Whether a `KEYSPACE_NOT_FOUND` in answer to this command is about one that it names, and not the connection's. */
+export const namesKeyspace = (args: readonly Argument[]): boolean =>
+  /^(?:keyspace|backup|select)$/i.test(String(args[0]));
+
 /** Whether the command, with this many arguments (its name included), names exactly one key, as its first argument. */
 export function hasOneKey(spec: CommandSpec, count: number): boolean {
   const { first, last, step } = spec.keys;

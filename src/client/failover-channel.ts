@@ -14,7 +14,7 @@ import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import { backoffMs } from "./backoff.js";
-import { selectedBy } from "./command-kinds.js";
+import { namesKeyspace, selectedBy } from "./command-kinds.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
@@ -393,10 +393,10 @@ export class FailoverChannel implements Channel {
     this.#isRetiring = true;
   }
 
-  /** Another may get its name, which only a new connection looks up. `KEYSPACE` speaks of the one that it names. */
+  /** Another may get its name, which only a new connection looks up. */
   #onKeyspaceGone({ args }: WireRequest): void {
     const isByName = !/^\d+$/.test(String(this.#keyspace ?? 0));
-    if (!isByName || this.#isRetiring || /^keyspace$/i.test(String(args[0]))) return;
+    if (!isByName || this.#isRetiring || namesKeyspace(args)) return;
     this.#isRetiring = true;
     this.#isRenewing = true;
   }

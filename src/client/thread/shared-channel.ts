@@ -1,6 +1,6 @@
 /** One client's way to the node in a thread. */
 import { MinikeyError } from "../../core/errors.js";
-import { selectedBy } from "../command-kinds.js";
+import { namesKeyspace, selectedBy } from "../command-kinds.js";
 import {
   type Channel,
   clientClosed,
@@ -11,7 +11,6 @@ import {
 } from "../wire.js";
 import type { Keyspace, SharedConnections } from "./shared-connections.js";
 
-const NAMING_KEYSPACES = /^(?:keyspace|backup|select)$/i;
 const CHANGING_CONNECTION = /^(?:reset|quit|auth|hello|consistency)$/i;
 
 interface Selection {
@@ -60,7 +59,7 @@ export class SharedChannel implements Channel {
       const isRefused = reply instanceof MinikeyError;
       // Not for an error about another keyspace: calls on a new connection would overtake those on this one.
       const isMissing = isRefused && reply.code === "KEYSPACE_NOT_FOUND";
-      if (isMissing && (selection !== undefined || !NAMING_KEYSPACES.test(name)))
+      if (isMissing && (selection !== undefined || !namesKeyspace(request.args)))
         this.#connections.retire(keyspace, connection);
       if (selection !== undefined) this.#settle(selection, isRefused);
       this.#open -= 1;

@@ -439,6 +439,20 @@ test("a keyspace that does not exist fails every call with that error, and none 
   assert.deepEqual(node.received, ["KEYSPACE LIST", "SELECT 9", "KEYSPACE LIST"]);
 });
 
+for (const command of ["KEYSPACE DROP none", "BACKUP START KEYSPACE none", "SELECT 99"]) {
+  test(`a client keeps its connection when ${command} misses another keyspace`, async () => {
+    const node = await startNode((asked) => {
+      if (asked === command) return "-ERR no keyspace is named 'none'\r\n";
+      if (asked === "KEYSPACE LIST") return KEYSPACES;
+      return asked === "SELECT 3" ? "+OK\r\n" : echoValue(asked);
+    });
+    const client = open([node.address], { keyspace: "cart" });
+    await assert.rejects(client.command(...command.split(" ")), { code: "KEYSPACE_NOT_FOUND" });
+    assert.equal(await getText(client, "k"), "value of k");
+    assert.equal(node.connections, 1);
+  });
+}
+
 test("close waits for what is on its way and refuses what comes after", async () => {
   const node = await startNode(echoValue);
   const client = open([node.address]);
