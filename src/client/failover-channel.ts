@@ -219,11 +219,19 @@ export class FailoverChannel implements Channel {
       const next = this.#queue.peek();
       if (next === undefined || !this.#mayLeave(next, connection)) break;
       this.#queue.shift();
-      if (next.isAnswered) continue;
-      connection.send(next);
-      if (selectedBy(next.request.args) !== undefined) connection.askKind(() => String(this.#keyspace ?? 0));
+      if (!next.isAnswered) this.#send(next, connection);
     }
     connection.flush();
+  }
+
+  #send(next: Outgoing, connection: NodeConnection): void {
+    // It was numbered when the client knew of no keyspace with this number, or of a strong one.
+    if (connection.kind === "eventual" && next.sequence !== 0 && next.isUncertain) {
+      next.fail("no answer came, and in an eventual keyspace a write is not sent again");
+      return;
+    }
+    connection.send(next);
+    if (selectedBy(next.request.args) !== undefined) connection.askKind(() => String(this.#keyspace ?? 0));
   }
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */

@@ -253,17 +253,34 @@ export class NodeConnection {
       return;
     }
     this.#control(["KEYSPACE", "LIST"], {
-      onOk: (reply) => {
-        const found = findKeyspace(reply, "name", keyspace);
-        if (found === undefined) {
-          this.#close(new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${keyspace}`), true);
-          return;
-        }
-        this.#kind = kindIn(reply, keyspace);
-        this.#control(["SELECT", found.id], { onOk: () => this.#onHandshakeDone() });
-        this.flush();
+      onOk: (list) => {
+        if (!this.#trySelect(list, keyspace)) this.#askForName(keyspace);
       },
     });
+  }
+
+  /** The whole list may be an old one: of one name the node makes sure. If it cannot, another may. */
+  #askForName(name: string): void {
+    this.#control(["KEYSPACE", "LIST", name], {
+      onReply: (reply) => {
+        // A node of version 0.1.0 takes no name: its list stands.
+        if (reply instanceof MinikeyError && reply.code !== "WRONG_ARITY") this.#close(reply);
+        else if (!this.#trySelect(reply, name)) {
+          this.#close(new MinikeyError("KEYSPACE_NOT_FOUND", `no such keyspace: ${name}`), true);
+        }
+      },
+    });
+    this.flush();
+  }
+
+  /** False when the list has no such name. */
+  #trySelect(list: WireReply, name: string): boolean {
+    const found = findKeyspace(list, "name", name);
+    if (found === undefined) return false;
+    this.#kind = found.consistency;
+    this.#control(["SELECT", found.id], { onOk: () => this.#onHandshakeDone() });
+    this.flush();
+    return true;
   }
 
   /** A command of the connection's own; unless its reply is handled, an error ends the connection. */

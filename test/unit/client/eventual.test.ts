@@ -67,6 +67,21 @@ for (const keyspace of ["sessions", 3]) {
   });
 }
 
+test("an addition is not sent again when its keyspace turns out to be an eventual one", async () => {
+  // Number 3 has no keyspace when the client connects.
+  const first = await ScriptedNode.start((command) => {
+    if (command === "KEYSPACE LIST") return `*1\r\n${mapOf(KEYSPACES[0])}`;
+    return command === "SELECT 3" ? "+OK\r\n" : HANG_UP;
+  });
+  cleanups.push(() => first.stop());
+  const taken: string[] = [];
+  const second = await startNode(taken, () => ":1\r\n");
+  const client = open([first.address, second.address], 3);
+  await assert.rejects(client.incr("count"), { code: "OUTCOME_UNKNOWN", outcome: "unknown" });
+  assert.equal(await client.incr("count"), 1);
+  assert.deepEqual(taken, ["INCRBY count 1"]);
+});
+
 test("an addition that was certainly not carried out goes to another node", async () => {
   const refused: string[] = [];
   const first = await startNode(refused, () => "-STOPPING the node is stopping\r\n");

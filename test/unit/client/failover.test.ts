@@ -429,6 +429,9 @@ test("another keyspace has its own connection, selected before its first command
 test("a keyspace that does not exist fails every call with that error, and none runs elsewhere", async () => {
   const node = await startNode((command) => {
     if (command === "KEYSPACE LIST") return KEYSPACES;
+    // As a node of version 0.1.0 does.
+    if (command === "KEYSPACE LIST nope")
+      return "-ERR wrong number of arguments for 'keyspace|list' command\r\n";
     return command.startsWith("SELECT") ? "-ERR DB index is out of range\r\n" : echoValue(command);
   });
   for (const keyspace of ["nope", 9]) {
@@ -436,7 +439,7 @@ test("a keyspace that does not exist fails every call with that error, and none 
     cleanups.push(() => client.close());
     await assert.rejects(getText(client, "k"), { code: "KEYSPACE_NOT_FOUND" });
   }
-  assert.deepEqual(node.received, ["KEYSPACE LIST", "SELECT 9", "KEYSPACE LIST"]);
+  assert.deepEqual(node.received, ["KEYSPACE LIST", "KEYSPACE LIST nope", "SELECT 9", "KEYSPACE LIST"]);
 });
 
 for (const command of ["KEYSPACE DROP none", "BACKUP START KEYSPACE none", "SELECT 99"]) {

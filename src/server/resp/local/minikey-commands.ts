@@ -12,6 +12,7 @@ import {
   type RequestContext,
   WRITE_LEVELS,
 } from "../../../node/protocol/database.js";
+import { within } from "../../../node/requests/within.js";
 import { publicKeyspace } from "../../public-keyspaces.js";
 import { behindEarlier, type LocalServices } from "./services.js";
 import { ADMIN, container } from "./subcommands.js";
@@ -118,6 +119,26 @@ function describe(info: KeyspaceInfo): Reply {
   ]);
 }
 
+/** Clients list keyspaces as they connect, also to a node that is cut off: this is well within their patience. */
+const CATCH_UP_MS = 250;
+
+/** By the newest map; by the node's own where that is not to be had at once, as eventual keyspaces need no majority. */
+async function listAll({ database, clock }: LocalServices): Promise<Reply> {
+  try {
+    await within(clock, CATCH_UP_MS, database.catchUpWithMap());
+  } catch (error) {
+    if (!(error instanceof MinikeyError)) throw error;
+  }
+  return database.status().keyspaces.map(describe);
+}
+
+/** Empty only when the newest map has no such keyspace. Rejects with `MinikeyError` when the node cannot tell. */
+async function listNamed({ database }: LocalServices, name: string): Promise<Reply> {
+  if (database.keyspaceByName(name) === undefined) await database.catchUpWithMap();
+  const { keyspaces } = database.status();
+  return keyspaces.filter((keyspace) => keyspace.name === name).map(describe);
+}
+
 export const keyspaceCommand = container("KEYSPACE", {
   CREATE: {
     arity: -3,
@@ -136,11 +157,13 @@ export const keyspaceCommand = container("KEYSPACE", {
     },
   },
   LIST: {
-    arity: 2,
-    help: "-- Describe all keyspaces.",
+    arity: -2,
+    countMax: 3,
+    help: "[<name>] -- Describe all keyspaces, or that one.",
     // By it clients find the number of a name, before SELECT.
     categories: ["@slow", "@connection"],
-    run: (services) => services.database.status().keyspaces.map(describe),
+    run: (services, _client, args) =>
+      args.count === 2 ? listAll(services) : listNamed(services, args.text(2)),
   },
   SPLIT: {
     arity: -4,
