@@ -8,6 +8,7 @@
 import { MinikeyError } from "../core/errors.js";
 import type { ValueType } from "../core/value-types.js";
 import type { Clock } from "../ports/clock.js";
+import { textOf } from "./command-kinds.js";
 import { requestOf } from "./request.js";
 import {
   expectArray,
@@ -370,6 +371,3 @@ export class Client {
 function globOfPrefix(prefix: string): string {
   return `${prefix.replaceAll(/[\\*?[\]]/g, String.raw`\$&`)}*`;
 }
-
-const textOf = (word: Argument): string =>
-  typeof word === "object" ? Buffer.from(word).toString() : String(word);

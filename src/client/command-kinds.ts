@@ -9,6 +9,10 @@ import type { Argument, CommandKind } from "./wire.js";
 /** Answered by the node itself, and yet they change something; so do those with the flag `write`, as FLUSHALL. */
 const CHANGING_LOCALS: ReadonlySet<string> = new Set(["PUBLISH", "SPUBLISH", "KEYSPACE", "NODE"]);
 
+/** Bytes are read as UTF-8. */
+export const textOf = (word: Argument): string =>
+  typeof word === "object" ? Buffer.from(word).toString() : String(word);
+
 /** @param args with the command's name first */
 export function kindOf(args: readonly Argument[]): CommandKind {
   const spec = COMMANDS.byName(String(args[0]));
@@ -29,7 +33,7 @@ export function selectedBy(args: readonly Argument[]): string | undefined {
   const [name] = args;
   // Every command is asked: most are told apart by the length.
   const mayBe = args.length === 2 && (typeof name !== "string" || name.length === "select".length);
-  return mayBe && String(name).toLowerCase() === "select" ? String(args[1]) : undefined;
+  return mayBe && String(name).toLowerCase() === "select" ? textOf(args[1]) : undefined;
 }
 
 /** Whether a `KEYSPACE_NOT_FOUND` in answer to this command is about one that it names, and not the connection's. */

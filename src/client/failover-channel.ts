@@ -8,13 +8,23 @@
  *
  * A node that owes answers and sends nothing for `stallMs` counts as lost: a stopped process keeps its
  * sockets open. One that reaches no majority is left, too: it may be the one that is cut off.
+ *
+ * A command that changes the connection (`SELECT`, `AUTH`, `RESET` …) travels alone. What came before it may have to be sent
+ * again, with the settings of before; what comes after it needs those that it leaves.
  */
-import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import { backoffMs } from "./backoff.js";
 import { namesKeyspace, selectedBy } from "./command-kinds.js";
+import {
+  asksForResp2,
+  type ConnectionSettings,
+  changesConnection,
+  endsConnection,
+  setsLevel,
+  settingsAfter,
+} from "./connection-settings.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
@@ -56,6 +66,10 @@ export interface FailoverOptions {
   readonly retriesOverloaded?: boolean;
 }
 
+/** There a message cannot be told from a reply. */
+const noMessagesInResp2 = (): MinikeyError =>
+  new MinikeyError("UNSUPPORTED", "subscribe() needs RESP3: use another client for it, or for HELLO 2");
+
 export class FailoverChannel implements Channel {
   readonly #addresses: readonly Address[];
   readonly #options: FailoverOptions;
@@ -68,8 +82,11 @@ export class FailoverChannel implements Channel {
   /** What the current connection's node has refused as it is not ready, in its order: the next one is asked. */
   readonly #refused: Outgoing[] = [];
   #connection: NodeConnection | undefined;
-  /** What the next connection selects. */
-  #keyspace: FailoverOptions["keyspace"];
+  readonly #initialSettings: ConnectionSettings;
+  /** Of the current connection, and of the next. */
+  #settings: ConnectionSettings;
+  /** The command in flight that may change them. */
+  #changing: Outgoing | undefined;
   /** A majority may be missing everywhere: no node is left for that before this time. */
   #staysUntilMs = Number.NEGATIVE_INFINITY;
   /** Of the next connection. */
@@ -100,7 +117,9 @@ export class FailoverChannel implements Channel {
     this.#addresses = addresses;
     this.#options = options;
     this.#world = world;
-    this.#keyspace = options.keyspace;
+    const { username, password, keyspace } = options;
+    this.#initialSettings = { username, password, keyspace, protocol: 3 };
+    this.#settings = this.#initialSettings;
     this.#sessions = new Sessions(world);
     this.#listening = new Listening((request) => this.submit(request), world.clock);
   }
@@ -119,6 +138,10 @@ export class FailoverChannel implements Channel {
       request.onReply(
         new MinikeyError("OVERLOADED", `${this.#pending} commands wait in this client already`),
       );
+      return;
+    }
+    if (!this.#listening.isEmpty && asksForResp2(request.args)) {
+      request.onReply(noMessagesInResp2());
       return;
     }
     this.#pending += 1;
@@ -215,7 +238,7 @@ export class FailoverChannel implements Channel {
       this.#connectIfNeeded();
       return;
     }
-    while (!this.#isRetiring && connection.hasRoom) {
+    while (!this.#isRetiring && this.#changing === undefined && connection.hasRoom) {
       const next = this.#queue.peek();
       if (next === undefined || !this.#mayLeave(next, connection)) break;
       this.#queue.shift();
@@ -230,14 +253,20 @@ export class FailoverChannel implements Channel {
       next.fail("no answer came, and in an eventual keyspace a write is not sent again");
       return;
     }
-    connection.send(next);
-    if (selectedBy(next.request.args) !== undefined) connection.askKind(() => String(this.#keyspace ?? 0));
+    const { args } = next.request;
+    if (this.#settings.protocol === 2 && args[0] === "SUBSCRIBE") {
+      next.answer(noMessagesInResp2());
+      return;
+    }
+    connection.send(next, this.#settings);
+    if (!changesConnection(args)) return;
+    this.#changing = next;
+    if (selectedBy(args) !== undefined) connection.askKind(() => String(this.#settings.keyspace ?? 0));
   }
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */
   #mayLeave(next: Outgoing, { kind, inFlightCount }: NodeConnection): boolean {
-    // What came before a `SELECT` may have to be sent again, to the keyspace of before.
-    if (selectedBy(next.request.args) !== undefined) return inFlightCount + this.#pausing === 0;
+    if (changesConnection(next.request.args)) return inFlightCount + this.#pausing === 0;
     const isNumbered = this.#options.session && kind === "strong" && next.request.kind === "write-once";
     return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
   }
@@ -251,9 +280,8 @@ export class FailoverChannel implements Channel {
     }
     if (this.#connection !== undefined || this.#cancelBackoff !== undefined) return;
     const address = this.#addresses[this.#addressIndex];
-    const { username, password, connectTimeoutMs } = this.#options;
-    const firstInFlightMax = this.#firstInFlightMax;
-    const setup = { username, password, keyspace: this.#keyspace, connectTimeoutMs, firstInFlightMax };
+    const { connectTimeoutMs } = this.#options;
+    const setup = { ...this.#settings, connectTimeoutMs, firstInFlightMax: this.#firstInFlightMax };
     const connection: NodeConnection = new NodeConnection(
       address,
       setup,
@@ -300,6 +328,7 @@ export class FailoverChannel implements Channel {
     refused: boolean,
   ): void {
     if (isCurrent) this.#connection = undefined;
+    this.#changing = undefined;
     if (unanswered.length > 0) {
       this.#firstInFlightMax = Math.max(1, Math.floor(unanswered.length / FEWER_AFTER_LOSS));
     }
@@ -366,9 +395,9 @@ export class FailoverChannel implements Channel {
   // Answers
 
   #onReply(outgoing: Outgoing, reply: WireReply): void {
+    if (outgoing === this.#changing) this.#onChanged(outgoing.request, reply);
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
       this.#failures = 0;
-      if (reply instanceof Status) this.#keepSelection(outgoing.request);
       outgoing.answer(reply);
     } else if (reply.code === "NOT_READY" || reply.code === "STOPPING") {
       outgoing.lastError = reply;
@@ -387,13 +416,25 @@ export class FailoverChannel implements Channel {
     }
   }
 
-  /** A caller's own `SELECT` holds for later connections. */
-  #keepSelection({ args }: WireRequest): void {
-    this.#keyspace = selectedBy(args) ?? this.#keyspace;
+  /** What a caller has set holds for later connections. */
+  #onChanged({ args }: WireRequest, reply: WireReply): void {
+    this.#changing = undefined;
+    // Also after an error: a node refuses `RESET` when it has done it, where the user `default` may not come in.
+    if (endsConnection(args)) this.#renewConnection();
+    if (reply instanceof MinikeyError) return;
+    this.#settings = settingsAfter(args, this.#settings, this.#initialSettings);
+    if (setsLevel(args)) this.#connection?.forgetLevels();
+  }
+
+  #renewConnection(): void {
+    if (this.#isRetiring) return;
+    this.#isRetiring = true;
+    this.#isRenewing = true;
   }
 
   /** At `all`, and in eventual keyspaces, one replica that is away is reason enough for that answer. */
-  #onNoMajority({ readLevel, writeLevel }: WireRequest): void {
+  #onNoMajority(request: WireRequest): void {
+    const { readLevel = this.#settings.readLevel, writeLevel = this.#settings.writeLevel } = request;
     if (readLevel === "all" || writeLevel === "all" || this.#connection?.kind === "eventual") return;
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
@@ -403,10 +444,8 @@ export class FailoverChannel implements Channel {
 
   /** Another may get its name, which only a new connection looks up. */
   #onKeyspaceGone({ args }: WireRequest): void {
-    const isByName = !/^\d+$/.test(String(this.#keyspace ?? 0));
-    if (!isByName || this.#isRetiring || namesKeyspace(args)) return;
-    this.#isRetiring = true;
-    this.#isRenewing = true;
+    const isByName = !/^\d+$/.test(String(this.#settings.keyspace ?? 0));
+    if (isByName && !namesKeyspace(args)) this.#renewConnection();
   }
 
   /** Asking again may bring a better answer: what was refused now may have been carried out before. */

@@ -32,6 +32,10 @@ export class Listening {
     this.#clock = clock;
   }
 
+  get isEmpty(): boolean {
+    return this.#topics.size === 0;
+  }
+
   /** As `Channel.listen`. */
   async listen(channel: string, onMessage: OnMessage): Promise<StopListening> {
     let topic = this.#topics.get(channel);

@@ -1,11 +1,12 @@
 /** Who a connection is, as it says in its first command. */
 import { MinikeyError } from "../core/errors.js";
+import type { Argument } from "./wire.js";
 
 /** A function is asked at each connection, so that a password may change while the client is open. */
 export type Password = string | (() => string | Promise<string>);
 
-/** The end of `HELLO 3`: nothing where there is neither name nor password. */
-export function helloLogin(username = "", password = ""): readonly string[] {
+/** The end of `HELLO`: nothing where there is neither name nor password. */
+export function helloLogin(username = "", password: string | Uint8Array = ""): readonly Argument[] {
   return username === "" && password === "" ? [] : ["AUTH", username === "" ? "default" : username, password];
 }
 

@@ -1,7 +1,7 @@
 /**
  * One connection to one node: handshake, pipelining, replies matched to commands by order.
  *
- *     connecting ──HELLO 3, SELECT answered──▶ ready ──error, end, destroy──▶ closed
+ *     connecting ──HELLO, SELECT answered──▶ ready ──error, end, destroy──▶ closed
  *
  * Invariants: replies come in the order of commands, so `#inFlight` is a queue; once closed, everything in it
  * is handed back exactly once, and nothing is called after that.
@@ -10,7 +10,8 @@ import { Status } from "../commands/reply.js";
 import { type ErrorCode, MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
-import { askForPassword, explainRefusal, helloLogin, type Password } from "./login.js";
+import type { ConnectionSettings } from "./connection-settings.js";
+import { askForPassword, explainRefusal, helloLogin } from "./login.js";
 import type { Outgoing } from "./outgoing.js";
 import { Queue } from "./queue.js";
 import { ReplyParser } from "./reply-parser.js";
@@ -29,11 +30,7 @@ const EXPECTED_BYTES_MAX = 64 * 1024 * 1024;
 /** Commands leave at once when they are so many bytes, and the next when the way is free. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
 
-export interface ConnectionSetup {
-  readonly username?: string | undefined;
-  readonly password?: Password | undefined;
-  /** A keyspace's number or name; absent for the default. */
-  readonly keyspace?: string | number | undefined;
+export interface ConnectionSetup extends ConnectionSettings {
   readonly connectTimeoutMs: number;
   /** Commands that are sent before the first answer; with each answer there may be one more. */
   readonly firstInFlightMax: number;
@@ -150,8 +147,8 @@ export class NodeConnection {
   }
 
   /** Adds a command to what the next `flush` writes. */
-  send(outgoing: Outgoing): void {
-    const { args, readLevel, writeLevel } = outgoing.request;
+  send(outgoing: Outgoing, settings: ConnectionSettings): void {
+    const { args, readLevel = settings.readLevel, writeLevel = settings.writeLevel } = outgoing.request;
     this.#setLevels(readLevel, writeLevel);
     outgoing.wasSent = true;
     this.#enqueue(
@@ -160,6 +157,12 @@ export class NodeConnection {
       outgoing.sequence === 0 ? [] : ["ONCE", outgoing.sessionId, outgoing.sequence],
     );
     if (this.#writer.lengthBytes >= UNSENT_BYTES_MAX) this.flush();
+  }
+
+  /** A caller's own `CONSISTENCY` may have changed them: they are said again in front of the next command. */
+  forgetLevels(): void {
+    this.#levels.read.forget();
+    this.#levels.write.forget();
   }
 
   /** Right behind a caller's `SELECT`. `selected` is asked when that is answered. */
@@ -212,9 +215,9 @@ export class NodeConnection {
     );
   }
 
-  #greet(password: string | undefined): void {
-    const { username, keyspace } = this.#setup;
-    this.#control(["HELLO", "3", ...helloLogin(username, password)], {
+  #greet(password: string | Uint8Array | undefined): void {
+    const { username, keyspace, protocol } = this.#setup;
+    this.#control(["HELLO", protocol, ...helloLogin(username, password)], {
       onReply: (reply) => {
         if (!(reply instanceof MinikeyError)) return;
         this.#close(explainRefusal(reply, formatAddress(this.address), username), !reply.retryable);
@@ -372,7 +375,7 @@ export class NodeConnection {
 
 /** A level of consistency that the server keeps for the connection. */
 class Level {
-  /** What was chosen of the server; empty when it has none to choose from. */
+  /** What was chosen of the server; empty when it has none to choose from, and when that is not known. */
   current = "";
   #initial = "";
 
@@ -380,6 +383,10 @@ class Level {
   start(reply: WireReply): void {
     if (Buffer.isBuffer(reply) || reply instanceof Status) this.#initial = "default";
     this.current = this.#initial;
+  }
+
+  forget(): void {
+    this.current = "";
   }
 
   /** Whether the server has to be told that this level (the initial one when undefined) is wanted now. */

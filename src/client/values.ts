@@ -55,9 +55,11 @@ export interface KeyspaceEntry {
 /** The answer to `KEYSPACE LIST`; none in that of a server that has no such command. */
 export function toKeyspaces(reply: WireReply): KeyspaceEntry[] {
   if (!Array.isArray(reply)) return [];
-  const items = (reply as readonly WireReply[]).filter((item) => item instanceof WireMap);
+  const items = (reply as readonly WireReply[]).filter(
+    (item) => item instanceof WireMap || Array.isArray(item),
+  );
   return items.map((item) => {
-    const fields = new Map(item.entries.map(([field, value]) => [toPlain(field), toPlain(value)]));
+    const fields = new Map(entriesOf(item).map(([field, value]) => [toPlain(field), toPlain(value)]));
     return {
       id: Number(fields.get("id")),
       name: textOf(fields.get("name")),
@@ -67,6 +69,13 @@ export function toKeyspaces(reply: WireReply): KeyspaceEntry[] {
       partitions: Number(fields.get("partitions")),
     };
   });
+}
+
+/** Of a map, which RESP2 sends as a list of fields and values. */
+function entriesOf(reply: WireReply): WireMap["entries"] {
+  if (reply instanceof WireMap) return reply.entries;
+  const items = expectArray(reply);
+  return Array.from({ length: items.length / 2 }, (_, i) => [items[2 * i], items[2 * i + 1]]);
 }
 
 const textOf = (value: PlainReply | undefined): string => (typeof value === "string" ? value : "");

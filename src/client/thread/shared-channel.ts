@@ -1,6 +1,7 @@
 /** One client's way to the node in a thread. */
 import { MinikeyError } from "../../core/errors.js";
 import { namesKeyspace, selectedBy } from "../command-kinds.js";
+import { changesConnection } from "../connection-settings.js";
 import {
   type Channel,
   clientClosed,
@@ -10,8 +11,6 @@ import {
   type WireRequest,
 } from "../wire.js";
 import type { Keyspace, SharedConnections } from "./shared-connections.js";
-
-const CHANGING_CONNECTION = /^(?:reset|quit|auth|hello|consistency)$/i;
 
 interface Selection {
   readonly keyspace: Keyspace;
@@ -41,7 +40,7 @@ export class SharedChannel implements Channel {
       return;
     }
     const name = String(request.args[0]);
-    if (CHANGING_CONNECTION.test(name)) {
+    if (changesConnection(request.args) && !/^select$/i.test(name)) {
       request.onReply(
         new MinikeyError("UNSUPPORTED", `${name} is about a connection, and clients here share theirs`),
       );

@@ -127,6 +127,14 @@ test("a SELECT holds for the client that has sent it, and for no other", async (
   assert.deepEqual([await selecting.get("k"), await other.get("k")], ["second", "default"]);
 });
 
+test("a SELECT takes its number as bytes too", async (t) => {
+  const { node } = await start(t, {});
+  const db = node.client();
+  await db.command("SELECT", new TextEncoder().encode("1"));
+  await db.put("k", "one");
+  assert.equal(await db.keyspace(1).get("k"), "one");
+});
+
 test("a client whose SELECT is refused stays in the keyspace that was confirmed last, and writes to no other", async (t) => {
   const { node } = await start(t, {});
   const db = node.client();

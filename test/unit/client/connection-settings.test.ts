@@ -1,0 +1,121 @@
+/** Commands that change a connection, given to a client of `connect`, whose connections come and go. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Client } from "../../../src/client/client.js";
+import { type ConnectOptions, connect } from "../../../src/client/connect.js";
+import { startMemoryServer } from "../../support/memory-server.js";
+import { waitFor } from "../../support/wait.js";
+
+/** A node with the keyspace `carts`, number 4, and the users `ann` and `bob`, whose passwords are their names. */
+async function start(t: TestContext, options: ConnectOptions = {}) {
+  const server = await startMemoryServer();
+  const [admin, client] = [connect(server.address), connect(server.address, options)];
+  t.after(async () => {
+    await Promise.all([admin.close(), client.close()]);
+    await server.stop();
+  });
+  await admin.createKeyspace("carts");
+  for (const user of ["ann", "bob"]) {
+    await admin.command("ACL", "SETUSER", user, "on", `>${user}`, "~*", "&*", "+@all");
+  }
+  const loseConnection = async (): Promise<void> => {
+    const id = Number(await client.command("CLIENT", "ID"));
+    assert.equal(await admin.command("CLIENT", "KILL", "ID", id), 1);
+  };
+  return { admin, client, loseConnection };
+}
+
+/** As the node sees the client. */
+async function stateOf(client: Client) {
+  const [info, read, write] = await Promise.all([
+    client.command("CLIENT", "INFO"),
+    client.command("CONSISTENCY", "READ"),
+    client.command("CONSISTENCY", "WRITE"),
+  ]);
+  const field = (name: string) => new RegExp(` ${name}=(\\w+)`).exec(info as string)?.[1];
+  return { db: field("db"), user: field("user"), resp: field("resp"), read, write };
+}
+
+const ANN = { keyspace: "carts", username: "ann", password: "ann" };
+const AS_ANN = { db: "4", user: "ann", resp: "3", read: "linearizable", write: "quorum" };
+
+test("calls behind RESET are in the client's keyspace, with its login and at the level that they ask for", async (t) => {
+  const { admin, client } = await start(t, ANN);
+  const readLevel = () => client.request(["CONSISTENCY", "READ"], { readConsistency: "stale" }).then(String);
+  const replies = await Promise.all([readLevel(), client.command("RESET"), client.put("k", "v")]);
+  assert.deepEqual(replies, ["stale", "RESET", true]);
+  assert.deepEqual([await admin.get("k"), await client.get("k")], [null, "v"]);
+  assert.deepEqual(await stateOf(client), AS_ANN);
+  const [, , level] = await Promise.all([readLevel(), client.command("reset"), readLevel()]);
+  assert.equal(level, "stale");
+});
+
+test("what a caller has set holds on later connections, until RESET", async (t) => {
+  const { client, loseConnection } = await start(t, ANN);
+  const commands = ["SELECT 2", "AUTH bob bob", "HELLO 2", "CONSISTENCY READ stale", "consistency write ALL"];
+  await Promise.all(commands.map((command) => client.command(...command.split(" "))));
+  await loseConnection();
+  assert.deepEqual(await stateOf(client), { db: "2", user: "bob", resp: "2", read: "stale", write: "all" });
+  await client.command("RESET");
+  assert.deepEqual(await stateOf(client), AS_ANN);
+  await loseConnection();
+  assert.deepEqual(await stateOf(client), AS_ANN);
+});
+
+test("a login by HELLO holds too, and what is refused changes nothing", async (t) => {
+  const { client, loseConnection } = await start(t, ANN);
+  await client.command("HELLO", 3, "SETNAME", "auth", "AUTH", "bob", new TextEncoder().encode("bob"));
+  for (const command of ["AUTH ann wrong", "HELLO 2 AUTH ann wrong", "CONSISTENCY READ no", "RESET now"]) {
+    await assert.rejects(client.command(...command.split(" ")));
+  }
+  await loseConnection();
+  assert.deepEqual(await stateOf(client), { ...AS_ANN, user: "bob" });
+});
+
+test("a caller's level holds for calls that name none, and for no other", async (t) => {
+  const { client } = await start(t);
+  await client.command("CONSISTENCY", "WRITE", "all");
+  await client.put("k", "v", { consistency: "one" });
+  assert.equal(await client.command("CONSISTENCY", "WRITE"), "all");
+  await client.command("CONSISTENCY", "WRITE", "default");
+  assert.equal(await client.command("CONSISTENCY", "WRITE"), "quorum");
+
+  const exact = { readConsistency: "linearizable" } as const;
+  await client.request(["CONSISTENCY", "READ", "stale"], exact);
+  assert.deepEqual(await client.request(["CONSISTENCY", "READ"], exact), Buffer.from("linearizable"));
+});
+
+test("calls behind QUIT are carried out", async (t) => {
+  const { client } = await start(t, ANN);
+  const calls = [client.command("QUIT"), client.mset({ a: "1", b: "2" }), client.mget(["a", "b"])];
+  assert.deepEqual(await Promise.all(calls), ["OK", undefined, ["1", "2"]]);
+});
+
+test("a client goes on listening after RESET", async (t) => {
+  const { client } = await start(t);
+  const heard: string[] = [];
+  await client.subscribe("news", (text) => heard.push(text));
+  await client.command("RESET");
+  assert.equal(await client.publish("news", "1"), 1);
+  await waitFor("it is heard", () => heard.length === 1);
+});
+
+test("after HELLO 2 replies are those of RESP2, and keyspaces are still known", async (t) => {
+  const { client } = await start(t);
+  const keyspaces = await client.keyspaces();
+  await Promise.all([client.command("HSET", "h", "a", "1"), client.command("HELLO", 2)]);
+  assert.deepEqual(await client.command("HGETALL", "h"), ["a", "1"]);
+  assert.deepEqual(await client.keyspaces(), keyspaces);
+});
+
+test("RESP2 and subscriptions exclude each other: messages would pass for replies", async (t) => {
+  const { client } = await start(t);
+  const stop = await client.subscribe("news", () => undefined);
+  await assert.rejects(client.command("HELLO", 2), { code: "UNSUPPORTED" });
+  await Promise.all([stop(), client.command("HELLO", 2)]);
+  await assert.rejects(
+    client.subscribe("news", () => undefined),
+    { code: "UNSUPPORTED" },
+  );
+  assert.equal(await client.put("k", "v"), true);
+});
