@@ -510,8 +510,12 @@ export class FailoverChannel implements Channel {
 
   #expire(outgoing: Outgoing): void {
     const timeoutMs = outgoing.request.timeoutMs ?? this.#options.timeoutMs;
+    const { lastError } = outgoing;
+    // At `all`, the node has said that a majority has the write.
+    const known =
+      lastError?.code === "OUTCOME_UNKNOWN" ? `; of an earlier attempt: ${lastError.message}` : "";
     const why = outgoing.wasSent
-      ? `no answer within ${timeoutMs} ms`
+      ? `no answer within ${timeoutMs} ms${known}`
       : `not sent within ${timeoutMs} ms: ${
           this.#reasons.length > 0 ? this.#unreachable().message : "the node is busy"
         }`;

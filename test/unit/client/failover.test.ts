@@ -456,6 +456,18 @@ for (const command of ["KEYSPACE DROP none", "BACKUP START KEYSPACE none", "SELE
   });
 }
 
+test("a write whose time ends while it is asked again tells what the node has said of it", async () => {
+  const node = await startNode((_command, { received }) =>
+    received.length === 1 ? "-TIMEOUT a majority has it, but not all\r\n" : SILENCE,
+  );
+  const client = open([node.address]);
+  await client.ready();
+  await assert.rejects(client.put("k", "v", { timeoutMs: 1_000 }), {
+    code: "OUTCOME_UNKNOWN",
+    message: /a majority has it, but not all/,
+  });
+});
+
 test("close waits for what is on its way and refuses what comes after", async () => {
   const node = await startNode(echoValue);
   const client = open([node.address]);
