@@ -7,6 +7,7 @@ import type { Transport } from "../../ports/transport.js";
 import type { MapReconciler } from "../cluster/map-reconciler.js";
 import type { Route } from "../cluster/router.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
+import { ONCE, unwrapped } from "../partition/node-commands.js";
 import type { RequestContext } from "../protocol/database.js";
 import { asReply, nodeStopping, notJoined, replicasAway } from "../protocol/refusal.js";
 import { COLLECTIONS, type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
@@ -62,11 +63,9 @@ export class CommandGate {
     route: Route | undefined,
     context: RequestContext,
   ): MinikeyError | undefined {
-    if (spec.needs !== undefined && !this.#parts.versions.mayClientsUse(KNOWN_SINCE[spec.needs])) {
-      return this.#notYet(
-        spec.needs === "transactions" ? "MULTI and WATCH" : spec.name,
-        KNOWN_SINCE[spec.needs],
-      );
+    const { needs, name } = spec.opcode === ONCE.opcode ? (unwrapped(args).spec ?? spec) : spec;
+    if (needs !== undefined && !this.#parts.versions.mayClientsUse(KNOWN_SINCE[needs])) {
+      return this.#notYet(needs === "transactions" ? "MULTI and WATCH" : name, KNOWN_SINCE[needs]);
     }
     if (route?.eventual !== undefined) {
       return refusedEventually(spec, args, route) ?? this.#parts.eventual.refusalOf(spec, route);

@@ -24,6 +24,22 @@ function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set
 const formatsOn = ({ node }: SimNode) => node?.status().formats;
 const members = ({ node }: SimNode) => node?.clusterMap.members.map(({ id }) => id);
 
+test("what the first release does not know is refused while it runs, also as a numbered write", async () => {
+  const cluster = await startedCluster({ nodes: 3, partitions: 1 });
+  const [first, , third] = cluster.nodes;
+  const old = runFirstRelease(cluster, third);
+  await until(cluster, "the third is known to be old", () => formatsOn(first)?.older.length === 1);
+  const once = (number: string, ...words: string[]) => ask(cluster, first, ["ONCE", "s", number, ...words]);
+  assert.match(
+    String(await once("1", "HSET", "hash", "field", "v")),
+    /not all nodes know HSET: upgrade n3 first/,
+  );
+  assert.equal(await once("2", "SET", "text", "v"), "OK");
+  old.clear();
+  await until(cluster, "all are new", () => formatsOn(first)?.older.length === 0);
+  assert.equal(await once("3", "HSET", "hash", "field", "v"), 1);
+});
+
 test("a node that dies while the upgrade is held holds up nothing once it is finished", async () => {
   const cluster = await startedCluster({ nodes: 3, partitions: 1 });
   const [first, second, third] = cluster.nodes;
