@@ -125,6 +125,7 @@ export const ONCE: NodeCommandSpec = {
     }
     const reply = retainReply(runCommand(spec, state.view, inner, precomputed));
     state.sessions.remember(client, sequence, reply);
+    if (spec.needs !== undefined) state.sessions.boundLists(reply);
     return reply;
   },
 };

@@ -172,14 +172,16 @@ export class Sessions {
     if (session.replies.size > REPLIES_PER_CLIENT_MAX) this.#forgetReply(session);
     if (this.#clientBytes > CLIENT_REPLY_BYTES_MAX || this.#clients.size > CLIENTS_MAX)
       this.#forgetClients(client);
-    if (this.#listBytes > CLIENT_REPLY_BYTES_MAX) this.#forgetLists(reply);
   }
 
   /**
-   * Half of them, so that it is seldom. Their numbers stay: replicas of version 0.1.0 do not count lists, and all must refuse
-   * the same commands. `latest`: it has not been sent yet, and stays.
+   * Forgets half of the lists when there is no room for them, and keeps their numbers. Only behind a command that version 0.1.0
+   * does not know: that keeps all lists, which count towards the limit of a batch that repeats them.
+   *
+   * `latest`: it has not been sent yet, and stays.
    */
-  #forgetLists(latest: Reply): void {
+  boundLists(latest: Reply): void {
+    if (this.#listBytes <= CLIENT_REPLY_BYTES_MAX) return;
     for (const [, session] of this.#clients) {
       for (const [sequence, reply] of session.listBytes > 0 ? session.replies : []) {
         if (2 * this.#listBytes <= CLIENT_REPLY_BYTES_MAX) return;

@@ -88,7 +88,11 @@ test("so are their lists, also when restored; which numbers are taken does not d
   let restored = new Sessions();
   for (let number = 2; number <= 40; number += 1) {
     if (number % 10 === 0) restored = decoded(encoded(restored));
-    for (const sessions of [kept, restored]) sessions.remember(`client${number % 2}`, number, popped());
+    for (const sessions of [kept, restored]) {
+      const reply = popped();
+      sessions.remember(`client${number % 2}`, number, reply);
+      sessions.boundLists(reply);
+    }
   }
   assert.ok(encoded(kept).length < 17 * 1024 * 1024);
   assert.ok(encoded(kept).equals(encoded(restored)));
