@@ -31,6 +31,8 @@ export function frameText(frame: Bytes): string {
     case "latch":
     case "script":
       return `${decoded.type}, ${decoded.body.length} bytes`;
+    case "lull":
+      return `lull in keyspace ${decoded.keyspace}, ${decoded.lengthMs} ms`;
     case "note":
       return `note ${decoded.text.slice(0, NOTE_CHARACTERS_MAX)}`;
   }

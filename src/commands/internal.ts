@@ -40,7 +40,7 @@ function runScanPart(view: KeyValueView, args: Args): Reply {
 
 /** What all keys begin with that a command about all keys of a partition looks at. */
 export const listedPrefixOf = ({ name }: CommandSpec, args: Args): Key =>
-  name === "SCANPART" ? new Glob(args.key(3)).prefix : "";
+  name === "SCANPART" ? new Glob(args.key(3)).prefix : name === "KV.LIST" ? args.key(1) : "";
 
 function runScanFind(view: KeyValueView, args: Args): Reply {
   const hash = numberArg(args, 1);

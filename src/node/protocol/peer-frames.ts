@@ -19,6 +19,7 @@
  *  12 waiting       clients that wait for a key (node/waiting/frames.ts; group 0)
  *  13 latch         nodes that take turns on keys (node/latches/latches.ts; group 0)
  *  14 script        one that a client has loaded (node/loaded-scripts.ts; group 0)
+ *  15 lull          keyspace varint, milliseconds varint (node/requests/lulls.ts; group 0)
  * ```
  */
 
@@ -30,7 +31,7 @@ import type { Reply } from "../../commands/reply.js";
 import { decodeReplyFrom, encodeReply } from "../../commands/reply-encoding.js";
 import { assert } from "../../core/assert.js";
 import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
-import { type GroupId, groupId } from "../../core/ids.js";
+import { type GroupId, groupId, type KeyspaceId, keyspaceId } from "../../core/ids.js";
 import type { AppliedBatch } from "../partition/partition-machine.js";
 import { type Heartbeats, writeHeartbeats } from "./heartbeats-frame.js";
 import type { ReadGuarantee } from "./levels.js";
@@ -49,6 +50,7 @@ const PUBSUB = 11;
 const WAITING = 12;
 const LATCH = 13;
 const SCRIPT = 14;
+const LULL = 15;
 const HEADER_BYTES = 5;
 
 /**
@@ -100,7 +102,8 @@ export type PeerFrame =
   | { readonly type: "pubsub"; readonly body: Bytes }
   | { readonly type: "waiting"; readonly body: Bytes }
   | { readonly type: "latch"; readonly body: Bytes }
-  | { readonly type: "script"; readonly body: Bytes };
+  | { readonly type: "script"; readonly body: Bytes }
+  | { readonly type: "lull"; readonly keyspace: KeyspaceId; readonly lengthMs: number };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
   const parts = encodeMessage(message, HEADER_BYTES);
@@ -192,6 +195,13 @@ export const encodeScriptFrame = (body: Uint8Array): readonly Uint8Array[] => [
   body,
 ];
 
+export function encodeLullFrame(keyspace: KeyspaceId, lengthMs: number): readonly Uint8Array[] {
+  const writer = begin(LULL, groupId(0));
+  writer.varint(keyspace);
+  writer.varint(lengthMs);
+  return [writer.toBytes()];
+}
+
 export function encodeHeartbeatsFrame(heartbeats: Heartbeats): readonly Uint8Array[] {
   const writer = begin(HEARTBEATS, groupId(0));
   writeHeartbeats(writer, heartbeats);
@@ -247,6 +257,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "latch", body: frame.subarray(HEADER_BYTES) };
     case SCRIPT:
       return { type: "script", body: frame.subarray(HEADER_BYTES) };
+    case LULL:
+      return { type: "lull", keyspace: keyspaceId(reader.varint()), lengthMs: reader.varint() };
     case WAITING:
       return { type: "waiting", body: frame.subarray(HEADER_BYTES) };
     default:

@@ -118,6 +118,15 @@ export class Coordinator implements KeyLister {
   }
 
   async list(words: readonly Key[], route: Route): Promise<Reply> {
+    return await this.#readAll(words, route);
+  }
+
+  async untilListable(prefix: Key, route: Route): Promise<void> {
+    const reply = await this.#readAll(["KV.LIST", prefix, "", "1"], route);
+    if (reply instanceof MinikeyError) throw reply;
+  }
+
+  async #readAll(words: readonly Key[], route: Route): Promise<Reply> {
     const spec = COMMANDS.byName(words[0]);
     assert(spec !== undefined, "% is in the table", words[0]);
     return await new Promise((resolve) => {

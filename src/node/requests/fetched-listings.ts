@@ -16,6 +16,8 @@ import type { TransactionSource } from "./transaction-source.js";
 export interface KeyLister {
   /** Carries out a command about all keys, linearizably. Errors are replies. */
   list(words: readonly Key[], route: Route): Promise<Reply>;
+  /** Until all partitions have answered, and the transactions are over that hold such keys now. Rejects with `MinikeyError`. */
+  untilListable(prefix: Key, route: Route): Promise<void>;
   /** With which `SCAN` goes on behind that key. */
   cursorBehind(key: Key, route: Route): number;
 }

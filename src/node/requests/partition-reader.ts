@@ -30,7 +30,7 @@ import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { awaits, ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReaderHost } from "./reader-host.js";
-import { RequestClock, SHORT_LOCK_TRIES_MAX } from "./request-clock.js";
+import { RequestClock } from "./request-clock.js";
 import type { Awaited } from "./turn-work.js";
 import { type SentBatch, WritePlaces } from "./write-places.js";
 
@@ -499,7 +499,7 @@ export class PartitionReader implements BatchPlaces {
       // As a rule the transaction is over, and this replica has only to hear of it: asking tells.
       retryMs = Math.min(2 ** batch.lockedTimes - 1, RETRY_MS);
       batch.lockedTimes += 1;
-      if (batch.lockedTimes > SHORT_LOCK_TRIES_MAX) this.clock.noteLastingLock();
+      this.clock.noteLock(batch.deadlineMs, batch.lockedTimes);
     }
     batch.askedMs = this.#host.monotonicMs() - ASK_AGAIN_MS + retryMs;
     this.#host.wakeReaderAfter(this, retryMs + 1);

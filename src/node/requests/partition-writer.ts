@@ -26,7 +26,7 @@ import type { GroupReplica } from "../replication/group-replica.js";
 import { BatchBuilder } from "./batch-builder.js";
 import { MOVED, type MovedCommand } from "./moved-commands.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
-import { RequestClock, type RequestClockHost, SHORT_LOCK_TRIES_MAX } from "./request-clock.js";
+import { RequestClock, type RequestClockHost } from "./request-clock.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
 import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
@@ -497,11 +497,11 @@ export class PartitionWriter {
   }
 
   /** Returns the pause. `before`: times in a row that the batch's first command has met a lock. */
-  #onLockMet({ data }: Batch, before: number): number {
+  #onLockMet({ data, deadlineMs }: Batch, before: number): number {
     const isOvertaken = before > 0 && this.#hasLockGone;
     this.#hasLockGone = false;
     this.#blockedInARow = isOvertaken ? 1 : before + 1;
-    if (this.#blockedInARow > SHORT_LOCK_TRIES_MAX) this.#requestClock.noteLastingLock();
+    this.#requestClock.noteLock(deadlineMs, this.#blockedInARow);
     this.#isLockSeen = this.#host.isHeld(this.group, data);
     // The next transaction was faster, and would be again when its end is seen here. Sent now, the write comes right behind that.
     if (isOvertaken) return 0;

@@ -7,12 +7,11 @@ import type { ReadGuarantee } from "../protocol/levels.js";
 import type { Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { ReplyBudget } from "./reply-budget.js";
+import type { RequestClockHost } from "./request-clock.js";
 
-export interface ReaderHost<Reader> {
-  readonly requestTimeoutMs: number;
+export interface ReaderHost<Reader> extends RequestClockHost {
   readonly replyBudget: ReplyBudget;
   readonly writtenElsewhere: { has(group: GroupId): boolean };
-  monotonicMs(): number;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
   replica(group: GroupId): GroupReplica | undefined;

@@ -6,10 +6,12 @@
  * - Requests wait twice as long while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  */
-import type { GroupId } from "../../core/ids.js";
+import { type GroupId, keyspaceOf } from "../../core/ids.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import type { Lulls } from "./lulls.js";
 
 export interface RequestClockHost {
+  readonly lulls: Pick<Lulls, "onLockMet">;
   readonly requestTimeoutMs: number;
   monotonicMs(): number;
   /** The replica here, if it applies what is written to the group. */
@@ -21,7 +23,7 @@ const SLOWDOWN = 12;
 /** In times of a request, for which it waits for a lock. A server's 5 s outlast `ABANDONED_AFTER_MS`. */
 export const LOCKED_TIMEOUTS = 2;
 /** A lock that is met more often in a row is not that of an ordinary commit. */
-export const SHORT_LOCK_TRIES_MAX = 4;
+const SHORT_LOCK_TRIES_MAX = 4;
 
 export class RequestClock {
   readonly #group: GroupId;
@@ -49,7 +51,12 @@ export class RequestClock {
     return this.nowMs() + this.#host.requestTimeoutMs;
   }
 
-  /** A request has met a lock more than `SHORT_LOCK_TRIES_MAX` times in a row. */
+  /** The request with that deadline has met a lock, the same one so many times. */
+  noteLock(deadlineMs: number, times: number): void {
+    if (times > SHORT_LOCK_TRIES_MAX) this.noteLastingLock();
+    this.#host.lulls.onLockMet(keyspaceOf(this.#group), this.newDeadlineMs() - deadlineMs);
+  }
+
   noteLastingLock(): void {
     this.#lockedUntilMs = this.newDeadlineMs();
   }

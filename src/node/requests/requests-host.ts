@@ -6,10 +6,12 @@ import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import type { LullsHost } from "./lulls.js";
 import type { PeerRequestServerHost } from "./peer-request-server.js";
 import type { ProposalsHost } from "./proposals.js";
 
-export interface RequestsHost extends ProposalsHost, Pick<PeerRequestServerHost, "versions"> {
+export interface RequestsHost extends ProposalsHost, Pick<LullsHost, "nodes"> {
+  readonly versions: PeerRequestServerHost["versions"] & LullsHost["versions"];
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

@@ -28,6 +28,7 @@ import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
 import { LeaderlessGroups } from "./leaderless-groups.js";
 import { LocalReads } from "./local-reads.js";
+import { Lulls } from "./lulls.js";
 import { MOVED } from "./moved-commands.js";
 import { PartitionReader } from "./partition-reader.js";
 import { PartitionWriter, type WriterHost } from "./partition-writer.js";
@@ -42,7 +43,7 @@ import type { TurnWork } from "./turn-work.js";
 import { UnappliedCommits } from "./unapplied-commits.js";
 import { WrittenElsewhere } from "./written-elsewhere.js";
 
-type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" }>;
+type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" | "lull" }>;
 
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
@@ -66,6 +67,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly handover: Handover;
   readonly paused: PausedWrites;
   readonly earlier: EarlierCommands;
+  readonly lulls: Lulls;
   isClosed = false;
   readonly #host: RequestsHost;
   readonly #writers = new Map<GroupId, PartitionWriter>();
@@ -92,6 +94,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.handover = new Handover(this.#writers, this.#readers);
     this.#lost = new LeaderlessGroups(host.clock);
     this.#rounds = new Rounds(host);
+    this.lulls = new Lulls(host);
     this.earlier = new EarlierCommands({
       ...{ clock: host.clock, requestTimeoutMs: host.requestTimeoutMs },
       ...{ readers: this.#readers, rounds: this.#rounds, endingKeys: this.endingKeys },
@@ -345,6 +348,9 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
       case "read-result":
         if (frame.replies?.length === 0) this.#readers.get(frame.group)?.clock.noteLastingLock();
         else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
+        break;
+      case "lull":
+        this.lulls.begin(frame.keyspace, frame.lengthMs);
         break;
     }
   }

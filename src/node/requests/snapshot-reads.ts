@@ -77,7 +77,13 @@ interface LookSink {
 export interface SnapshotHost {
   readonly requests: Pick<
     Requests,
-    "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute" | "hasLastingLock"
+    | "requestTimeoutMs"
+    | "appliedRevision"
+    | "read"
+    | "localReads"
+    | "currentRoute"
+    | "hasLastingLock"
+    | "isServed"
   > &
     LocalReadsHost;
   readonly clock: Clock;
@@ -305,9 +311,7 @@ class SnapshotRead {
     const limitMs = Math.max(0, this.#deadlineMs - clock.monotonicMs());
     within(clock, limitMs, this.#host.readLocked(keys, this.#route))
       .then((entries) =>
-        entries === undefined
-          ? refusalError("unreachable")
-          : lookAmong(this.#lookups, (key) => entries.get(key)),
+        entries === undefined ? this.#tooLate() : lookAmong(this.#lookups, (key) => entries.get(key)),
       )
       .then(
         (results) => this.#finish(results),
@@ -323,7 +327,13 @@ class SnapshotRead {
     if (this.#parts.some(({ group }) => requests.hasLastingLock(group)))
       this.#deadlineMs = nowMs + requests.requestTimeoutMs;
     const leftMs = Math.max(0, this.#deadlineMs - nowMs);
-    this.#cancelTimer = clock.after(leftMs, () => this.#finish(refusalError("unreachable")));
+    this.#cancelTimer = clock.after(leftMs, () => this.#finish(this.#tooLate()));
+  }
+
+  /** Partitions that have answered all rounds, and still have their leaders, are held up by locks. */
+  #tooLate(): MinikeyError {
+    const areServed = this.#parts.every(({ group }) => this.#host.requests.isServed(group));
+    return refusalError(this.#round === ROUNDS_MAX && areServed ? "locked" : "unreachable");
   }
 
   #finish(results: readonly (Looked | undefined)[] | MinikeyError): void {

@@ -33,6 +33,7 @@ import { refusalError } from "../protocol/refusal.js";
 import { EndingKeys } from "./ending-keys.js";
 import { gatherAll } from "./gather.js";
 import type { Prefixes } from "./guards.js";
+import { STARVING_MS } from "./lulls.js";
 import type { Requests } from "./requests.js";
 import type { Entries } from "./snapshot-reads.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
@@ -118,13 +119,24 @@ export class TransactionCommits {
   }
 
   /** Until that is so. */
-  async untilFree(keys: readonly Key[], deadlineMs: number): Promise<void> {
+  async untilFree(keys: readonly Key[], route: Route, deadlineMs: number): Promise<void> {
     if (this.areFree(keys)) return;
     const isFree = new Promise<boolean>((resolve) => {
       this.#underWay.after(keys, () => resolve(true));
     });
-    const limitMs = Math.max(0, deadlineMs - this.#clock.monotonicMs());
-    if ((await within(this.#clock, limitMs, isFree)) === undefined) throw refusalError("locked");
+    const sinceMs = this.#clock.monotonicMs();
+    for (;;) {
+      const leftMs = Math.max(0, deadlineMs - this.#clock.monotonicMs());
+      if ((await within(this.#clock, Math.min(leftMs, STARVING_MS), isFree)) === true) return;
+      if (leftMs <= STARVING_MS) throw refusalError("locked");
+      this.noteLock(route, sinceMs);
+    }
+  }
+
+  /** What has been tried since then has met a lock again. */
+  noteLock(route: Route, sinceMs: number): void {
+    const { keyspace } = this.#requests.currentRoute(route);
+    this.#requests.lulls.onLockMet(keyspace.id, this.#clock.monotonicMs() - sinceMs);
   }
 
   /** Whether a transaction of this node has the key. */
@@ -163,6 +175,7 @@ export class TransactionCommits {
 
   /** Locks the keys, and guards the prefixes, until they are released. Rejects with `MinikeyError`, and has then locked none. */
   async hold(keys: readonly Key[], asked: Route, deadlineMs: number, guarded?: Prefixes): Promise<Hold> {
+    const sinceMs = this.#clock.monotonicMs();
     for (;;) {
       const id = this.#newId();
       const route = this.#requests.currentRoute(asked);
@@ -178,6 +191,7 @@ export class TransactionCommits {
       // Nothing was to be written, so nothing is uncertain.
       if (answers.some((answer) => answer instanceof MinikeyError)) throw refusalError("unreachable");
       if (this.#clock.monotonicMs() > deadlineMs) throw refusalError("locked");
+      this.noteLock(route, sinceMs);
       await this.pause();
     }
   }

@@ -114,12 +114,13 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   /** All members are one chain. Rejects with `MinikeyError`. */
   async runChain(mode: ReadMode): Promise<Verdict> {
-    const { commits, clock, requests, guardTurns } = this.#host;
+    const { commits, clock, requests, guardTurns, lister } = this.#host;
     const keys = mode === "local" ? [] : keysOfAll(this.#members);
-    await commits.untilFree(keys, this.#deadlineMs);
+    await commits.untilFree(keys, this.#stage.source.route, this.#deadlineMs);
     const guarded = this.#members.reduce((all, { listed }) => joinPrefixes(all, listed), NO_PREFIXES);
     if (guarded.length === 0) return await this.#runOn(keys, mode, guarded);
-    await this.#untilAllAnswer();
+    // While a guard waited for a partition, writes would in all others; and it would refuse the commit of a slow transaction.
+    for (const prefix of guarded) await lister.untilListable(prefix, this.#stage.source.route);
     const endTurn = await guardTurns.begin(this.#stage.source.route);
     this.#deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
     return await this.#runOn(keys, mode, guarded).finally(endTurn);
@@ -149,15 +150,6 @@ export class TransactionRound<T extends QueuedTransaction> {
     const hold = await this.#host.commits.hold(keys, this.#stage.source.route, this.#deadlineMs, guarded);
     this.#stage.hold(keys, prefixes);
     return hold;
-  }
-
-  /** While a guard waits for one partition, writes would wait for it in all others. Rejects with `MinikeyError`. */
-  async #untilAllAnswer(): Promise<void> {
-    const { commits, lister } = this.#host;
-    const { route } = this.#stage.source;
-    if (commits.isReady(inAllPartitions([], route))) return;
-    const reply = await lister.list(["DBSIZE"], route);
-    if (reply instanceof MinikeyError) throw reply;
   }
 
   /** Undefined when something has changed that was read. */

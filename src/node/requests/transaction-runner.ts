@@ -64,6 +64,12 @@ export class TransactionRunner {
   }
 
   run(transaction: Transaction): void {
+    const waiting = this.#requests.lulls.waitingIn(transaction.route.keyspace.id);
+    if (waiting === undefined) this.#begin(transaction);
+    else waiting.push(() => this.#begin(transaction));
+  }
+
+  #begin(transaction: Transaction): void {
     const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
     const { valueBytesMax } = this.#requests;
     const writes = mayBeBlind
@@ -113,12 +119,13 @@ export class TransactionRunner {
     const { commits } = this;
     const { route, place } = transaction;
     const onCommitted = () => transaction.onCommitted();
-    const deadlineMs = this.#clock.monotonicMs() + timeMs;
+    const sinceMs = this.#clock.monotonicMs();
+    const deadlineMs = sinceMs + timeMs;
     for (let failures = 0; ; ) {
       const now = this.#requests.currentRoute(route);
       const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
       // Commands of this node on the same keys go together once these are free, and do not fight for them.
-      if (!commits.areFree(keys)) await commits.untilFree(keys, deadlineMs);
+      if (!commits.areFree(keys)) await commits.untilFree(keys, route, deadlineMs);
       const mayShare = !isLong && failures < SHARED_TRIES_MAX;
       const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
       let company = companyNow();
@@ -132,6 +139,7 @@ export class TransactionRunner {
         throw outcome instanceof MinikeyError ? outcome : refusalError("locked");
       }
       failures += 1;
+      commits.noteLock(route, sinceMs);
       // What was in the way of a shared transaction may not be in the way of this command.
       if (!isShared || !commits.isReady(parts)) await commits.pause();
     }

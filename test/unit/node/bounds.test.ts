@@ -27,6 +27,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost {
     replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,
+    lulls: { onLockMet: () => undefined },
     wakeWriter: () => undefined,
     wakeWriterAfter: () => undefined,
     sessionOpened: () => undefined,

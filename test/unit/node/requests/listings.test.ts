@@ -440,8 +440,11 @@ test("a listing does not wait for a transaction that has no key with its prefix"
   assert.ok(call.this instanceof Coordinator);
   const holding = call.this.transactions.commits.hold(["other"], call.arguments[1], Number.POSITIVE_INFINITY);
   await outcomeOf(cluster, "the key is locked", holding);
+  const sinceMs = cluster.world.nowMs;
   assert.deepEqual(await ask(cluster, sim, multi(["KEYS", "a:*"])), [["a:1"]]);
-  assert.match(String(await ask(cluster, sim, ["KEYS", "o*"])), /held/);
+  assert.ok(cluster.world.nowMs - sinceMs < 1_000);
+  assert.deepEqual(await ask(cluster, sim, ["KEYS", "o*"]), []);
+  assert.ok(cluster.world.nowMs - sinceMs > 3_000, "one of that prefix waits until the lock is ended");
 });
 
 test("a split and a guard do not wait for each other", async (t) => {

@@ -59,6 +59,7 @@ const CASES: readonly (readonly [string, string[][], unknown])[] = [
   ["a transaction in one partition", transaction(["INCR", A]), [11]],
   ["a transaction over two", transaction(["INCR", A], ["INCR", B]), [11, 21]],
   ["a script", [["EVAL", "return redis.call('INCR', KEYS[1])", "1", A]], 11],
+  ["a script that lists keys", [["EVAL", "return #redis.call('KEYS', 'key*')", "0"]], 2],
   ["MSET", [["MSET", A, "1", B, "2"]], "OK"],
   ["MGET", [["MGET", A, B]], ["10", "20"]],
   ["RENAME", [["RENAME", A, B]], "OK"],

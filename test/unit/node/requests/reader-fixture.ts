@@ -31,6 +31,7 @@ interface Asked {
 
 export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly requestTimeoutMs = TIMEOUT_MS;
+  readonly lulls = { onLockMet: () => undefined };
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
   readonly writtenElsewhere = new WrittenElsewhere(
