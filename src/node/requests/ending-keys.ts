@@ -52,6 +52,22 @@ export class EndingKeys {
     else this.#find(key)?.waiting.push(() => this.after(keys, run));
   }
 
+  /** The same, but it waits for none that begins later. */
+  afterPresent(keys: readonly Key[], run: () => void): void {
+    const present = new Set<Ending>();
+    for (const key of this.isEmpty ? [] : keys) {
+      if (this.has(key)) for (const ending of this.#byKey.get(key) ?? []) present.add(ending);
+    }
+    let open = present.size;
+    if (open === 0) run();
+    for (const { waiting } of present) {
+      waiting.push(() => {
+        open -= 1;
+        if (open === 0) run();
+      });
+    }
+  }
+
   /** Calls `run` when all up to that sequence number have ended. */
   afterAllUpTo(sequence: number, run: () => void): void {
     const [oldest] = this.#all;

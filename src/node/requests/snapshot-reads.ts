@@ -24,7 +24,7 @@
  *
  * An expiry shows only as the delete that it is in the log: overdue keys are purged before they are read.
  *
- * Keys that several partitions write all the time are read under a lock after a few rounds.
+ * Keys that several partitions write all the time are read under a lock after a few rounds, or after one that locks have held up.
  */
 
 import { lookupsOf, resolveAll } from "../../commands/look.js";
@@ -45,6 +45,7 @@ import { answerAt, fieldArgs, KV_FIELD, revisionOf } from "../partition/field-co
 import type { ReplySink } from "../protocol/database.js";
 import { asReply, refusalError } from "../protocol/refusal.js";
 import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
+import { STARVING_MS } from "./lulls.js";
 import { MOVED } from "./moved-commands.js";
 import type { PathSink } from "./read-turn.js";
 import type { Requests } from "./requests.js";
@@ -77,13 +78,7 @@ interface LookSink {
 export interface SnapshotHost {
   readonly requests: Pick<
     Requests,
-    | "requestTimeoutMs"
-    | "appliedRevision"
-    | "read"
-    | "localReads"
-    | "currentRoute"
-    | "hasLastingLock"
-    | "isServed"
+    "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute" | "hasLastingLock"
   > &
     LocalReadsHost;
   readonly clock: Clock;
@@ -156,7 +151,7 @@ class SnapshotRead {
   readonly #host: SnapshotHost;
   #parts: Part[] = [];
   readonly #results: (Looked | undefined)[];
-  #deadlineMs: number;
+  readonly #startMs: number;
   #sink: LookSink | undefined;
   /** Partitions asked that have not answered yet. */
   #open = 0;
@@ -174,7 +169,7 @@ class SnapshotRead {
     this.#sink = sink;
     this.#host = host;
     this.#results = Array.from<Looked | undefined>({ length: lookups.length });
-    this.#deadlineMs = host.clock.monotonicMs() + host.requests.requestTimeoutMs + STEPS_GRACE_MS;
+    this.#startMs = host.clock.monotonicMs();
     this.#keeps = keeps;
     this.#cutUp();
   }
@@ -285,6 +280,7 @@ class SnapshotRead {
     this.#changed = undefined;
     const changed = this.#parts.filter((part) => part !== held && part.changedAt > part.floor);
     if (changed.length === 0) this.#finish(this.#results);
+    else if (this.#isStarving) this.#readLocked();
     else if (changed.length === 1 && held === undefined) this.#confirmAllBut(changed[0]);
     else this.#tryAgain();
   }
@@ -296,22 +292,25 @@ class SnapshotRead {
   }
 
   #tryAgain(): void {
-    this.#limitTime();
     if (this.#round === ROUNDS_MAX) {
       this.#readLocked();
       return;
     }
+    this.#limitTime();
     for (const part of this.#parts) part.floor = part.revision;
     this.#askAll();
   }
 
+  /** With a time of its own: all partitions have just answered, and only other transactions are in the way. */
   #readLocked(): void {
-    const { clock } = this.#host;
+    const { clock, requests } = this.#host;
     const keys = [...new Set(this.#lookups.map((lookup) => lookup.key))];
-    const limitMs = Math.max(0, this.#deadlineMs - clock.monotonicMs());
-    within(clock, limitMs, this.#host.readLocked(keys, this.#route))
+    this.#cancelTimer?.();
+    within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, this.#host.readLocked(keys, this.#route))
       .then((entries) =>
-        entries === undefined ? this.#tooLate() : lookAmong(this.#lookups, (key) => entries.get(key)),
+        entries === undefined
+          ? refusalError("unreachable")
+          : lookAmong(this.#lookups, (key) => entries.get(key)),
       )
       .then(
         (results) => this.#finish(results),
@@ -319,21 +318,19 @@ class SnapshotRead {
       );
   }
 
-  /** Each question ends in time by itself; several in a row must, too. Time behind a lock does not count for the first. */
+  /** Each question ends in time by itself; several in a row must, too. */
   #limitTime(): void {
-    if (this.#cancelTimer !== undefined) return;
     const { clock, requests } = this.#host;
-    const nowMs = clock.monotonicMs();
-    if (this.#parts.some(({ group }) => requests.hasLastingLock(group)))
-      this.#deadlineMs = nowMs + requests.requestTimeoutMs;
-    const leftMs = Math.max(0, this.#deadlineMs - nowMs);
-    this.#cancelTimer = clock.after(leftMs, () => this.#finish(this.#tooLate()));
+    const leftMs = this.#startMs + requests.requestTimeoutMs + STEPS_GRACE_MS - clock.monotonicMs();
+    const giveUp = () => this.#finish(refusalError(this.#isStarving ? "locked" : "unreachable"));
+    this.#cancelTimer ??= clock.after(Math.max(0, leftMs), giveUp);
   }
 
-  /** Partitions that have answered all rounds, and still have their leaders, are held up by locks. */
-  #tooLate(): MinikeyError {
-    const areServed = this.#parts.every(({ group }) => this.#host.requests.isServed(group));
-    return refusalError(this.#round === ROUNDS_MAX && areServed ? "locked" : "unreachable");
+  /** Locks have kept it for long, and would in each further round. */
+  get #isStarving(): boolean {
+    const { clock, requests } = this.#host;
+    const isLate = clock.monotonicMs() - this.#startMs >= STARVING_MS;
+    return isLate && this.#parts.some(({ group }) => requests.hasLastingLock(group));
   }
 
   #finish(results: readonly (Looked | undefined)[] | MinikeyError): void {

@@ -144,9 +144,9 @@ export class TransactionCommits {
     return this.#underWay.has(key);
   }
 
-  /** Calls `run` then, however long it takes. */
-  whenFree(keys: readonly Key[], run: () => void): void {
-    this.#underWay.after(keys, run);
+  /** Calls `run` when those have ended that have these keys now, however long it takes. Later ones may never leave all free. */
+  whenEnded(keys: readonly Key[], run: () => void): void {
+    this.#underWay.afterPresent(keys, run);
   }
 
   /** Whether all partitions can answer soon, and no other transaction holds the keys, as far as this node knows. */

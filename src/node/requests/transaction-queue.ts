@@ -300,7 +300,7 @@ export class TransactionQueue implements TurnWork {
     const done = members.slice(0, end.done);
     const keys = claimedOf(keysOfAll(done));
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
-    this.#host.commits.whenFree(keys, () => {
+    this.#host.commits.whenEnded(keys, () => {
       if (end.unknown === undefined) for (const member of done) addClaims(this.#moved, member);
       release();
     });

@@ -33,3 +33,17 @@ test("who waits for keys goes on once, when the last of them is free", () => {
   ends[1]();
   assert.equal(runs, 1);
 });
+
+test("who waits for the transactions that have his keys now waits for none that begins later", () => {
+  const ending = new EndingKeys();
+  const [endFirst, endSecond] = [ending.begin(["a"]), ending.begin(["a", "b"])];
+  let calls = 0;
+  ending.afterPresent(["a", "b"], () => {
+    calls += 1;
+  });
+  ending.begin(["b"]);
+  endSecond();
+  assert.equal(calls, 0);
+  endFirst();
+  assert.equal(calls, 1);
+});

@@ -76,7 +76,6 @@ class Partitions implements SnapshotHost {
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       hasLastingLock: () => false,
-      isServed: () => false,
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),

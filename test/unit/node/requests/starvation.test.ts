@@ -37,6 +37,7 @@ const WIDE: readonly (readonly [string, string[][]])[] = [
   ["MGET", [["MGET", ...KEYS]]],
   ["MSET", [["MSET", ...KEYS.flatMap((key) => [key, "0"])]]],
   ["a script", [["EVAL", SUM, `${KEYS.length}`, ...KEYS]]],
+  ["the next script", [["EVAL", SUM, `${KEYS.length}`, ...KEYS]]],
   ["a transaction", [["MULTI"], ...KEYS.map((key) => ["INCR", key]), ["EXEC"]]],
 ];
 
