@@ -48,6 +48,7 @@ import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
 import { STARVING_MS } from "./lulls.js";
 import { MOVED } from "./moved-commands.js";
 import type { PathSink } from "./read-turn.js";
+import { LOCKED_TIMEOUTS } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
@@ -306,7 +307,8 @@ class SnapshotRead {
     const { clock, requests } = this.#host;
     const keys = [...new Set(this.#lookups.map((lookup) => lookup.key))];
     this.#cancelTimer?.();
-    within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, this.#host.readLocked(keys, this.#route))
+    const limitMs = LOCKED_TIMEOUTS * requests.requestTimeoutMs + STEPS_GRACE_MS;
+    within(clock, limitMs, this.#host.readLocked(keys, this.#route))
       .then((entries) =>
         entries === undefined
           ? refusalError("unreachable")

@@ -34,6 +34,7 @@ import { EndingKeys } from "./ending-keys.js";
 import { gatherAll } from "./gather.js";
 import type { Prefixes } from "./guards.js";
 import { STARVING_MS } from "./lulls.js";
+import { LOCKED_TIMEOUTS } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import type { Entries } from "./snapshot-reads.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
@@ -162,7 +163,7 @@ export class TransactionCommits {
 
   /** Entries of one moment, for keys that change too often to be read side by side. */
   async readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
-    const deadlineMs = this.#clock.monotonicMs() + this.#requests.requestTimeoutMs;
+    const deadlineMs = this.#clock.monotonicMs() + LOCKED_TIMEOUTS * this.#requests.requestTimeoutMs;
     const hold = await this.hold(keys, route, deadlineMs);
     this.release(hold);
     return hold.entries;
