@@ -16,15 +16,19 @@ assert client.get("k") is None
 assert client.set("k", "3")
 `;
 
-test("each client finds its database empty, writes to it, and to no other", async () => {
+test("each client finds its database empty, writes to it, and to no other", async (t) => {
   await withCluster({}, async (cluster) => {
     const [first, second, third] = cluster.nodes.map(({ respPort }) => respPort);
     const ioredis = new Redis(first, { db: 1 });
+    t.after(() => ioredis.disconnect());
     assert.equal(await ioredis.get("k"), null);
     assert.equal(await ioredis.set("k", "1"), "OK");
     const nodeRedis = createClient({ url: `redis://127.0.0.1:${second}/2` });
     const errors: unknown[] = [];
     nodeRedis.on("error", (error) => errors.push(error));
+    t.after(() => {
+      if (nodeRedis.isOpen) nodeRedis.destroy();
+    });
     await nodeRedis.connect();
     assert.equal(await nodeRedis.get("k"), null);
     assert.equal(await nodeRedis.set("k", "2"), "OK");
@@ -36,6 +40,7 @@ test("each client finds its database empty, writes to it, and to no other", asyn
       expected.push("3");
     }
     const library = connect(`redis://127.0.0.1:${first}/15`);
+    t.after(() => library.close());
     assert.equal(await library.get("k"), null);
     await library.put("k", "15");
 
