@@ -1,6 +1,7 @@
 /** `/keyspaces`: what there is, make one, change it, drop it. */
 import type { IncomingMessage } from "node:http";
 import { MinikeyError } from "../../core/errors.js";
+import { listKeyspaces } from "../list-keyspaces.js";
 import { type PublicKeyspace, publicKeyspace } from "../public-keyspaces.js";
 import { readJsonRequest } from "./body-values.js";
 import { Exchange } from "./exchange.js";
@@ -34,10 +35,11 @@ export function awaitNewKeyspaces(app: App, { database }: HttpServices): void {
 export function registerKeyspaceRoutes(app: App, services: HttpServices): void {
   const { database } = services;
 
-  app.get("/keyspaces", { schema: listKeyspacesSchema }, (request, reply) => {
+  app.get("/keyspaces", { schema: listKeyspacesSchema }, async (request, reply) => {
     queryOf(request.raw, []);
     demandRight(services, request.raw, ["KEYSPACE", "LIST"]);
-    return reply.send({ keyspaces: database.status().keyspaces.map(publicKeyspace) });
+    const keyspaces = await listKeyspaces(database, services.clock);
+    return reply.send({ keyspaces: keyspaces.map(publicKeyspace) });
   });
 
   app.get("/keyspaces/:keyspace", { schema: getKeyspaceSchema }, (request, reply) => {

@@ -12,7 +12,7 @@ import {
   type RequestContext,
   WRITE_LEVELS,
 } from "../../../node/protocol/database.js";
-import { within } from "../../../node/requests/within.js";
+import { listKeyspaces } from "../../list-keyspaces.js";
 import { publicKeyspace } from "../../public-keyspaces.js";
 import { behindEarlier, type LocalServices } from "./services.js";
 import { ADMIN, container } from "./subcommands.js";
@@ -119,17 +119,8 @@ function describe(info: KeyspaceInfo): Reply {
   ]);
 }
 
-/** Clients list keyspaces as they connect, also to a node that is cut off: this is well within their patience. */
-const CATCH_UP_MS = 250;
-
-/** By the newest map; by the node's own where that is not to be had at once, as eventual keyspaces need no majority. */
 async function listAll({ database, clock }: LocalServices): Promise<Reply> {
-  try {
-    await within(clock, CATCH_UP_MS, database.catchUpWithMap());
-  } catch (error) {
-    if (!(error instanceof MinikeyError)) throw error;
-  }
-  return database.status().keyspaces.map(describe);
+  return (await listKeyspaces(database, clock)).map(describe);
 }
 
 /** Empty only when the newest map has no such keyspace. Rejects with `MinikeyError` when the node cannot tell. */

@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { describe, it, type TestContext } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
 import { type FastifyInstance, fastify, type RouteOptions } from "fastify";
-import { ERROR_CLASSES, type ErrorCode } from "../../../../src/core/errors.js";
+import { ERROR_CLASSES, type ErrorCode, MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId, nodeId } from "../../../../src/core/ids.js";
 import type { PartitionInfo } from "../../../../src/node/protocol/database.js";
 import { registerOpenApi } from "../../../../src/server/http/openapi.js";
-import { startHarness } from "./harness.js";
+import { type Answer, startHarness } from "./harness.js";
 
 const JSON_BODY = { "content-type": "application/json" };
 
@@ -145,6 +146,33 @@ describe("the node's own routes", () => {
 });
 
 describe("/keyspaces", () => {
+  const namesIn = (answer: Answer) =>
+    (answer.json() as { keyspaces: { name: string }[] }).keyspaces.map(({ name }) => name);
+
+  it("lists one that has just been made through another node", async (t) => {
+    const { send, database } = await startHarness(t);
+    t.mock.method(database, "catchUpWithMap", async () => {
+      await turn();
+      await database.createKeyspace({ name: "carts", consistency: "strong", storage: "disk" });
+    });
+    assert.deepEqual(namesIn(await send("GET", "/keyspaces")), ["default", "k1", "k2", "k3", "carts"]);
+  });
+
+  it("lists those that the node knows when it has no majority, or no answer within 250 ms", async (t) => {
+    const { send, database, clock } = await startHarness(t);
+    const catchUp = t.mock.method(database, "catchUpWithMap", () =>
+      Promise.reject<void>(new MinikeyError("NO_QUORUM", "no majority")),
+    ).mock;
+    assert.deepEqual(namesIn(await send("GET", "/keyspaces")), ["default", "k1", "k2", "k3"]);
+    catchUp.mockImplementation(async () => {
+      await turn();
+      clock.advance(250);
+      await new Promise<void>(() => {});
+    });
+    assert.deepEqual(namesIn(await send("GET", "/keyspaces")), ["default", "k1", "k2", "k3"]);
+    assert.equal(catchUp.callCount(), 2);
+  });
+
   it("lists, makes, shows and drops", async (t) => {
     const { send, database } = await startHarness(t);
     const made = await send("POST", "/keyspaces", {
