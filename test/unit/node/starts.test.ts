@@ -154,7 +154,11 @@ test("a node that comes back and reaches nobody knows its eventual keyspaces, an
         partitions: 2,
       }),
     );
-    assert.equal(await askOnceKnown(cluster, last, ["SET", "key", "value"], keyspace), "OK");
+    // Before that, another node's replica would take the write.
+    const opened = () =>
+      [...(last.diskEngine?.groups.keys() ?? [])].filter((id) => keyspaceOf(id) === keyspace);
+    await until(cluster, "its replicas are open", () => opened().length === 2);
+    assert.equal(await ask(cluster, last, ["SET", "key", "value"], { keyspace }), "OK");
     for (const sim of cluster.nodes) cluster.crash(sim);
     cluster.startSoon(last);
     assert.equal(await askOnceKnown(cluster, last, ["GET", "key"], keyspace), "value");
@@ -162,7 +166,7 @@ test("a node that comes back and reaches nobody knows its eventual keyspaces, an
   }
 });
 
-/** What `sim` answers once it knows the keyspace; a command that comes before its replicas are open waits for them. */
+/** What `sim` answers once it knows the keyspace; with no other node there, a command waits for its replicas to open. */
 async function askOnceKnown(
   cluster: SimCluster,
   sim: SimNode,
