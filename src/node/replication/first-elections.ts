@@ -8,6 +8,8 @@
  *   takes depends on how far the nodes are from each other: after a round without a leader, turns are twice as long.
  * - It asks as every other election does, by a pre-vote: where there is a leader, that changes nothing.
  * - A group is left alone once it has had a leader here.
+ * - A new group is left to its election time-outs once it has a candidate. Votes wait for two disks, which may take
+ *   longer than a turn, and a group without a leader grants every pre-vote: each turn would end the election before it.
  *
  * Source: dissertation §9.6 (pre-vote); §3.4 (time-outs need only be longer than broadcasts).
  */
@@ -53,6 +55,7 @@ export class FirstElections {
   }
 
   #askInTurn(group: GroupReplica): void {
+    if (group.core.lastIndex === 0 && group.core.term > 0) return;
     const { voters } = group.core.configuration;
     const place = voters.indexOf(group.replica);
     const connected = voters.filter((voter) => voter === group.replica || this.#isUp(voter)).length;
