@@ -192,7 +192,7 @@ export class MinikeyNode implements Database {
       random,
       transport,
       requestTimeoutMs: options.requestTimeoutMs,
-      ...{ valueBytesMax: options.valueBytesMax, scripts: parts.scripts, versions, nodes },
+      ...{ valueBytesMax: options.valueBytesMax, scripts: parts.scripts, versions, map, view: this.#view },
       replica: (group) => this.#groups.serving(group),
       applyingReplica: (group) => this.#groups.applying(group),
       replicas: () => this.#groups.all(),

@@ -17,8 +17,7 @@ export interface LullsHost {
   readonly clock: Pick<Clock, "after">;
   readonly transport: Pick<Transport, "send">;
   readonly versions: Pick<LogVersions, "mayClientsUse">;
-  /** Of the cluster. */
-  nodes(): readonly { readonly id: NodeId }[];
+  map(): { readonly members: readonly { readonly id: NodeId }[] };
 }
 
 /** A request that locks have kept out for so long is starving. */
@@ -52,7 +51,7 @@ export class Lulls {
     this.begin(keyspace, lengthMs);
     const { self, transport, versions } = this.#host;
     if (!versions.mayClientsUse(TRANSACTIONS)) return;
-    for (const { id } of this.#host.nodes())
+    for (const { id } of this.#host.map().members)
       if (id !== self) transport.send(id, encodeLullFrame(keyspace, lengthMs));
   }
 

@@ -2,6 +2,7 @@
  * The clock by which requests to one partition run out of time. Where the partition has its majority and is only busy, its
  * clients are to see a pause and no errors:
  *
+ * - The clock stands while a new partition elects its first leader (cluster/new-partitions.ts).
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
  * - Requests wait twice as long while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
@@ -14,6 +15,8 @@ export interface RequestClockHost {
   readonly lulls: Pick<Lulls, "onLockMet">;
   readonly requestTimeoutMs: number;
   monotonicMs(): number;
+  /** The group is new, and has yet to elect its first leader, though a majority of its nodes is there. */
+  isStarting(group: GroupId): boolean;
   /** The replica here, if it applies what is written to the group. */
   applyingReplica(group: GroupId): Pick<GroupReplica, "backlogMs"> | undefined;
 }
@@ -31,19 +34,25 @@ export class RequestClock {
   /** As seen last. A new replica counts from 0. */
   #backlogMs = 0;
   #lagMs = 0;
+  /** By the node's clock. */
+  #readMs: number;
   /** A request's time after a lasting lock was last met: who has waited for it has that long to end. */
   #lockedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(group: GroupId, host: RequestClockHost) {
     this.#group = group;
     this.#host = host;
+    this.#readMs = host.monotonicMs();
   }
 
   nowMs(): number {
     const backlogMs = this.#host.applyingReplica(this.#group)?.backlogMs ?? this.#backlogMs;
-    this.#lagMs += Math.max(0, backlogMs - this.#backlogMs) * (1 - 1 / SLOWDOWN);
+    const nowMs = this.#host.monotonicMs();
+    if (this.#host.isStarting(this.#group)) this.#lagMs += nowMs - this.#readMs;
+    else this.#lagMs += Math.max(0, backlogMs - this.#backlogMs) * (1 - 1 / SLOWDOWN);
     this.#backlogMs = backlogMs;
-    return this.#host.monotonicMs() - this.#lagMs;
+    this.#readMs = nowMs;
+    return nowMs - this.#lagMs;
   }
 
   /** Of a request that begins now. */

@@ -4,13 +4,14 @@ import type { CommandSpec } from "../../commands/types.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
+import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { LullsHost } from "./lulls.js";
 import type { PeerRequestServerHost } from "./peer-request-server.js";
 import type { ProposalsHost } from "./proposals.js";
 
-export interface RequestsHost extends ProposalsHost, Pick<LullsHost, "nodes"> {
+export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map" | "view"> {
   readonly versions: PeerRequestServerHost["versions"] & LullsHost["versions"];
   readonly clock: Clock;
   readonly random: Random;

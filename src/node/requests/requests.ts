@@ -10,6 +10,7 @@ import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
+import { NewPartitions } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
 import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
@@ -82,6 +83,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
   readonly #lost: LeaderlessGroups;
+  readonly #new: NewPartitions;
   readonly #rounds: Rounds;
 
   constructor(host: RequestsHost) {
@@ -93,6 +95,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.scripts = host.scripts;
     this.handover = new Handover(this.#writers, this.#readers);
     this.#lost = new LeaderlessGroups(host.clock);
+    this.#new = new NewPartitions(host);
     this.#rounds = new Rounds(host);
     this.lulls = new Lulls(host);
     this.earlier = new EarlierCommands({
@@ -395,7 +398,11 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   }
 
   isLost(group: GroupId): boolean {
-    return this.#lost.isLost(group);
+    return this.#lost.isLost(group) && !this.isStarting(group);
+  }
+
+  isStarting(group: GroupId): boolean {
+    return this.#new.isStarting(group);
   }
 
   sendBatch(group: GroupId, batch: Bytes): Sending {
@@ -488,8 +495,14 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** Also of groups that nothing was asked of: the first request is to be refused as soon as the next. */
   #noteLost(): void {
-    for (const { id } of this.#host.replicas()) this.#lost.note(id, this.isServed(id));
-    for (const id of this.#openGroups()) this.#lost.note(id, this.isServed(id));
+    for (const { id } of this.#host.replicas()) this.#noteLeader(id);
+    for (const id of this.#openGroups()) this.#noteLeader(id);
+  }
+
+  #noteLeader(group: GroupId): void {
+    const isServed = this.isServed(group);
+    this.#lost.note(group, isServed);
+    this.#new.note(group, isServed);
   }
 
   /** Whether the group has a leader that can be reached, as far as this node knows. */

@@ -17,7 +17,7 @@ function newLulls(isKnownToAll = true) {
     clock,
     transport: { send: (to, frame) => sent.push([to, decodeFrame(concatBytes(frame))]) > 0 },
     versions: { mayClientsUse: () => isKnownToAll },
-    nodes: () => [{ id: nodeId("n1") }, { id: nodeId("n2") }],
+    map: () => ({ members: [{ id: nodeId("n1") }, { id: nodeId("n2") }] }),
   });
   return { clock, sent, lulls, isOn: () => lulls.waitingIn(KEYSPACE) !== undefined };
 }

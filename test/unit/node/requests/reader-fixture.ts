@@ -70,6 +70,10 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     return this.local;
   }
 
+  isStarting(): boolean {
+    return false;
+  }
+
   isLost(): boolean {
     return this.lost;
   }

@@ -15,6 +15,7 @@ test("a step of the node itself to a partition that has been replaced and delete
     clock: { monotonicMs: () => 0, wallMs: () => 0, after: () => () => undefined },
     random: { below: () => 1 },
     requestTimeoutMs: 1_000,
+    map: () => undefined,
     exists: () => isThere,
     applyingReplica: () => undefined,
     isReplaced: () => true,

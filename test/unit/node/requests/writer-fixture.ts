@@ -89,6 +89,10 @@ export class ScriptedHost implements WriterHost {
     // As above.
   }
 
+  isStarting(): boolean {
+    return false;
+  }
+
   isLost(): boolean {
     return this.lost;
   }

@@ -1,0 +1,70 @@
+/**
+ * Which partitions of new keyspaces are starting: their nodes open the replicas and elect the first leaders. On busy
+ * machines that takes longer than a fail-over, though no node is missing. Requests to such a partition wait.
+ *
+ * A partition is starting while all of this holds:
+ * - Its keyspace came into this node's map less than `STARTING_MS_MAX` ago.
+ * - This node has not known it to have a leader.
+ * - A majority of its nodes is heard.
+ */
+import type { GroupId, NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { ClusterMap } from "./cluster-map.js";
+import type { ClusterView } from "./cluster-view.js";
+import { groupIn } from "./router.js";
+
+/** Several elections that fail. A partition that has no leader by then lacks more than time. */
+const STARTING_MS_MAX = 10_000;
+
+export interface NewPartitionsHost {
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly view: Pick<ClusterView, "stateOf">;
+  map(): ClusterMap;
+  /** The nodes whose replicas of the group count. */
+  holdersOf(group: GroupId): readonly NodeId[];
+}
+
+export class NewPartitions {
+  readonly #host: NewPartitionsHost;
+  /** Of the partitions that have had no leader yet: when their time is over. */
+  readonly #untilMs = new Map<GroupId, number>();
+  /** As seen last. */
+  #map: ClusterMap | undefined;
+
+  constructor(host: NewPartitionsHost) {
+    this.#host = host;
+  }
+
+  /** To be told often, of each group that requests may go to. */
+  note(group: GroupId, isServed: boolean): void {
+    this.#followMap();
+    if (isServed) this.#untilMs.delete(group);
+  }
+
+  isStarting(group: GroupId): boolean {
+    this.#followMap();
+    const { self, clock, view } = this.#host;
+    const untilMs = this.#untilMs.get(group);
+    if (untilMs === undefined || clock.monotonicMs() >= untilMs) return false;
+    const holders = this.#host.holdersOf(group);
+    const heard = holders.filter((node) => node === self || view.stateOf(node) === "active");
+    return heard.length * 2 > holders.length;
+  }
+
+  #followMap(): void {
+    const before = this.#map;
+    const map = this.#host.map();
+    if (map === before) return;
+    this.#map = map;
+    // The keyspaces of a node's first map may be of any age.
+    if (before === undefined || before.epoch === 0) return;
+    const nowMs = this.#host.clock.monotonicMs();
+    for (const [group, untilMs] of this.#untilMs) if (nowMs >= untilMs) this.#untilMs.delete(group);
+    for (const keyspace of map.keyspaces) {
+      if (keyspace.id < before.nextKeyspace || keyspace.consistency !== "strong") continue;
+      for (let partition = 0; partition < keyspace.partitions; partition += 1)
+        this.#untilMs.set(groupIn(keyspace, partition), nowMs + STARTING_MS_MAX);
+    }
+  }
+}
