@@ -11,38 +11,62 @@ interface Waiting {
 
 const REPLY_TIMEOUT_MS = 20_000;
 
-/** Where the reply that begins at `start` ends; −1 when it is not all there. */
-function replyEnd(bytes: Buffer, start: number): number {
-  const line = bytes.indexOf("\r\n", start);
-  if (line === -1) return -1;
-  const type = String.fromCharCode(bytes[start]);
-  const after = line + 2;
-  if ("+-:,#_(".includes(type)) return after;
-  const count = Number(bytes.toString("latin1", start + 1, line));
-  if ("$=!".includes(type)) {
-    const end = count < 0 ? after : after + count + 2;
-    return end <= bytes.length ? end : -1;
+/** Cuts a stream into replies. Each byte is looked at once, in however many chunks a reply comes. */
+class ReplyCutter {
+  #bytes: Buffer = Buffer.alloc(0);
+  #length = 0;
+  /** Of the first reply: where its next value begins, and how many are left. */
+  #at = 0;
+  #left = 1;
+
+  add(chunk: Buffer): void {
+    const length = this.#length + chunk.length;
+    if (length > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * length);
+    chunk.copy(this.#bytes, this.#length);
+    this.#length = length;
   }
-  if (!"*~>%".includes(type)) throw new Error(`not RESP: ${bytes.toString("latin1", start, start + 40)}`);
-  let at = after;
-  for (let left = type === "%" ? 2 * count : count; left > 0; left -= 1) {
-    at = replyEnd(bytes, at);
-    if (at === -1) return -1;
+
+  /** Undefined when it is not all there. */
+  next(): Buffer | undefined {
+    const bytes = this.#bytes.subarray(0, this.#length);
+    while (this.#left > 0) if (!this.#passValue(bytes)) return undefined;
+    const reply = bytes.subarray(0, this.#at);
+    this.#bytes = this.#bytes.subarray(this.#at);
+    this.#length -= this.#at;
+    this.#at = 0;
+    this.#left = 1;
+    return reply;
   }
-  return at;
+
+  /** Of a list or a map, only its head. False when it is not all there. */
+  #passValue(bytes: Buffer): boolean {
+    const start = this.#at;
+    const line = bytes.indexOf("\r\n", start);
+    if (line === -1) return false;
+    const type = String.fromCharCode(bytes[start]);
+    const count = Number(bytes.toString("latin1", start + 1, line));
+    const end = line + 2 + ("$=!".includes(type) && count >= 0 ? count + 2 : 0);
+    if (end > bytes.length) return false;
+    if ("*~>%".includes(type)) this.#left += Math.max(0, type === "%" ? 2 * count : count);
+    else if (!"+-:,#_($=!".includes(type))
+      throw new Error(`not RESP: ${bytes.toString("latin1", start, start + 40)}`);
+    this.#at = end;
+    this.#left -= 1;
+    return true;
+  }
 }
 
 /** A connection that sends bytes as told and hands out replies in order. */
 export class RawConnection {
   readonly #socket: Socket;
-  #bytes: Buffer = Buffer.alloc(0);
+  readonly #replies = new ReplyCutter();
   readonly #waiting: Waiting[] = [];
   #closed: Error | undefined;
 
   private constructor(socket: Socket) {
     this.#socket = socket;
     socket.on("data", (chunk) => {
-      this.#bytes = this.#bytes.length === 0 ? chunk : Buffer.concat([this.#bytes, chunk]);
+      this.#replies.add(chunk);
       this.#handOut();
     });
     socket.on("error", (error) => this.#end(error));
@@ -101,11 +125,10 @@ export class RawConnection {
   }
 
   #handOut(): void {
-    while (this.#waiting.length > 0 && this.#bytes.length > 0) {
-      const end = replyEnd(this.#bytes, 0);
-      if (end === -1) break;
-      this.#waiting.shift()?.resolve(this.#bytes.subarray(0, end));
-      this.#bytes = this.#bytes.subarray(end);
+    while (this.#waiting.length > 0) {
+      const reply = this.#replies.next();
+      if (reply === undefined) break;
+      this.#waiting.shift()?.resolve(reply);
     }
     if (this.#closed !== undefined) this.#end(this.#closed);
   }
