@@ -68,11 +68,7 @@ const DEPTH_MAX = 32;
 /** Of the values in a reply: what is more than a few bytes of nearly every one. `itemBytes`: what each item adds. */
 export function valueBytesOf(reply: Reply, itemBytes = 0): number {
   if (reply instanceof Slice) return reply.end - reply.start;
-  // As of its `whole`, which a replica has in its place after a restart: this counts towards the limit of a batch.
-  if (reply instanceof LongList)
-    return (
-      (reply.form === "pairs" ? 2 : 1) * reply.valueBytes + (reply.length + reply.innerItems) * itemBytes
-    );
+  if (reply instanceof LongList) return longListBytes(reply, itemBytes);
   if (reply instanceof SetReply) return valueBytesOf(reply.items, itemBytes);
   if (reply instanceof MapReply) return valueBytesOf(reply.entries, itemBytes);
   if (reply instanceof ProtocolReply) {
@@ -81,6 +77,14 @@ export function valueBytesOf(reply: Reply, itemBytes = 0): number {
   if (!Array.isArray(reply)) return 0;
   const items: readonly Reply[] = reply;
   return items.reduce<number>((sum, item) => sum + itemBytes + valueBytesOf(item, itemBytes), 0);
+}
+
+/** As of its `whole`, which a replica has in its place after a restart: all must count the same towards their limits. */
+function longListBytes({ form, length, innerItems, valueBytes }: LongList, itemBytes: number): number {
+  const inRow = valueBytes + (length + innerItems) * itemBytes;
+  if (form === "list" || form === "set") return inRow;
+  const inPairs = inRow + (length / 2) * itemBytes;
+  return form === "map" ? inPairs : inRow + inPairs;
 }
 
 /**

@@ -22,7 +22,7 @@ import {
   encodeReply,
   valueBytesOf,
 } from "../../../src/commands/reply-encoding.js";
-import { asBytes, type Bytes } from "../../../src/core/bytes.js";
+import { allocBytes, asBytes, type Bytes } from "../../../src/core/bytes.js";
 import { ERROR_CLASSES, type ErrorCode, MinikeyError } from "../../../src/core/errors.js";
 import { plain } from "../../support/commands.js";
 
@@ -126,5 +126,13 @@ it("a long list counts as many bytes as what a restart makes of it", () => {
     const writer = new ByteWriter();
     encodeReply(writer, list);
     assert.equal(valueBytesOf(list), valueBytesOf(decodeOwnReply(writer.toBytes())), form);
+  }
+});
+
+it("a long list of any form counts as much as the whole that a restarted replica has in its place", () => {
+  const item = new Slice(allocBytes(3), 0, 3);
+  for (const form of ["list", "set", "map", "pairs"] as const) {
+    const list = new LongList(10, 30, () => item, form);
+    assert.equal(valueBytesOf(list, 16), valueBytesOf(list.whole(), 16), form);
   }
 });
