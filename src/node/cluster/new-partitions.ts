@@ -7,7 +7,7 @@
  * - This node has not known it to have a leader.
  * - A majority of its nodes is heard.
  */
-import type { GroupId, NodeId } from "../../core/ids.js";
+import { type GroupId, type KeyspaceId, keyspaceOf, type NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ClusterMap } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
@@ -46,10 +46,23 @@ export class NewPartitions {
     this.#followMap();
     const { self, clock, view } = this.#host;
     const untilMs = this.#untilMs.get(group);
-    if (untilMs === undefined || clock.monotonicMs() >= untilMs) return false;
+    if (untilMs === undefined) return false;
+    if (clock.monotonicMs() >= untilMs) {
+      this.#untilMs.delete(group);
+      return false;
+    }
     const holders = this.#host.holdersOf(group);
     const heard = holders.filter((node) => node === self || view.stateOf(node) === "active");
     return heard.length * 2 > holders.length;
+  }
+
+  /** Also those of which nobody has told `note` that they have a leader. */
+  startingIn(keyspace: KeyspaceId): readonly GroupId[] {
+    this.#followMap();
+    if (this.#untilMs.size === 0) return [];
+    return [...this.#untilMs.keys()].filter(
+      (group) => keyspaceOf(group) === keyspace && this.isStarting(group),
+    );
   }
 
   #followMap(): void {

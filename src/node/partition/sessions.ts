@@ -176,7 +176,7 @@ export class Sessions {
 
   /**
    * Forgets half of the lists when there is no room for them, and keeps their numbers. Only behind a command that version 0.1.0
-   * does not know: that keeps all lists, which count towards the limit of a batch that repeats them.
+   * does not know: it never forgets lists, and a repeat's size counts towards a batch's limit, so replicas would disagree.
    *
    * `latest`: it has not been sent yet, and stays.
    */

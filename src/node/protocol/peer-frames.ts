@@ -90,7 +90,7 @@ export type PeerFrame =
       readonly type: "read-result";
       readonly group: GroupId;
       readonly request: number;
-      /** Undefined: the node could not carry them out. None: they may be waiting for a lock, and the answer is yet to come. */
+      /** Undefined: the node could not carry them out. Or `STILL_LOCKED`. */
       readonly replies: readonly Reply[] | undefined;
     }
   | { readonly type: "note"; readonly text: string }
@@ -141,6 +141,11 @@ export function encodeReadFrame(
   writer.u8(guarantee === "stale" ? 1 : 0);
   return [writer.toBytes(), commands];
 }
+
+/** As the replies of a read result: the reads may be waiting for a lock, and their answer is yet to come. */
+export const STILL_LOCKED: readonly Reply[] = [];
+
+export const isStillLocked = (replies: readonly Reply[] | undefined): boolean => replies?.length === 0;
 
 export function encodeReadResultFrame(
   group: GroupId,

@@ -17,7 +17,7 @@ import type { TransactionCommits } from "./transaction-commits.js";
 
 /** Open for so long, a transaction's coordinator is taken for gone. */
 export const ABANDONED_AFTER_MS = 4_000;
-/** Every node reports twice a second. Who waits for the locks has 2.5 s, and may need a fail-over, too. */
+/** Every node reports twice a second. Who waits for the locks may need a fail-over, too. */
 const SILENT_MS_MAX = 1_200;
 /** Between two runs. More than that was not spent listening: this node stood still itself. */
 const STEP_MS_MAX = 500;

@@ -16,7 +16,7 @@ export interface LullsHost {
   readonly self: NodeId;
   readonly clock: Pick<Clock, "after">;
   readonly transport: Pick<Transport, "send">;
-  readonly versions: Pick<LogVersions, "mayClientsUse">;
+  readonly versions: Pick<LogVersions, "unawareOf">;
   map(): { readonly members: readonly { readonly id: NodeId }[] };
 }
 
@@ -25,7 +25,7 @@ export const STARVING_MS = 200;
 /** A lull takes half of what the request has waited, up to this. */
 const LULL_MS_MAX = 500;
 /** In lengths of a lull, from its end to the next: a lock that does not end at all costs others a third of their time. */
-const REST_LENGTHS = 2;
+const COOL_DOWN_LENGTHS = 2;
 
 interface Lull {
   readonly lengthMs: number;
@@ -35,14 +35,14 @@ interface Lull {
 
 export class Lulls {
   readonly #host: LullsHost;
-  /** Under way, or in the rest behind it. */
+  /** Under way, or in its cool-down. */
   readonly #lulls = new Map<KeyspaceId, Lull>();
 
   constructor(host: LullsHost) {
     this.#host = host;
   }
 
-  /** A request has found a lock in its way again. One that has waited twice as long as the last need not await the rest. */
+  /** A request has found a lock in its way again. A lull twice as long as the last may begin in its cool-down. */
   onLockMet(keyspace: KeyspaceId, waitedMs: number): void {
     if (waitedMs < STARVING_MS) return;
     const lengthMs = Math.min(Math.floor(waitedMs / 2), LULL_MS_MAX);
@@ -50,12 +50,12 @@ export class Lulls {
     if (last !== undefined && (last.waiting !== undefined || lengthMs < 2 * last.lengthMs)) return;
     this.begin(keyspace, lengthMs);
     const { self, transport, versions } = this.#host;
-    if (!versions.mayClientsUse(TRANSACTIONS)) return;
+    const older = versions.unawareOf(TRANSACTIONS);
     for (const { id } of this.#host.map().members)
-      if (id !== self) transport.send(id, encodeLullFrame(keyspace, lengthMs));
+      if (id !== self && !older.includes(id)) transport.send(id, encodeLullFrame(keyspace, lengthMs));
   }
 
-  /** Whoever asks has minded the rest. One that is under way is not made longer. */
+  /** The node that asks has checked the cool-down. A lull that is under way is not made longer. */
   begin(keyspace: KeyspaceId, askedMs: number): void {
     if (this.waitingIn(keyspace) !== undefined) return;
     const lengthMs = Math.min(askedMs, LULL_MS_MAX);
@@ -67,7 +67,7 @@ export class Lulls {
       lull.waiting = undefined;
       for (const run of waiting) run();
     });
-    clock.after((1 + REST_LENGTHS) * lengthMs, () => {
+    clock.after((1 + COOL_DOWN_LENGTHS) * lengthMs, () => {
       if (this.#lulls.get(keyspace) === lull) this.#lulls.delete(keyspace);
     });
   }

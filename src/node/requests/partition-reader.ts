@@ -499,7 +499,7 @@ export class PartitionReader implements BatchPlaces {
       // As a rule the transaction is over, and this replica has only to hear of it: asking tells.
       retryMs = Math.min(2 ** batch.lockedTimes - 1, RETRY_MS);
       batch.lockedTimes += 1;
-      this.clock.noteLock(batch.deadlineMs, batch.lockedTimes);
+      this.clock.noteLock((batch.lockedSinceMs ??= this.clock.nowMs()));
     }
     batch.askedMs = this.#host.monotonicMs() - ASK_AGAIN_MS + retryMs;
     this.#host.wakeReaderAfter(this, retryMs + 1);

@@ -488,6 +488,8 @@ export class PartitionWriter {
       this.group,
     );
     const rest = restOf(batch, answered);
+    rest.lockedSinceMs = (answered > 0 ? undefined : batch.lockedSinceMs) ?? this.#requestClock.nowMs();
+    this.#requestClock.noteLock(rest.lockedSinceMs);
     this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
     this.#goOnAnew([rest, ...later]);
     const pauseMs = this.#onLockMet(rest, answered > 0 ? 0 : this.#blockedInARow);
@@ -497,11 +499,10 @@ export class PartitionWriter {
   }
 
   /** Returns the pause. `before`: times in a row that the batch's first command has met a lock. */
-  #onLockMet({ data, deadlineMs }: Batch, before: number): number {
+  #onLockMet({ data }: Batch, before: number): number {
     const isOvertaken = before > 0 && this.#hasLockGone;
     this.#hasLockGone = false;
     this.#blockedInARow = isOvertaken ? 1 : before + 1;
-    this.#requestClock.noteLock(deadlineMs, this.#blockedInARow);
     this.#isLockSeen = this.#host.isHeld(this.group, data);
     // The next transaction was faster, and would be again when its end is seen here. Sent now, the write comes right behind that.
     if (isOvertaken) return 0;

@@ -15,7 +15,12 @@ import type { AppliedBatch } from "../partition/partition-machine.js";
 import { newReadRetainer } from "../partition/retain-reply.js";
 import type { ReplySink } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
-import { encodeReadResultFrame, encodeWriteResultFrame, type PeerFrame } from "../protocol/peer-frames.js";
+import {
+  encodeReadResultFrame,
+  encodeWriteResultFrame,
+  type PeerFrame,
+  STILL_LOCKED,
+} from "../protocol/peer-frames.js";
 import { type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
 import { MOVED } from "./moved-commands.js";
 import { checkPeerBatch, decodePeerReads } from "./peer-commands.js";
@@ -101,7 +106,7 @@ export class PeerRequestServer {
       const { spec, args } = commands[i];
       this.#host.read(group, spec, args, frame.guarantee, new ReadSink(owner, answer, i));
     }
-    if (!answer.isSent && this.#host.hasLastingLock(group) && this.#takesParts(from)) send([]);
+    if (!answer.isSent && this.#host.hasLastingLock(group) && this.#takesParts(from)) send(STILL_LOCKED);
   }
 
   #ownerOf(node: NodeId, group: GroupId): object {

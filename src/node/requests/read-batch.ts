@@ -57,8 +57,9 @@ export class ReadBatch {
   open = 0;
   /** Why it was not carried out the last time. */
   refusal: Refusal = "unreachable";
-  /** How often a transaction's lock was in its way. */
+  /** How often a transaction's lock was in its way, and when first, by the partition's `RequestClock`. */
   lockedTimes = 0;
+  lockedSinceMs: number | undefined = undefined;
   askedMs = 0;
   /** While another node is asked. */
   forwarded: ForwardedReads | undefined;

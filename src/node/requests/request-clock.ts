@@ -4,12 +4,13 @@
  *
  * - The clock stands while a new partition elects its first leader (cluster/new-partitions.ts).
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
- * - Requests wait twice as long while a transaction's lock stays in the way: those of a slow one outlast a request's time
+ * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  */
 import { type GroupId, keyspaceOf } from "../../core/ids.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import type { Lulls } from "./lulls.js";
+import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
+import { type Lulls, STARVING_MS } from "./lulls.js";
 
 export interface RequestClockHost {
   readonly lulls: Pick<Lulls, "onLockMet">;
@@ -23,10 +24,12 @@ export interface RequestClockHost {
 
 /** A server's 2.5 s become 30. */
 const SLOWDOWN = 12;
-/** In times of a request, for which it waits for a lock. A server's 5 s outlast `ABANDONED_AFTER_MS`. */
-export const LOCKED_TIMEOUTS = 2;
-/** A lock that is met more often in a row is not that of an ordinary commit. */
-const SHORT_LOCK_TRIES_MAX = 4;
+/** For the commit that follows a slow transaction's locks. */
+const COMMIT_MS = 1_000;
+
+/** The time of a request that locks keep out. */
+export const lockedTimeoutMs = (requestTimeoutMs: number): number =>
+  Math.max(requestTimeoutMs, ABANDONED_AFTER_MS + COMMIT_MS);
 
 export class RequestClock {
   readonly #group: GroupId;
@@ -60,10 +63,12 @@ export class RequestClock {
     return this.nowMs() + this.#host.requestTimeoutMs;
   }
 
-  /** The request with that deadline has met a lock, the same one so many times. */
-  noteLock(deadlineMs: number, times: number): void {
-    if (times > SHORT_LOCK_TRIES_MAX) this.noteLastingLock();
-    this.#host.lulls.onLockMet(keyspaceOf(this.#group), this.newDeadlineMs() - deadlineMs);
+  /** Locks have kept a request out from then on, by this clock, and do again. */
+  noteLock(sinceMs: number): void {
+    const waitedMs = this.nowMs() - sinceMs;
+    if (waitedMs < STARVING_MS) return;
+    this.noteLastingLock();
+    this.#host.lulls.onLockMet(keyspaceOf(this.#group), waitedMs);
   }
 
   noteLastingLock(): void {
@@ -77,6 +82,7 @@ export class RequestClock {
   isOver(deadlineMs: number): boolean {
     const lateMs = this.nowMs() - deadlineMs;
     if (lateMs < 0) return false;
-    return !this.hasLastingLock || lateMs >= (LOCKED_TIMEOUTS - 1) * this.#host.requestTimeoutMs;
+    const { requestTimeoutMs } = this.#host;
+    return !this.hasLastingLock || lateMs >= lockedTimeoutMs(requestTimeoutMs) - requestTimeoutMs;
   }
 }

@@ -7,12 +7,13 @@ import type { Random } from "../../ports/random.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import type { LullsHost } from "./lulls.js";
 import type { PeerRequestServerHost } from "./peer-request-server.js";
 import type { ProposalsHost } from "./proposals.js";
 
-export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map" | "view"> {
-  readonly versions: PeerRequestServerHost["versions"] & LullsHost["versions"];
+export interface RequestsHost
+  extends ProposalsHost,
+    Pick<PeerRequestServerHost, "versions">,
+    Pick<NewPartitionsHost, "map" | "view"> {
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

@@ -18,7 +18,7 @@ import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.j
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
-import { encodeReadFrame, encodeWriteFrame, type PeerFrame } from "../protocol/peer-frames.js";
+import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from "../protocol/peer-frames.js";
 import { answer } from "../protocol/pending.js";
 import { nodeStopping, refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
@@ -349,7 +349,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
         this.#served.onRead(from, frame);
         break;
       case "read-result":
-        if (frame.replies?.length === 0) this.#readers.get(frame.group)?.clock.noteLastingLock();
+        if (isStillLocked(frame.replies)) this.#readers.get(frame.group)?.clock.noteLastingLock();
         else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
         break;
       case "lull":
@@ -403,6 +403,10 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   isStarting(group: GroupId): boolean {
     return this.#new.isStarting(group);
+  }
+
+  isAnyStarting({ id }: Route["keyspace"]): boolean {
+    return !this.isClosed && this.#new.startingIn(id).some((group) => !this.isServed(group));
   }
 
   sendBatch(group: GroupId, batch: Bytes): Sending {

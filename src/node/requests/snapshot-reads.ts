@@ -48,7 +48,7 @@ import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
 import { STARVING_MS } from "./lulls.js";
 import { MOVED } from "./moved-commands.js";
 import type { PathSink } from "./read-turn.js";
-import { LOCKED_TIMEOUTS } from "./request-clock.js";
+import { lockedTimeoutMs } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
@@ -307,7 +307,7 @@ class SnapshotRead {
     const { clock, requests } = this.#host;
     const keys = [...new Set(this.#lookups.map((lookup) => lookup.key))];
     this.#cancelTimer?.();
-    const limitMs = LOCKED_TIMEOUTS * requests.requestTimeoutMs + STEPS_GRACE_MS;
+    const limitMs = lockedTimeoutMs(requests.requestTimeoutMs) + STEPS_GRACE_MS;
     within(clock, limitMs, this.#host.readLocked(keys, this.#route))
       .then((entries) =>
         entries === undefined
@@ -322,10 +322,19 @@ class SnapshotRead {
 
   /** Each question ends in time by itself; several in a row must, too. */
   #limitTime(): void {
-    const { clock, requests } = this.#host;
-    const leftMs = this.#startMs + requests.requestTimeoutMs + STEPS_GRACE_MS - clock.monotonicMs();
-    const giveUp = () => this.#finish(refusalError(this.#isStarving ? "locked" : "unreachable"));
-    this.#cancelTimer ??= clock.after(Math.max(0, leftMs), giveUp);
+    if (this.#cancelTimer !== undefined) return;
+    const { requestTimeoutMs } = this.#host.requests;
+    this.#after(requestTimeoutMs, () => {
+      if (!this.#isStarving) this.#finish(refusalError("unreachable"));
+      else this.#after(lockedTimeoutMs(requestTimeoutMs), () => this.#finish(refusalError("locked")));
+    });
+  }
+
+  /** Counted from its start. */
+  #after(timeMs: number, run: () => void): void {
+    const { clock } = this.#host;
+    const leftMs = this.#startMs + timeMs + STEPS_GRACE_MS - clock.monotonicMs();
+    this.#cancelTimer = clock.after(Math.max(0, leftMs), run);
   }
 
   /** Locks have kept it for long, and would in each further round. */

@@ -34,7 +34,7 @@ import { EndingKeys } from "./ending-keys.js";
 import { gatherAll } from "./gather.js";
 import type { Prefixes } from "./guards.js";
 import { STARVING_MS } from "./lulls.js";
-import { LOCKED_TIMEOUTS } from "./request-clock.js";
+import { lockedTimeoutMs } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import type { Entries } from "./snapshot-reads.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
@@ -134,7 +134,7 @@ export class TransactionCommits {
     }
   }
 
-  /** What has been tried since then has met a lock again. */
+  /** Locks have kept a transaction out from then on, and do again. */
   noteLock(route: Route, sinceMs: number): void {
     const { keyspace } = this.#requests.currentRoute(route);
     this.#requests.lulls.onLockMet(keyspace.id, this.#clock.monotonicMs() - sinceMs);
@@ -163,7 +163,7 @@ export class TransactionCommits {
 
   /** Entries of one moment, for keys that change too often to be read side by side. */
   async readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
-    const deadlineMs = this.#clock.monotonicMs() + LOCKED_TIMEOUTS * this.#requests.requestTimeoutMs;
+    const deadlineMs = this.#clock.monotonicMs() + lockedTimeoutMs(this.#requests.requestTimeoutMs);
     const hold = await this.hold(keys, route, deadlineMs);
     this.release(hold);
     return hold.entries;
@@ -176,7 +176,7 @@ export class TransactionCommits {
 
   /** Locks the keys, and guards the prefixes, until they are released. Rejects with `MinikeyError`, and has then locked none. */
   async hold(keys: readonly Key[], asked: Route, deadlineMs: number, guarded?: Prefixes): Promise<Hold> {
-    const sinceMs = this.#clock.monotonicMs();
+    let lockedSinceMs: number | undefined;
     for (;;) {
       const id = this.#newId();
       const route = this.#requests.currentRoute(asked);
@@ -192,15 +192,15 @@ export class TransactionCommits {
       // Nothing was to be written, so nothing is uncertain.
       if (answers.some((answer) => answer instanceof MinikeyError)) throw refusalError("unreachable");
       if (this.#clock.monotonicMs() > deadlineMs) throw refusalError("locked");
-      this.noteLock(route, sinceMs);
+      this.noteLock(route, (lockedSinceMs ??= this.#clock.monotonicMs()));
       await this.pause();
     }
   }
 
-  /** Whether this node has begun the transaction, and was started again since. */
+  /** Whether this node has begun the transaction, and was started again since: its clock may have gone back meanwhile. */
   isOfEarlierLife(id: TransactionId): boolean {
     const { name, generation } = coordinatorOf(id);
-    return name === this.#self && generation < this.#firstGeneration;
+    return name === this.#self && (generation < this.#firstGeneration || generation > this.#generation);
   }
 
   /**

@@ -32,7 +32,7 @@ import {
   type ReadMode,
   type Transaction,
 } from "./queued-transaction.js";
-import { LOCKED_TIMEOUTS } from "./request-clock.js";
+import { lockedTimeoutMs } from "./request-clock.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 import type { TurnWork } from "./turn-work.js";
 
@@ -229,8 +229,10 @@ export class TransactionQueue implements TurnWork {
       addClaims(moved, queued);
     }
     const { isPlain, place } = queued.transaction;
-    const timeouts = isPlain && !place.isAmongScripts ? LOCKED_TIMEOUTS : WAITED_TIMEOUTS;
-    if (nowMs - queued.sinceMs <= timeouts * this.#host.requests.requestTimeoutMs) return true;
+    const { requestTimeoutMs } = this.#host.requests;
+    const isAlone = isPlain && !place.isAmongScripts;
+    const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
+    if (nowMs - queued.sinceMs <= limitMs) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();
     return false;

@@ -18,7 +18,7 @@ import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
-import { LOCKED_TIMEOUTS } from "./request-clock.js";
+import { lockedTimeoutMs } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
@@ -40,6 +40,7 @@ export interface TransactionRunnerParts {
 const SHARED_TRIES_MAX = 3;
 /** A command has a millisecond more than a request's time for so many writes: 20 s for the most that a client can send. */
 const WRITES_A_MS = 25;
+const STARTING_POLL_MS = 10;
 
 export class TransactionRunner {
   readonly commits: TransactionCommits;
@@ -63,10 +64,14 @@ export class TransactionRunner {
     });
   }
 
+  /** Its time does not run during a lull, nor while a new keyspace elects its first leaders. */
   run(transaction: Transaction): void {
-    const waiting = this.#requests.lulls.waitingIn(transaction.route.keyspace.id);
-    if (waiting === undefined) this.#begin(transaction);
-    else waiting.push(() => this.#begin(transaction));
+    const { keyspace } = transaction.route;
+    const waiting = this.#requests.lulls.waitingIn(keyspace.id);
+    if (waiting !== undefined) waiting.push(() => this.#begin(transaction));
+    else if (this.#requests.isAnyStarting(keyspace))
+      this.#clock.after(STARTING_POLL_MS, () => this.run(transaction));
+    else this.#begin(transaction);
   }
 
   #begin(transaction: Transaction): void {
@@ -90,12 +95,14 @@ export class TransactionRunner {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const timeMs = this.#requests.requestTimeoutMs + Math.floor(blind.writes.length / WRITES_A_MS);
-    for (let timeouts = 1; ; timeouts += 1) {
-      const writing = this.#write(transaction, blind, timeMs).catch(asReply);
+    const lockedUntilMs = this.#clock.monotonicMs() + lockedTimeoutMs(timeMs);
+    for (let leftMs = timeMs; ; ) {
+      const writing = this.#write(transaction, blind, Math.min(leftMs, timeMs)).catch(asReply);
       const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, writing);
       if (reply === undefined) throw unknownOutcome();
       const isLocked = reply instanceof MinikeyError && reply.code === "CONFLICT";
-      if (!isLocked || timeouts === LOCKED_TIMEOUTS) return reply;
+      leftMs = lockedUntilMs - this.#clock.monotonicMs();
+      if (!isLocked || leftMs <= 0) return reply;
     }
   }
 
@@ -119,8 +126,8 @@ export class TransactionRunner {
     const { commits } = this;
     const { route, place } = transaction;
     const onCommitted = () => transaction.onCommitted();
-    const sinceMs = this.#clock.monotonicMs();
-    const deadlineMs = sinceMs + timeMs;
+    const deadlineMs = this.#clock.monotonicMs() + timeMs;
+    let lockedSinceMs: number | undefined;
     for (let failures = 0; ; ) {
       const now = this.#requests.currentRoute(route);
       const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
@@ -139,7 +146,7 @@ export class TransactionRunner {
         throw outcome instanceof MinikeyError ? outcome : refusalError("locked");
       }
       failures += 1;
-      commits.noteLock(route, sinceMs);
+      commits.noteLock(route, (lockedSinceMs ??= this.#clock.monotonicMs()));
       // What was in the way of a shared transaction may not be in the way of this command.
       if (!isShared || !commits.isReady(parts)) await commits.pause();
     }

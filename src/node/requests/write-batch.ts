@@ -43,6 +43,8 @@ export interface Batch {
   overdue: readonly OverdueWrite[];
   /** By the partition's `RequestClock`, as `sentMs` is. */
   readonly deadlineMs: number;
+  /** By the same clock, when its first command first met a lock. */
+  lockedSinceMs: number | undefined;
   /** Times sent and not refused since: above 0, a leader may have proposed it. */
   uncertain: number;
   /** Why it was not taken the last time. */
@@ -71,6 +73,7 @@ export function newBatch(
     commands,
     overdue: NONE_OVERDUE,
     deadlineMs,
+    lockedSinceMs: undefined,
     uncertain: 0,
     refusal,
     sentEpoch: 0,

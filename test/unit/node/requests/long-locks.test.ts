@@ -8,7 +8,7 @@ import { StagedView } from "../../../../src/commands/staged-view.js";
 import { ABANDONED_AFTER_MS } from "../../../../src/node/requests/abandoned-transactions.js";
 import { TransactionCommits } from "../../../../src/node/requests/transaction-commits.js";
 import { replies, send } from "../connections.js";
-import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 const [A, B] = keysApart(3, 2);
 /** One of those whose nodes have time for one step a turn (sim/cluster/cluster.ts). */
@@ -24,16 +24,19 @@ async function lockedCluster(t: TestContext, nodes: number): Promise<SimCluster>
   await pass(cluster, 5_000);
   for (const { process } of cluster.nodes) process!.turnGapMs = 5;
   const reads = t.mock.method(StagedView.prototype, "get").mock;
-  const { hold } = TransactionCommits.prototype;
+  const hold = Reflect.get(TransactionCommits.prototype, "hold");
   let isLocked = false;
   const holdForLong: typeof hold = async function (this: TransactionCommits, ...args) {
     const held = await hold.apply(this, args);
     isLocked = true;
-    await new Promise((resolve) => void cluster.world.schedule(LOCKED_MS, () => resolve(undefined)));
+    await new Promise<void>((resolve) => {
+      cluster.world.schedule(LOCKED_MS, resolve);
+    });
     return held;
   };
   t.mock.method(TransactionCommits.prototype, "hold", holdForLong, { times: 1 });
-  void send(cluster, cluster.nodes[0], [["EVAL", SLOW, "2", A, B]]);
+  const script = send(cluster, cluster.nodes[0], [["EVAL", SLOW, "2", A, B]]);
+  t.after(async () => assert.deepEqual(await outcomeOf(cluster, "the script ends", script), ["OK"]));
   await until(cluster, "it has read", () => reads.callCount() > 0);
   await ask(cluster, cluster.nodes[1], ["SET", A, "1"]);
   await until(cluster, "it has locked its keys", () => isLocked);
@@ -83,9 +86,10 @@ for (const [what, commands, expected] of CASES) {
 
 test("so does a RENAME that waits for another which has met them", async (t) => {
   const cluster = await lockedCluster(t, 3);
-  void send(cluster, cluster.nodes[2], [["RENAME", A, B]]);
+  const there = send(cluster, cluster.nodes[2], [["RENAME", A, B]]);
   await pass(cluster, 100);
-  void send(cluster, cluster.nodes[2], [["RENAME", B, A]]);
+  const back = send(cluster, cluster.nodes[2], [["RENAME", B, A]]);
   await pass(cluster, 3_000);
   assert.deepEqual(await replies(cluster, cluster.nodes[2], [["COPY", A, B]]), [1]);
+  assert.deepEqual(await Promise.all([there, back]), [["OK"], ["OK"]]);
 });

@@ -16,7 +16,7 @@ function newLulls(isKnownToAll = true) {
     self: nodeId("n1"),
     clock,
     transport: { send: (to, frame) => sent.push([to, decodeFrame(concatBytes(frame))]) > 0 },
-    versions: { mayClientsUse: () => isKnownToAll },
+    versions: { unawareOf: () => (isKnownToAll ? [] : [nodeId("n2")]) },
     map: () => ({ members: [{ id: nodeId("n1") }, { id: nodeId("n2") }] }),
   });
   return { clock, sent, lulls, isOn: () => lulls.waitingIn(KEYSPACE) !== undefined };

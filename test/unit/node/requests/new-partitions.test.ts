@@ -77,6 +77,13 @@ for (const nodes of [3, 5]) {
     assert.deepEqual([await awaitAll(cluster, written), await awaitAll(cluster, read)], [["OK"], [null]]);
     assert(cluster.world.nowMs - startMs > cluster.requestTimeoutMs);
   });
+
+  test(`so do writes over several partitions on ${nodes} nodes`, async () => {
+    const cluster = await startedCluster({ nodes, replicas: 3, partitions: PARTITIONS });
+    slowDownOpening(cluster, 600);
+    const msets = KEYS.map((key, i) => ["MSET", key, "v", `${KEYS.at(i - 1)}:${i}`, "v"]);
+    assert.deepEqual(await awaitAll(cluster, send(cluster, cluster.nodes[0], msets)), ["OK"]);
+  });
 }
 
 for (const [how, limitMs, lose] of [

@@ -111,14 +111,17 @@ test("the last refusal counts: a leader that went after it had refused is told o
   assert.deepEqual(codesOf(answers), ["NO_QUORUM"]);
 });
 
-test("what waits for a transaction's lock until the deadline is told so", () => {
+test("what waits for a transaction's lock for 5 s is told so", () => {
   const host = new ScriptedHost();
   const answers = host.send("a");
   host.result(host.last, "blocked", 0);
-  host.nowMs = TIMEOUT_MS - 1;
-  host.writer.flush();
-  host.result(host.last, "blocked", 0);
-  host.at(TIMEOUT_MS);
+  for (let nowMs = 500; nowMs <= 5_000; nowMs += 500) {
+    assert.deepEqual(answers, [], "the locks of a slow transaction last 4 s");
+    host.nowMs = nowMs - 1;
+    host.writer.flush();
+    host.result(host.last, "blocked", 0);
+    host.at(nowMs);
+  }
   assert.deepEqual(codesOf(answers), ["CONFLICT"]);
 });
 
@@ -522,4 +525,19 @@ test("large replies that no later write acknowledges get one empty batch, and sm
   host.result(host.last);
   host.at(30_000);
   assert.deepEqual([host.sent.length, host.writer.isIdle], [3, true]);
+});
+
+test("a write asks for a lull by how long locks have kept it out, not by how long it has waited for a leader", (t) => {
+  const host = new ScriptedHost();
+  const asked = t.mock.method(host.lulls, "onLockMet").mock;
+  host.send("a");
+  host.at(500);
+  host.result(host.last, "blocked", 0);
+  assert.equal(asked.callCount(), 0);
+  host.at(750);
+  host.result(host.last, "blocked", 0);
+  assert.deepEqual(
+    asked.calls.map((call) => (call.arguments as unknown[])[1]),
+    [250],
+  );
 });
