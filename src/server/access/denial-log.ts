@@ -27,6 +27,16 @@ const ENTRIES_MAX = 128;
 /** The same within this time is one entry. */
 const SAME_WITHIN_MS = 60_000;
 
+/** Of an object or a user's name, in characters: a script can make a key of many megabytes. */
+const TEXT_LENGTH_MAX = 1024;
+
+/** What the log keeps of a text. The beginning of a long one is copied, since a slice of V8 keeps the whole. */
+export const cutForLog = (text: string): string =>
+  text.length <= TEXT_LENGTH_MAX ? text : Buffer.from(text.slice(0, TEXT_LENGTH_MAX)).toString();
+
+/** What was refused of a command. */
+export type Denied = Pick<DeniedError, "reason" | "object">;
+
 export class DenialLog {
   readonly #clock: Clock;
   /** The latest first. */
@@ -39,7 +49,7 @@ export class DenialLog {
 
   /** Of a command. */
   addDenied(
-    { reason, object }: DeniedError,
+    { reason, object }: Denied,
     context: DenialRecord["context"],
     principal: Principal | undefined,
     client: string,
@@ -47,7 +57,8 @@ export class DenialLog {
     this.add({ reason, context, object, user: principal?.user ?? DEFAULT_USER, client });
   }
 
-  add(record: DenialRecord): void {
+  add(given: DenialRecord): void {
+    const record = { ...given, object: cutForLog(given.object), user: cutForLog(given.user) };
     const atMs = this.#clock.monotonicMs();
     const same = this.#entries.find(
       (entry) =>

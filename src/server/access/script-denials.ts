@@ -2,9 +2,7 @@
  * Which of a script's denials are new to `ACL LOG`. A node may try a script many times, and a denial counts as often as it
  * came in one try. It is logged when it comes, since the script may never end.
  */
-import type { DeniedError } from "../../access/denied.js";
-import { utf8ToBytes } from "../../core/bytes.js";
-import { crc32c } from "../../core/crc32c.js";
+import type { Denied } from "./denial-log.js";
 
 /** Denials of further kinds are counted as one kind. */
 const KINDS_MAX = 128;
@@ -16,16 +14,16 @@ interface Counts {
 }
 
 export class ScriptDenials {
-  /** By reason and a checksum of the object, which may be megabytes long. */
+  /** By reason and object. */
   readonly #kinds = new Map<string, Counts>();
 
   beginTry(): void {
     for (const counts of this.#kinds.values()) counts.inTry = 0;
   }
 
-  /** Returns whether it is to be logged: no earlier try has had as many of its kind. */
-  count({ reason, object }: DeniedError): boolean {
-    const own = `${reason} ${crc32c(utf8ToBytes(object))}`;
+  /** Returns whether it is to be logged: no earlier try has had as many of its kind. `object` is kept: see `cutForLog`. */
+  count({ reason, object }: Denied): boolean {
+    const own = `${reason} ${object}`;
     const kind = this.#kinds.has(own) || this.#kinds.size < KINDS_MAX ? own : FURTHER_KINDS;
     const counts = this.#kinds.get(kind) ?? { logged: 0, inTry: 0 };
     this.#kinds.set(kind, counts);

@@ -8,6 +8,7 @@ import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
+import { cutForLog } from "../../access/denial-log.js";
 import { ScriptDenials } from "../../access/script-denials.js";
 import type { Session } from "../session.js";
 import { describeClient } from "./client-list.js";
@@ -68,9 +69,11 @@ export class Evaluation extends Forwarded implements ScriptRun {
   }
 
   onRefused(refusal: MinikeyError): void {
-    if (!(refusal instanceof DeniedError) || !(this.#denials ??= new ScriptDenials()).count(refusal)) return;
+    if (!(refusal instanceof DeniedError)) return;
+    const denied = { reason: refusal.reason, object: cutForLog(refusal.object) };
+    if (!(this.#denials ??= new ScriptDenials()).count(denied)) return;
     const client = describeClient(this.#services, this.#client);
-    this.#services.access.denials.addDenied(refusal, "lua", this.#principal, client);
+    this.#services.access.denials.addDenied(denied, "lua", this.#principal, client);
   }
 
   hasSelected(number: string): boolean {

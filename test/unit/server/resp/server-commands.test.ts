@@ -236,6 +236,24 @@ test("ACL LOG counts a script's denial once, however often the node runs the scr
   ]);
 });
 
+test("ACL LOG keeps only the beginning of a long key or user name", async () => {
+  const { ask, connection } = await connect(await startServer());
+  await ask("ACL SETUSER u on nopass ~own +@all");
+  await ask("AUTH u x");
+  await connection.call("EVAL", "for i = 1, 2 do redis.pcall('GET', ('k'):rep(5000) .. i) end", "0");
+  await connection.call("GET", "g".repeat(5000));
+  await connection.call("AUTH", "n".repeat(5000), "x");
+  const entries = (await ask("ACL LOG")) as readonly (readonly unknown[])[];
+  assert.deepEqual(
+    entries.map(([, count, , , , , , object, , user]) => [count, object, user]),
+    [
+      [1, "AUTH", "n".repeat(1024)],
+      [1, "g".repeat(1024), "u"],
+      [2, "k".repeat(1024), "u"],
+    ],
+  );
+});
+
 test("CLUSTER MYSHARDID names the shard by its master", async () => {
   const { ask } = await connect(await startServer());
   assert.equal(await ask("CLUSTER MYSHARDID"), await ask("CLUSTER MYID"));
