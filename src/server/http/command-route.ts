@@ -99,7 +99,7 @@ async function answer(
     }
   }
   exchange.headers = { "content-type": JSON_TYPE, "cache-control": "no-store" };
-  return await slicedBody(exchange, () =>
+  return await slicedBody(exchange, held, () =>
     isOne ? replyJson("reply", replies[0]) : replyJson("replies", replies),
   );
 }

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { type IncomingMessage, request } from "node:http";
+import { type IncomingMessage, request, type ServerResponse } from "node:http";
 import { text as textOf } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { LongList } from "../../../../src/commands/reply.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../src/platform/logger.js";
 import { accessTo } from "../../../../src/server/access-to.js";
+import { HeldBytes } from "../../../../src/server/http/body.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startHarness, until } from "./harness.js";
 
@@ -197,6 +198,21 @@ describe("POST /command", () => {
     response.destroy();
     await until(async () => (await ping()) === 200);
     assert.deepEqual(errors, []);
+  });
+
+  it("counts the JSON that it keeps of a reply among the held bytes", async (t) => {
+    const { send } = await startHarness(t);
+    const open = Reflect.get(HeldBytes.prototype, "open");
+    let heldAtEndBytes = 0;
+    t.mock.method(HeldBytes.prototype, "open", function (this: HeldBytes, response: ServerResponse) {
+      response.prependListener("finish", () => (heldAtEndBytes = this.total));
+      return open.call(this, response);
+    });
+    // JSON takes six bytes for each of these.
+    const body = { command: ["EVAL", "return ('\\1'):rep(5e5)", 0] };
+    const { bytes } = await send("POST", "/command", { body });
+    await until(() => heldAtEndBytes > 0);
+    assert.ok(heldAtEndBytes >= bytes.length, `${heldAtEndBytes} bytes for a body of ${bytes.length}`);
   });
 
   it("tells all that a script or a pop has answered, however long", async (t) => {
