@@ -76,6 +76,7 @@ type LuaFunction =
   | "lua_gettop"
   | "lua_insert"
   | "lua_isnumber"
+  | "lua_lessthan"
   | "lua_newthread"
   | "lua_next"
   | "lua_objlen"

@@ -104,3 +104,24 @@ test("they take functions of the library, and refuse wrong arguments, as Lua's o
   assert.match(run(`${sparse(10)} table.insert(t, 1, 2, 3)`) as string, /wrong number of arguments/);
   assert.match(run("table.sort({}, 1)") as string, /^ERR user_script:1: bad argument #2 to 'sort'/);
 });
+
+/** A table `t` of `count` strings that differ only behind their first 10,000 bytes. */
+const longStrings = (count: number): string =>
+  `local t, s = {}, ('a'):rep(1e4) for i = 1, ${count} do t[i] = s .. (1000 + i * 7 % ${count}) end`;
+
+test("a plain sort of long strings is stopped when the script's time is over", async () => {
+  const { run } = await open(2);
+  assert.equal(run(`${longStrings(1000)} return #t`), 1000);
+  for (const call of ["table.sort(t)", "table.sort(t, nil)"]) {
+    assert.throws(() => run(`${longStrings(1000)} ${call}`), /ran for longer than/);
+  }
+});
+
+test("a plain sort of long strings has Lua's order and errors", async () => {
+  const { run } = await open(0);
+  const check = "for i = 1, 1000 do if t[i] ~= s .. (999 + i) then return i end end return 'sorted'";
+  assert.equal(run(`${longStrings(1000)} table.sort(t) ${check}`), "sorted");
+  const errorOf = (value: string): Reply => run(`${longStrings(1000)} t[3] = ${value} table.sort(t)`);
+  assert.equal(errorOf("1"), "ERR attempt to compare number with string");
+  assert.equal(errorOf("nil"), "ERR attempt to compare nil with string");
+});
