@@ -32,18 +32,8 @@ function rawset(t, k, v)
   return raw_rawset(t, k, v)
 end
 
--- C has 32 bits for the position. To append takes no look at the clock.
-local raw_insert, insert_at = table.insert, table.insert_at
-table.insert_at = nil
-function table.insert(t, ...)
-  if protected[t] then readonly() end
-  local position = select("#", ...) > 1 and raw_tonumber((...))
-  if not position then return raw_insert(t, ...) end
-  if not (position > -2^16 and position < 2^31) then
-    error("bad argument #2 to 'insert' (position out of bounds)", 2)
-  end
-  return insert_at(t, ...)
-end
+table.insert = table.make_insert(protected)
+table.make_insert = nil
 
 -- A script cannot pause inside these, and so does right behind them.
 local may_pause, raw_xpcall = host.may_pause, xpcall

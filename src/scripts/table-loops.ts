@@ -23,12 +23,22 @@ const LENGTHS_PER_CHECK = 4_096;
 /** Where `sizearray` lies in a `Table` with pointers of 32 bits (Lua 5.1.5, `lobject.h`). */
 const ARRAY_SIZE_AT = 28;
 
-/** Replaces these functions of the table `table`, and adds `insert_at`: `insert` with a position, for the prelude. */
+/**
+ * Replaces these functions of the table `table`. For `insert` the prelude calls `table.make_insert(readonly)`: the keys of
+ * `readonly` are the tables that no script may change.
+ */
 export function boundTableLoops(stack: LuaStack): void {
   stack.getField(GLOBALS, "table");
   const [insert, remove] = [ownFunction(stack, "insert"), ownFunction(stack, "remove")];
-  stack.pushFunction(() => (insertInSteps(stack) ? 0 : insert(stack.state)));
-  stack.setField(-2, "insert_at");
+  const checkedInsert = stack.pointerTo(() => {
+    refuseReadonly(stack);
+    return insertInSteps(stack) ? 0 : insert(stack.state);
+  });
+  stack.pushFunction(() => {
+    stack.lua.lua_pushcclosure(stack.state, checkedInsert, 1);
+    return 1;
+  });
+  stack.setField(-2, "make_insert");
   stack.pushFunction(() => (removeInSteps(stack) ? 1 : remove(stack.state)));
   stack.setField(-2, "remove");
   const watched = stack.pointerTo(callWithDeadlineCheck);
@@ -60,10 +70,21 @@ function ownFunction(stack: LuaStack, name: string): (state: number) => number {
   return stack.lua.__indirect_function_table.get(pointer) as (state: number) => number;
 }
 
-/** The position is a number. False when it is left to Lua, which also refuses wrong arguments. */
+/** Fails when the first argument is a key of the running closure's table. */
+function refuseReadonly(stack: LuaStack): void {
+  stack.lua.lua_pushvalue(stack.state, 1);
+  stack.lua.lua_rawget(stack.state, FIRST_UPVALUE);
+  if (stack.booleanAt(-1)) stack.fail("Attempt to modify a readonly table");
+  stack.pop();
+}
+
+/** False when it is left to Lua, which also appends, and refuses wrong arguments. */
 function insertInSteps(stack: LuaStack): boolean {
   const { lua, state } = stack;
   if (stack.top !== 3 || stack.typeAt(1) !== TYPES.table) return false;
+  const given = stack.checkNumber(2);
+  // C has 32 bits for the position.
+  if (!(given > -(2 ** 16) && given < 2 ** 31)) stack.failArgument(2, "position out of bounds");
   const position = lua.lua_tointeger(state, 2);
   const end = lua.lua_objlen(state, 1) + 1;
   if (isQuick(stack, position, end)) return false;

@@ -125,3 +125,17 @@ test("a plain sort of long strings has Lua's order and errors", async () => {
   assert.equal(errorOf("1"), "ERR attempt to compare number with string");
   assert.equal(errorOf("nil"), "ERR attempt to compare nil with string");
 });
+
+test("errors of table.insert name the script's line and the function, as Lua's own", async () => {
+  const { run } = await open(0);
+  for (const [call, problem] of [
+    ["table.insert(nil, 1)", "bad argument #1 to 'insert' (table expected, got nil)"],
+    ["table.insert(nil, 1, 1)", "bad argument #1 to 'insert' (table expected, got nil)"],
+    ["return table.insert()", "bad argument #1 to 'insert' (table expected, got no value)"],
+    ["table.insert({}, 'x', 1)", "bad argument #2 to 'insert' (number expected, got string)"],
+    ["table.insert({})", "wrong number of arguments to 'insert'"],
+    ["table.insert({}, 1, 2, 3)", "wrong number of arguments to 'insert'"],
+  ]) {
+    assert.equal(run(call), `ERR user_script:1: ${problem}`);
+  }
+});
