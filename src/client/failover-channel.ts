@@ -66,7 +66,7 @@ export interface FailoverOptions {
   readonly retriesOverloaded?: boolean;
 }
 
-/** There a message cannot be told from a reply. */
+/** In RESP2 a message cannot be told from a reply. */
 const noMessagesInResp2 = (): MinikeyError =>
   new MinikeyError("UNSUPPORTED", "subscribe() needs RESP3: use another client for it, or for HELLO 2");
 
@@ -248,9 +248,9 @@ export class FailoverChannel implements Channel {
   }
 
   #send(next: Outgoing, connection: NodeConnection): void {
-    // It was numbered when the client knew of no keyspace with this number, or of a strong one.
-    if (connection.kind === "eventual" && next.sequence !== 0 && next.isUncertain) {
-      next.fail("no answer came, and in an eventual keyspace a write is not sent again");
+    // The write got its number on an earlier connection, which knew of no keyspace with this number, or of a strong one.
+    if (connection.kind !== "strong" && next.sequence !== 0 && next.isUncertain) {
+      next.fail("no answer came, and a write is sent again only in a keyspace that is known to be strong");
       return;
     }
     const { args } = next.request;

@@ -82,6 +82,25 @@ test("an addition is not sent again when its keyspace turns out to be an eventua
   assert.deepEqual(taken, ["INCRBY count 1"]);
 });
 
+test("an addition is not sent again when its keyspace turns out to be hidden from the user", async () => {
+  const first = await ScriptedNode.start((command) => {
+    if (command === "KEYSPACE LIST") return `*1\r\n${mapOf(KEYSPACES[0])}`;
+    return command === "SELECT 3" ? "+OK\r\n" : HANG_UP;
+  });
+  const hiding = await ScriptedNode.start((command) => {
+    if (command === "KEYSPACE LIST") return "-NOPERM no\r\n";
+    return command === "SELECT 3" ? "+OK\r\n" : ":1\r\n";
+  });
+  cleanups.push(
+    () => first.stop(),
+    () => hiding.stop(),
+  );
+  const client = open([first.address, hiding.address], 3);
+  await assert.rejects(client.incr("count"), { code: "OUTCOME_UNKNOWN", outcome: "unknown" });
+  assert.equal(await client.incr("count"), 1);
+  assert.deepEqual(hiding.received, ["SELECT 3", "KEYSPACE LIST", "INCRBY count 1"]);
+});
+
 test("an addition that was certainly not carried out goes to another node", async () => {
   const refused: string[] = [];
   const first = await startNode(refused, () => "-STOPPING the node is stopping\r\n");
