@@ -21,9 +21,15 @@ export interface ConnectionSettings {
 export const changesConnection = (args: readonly Argument[]): boolean =>
   /^(?:select|auth|hello|consistency|reset|quit)$/i.test(String(args[0]));
 
-/** The connection is of no use after it: `RESET` takes its login, its keyspace and its subscriptions. */
-export const endsConnection = (args: readonly Argument[]): boolean =>
-  /^(?:reset|quit)$/i.test(String(args[0]));
+export const endsConnection = (args: readonly Argument[]): boolean => /^quit$/i.test(String(args[0]));
+
+/** With arguments it is the node's to refuse. */
+export const isReset = (args: readonly Argument[]): boolean =>
+  args.length === 1 && /^reset$/i.test(String(args[0]));
+
+/** Whether the command may give the login, the keyspace or the protocol that a new connection begins with. */
+export const setsHandshake = (args: readonly Argument[]): boolean =>
+  args.length > 1 && /^(?:select|auth|hello)$/i.test(String(args[0]));
 
 export const setsLevel = (args: readonly Argument[]): boolean =>
   args.length === 3 && wordAt(args, 0) === "consistency";
@@ -31,15 +37,8 @@ export const setsLevel = (args: readonly Argument[]): boolean =>
 export const asksForResp2 = (args: readonly Argument[]): boolean =>
   /^hello$/i.test(String(args[0])) && wordAt(args, 1) === "2";
 
-/**
- * @param args a command that the node has accepted, and so one that is well-formed
- * @param initial what the client was made with
- */
-export function settingsAfter(
-  args: readonly Argument[],
-  before: ConnectionSettings,
-  initial: ConnectionSettings,
-): ConnectionSettings {
+/** The settings once the node has accepted `args`. */
+export function settingsAfter(args: readonly Argument[], before: ConnectionSettings): ConnectionSettings {
   switch (wordAt(args, 0)) {
     case "select":
       return { ...before, keyspace: textOf(args[1]) };
@@ -49,8 +48,6 @@ export function settingsAfter(
       return afterHello(args, before);
     case "consistency":
       return setsLevel(args) ? withLevel(before, wordAt(args, 1), wordAt(args, 2)) : before;
-    case "reset":
-      return initial;
     default:
       return before;
   }
@@ -61,7 +58,7 @@ function afterHello(args: readonly Argument[], before: ConnectionSettings): Conn
   if (args.length === 1) return before;
   let login: Pick<ConnectionSettings, "username" | "password"> = {};
   for (let i = 2; i < args.length; i += 2) {
-    if (wordAt(args, i) !== "auth") continue;
+    if (wordAt(args, i) !== "auth" || i + 2 >= args.length) continue;
     login = loginOf(args[i + 1], args[i + 2]);
     i += 1;
   }

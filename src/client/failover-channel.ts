@@ -9,9 +9,11 @@
  * A node that owes answers and sends nothing for `stallMs` counts as lost: a stopped process keeps its
  * sockets open. One that reaches no majority is left, too: it may be the one that is cut off.
  *
- * A command that changes the connection (`SELECT`, `AUTH`, `RESET` …) travels alone. What came before it may have to be sent
- * again, with the settings of before; what comes after it needs those that it leaves.
+ * A command that changes the connection (`SELECT`, `AUTH`, `HELLO` …) travels alone. What came before it may have to be sent
+ * again, with the settings of before; what comes after it needs those that it leaves. `RESET` is carried out here, by a new
+ * connection: it has to work when the node refuses the settings that it takes back.
  */
+import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
@@ -22,6 +24,8 @@ import {
   type ConnectionSettings,
   changesConnection,
   endsConnection,
+  isReset,
+  setsHandshake,
   setsLevel,
   settingsAfter,
 } from "./connection-settings.js";
@@ -51,6 +55,7 @@ const BLOCKED_MS = 250;
 const FEWER_AFTER_LOSS = 8;
 /** Before a command whose outcome a node did not know is asked again. */
 const RETRY_AFTER_MS = 50;
+const RESET = new Status("RESET");
 
 export interface FailoverOptions {
   readonly username?: string | undefined;
@@ -87,6 +92,8 @@ export class FailoverChannel implements Channel {
   #settings: ConnectionSettings;
   /** The command in flight that may change them. */
   #changing: Outgoing | undefined;
+  /** After a refused handshake: the first command in the queue, with whose login or keyspace the next one is tried. */
+  #trial: Outgoing | undefined;
   /** A majority may be missing everywhere: no node is left for that before this time. */
   #staysUntilMs = Number.NEGATIVE_INFINITY;
   /** Of the next connection. */
@@ -232,10 +239,11 @@ export class FailoverChannel implements Channel {
   }
 
   #flush(): void {
+    this.#endFailedTrial();
     if (this.#queue.length === 0) return;
     const connection = this.#connection;
     if (connection === undefined || !connection.isReady) {
-      this.#connectIfNeeded();
+      if (!this.#tryResetUnconnected()) this.#connectIfNeeded();
       return;
     }
     while (!this.#isRetiring && this.#changing === undefined && connection.hasRoom) {
@@ -254,12 +262,18 @@ export class FailoverChannel implements Channel {
       return;
     }
     const { args } = next.request;
+    const isChanging = changesConnection(args);
+    if (isChanging && isReset(args)) {
+      this.#reset(next);
+      return;
+    }
     if (this.#settings.protocol === 2 && args[0] === "SUBSCRIBE") {
       next.answer(noMessagesInResp2());
       return;
     }
-    connection.send(next, this.#settings);
-    if (!changesConnection(args)) return;
+    // A login needs no level, and the user whom it replaces may have no right to set one.
+    connection.send(next, isChanging && setsHandshake(args) ? undefined : this.#settings);
+    if (!isChanging) return;
     this.#changing = next;
     if (selectedBy(args) !== undefined) connection.askKind(() => String(this.#settings.keyspace ?? 0));
   }
@@ -269,6 +283,56 @@ export class FailoverChannel implements Channel {
     if (changesConnection(next.request.args)) return inFlightCount + this.#pausing === 0;
     const isNumbered = this.#options.session && kind === "strong" && next.request.kind === "write-once";
     return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
+  }
+
+  // Settings
+
+  /** False unless `RESET` is the next command. */
+  #tryResetUnconnected(): boolean {
+    while (this.#queue.peek()?.isAnswered === true) this.#queue.shift();
+    const next = this.#queue.peek();
+    if (next === undefined || this.#pausing > 0 || !isReset(next.request.args)) return false;
+    this.#queue.shift();
+    this.#reset(next);
+    return true;
+  }
+
+  /** Nothing is in flight. */
+  #reset(outgoing: Outgoing): void {
+    this.#settings = this.#initialSettings;
+    this.#replaceConnection();
+    outgoing.answer(RESET);
+  }
+
+  /** The trial's connection serves no other command until the node has accepted the trial's own. */
+  #endFailedTrial(): void {
+    const trial = this.#trial;
+    if (trial === undefined) return;
+    if (trial.isAnswered || (this.#changing ?? this.#queue.peek()) !== trial) this.#replaceConnection();
+  }
+
+  /** At once, by one with `#settings`. */
+  #replaceConnection(): void {
+    this.#trial = undefined;
+    this.#isRenewing = this.#connection !== undefined;
+    this.#connection?.destroy(new MinikeyError("CONNECTION_LOST", "the connection's settings have changed"));
+    if (this.#readyWaiters.length > 0) this.#connectIfNeeded();
+    this.#scheduleFlush();
+  }
+
+  /** The node refuses the settings (password, keyspace, level): so every command fails, up to one that brings others. */
+  #onSettingsRefused(reason: MinikeyError): void {
+    const tried = this.#trial;
+    const waiting = this.#queue.takeAll();
+    const at = waiting.findIndex((next) => {
+      const { args } = next.request;
+      return !next.isAnswered && next !== tried && (isReset(args) || setsHandshake(args));
+    });
+    const kept = at === -1 ? [] : waiting.splice(at);
+    this.#trial = kept.at(0);
+    this.#queue.prepend(kept);
+    this.#failAll(waiting, reason);
+    if (kept.length > 0) this.#scheduleFlush();
   }
 
   // Connections
@@ -281,7 +345,8 @@ export class FailoverChannel implements Channel {
     if (this.#connection !== undefined || this.#cancelBackoff !== undefined) return;
     const address = this.#addresses[this.#addressIndex];
     const { connectTimeoutMs } = this.#options;
-    const setup = { ...this.#settings, connectTimeoutMs, firstInFlightMax: this.#firstInFlightMax };
+    const settings = settingsAfter(this.#trial?.request.args ?? [], this.#settings);
+    const setup = { ...settings, connectTimeoutMs, firstInFlightMax: this.#firstInFlightMax };
     const connection: NodeConnection = new NodeConnection(
       address,
       setup,
@@ -345,7 +410,7 @@ export class FailoverChannel implements Channel {
     this.#listening.onConnectionLost();
     const isRenewing = this.#isRenewing;
     this.#isRenewing = false;
-    if (refused) this.#failEverything(reason);
+    if (refused) this.#onSettingsRefused(reason);
     else if (isRenewing) this.#scheduleFlush();
     else this.#tryNextAddress(reason);
   }
@@ -383,10 +448,14 @@ export class FailoverChannel implements Channel {
     for (const waiter of this.#readyWaiters.splice(0)) waiter.reject(error);
   }
 
-  /** The handshake was refused (password, certificate, keyspace): every command would be. */
+  /** No connection is to be had (a certificate is not trusted, the node is gone): every command would fail. */
   #failEverything(reason: MinikeyError): void {
+    this.#failAll(this.#queue.takeAll(), reason);
+  }
+
+  #failAll(waiting: readonly Outgoing[], reason: MinikeyError): void {
     this.#rejectReadyWaiters(reason);
-    for (const outgoing of this.#queue.takeAll()) {
+    for (const outgoing of waiting) {
       if (outgoing.wasSent) outgoing.fail(reason.message);
       else outgoing.answer(reason);
     }
@@ -395,7 +464,7 @@ export class FailoverChannel implements Channel {
   // Answers
 
   #onReply(outgoing: Outgoing, reply: WireReply): void {
-    if (outgoing === this.#changing) this.#onChanged(outgoing.request, reply);
+    if (outgoing === this.#changing) this.#onChanged(outgoing, reply);
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
       this.#failures = 0;
       outgoing.answer(reply);
@@ -417,12 +486,17 @@ export class FailoverChannel implements Channel {
   }
 
   /** What a caller has set holds for later connections. */
-  #onChanged({ args }: WireRequest, reply: WireReply): void {
+  #onChanged({ request: { args }, isAnswered }: Outgoing, reply: WireReply): void {
     this.#changing = undefined;
-    // Also after an error: a node refuses `RESET` when it has done it, where the user `default` may not come in.
     if (endsConnection(args)) this.#renewConnection();
     if (reply instanceof MinikeyError) return;
-    this.#settings = settingsAfter(args, this.#settings, this.#initialSettings);
+    if (isAnswered) {
+      // The caller has been told that it failed, and this connection has other settings than the client now.
+      this.#renewConnection();
+      return;
+    }
+    this.#trial = undefined;
+    this.#settings = settingsAfter(args, this.#settings);
     if (setsLevel(args)) this.#connection?.forgetLevels();
   }
 

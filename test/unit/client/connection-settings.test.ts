@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Client } from "../../../src/client/client.js";
 import { type ConnectOptions, connect } from "../../../src/client/connect.js";
+import type { MinikeyError } from "../../../src/core/errors.js";
 import { startMemoryServer } from "../../support/memory-server.js";
-import { waitFor } from "../../support/wait.js";
+import { PATIENCE_MS, waitFor } from "../../support/wait.js";
+import { ScriptedNode } from "./scripted-node.js";
 
 /** A node with the keyspace `carts`, number 4, and the users `ann` and `bob`, whose passwords are their names. */
 async function start(t: TestContext, options: ConnectOptions = {}) {
@@ -119,3 +121,90 @@ test("RESP2 and subscriptions exclude each other: messages would pass for replie
   );
   assert.equal(await client.put("k", "v"), true);
 });
+
+/** A client whose remembered login, `bob`, is refused: his password is `new` now. */
+async function startLockedOut(t: TestContext) {
+  const { admin, client, loseConnection } = await start(t, ANN);
+  await client.command("AUTH", "bob", "bob");
+  await admin.command("ACL", "SETUSER", "bob", "resetpass", ">new");
+  await loseConnection();
+  // This one may still leave on the connection that is lost.
+  await assert.rejects(client.get("k"));
+  await assert.rejects(client.get("k"), { code: "WRONG_PASSWORD" });
+  return client;
+}
+
+const outcomesOf = (client: Client, commands: readonly string[]): Promise<unknown[]> =>
+  Promise.all(
+    commands.map((command) =>
+      client.command(...command.split(" ")).catch((error: MinikeyError) => error.code),
+    ),
+  );
+
+test("RESET brings back a client whose remembered login is refused", async (t) => {
+  const client = await startLockedOut(t);
+  const outcomes = await outcomesOf(client, ["GET k", "RESET", "ACL WHOAMI"]);
+  assert.deepEqual(outcomes, ["WRONG_PASSWORD", "RESET", "ann"]);
+  const ready = client.command("QUIT").then(() => Promise.all([client.ready(), client.command("RESET")]));
+  assert.deepEqual(await ready, [undefined, "RESET"]);
+});
+
+test("a new login brings back a client whose remembered one is refused, if the node accepts it", async (t) => {
+  const client = await startLockedOut(t);
+  assert.deepEqual(await outcomesOf(client, ["AUTH bob wrong", "GET k"]), [
+    "WRONG_PASSWORD",
+    "WRONG_PASSWORD",
+  ]);
+  await assert.rejects(client.command("HELLO", 4, "AUTH", "bob", "new"));
+  await assert.rejects(client.get("k"), { code: "WRONG_PASSWORD" });
+  const outcomes = await outcomesOf(client, ["GET k", "AUTH bob new", "ACL WHOAMI"]);
+  assert.deepEqual(outcomes, ["WRONG_PASSWORD", "OK", "bob"]);
+  assert.deepEqual(await stateOf(client), { ...AS_ANN, user: "bob" });
+});
+
+for (const command of ["RESET", "AUTH ann ann"]) {
+  test(`${command} brings back a client whose user may not set the remembered level`, async (t) => {
+    const { admin, client } = await start(t, ANN);
+    await outcomesOf(client, ["AUTH bob bob", "CONSISTENCY READ stale"]);
+    await admin.command("ACL", "SETUSER", "bob", "-consistency");
+    await assert.rejects(client.get("k"), { code: "NO_PERMISSION" });
+    await client.command(...command.split(" "));
+    assert.equal(await client.command("ACL", "WHOAMI"), "ann");
+  });
+}
+
+for (const command of ["RESET", "SELECT 0"]) {
+  test(`${command} brings back a client whose selected keyspace is dropped`, async (t) => {
+    let isDropped = false;
+    const node = await ScriptedNode.start((received) => {
+      if (received === "KEYSPACE LIST") return "*0\r\n";
+      return isDropped && received === "SELECT 20" ? "-ERR DB index is out of range\r\n" : "+OK\r\n";
+    });
+    const client = connect(node.address);
+    t.after(() => client.close().then(() => node.stop()));
+    await outcomesOf(client, ["SELECT 20", "QUIT"]);
+    isDropped = true;
+    await assert.rejects(client.command("GET", "k"), /out of range/);
+    await client.command(...command.split(" "));
+    assert.equal(await client.command("GET", "k"), "OK");
+  });
+}
+
+for (const command of ["AUTH bob bob", "SELECT 3"]) {
+  test(`${command} changes nothing when its OK comes after its timeout`, async (t) => {
+    let answerLate = (_reply: string): void => undefined;
+    const late = new Promise<string>((resolve) => (answerLate = resolve));
+    const node = await ScriptedNode.start((received) => (received === command ? late : "*0\r\n"));
+    const client = connect(node.address, { stallMs: PATIENCE_MS });
+    t.after(() => client.close().then(() => node.stop()));
+    await client.ready();
+    await assert.rejects(client.request(command.split(" "), { timeoutMs: 100 }));
+    answerLate("+OK\r\n");
+    await client.command("KEYS", "*");
+    assert.equal(node.connections, 2);
+    assert.deepEqual(
+      node.received.filter((received) => received !== "KEYSPACE LIST"),
+      [command, "KEYS *"],
+    );
+  });
+}
