@@ -88,3 +88,16 @@ test("a page with a large item is read once for all searches of a command", asyn
   write(["XCLAIM", "x", "g", "c", "0", ...times(300, "1"), "FORCE", "JUSTID"]);
   assertFewReads("XCLAIM");
 });
+
+test("lists that are kept for repeats are bounded behind a pop, and not behind what version 0.1.0 knows", async () => {
+  const { write } = await newReplica();
+  const once = (number: number, ...words: string[]) => write(["ONCE", "client", `${number}`, ...words]);
+  const popDocument = (number: number) => once(number, "JSON.ARRPOP", "j", "$");
+  for (let number = 1; number <= 20; number += 1) {
+    write(["JSON.SET", "j", "$", `["${LARGE}"]`]);
+    popDocument(number);
+  }
+  assert(Array.isArray(popDocument(1)));
+  once(21, "LPOP", "list", "2");
+  assert.deepEqual([popDocument(1) instanceof MinikeyError, Array.isArray(popDocument(20))], [true, true]);
+});
