@@ -37,6 +37,7 @@ import { PausedWrites } from "./paused-writes.js";
 import { PeerRequestServer } from "./peer-request-server.js";
 import { Proposals } from "./proposals.js";
 import type { ReaderHost } from "./reader-host.js";
+import { ReaderWakeups } from "./reader-wakeups.js";
 import { ReplyBudget } from "./reply-budget.js";
 import type { RequestsHost } from "./requests-host.js";
 import { Rounds } from "./rounds.js";
@@ -85,6 +86,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly #lost: LeaderlessGroups;
   readonly #new: NewPartitions;
   readonly #rounds: Rounds;
+  readonly #wakeups: ReaderWakeups;
 
   constructor(host: RequestsHost) {
     this.#host = host;
@@ -97,6 +99,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.#lost = new LeaderlessGroups(host.clock);
     this.#new = new NewPartitions(host);
     this.#rounds = new Rounds(host);
+    this.#wakeups = new ReaderWakeups(host.clock);
     this.lulls = new Lulls(host);
     this.earlier = new EarlierCommands({
       ...{ clock: host.clock, requestTimeoutMs: host.requestTimeoutMs },
@@ -494,7 +497,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   }
 
   wakeReaderAfter(reader: PartitionReader, delayMs: number): void {
-    this.#host.clock.after(delayMs, () => reader.sweep());
+    this.#wakeups.add(reader, delayMs);
   }
 
   /** Also of groups that nothing was asked of: the first request is to be refused as soon as the next. */
