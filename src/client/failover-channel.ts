@@ -271,8 +271,8 @@ export class FailoverChannel implements Channel {
       next.answer(noMessagesInResp2());
       return;
     }
-    // A login needs no level, and the user whom it replaces may have no right to set one.
-    connection.send(next, isChanging && setsHandshake(args) ? undefined : this.#settings);
+    // A login goes at the default levels: only a user who has left them need have the right to set one.
+    connection.send(next, isChanging && setsHandshake(args) ? {} : this.#settings);
     if (!isChanging) return;
     this.#changing = next;
     if (selectedBy(args) !== undefined) connection.askKind(() => String(this.#settings.keyspace ?? 0));

@@ -146,10 +146,10 @@ export class NodeConnection {
     return this.#inFlight.length === 0 ? 0 : nowMs - this.#lastProgressMs;
   }
 
-  /** Adds a command to what the next `flush` writes. Without `settings` the connection's levels stay as they are. */
-  send(outgoing: Outgoing, settings: ConnectionSettings | undefined): void {
-    const { args, readLevel = settings?.readLevel, writeLevel = settings?.writeLevel } = outgoing.request;
-    if (settings !== undefined) this.#setLevels(readLevel, writeLevel);
+  /** Adds a command to what the next `flush` writes. */
+  send(outgoing: Outgoing, levels: Pick<ConnectionSettings, "readLevel" | "writeLevel">): void {
+    const { args, readLevel = levels.readLevel, writeLevel = levels.writeLevel } = outgoing.request;
+    this.#setLevels(readLevel, writeLevel);
     outgoing.wasSent = true;
     this.#enqueue(
       outgoing,

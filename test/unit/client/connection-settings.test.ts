@@ -87,6 +87,14 @@ test("a caller's level holds for calls that name none, and for no other", async 
   assert.deepEqual(await client.request(["CONSISTENCY", "READ"], exact), Buffer.from("linearizable"));
 });
 
+test("one call's level is taken back before a login as a user who may set none", async (t) => {
+  const { admin, client } = await start(t, ANN);
+  await admin.command("ACL", "SETUSER", "bob", "-consistency");
+  await client.get("k", { consistency: "stale" });
+  await client.command("AUTH", "bob", "bob");
+  assert.equal(await client.put("k", "v"), true);
+});
+
 test("calls behind QUIT are carried out", async (t) => {
   const { client } = await start(t, ANN);
   const calls = [client.command("QUIT"), client.mset({ a: "1", b: "2" }), client.mget(["a", "b"])];
