@@ -25,6 +25,7 @@ test("nothing is lost that a node publishes as soon as it is ready, before it ha
     restarted.node?.pubsub.publish({ kind: "channel", channel: "c", bytes, start: 0, end: 1 });
     await pass(cluster, 5);
   }
+  await pass(cluster, 1_000);
   assert.equal(heard, 100 * others.length);
 });
 

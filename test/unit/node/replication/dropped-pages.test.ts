@@ -18,6 +18,7 @@ test("every replica frees the pages of deleted lists without further writes, a b
     cluster.nodes.map(({ diskEngine }) =>
       [...diskEngine!.groups.values()].reduce((sum, group) => sum + pagesIn(group.captureTables()), 0),
     );
+  await until(cluster, "every replica has the lists", () => pagesOfNodes().every((pages) => pages >= 3_000));
   await ask(cluster, cluster.nodes[0], ["DEL", ...keys]);
   let before = pagesOfNodes();
   assert(before.every((pages) => pages > 2_000));

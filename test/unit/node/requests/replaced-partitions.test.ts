@@ -25,10 +25,10 @@ test("a step of the node itself to a partition that has been replaced and delete
   const replies: Reply[] = [];
   const sink = { onReply: (reply: Reply) => replies.push(reply) };
   requests.writeOwn(GROUP, SPLIT_ASK, makeArgs([SPLIT_ASK.name]), "majority", sink);
-  requests.closeDropped();
+  requests.onNewMap();
   assert.deepEqual([requests.pending, replies.length], [1, 0], "it is still there");
   isThere = false;
-  requests.closeDropped();
+  requests.onNewMap();
   assert.deepEqual([requests.pending, replies.length], [0, 1]);
   assert(replies[0] instanceof MinikeyError);
 });
