@@ -43,7 +43,7 @@ import type { Router } from "./router.js";
 /** What following the map needs of requests. */
 export interface MapRequests extends MetadataRequests {
   /** Nothing more is asked of groups whose keyspace is gone. */
-  closeDropped(): void;
+  onNewMap(): void;
 }
 
 export interface MapReconcilerOptions {
@@ -260,7 +260,7 @@ export class MapReconciler {
     this.#memberByNumber = byNumber(map.members);
     this.#dialMembers();
     router.follow(map);
-    requests.closeDropped();
+    requests.onNewMap();
     const member = map.members.find(({ id }) => id === self);
     // A map from before this disk: what it says this node holds was on another one.
     if (member?.incarnation !== this.#incarnation) return;

@@ -38,12 +38,12 @@ export class NewPartitions {
 
   /** To be told often, of each group that requests may go to. */
   note(group: GroupId, isServed: boolean): void {
-    this.#followMap();
+    this.followMap();
     if (isServed) this.#untilMs.delete(group);
   }
 
   isStarting(group: GroupId): boolean {
-    this.#followMap();
+    this.followMap();
     const { self, clock, view } = this.#host;
     const untilMs = this.#untilMs.get(group);
     if (untilMs === undefined) return false;
@@ -58,14 +58,15 @@ export class NewPartitions {
 
   /** Also those of which nobody has told `note` that they have a leader. */
   startingIn(keyspace: KeyspaceId): readonly GroupId[] {
-    this.#followMap();
+    this.followMap();
     if (this.#untilMs.size === 0) return [];
     return [...this.#untilMs.keys()].filter(
       (group) => keyspaceOf(group) === keyspace && this.isStarting(group),
     );
   }
 
-  #followMap(): void {
+  /** To be told of each map, too: the first must be seen by itself. */
+  followMap(): void {
     const before = this.#map;
     const map = this.#host.map();
     if (map === before) return;

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../ports/clock.js";
 
-/** Longer delays end at a multiple of this. */
+/** Longer delays end at a multiple of this, and shorter ones at a whole millisecond. */
 const SLOT_MS = 5;
 
 interface Reader {
@@ -13,8 +13,8 @@ interface Reader {
 
 export class ReaderWakeups {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
-  /** Of the latest timer of each. */
-  readonly #dueMs = new WeakMap<Reader, number>();
+  /** When the timers of each are due. */
+  readonly #due = new WeakMap<Reader, Set<number>>();
 
   constructor(clock: Pick<Clock, "after" | "monotonicMs">) {
     this.#clock = clock;
@@ -22,9 +22,14 @@ export class ReaderWakeups {
 
   add(reader: Reader, delayMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    const dueMs = delayMs > SLOT_MS ? Math.ceil((nowMs + delayMs) / SLOT_MS) * SLOT_MS : nowMs + delayMs;
-    if (this.#dueMs.get(reader) === dueMs) return;
-    this.#dueMs.set(reader, dueMs);
-    this.#clock.after(dueMs - nowMs, () => reader.sweep());
+    const slotMs = delayMs > SLOT_MS ? SLOT_MS : 1;
+    const dueMs = Math.ceil((nowMs + delayMs) / slotMs) * slotMs;
+    const due = this.#due.get(reader) ?? new Set();
+    if (due.has(dueMs)) return;
+    this.#due.set(reader, due.add(dueMs));
+    this.#clock.after(Math.ceil(dueMs - nowMs), () => {
+      due.delete(dueMs);
+      reader.sweep();
+    });
   }
 }

@@ -222,8 +222,9 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     return replica !== undefined && !replica.isInstalling && !replica.isRetiring;
   }
 
-  /** Keyspaces may have been dropped: whoever waits for their groups is told. */
-  closeDropped(): void {
+  /** Keyspaces may have been made, or dropped: then whoever waits for their groups is told. */
+  onNewMap(): void {
+    this.#new.followMap();
     for (const group of this.#openGroups()) {
       if (!this.#host.exists(group)) this.#closeGroup(group);
     }

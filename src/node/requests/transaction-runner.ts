@@ -68,7 +68,7 @@ export class TransactionRunner {
   run(transaction: Transaction): void {
     const { keyspace } = transaction.route;
     const waiting = this.#requests.lulls.waitingIn(keyspace.id);
-    if (waiting !== undefined) waiting.push(() => this.#begin(transaction));
+    if (waiting !== undefined) waiting.push(() => this.run(transaction));
     else if (this.#requests.isAnyStarting(keyspace))
       this.#clock.after(STARTING_POLL_MS, () => this.run(transaction));
     else this.#begin(transaction);
