@@ -100,6 +100,8 @@ function parseRead(args: Args, command: "XREAD" | "XREADGROUP"): ReadOptions {
 function checkRead(args: Args, command: "XREAD" | "XREADGROUP"): void {
   const { groupAt, first, streams } = parseRead(args, command);
   if (groupAt !== 0) checkName(args, groupAt + 1);
+  // An imported group may have a longer name, but the leader of each key is told the name of one that is waited for.
+  if (groupAt !== 0 && blockAt(args) !== 0) checkName(args, groupAt);
   checkRepeats(args, { first, count: streams });
 }
 

@@ -24,6 +24,13 @@ export function selectNumber(
   return true;
 }
 
+/** The number that is selected has a keyspace from now on: when that is dropped, its connections are told. */
+export function settleNumber(context: Selected, number: number, { id }: { readonly id: KeyspaceId }): void {
+  if (context.unusedNumber !== number) return;
+  context.keyspace = id;
+  context.unusedNumber = undefined;
+}
+
 /** The number as it was selected, also when its keyspace has been dropped since. */
 export function selectedNumber(
   database: Pick<Database, "keyspaceById">,

@@ -19,6 +19,7 @@ import { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { isStaleLevel } from "../protocol/levels.js";
 import { releasing } from "../protocol/pending.js";
+import { settleNumber } from "../protocol/select-number.js";
 import { NO_SLOTS } from "../protocol/taken-slots.js";
 import type { Homes } from "../replication/homes.js";
 import { carriedOutAs, partitionFor } from "./admission.js";
@@ -133,7 +134,7 @@ export class CommandDispatch {
     }
     const keyspace = this.#router.keyspaceByNumber(number);
     if (keyspace !== undefined) {
-      settle(context, number, keyspace);
+      settleNumber(context, number, keyspace);
       this.submit(args, context, sink);
       return;
     }
@@ -156,7 +157,7 @@ export class CommandDispatch {
       isStale: spec.access === "read" && isStaleLevel(context.readLevel),
       answer: (reply) => inOrder.onReply(reply),
       start: (made) => {
-        settle(context, number, made);
+        settleNumber(context, number, made);
         this.#startIn(made, command, levels, inOrder);
       },
     };
@@ -201,11 +202,4 @@ export class CommandDispatch {
       this.#starter.start({ spec, args: admitted, partition, kind: "wide-read", route, context, sink });
     }
   }
-}
-
-/** The number that is selected has a keyspace from now on: when that is dropped, its connections are told. */
-function settle(context: RequestContext, number: number, { id }: Keyspace): void {
-  if (context.unusedNumber !== number) return;
-  context.keyspace = id;
-  context.unusedNumber = undefined;
 }

@@ -15,7 +15,7 @@
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
  */
 import { REPLY_ITEMS_MAX } from "../../commands/collections/reply-size.js";
-import { type Bytes, KEY_BYTES_MAX, type Key } from "../../core/bytes.js";
+import type { Bytes, Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { ValueType } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
@@ -23,6 +23,7 @@ import type { Transport } from "../../ports/transport.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { RequestContext } from "../protocol/database.js";
 import { encodeWaitingFrame } from "../protocol/peer-frames.js";
+import type { Selected } from "../protocol/select-number.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
 import type { Groups } from "../replication/groups.js";
 import { decodeWaitingNews, digestOf, encodeWaitingNews, type WaitingNews } from "./frames.js";
@@ -30,15 +31,12 @@ import { Lines } from "./lines.js";
 
 /** The connection takes nothing for now: Raft has filled it. */
 const RETRY_MS = 10;
-/** In one frame, with a key of a kilobyte at most each. */
+/** In one frame, with a key and a group's name of a kilobyte at most each. */
 const NEWS_MAX = 128;
 /** For so long a client that nobody has confirmed is new to each leader. */
 const NEW_FOR_MS = 500;
 /** How often is looked for whoever may have been forgotten. */
 const REVIEW_MS = 1_000;
-
-/** What of a context says where its keys are. */
-export type WaitContext = Pick<RequestContext, "keyspace" | "unusedNumber">;
 
 export interface WaitsHost {
   readonly self: NodeId;
@@ -53,7 +51,7 @@ export interface WaitsHost {
    * `none`: there is no such keyspace yet. `later`: some node has yet to say what it runs, as one that has just joined. Undefined
    * where nobody can wait.
    */
-  groupOf(context: WaitContext, key: Key): GroupId | "none" | "later" | undefined;
+  groupOf(context: Selected, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;
   /** The replicas here. */
   readonly groups: Pick<Groups, "serving" | "sinceElectedMs">;
@@ -67,7 +65,8 @@ interface Place {
   readonly consumerGroup: string | undefined;
   readonly count: number;
   readonly sinceMs: number;
-  readonly context: WaitContext;
+  /** The client's own: it selects nothing else while it waits. */
+  readonly context: Selected;
   readonly onTurn: (key: Key) => void;
   group: Partition | undefined;
   /** No leader has heard of it yet. */
@@ -83,14 +82,6 @@ interface Partition {
   /** Who has been told of all its places. */
   toldTo: NodeId | undefined;
   readonly places: Set<Place>;
-}
-
-/** How many of the first. A name of a consumer group that is longer than a key ends the frame. */
-function countInFrame(queue: readonly WaitingNews[]): number {
-  const longAt = queue
-    .slice(0, NEWS_MAX)
-    .findIndex((news) => news.kind === "wait" && (news.consumerGroup?.length ?? 0) > KEY_BYTES_MAX);
-  return longAt === -1 ? NEWS_MAX : longAt + 1;
 }
 
 export class Waits implements WaitControl {
@@ -130,9 +121,7 @@ export class Waits implements WaitControl {
 
   wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
     const { type, consumerGroup, count = 1, keys } = waitedFor;
-    const { keyspace, unusedNumber } = context;
-    const where: WaitContext = { keyspace, unusedNumber };
-    if (keys.some((key) => this.#host.groupOf(where, key) === undefined)) return undefined;
+    if (keys.some((key) => this.#host.groupOf(context, key) === undefined)) return undefined;
     // Within a node the order holds whatever its clock does.
     this.#lastSinceMs = Math.max(this.#lastSinceMs, Math.floor(this.#host.nowMs()));
     const sinceMs = this.#lastSinceMs;
@@ -145,7 +134,7 @@ export class Waits implements WaitControl {
         consumerGroup,
         count: Math.min(count, REPLY_ITEMS_MAX),
         sinceMs,
-        context: where,
+        context,
         onTurn,
         group: undefined,
         isNew: true,
@@ -158,7 +147,7 @@ export class Waits implements WaitControl {
       this.#settle(place);
     }
     // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
-    const hasNoKeyspace = type === "stream" && this.#host.groupOf(where, keys[0]) === "none";
+    const hasNoKeyspace = type === "stream" && this.#host.groupOf(context, keys[0]) === "none";
     if (hasNoKeyspace) this.#tell(this.#host.self, { kind: "turn", number: places[0].number });
     return {
       again: () => {
@@ -397,10 +386,9 @@ export class Waits implements WaitControl {
     while (queue.length > 0) {
       // It is told anew when it is back.
       if (!transport.isUp(node)) return true;
-      const count = countInFrame(queue);
-      const body = encodeWaitingNews(queue.slice(0, count));
+      const body = encodeWaitingNews(queue.slice(0, NEWS_MAX));
       if (!transport.send(node, encodeWaitingFrame(body))) return false;
-      queue.splice(0, count);
+      queue.splice(0, NEWS_MAX);
     }
     return true;
   }

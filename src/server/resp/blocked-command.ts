@@ -12,10 +12,11 @@ import { type Args, type CommandSpec, copyArgs, makeArgs, type Waiting } from ".
 import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { Database, RequestContext } from "../../node/protocol/database.js";
+import type { Database, ReplySink, RequestContext } from "../../node/protocol/database.js";
 import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
+import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
 import type { Client } from "./local/services.js";
 import type { Session } from "./session.js";
@@ -50,8 +51,6 @@ const SETTLED_MS = 1_000;
 const ANNOUNCE_AFTER_MS = 20;
 /** Every one of them is told to a leader. */
 const KEYS_MAX = 1_000;
-/** Of so many keys each is asked by itself. */
-const ONE_BY_ONE_MAX = 4;
 /** After so many turns for nothing, a client waits before it takes the next one. */
 const MISSES_MAX = 4;
 const PAUSE_MS_MAX = 1_000;
@@ -197,10 +196,7 @@ export class BlockedCommand {
     else this.#finish(reply);
   }
 
-  /**
-   * Something has come to `key`. While what was there before the client may not all be known, the keys before it count first. Each
-   * is asked by itself: a command on keys of several partitions would be a transaction, which keeps up all others that wait.
-   */
+  /** Something has come to `key`. */
   #onTurn(key: Key): void {
     if (this.#state !== "open") return;
     if (this.#isAsking || this.#cancelPause !== undefined) {
@@ -208,12 +204,28 @@ export class BlockedCommand {
       return;
     }
     this.#turn = undefined;
-    const isSettled = this.#host.clock.monotonicMs() - this.#sinceMs >= SETTLED_MS;
-    const asked = isSettled ? [key] : this.#keys.slice(0, this.#keys.indexOf(key) + 1);
-    const areAskedAlone = this.#client.waits.forKey !== undefined && asked.length <= ONE_BY_ONE_MAX;
-    this.#keysLeft = areAskedAlone ? asked : [];
-    if (this.#keysLeft.length === 0) this.#ask(this.#args);
+    this.#keysLeft = [key];
+    const isInOrder = this.#client.waits.forKey !== undefined;
+    if (isInOrder && key !== this.#keys[0]) this.#lookAt(this.#keys.slice(0, this.#keys.indexOf(key)));
     else this.#askNext();
+  }
+
+  /** Those that have something come first. So do those of another type at first, for the error. */
+  #lookAt(earlier: readonly Key[]): void {
+    const isSettled = this.#host.clock.monotonicMs() - this.#sinceMs >= SETTLED_MS;
+    const counts = (type: string) => (isSettled ? type === this.#client.waits.type : type !== "none");
+    this.#isAsking = true;
+    filterByType(
+      earlier,
+      counts,
+      (args, onReply) => this.#submit(args, { onReply }),
+      (found) => {
+        const isRefused = found instanceof MinikeyError;
+        // None is left for a client that has lost its rights meanwhile.
+        if (!isRefused && this.#keysLeft.length > 0) this.#keysLeft.unshift(...found);
+        this.#onReply(isRefused ? found : null);
+      },
+    );
   }
 
   #askNext(): void {
@@ -227,14 +239,19 @@ export class BlockedCommand {
     this.#cancelAnnouncement?.();
     this.#isAsking = true;
     this.#begunMs = this.#host.clock.monotonicMs();
-    const onReply = (reply: Reply) => this.#onReply(reply);
-    const onOverdue = (error: MinikeyError) => this.#onOverdue(error);
+    this.#submit(args, {
+      onReply: (reply) => this.#onReply(reply),
+      onOverdue: (error) => this.#onOverdue(error),
+    });
+  }
+
+  #submit(args: Args, sink: ReplySink): void {
     const { context } = this.#client;
     const { readLevel } = context;
     // It is called once for what the leader has, which the replica here may not have yet.
     const isCalled = this.#wait !== undefined && this.#last === undefined;
     if (isCalled && isStaleLevel(readLevel)) context.readLevel = "linearizable";
-    this.#host.database.submit(args, context, { onReply, onOverdue });
+    this.#host.database.submit(args, context, sink);
     context.readLevel = readLevel;
   }
 

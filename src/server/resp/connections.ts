@@ -267,11 +267,12 @@ export class Connections implements ConnectionHost {
 
   /** Who waits for an answer is not idle, nor who listens to a channel. */
   #closeUnused(): void {
-    const since = this.clock.monotonicMs() - this.#settings.idleSecondsMax * 1000;
+    const nowMs = this.clock.monotonicMs();
+    const sinceMs = nowMs - this.#settings.idleSecondsMax * 1000;
     for (const connection of this.#connections.values()) {
-      const { lastActiveMs, subscriptions } = connection.session;
-      const isBusy = connection.pendingCount > 0 || subscriptions?.isEmpty === false;
-      if (lastActiveMs < since && !isBusy) connection.close();
+      const { session } = connection;
+      if (connection.pendingCount > 0 || session.subscriptions?.isEmpty === false) session.lastBusyMs = nowMs;
+      else if (Math.max(session.lastActiveMs, session.lastBusyMs) < sinceMs) connection.close();
     }
   }
 

@@ -21,6 +21,8 @@ export class Session {
   /** Of the server's monotonic clock. */
   readonly connectedAtMs: number;
   lastActiveMs: number;
+  /** When it was last seen to wait for an answer or for messages, while idle clients are looked for. */
+  lastBusyMs = Number.NEGATIVE_INFINITY;
   /** Who has logged in; undefined for nobody, who may be the user `default` all the same. */
   principal: Principal | undefined = undefined;
   lastCommand: CommandSpec | undefined = undefined;

@@ -6,7 +6,6 @@ import type { SimNode } from "../../../../sim/cluster/cluster.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
-import { Waits } from "../../../../src/node/waiting/waits.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 /** Less than the second after which a leader calls the next client anyway. */
@@ -180,15 +179,14 @@ test("a consumer that reads its own entries again does not stand in line", async
   assert.equal(got.c, "1-1");
 });
 
-test("long names of groups do not add up in one frame", async (t) => {
+test("nobody waits with a group's name that is too long to tell for each key", async (t) => {
   const { cluster, followers, got, send } = await started(t);
-  const frames = t.mock.method(Waits.prototype, "onFrame").mock;
-  const name = "g".repeat(10_000);
-  send(followers[0], "c", `XREADGROUP GROUP ${name} c BLOCK 0 STREAMS s other > >`);
-  await until(cluster, "it is answered", () => "c" in got);
-  assert.match(got.c, /No such key 's' or consumer group/);
-  const bytesMax = Math.max(...frames.calls.map((call) => call.arguments[1].length));
-  assert.equal(Math.floor(bytesMax / name.length), 1);
+  const name = "g".repeat(1_025);
+  send(followers[0], "waits", `XREADGROUP GROUP ${name} c BLOCK 0 STREAMS s other > >`);
+  send(followers[0], "reads", `XREADGROUP GROUP ${name} c STREAMS s other > >`);
+  await until(cluster, "both are answered", () => "waits" in got && "reads" in got);
+  assert.match(got.waits, /has at most 1024 bytes/);
+  assert.match(got.reads, /No such key 's' or consumer group/);
 });
 
 test("readers are not called for what consumers write", async (t) => {

@@ -83,3 +83,15 @@ test("a consumer that waits in a database without a keyspace is told at once tha
     /No such key 's' or consumer group/,
   );
 });
+
+test("a client that began to wait before its database had a keyspace is told when that is dropped", async () => {
+  const { cluster, leader, connections } = await started();
+  const [waiting, other] = [connections.open(leader), connections.open(leader)];
+  for (const it of [waiting, other]) await outcomeOf(cluster, "it is selected", it.send(["SELECT", "7"]));
+  const reply = waiting.send(["BLPOP", "q", "0"], Number.POSITIVE_INFINITY);
+  await pass(cluster, 100);
+  await outcomeOf(cluster, "it is made", other.send(["SET", "k", "v"]));
+  await pass(cluster, 500);
+  await outcomeOf(cluster, "it is dropped", other.send(["KEYSPACE", "DROP", "db7"]));
+  assert.match(String(await outcomeOf(cluster, "it is answered", reply)), /no keyspace has the number 7/);
+});
