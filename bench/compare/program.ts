@@ -118,6 +118,12 @@ async function openSides(cluster: Cluster, redis: RedisServer, bareHttpPort: num
       ...besideRedis,
     },
     {
+      what: "ioredis, eventual keyspace, 20 % writes, and 5 % `MGET`, `MSET`, `INCR`, `EXPIRE`",
+      ours: withOtherCommands(eventual, WRITES, OTHER_COMMANDS),
+      theirs: withOtherCommands(theirs, WRITES, OTHER_COMMANDS),
+      ...besideRedis,
+    },
+    {
       what: "this library, 20 % writes",
       ours: readsAndWrites(library, WRITES),
       theirs: readsAndWrites(ours, WRITES),

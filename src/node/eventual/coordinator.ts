@@ -9,8 +9,8 @@
  */
 
 import { type FanOut, fanOut } from "../../commands/fan-out.js";
-import { commonPartition, keyIndexes, planQuery, splitByPartition } from "../../commands/plan.js";
-import { OK, type Reply } from "../../commands/reply.js";
+import { commonPartition, keyIndexes, planQuery } from "../../commands/plan.js";
+import type { Reply } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import type { ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
@@ -21,14 +21,14 @@ import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { innerArgs, ONCE } from "../partition/node-commands.js";
-import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
+import { retainReply } from "../partition/retain-reply.js";
 import type { CommandKind } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { type EventualLevel, type EventualLevels, noLevelForScans, noSuchLevel } from "../protocol/levels.js";
 import { answer } from "../protocol/pending.js";
 import { asReply, nodeStopping } from "../protocol/refusal.js";
 import { checkKeysInside } from "../requests/admission.js";
-import { type Done, gatherAll, inOrder, sumOf } from "../requests/gather.js";
+import { type Done, gatherAll, sumOf } from "../requests/gather.js";
 
 import { type EntryHere, groupOfKey, lookThrough, NOT_HERE } from "../requests/local-reads.js";
 import { MOVED } from "../requests/moved-commands.js";
@@ -38,6 +38,7 @@ import { runFanOut } from "./fan-out-runner.js";
 import { ForwardedCommand } from "./forwarded.js";
 import { ForwardedWrites } from "./forwarded-writes.js";
 import { encodeRun, readKind, readRun } from "./frames.js";
+import { askByPartition, goesKeyByKey, hasPlaces, startInPlaces } from "./key-by-key.js";
 import { KeysView } from "./key-views.js";
 import { LevelRead, type LevelReading, type Records, RepairCounts } from "./level-read.js";
 import { LevelWrite } from "./level-write.js";
@@ -104,16 +105,23 @@ export class EventualCoordinator {
     return this.#host.replica(group)?.isComplete === true && !this.#retryQueue.isWaiting(group);
   }
 
+  /** As `isDirect`, for a command whose keys lie in several partitions. */
+  isDirectInAll(spec: CommandSpec, args: Args, route: Route): boolean {
+    return hasPlaces(this.#host, { spec, args, route }, (group) => this.isDirect(spec, group, route));
+  }
+
   /** Whether a write to the partition would overtake some that were passed on. */
   hasWritesLeft(group: GroupId): boolean {
     return this.#forwarded.hasLeftFor(group);
   }
 
   /** Carries out a command that is not refused. */
-  start({ spec, args, partition, kind, route, context, sink: told }: PlacedCommand): void {
+  start(command: PlacedCommand): void {
+    const { spec, args, partition, kind, route, context, sink: told } = command;
     const sink = kind === "wide-read" && context.order ? this.#windows.enter(context.order, told) : told;
     if (partition === -1) {
-      this.#startWide(spec, args, kind, route, context, sink);
+      if ((kind === "read" || kind === "write") && goesKeyByKey(spec)) this.#startInPlaces(command);
+      else this.#startWide(spec, args, kind, route, context, sink);
       return;
     }
     const group = groupIn(route.keyspace, partition);
@@ -134,7 +142,7 @@ export class EventualCoordinator {
         this.#readElsewhere(spec, args, group, route, (reply) => answer(sink, context, kind, reply));
       }
     } else if (spec.opcode === ONCE.opcode) {
-      this.#writeOnce(args, group, write, (reply) => answer(sink, context, kind, reply));
+      this.#writeOnce(args, group, write, keeping(args, kind, context, sink));
     } else {
       this.#startWrite(spec, args, group, write, kind, context, sink);
     }
@@ -187,7 +195,7 @@ export class EventualCoordinator {
     const replica = level === "one" ? this.#host.replica(group) : undefined;
     const isHere = replica?.isComplete === true && !this.#retryQueue.isWaiting(group);
     if (!isHere || this.#open >= OPEN_MAX) {
-      this.#write(spec, args, group, level, (reply) => answer(sink, context, kind, reply));
+      this.#write(spec, args, group, level, keeping(args, kind, context, sink));
       return;
     }
     this.#open += 1;
@@ -383,6 +391,7 @@ export class EventualCoordinator {
       requests: this.#requests,
       retryQueue: this.#retryQueue,
       repairs: this.repairs,
+      forwarded: this.#forwarded,
     };
     new LevelRead(parts, {
       keys,
@@ -412,6 +421,10 @@ export class EventualCoordinator {
 
   // --- Several partitions ---
 
+  #startInPlaces(command: PlacedCommand): void {
+    startInPlaces(command, (part) => this.start(part));
+  }
+
   #startWide(
     spec: CommandSpec,
     args: Args,
@@ -425,12 +438,7 @@ export class EventualCoordinator {
       return;
     }
     const kept = copyArgs(args);
-    const keptBytes = kept.bytesUsed;
-    context.order?.keep(keptBytes);
-    const done: Done = (reply) => {
-      context.order?.letGo(keptBytes);
-      answer(sink, context, kind, reply);
-    };
+    const done = keeping(kept, kind, context, sink);
     switch (spec.routing) {
       case "sum":
       case "gather":
@@ -471,16 +479,8 @@ export class EventualCoordinator {
   }
 
   #split(spec: CommandSpec, args: Args, route: Route, done: Done): void {
-    const shares = splitByPartition(spec, args, route.partitionOf);
-    const finish = gatherAll(shares.length, (replies) => {
-      if (spec.routing === "sum") done(sumOf(replies, spec.access));
-      else done(spec.routing === "gather" ? inOrder(shares, replies) : eachDone(replies));
-    });
-    const retain = spec.access === "read" ? newReadRetainer() : retainReply;
-    shares.forEach((share, i) => {
-      const group = groupIn(route.keyspace, share.partition);
-      this.#ask(spec, share.args, group, route, (reply) => finish(i, retain(reply)));
-    });
+    const ask = (part: Args, group: GroupId, onReply: Done) => this.#ask(spec, part, group, route, onReply);
+    askByPartition({ spec, args, route }, ask, done);
   }
 
   #sumOfAll(spec: CommandSpec, args: Args, asked: Route, done: Done): void {
@@ -561,6 +561,15 @@ export class EventualCoordinator {
   }
 }
 
+/** What answers a command whose arguments are kept until then: its connection pauses when that is much. */
+function keeping({ bytesUsed }: Args, kind: CommandKind, context: RequestContext, sink: ReplySink): Done {
+  context.order?.keep(bytesUsed);
+  return (reply) => {
+    context.order?.letGo(bytesUsed);
+    answer(sink, context, kind, reply);
+  };
+}
+
 /** For paths that are looked through at once. */
 const NOBODY = { onResolved: (): void => undefined };
 
@@ -576,16 +585,6 @@ function answerOf(plan: QueryPlan, results: Parameters<QueryPlan["answer"]>[0], 
   } catch (error) {
     return asReply(error);
   }
-}
-
-/** Of a command that each partition has carried out for its keys. */
-function eachDone(replies: readonly Reply[]): Reply {
-  const errors = replies.filter((reply) => reply instanceof MinikeyError);
-  if (errors.length === 0) return replies.find((reply) => reply !== OK) ?? OK;
-  const [error] = errors;
-  const isUnknown = errors.some(({ outcome }) => outcome === "unknown");
-  if (errors.length === replies.length && !isUnknown) return error;
-  return new MinikeyError("OUTCOME_UNKNOWN", `not all keys could be written: ${error.message}`);
 }
 
 const tooManyWait = (): MinikeyError =>

@@ -3,6 +3,8 @@
  * for copies that another needs. They follow each other without waiting only to the node that has taken the last one. While
  * there is none, as when a replica moves or is split, those under way come to their end, and the first that is left seeks
  * one, alone: a replica that refuses it might take the next.
+ *
+ * All levels of a partition go to the same node, and its reads too: a connection that changes its level finds what it has written.
  */
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { EventualLevel } from "../protocol/levels.js";
@@ -15,7 +17,7 @@ export interface ForwardedWrite {
   seek(): void;
 }
 
-/** Of a partition, at whichever level. */
+/** Of those of a partition that have sought a taker, at whichever level. */
 interface LastWrite {
   takenBy?: NodeId;
 }
@@ -48,10 +50,10 @@ export class WriteLine {
     if (!isNext || !this.#send(write)) this.#goOn();
   }
 
-  /** `hasSought`: it was the one that asked whoever may take it. `onEnd` follows. */
-  onTaken(node: NodeId, hasSought: boolean): void {
+  /** The write that has asked whoever may take it was taken by this node. `onEnd` follows. */
+  onFound(node: NodeId): void {
     this.#last.takenBy = node;
-    if (hasSought) this.#taker = node;
+    this.#taker = node;
   }
 
   /** One that was sent has not been taken: it waits for its turn again. */
@@ -69,7 +71,8 @@ export class WriteLine {
   }
 
   #send(write: ForwardedWrite): boolean {
-    const isSent = this.#taker !== undefined && write.sendTo(this.#taker);
+    const taker = this.#taker;
+    const isSent = taker !== undefined && taker === this.#last.takenBy && write.sendTo(taker);
     if (isSent) this.#underWay += 1;
     else this.#taker = undefined;
     return isSent;
@@ -107,6 +110,11 @@ export class ForwardedWrites {
       this.#lines.set(group, lines);
     }
     return lines[level];
+  }
+
+  /** As `WriteLine.lastTaker`. */
+  lastTakerOf(group: GroupId): NodeId | undefined {
+    return this.#lines.get(group)?.one.lastTaker;
   }
 
   /** Whether some are left that a new write would overtake: the partition has taken over from theirs, or got a replica here. */

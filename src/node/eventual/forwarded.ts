@@ -154,7 +154,7 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     if (this.#isDone) return;
     const { line } = this.#parts;
     if (reply !== undefined && !isElsewhere(reply)) {
-      if (this.#command.isWrite) line.onTaken(from, !this.#hasCompany);
+      if (this.#command.isWrite && !this.#hasCompany) line.onFound(from);
       this.#finish(reply);
       return;
     }

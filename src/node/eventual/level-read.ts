@@ -1,7 +1,6 @@
 /**
  * A read of the newest that so many replicas have: their records of the keys are merged, and a replica that had less is
- * sent what the others had (read repair). The same way goes a query of keys that no replica here has: at `one` it asks whom
- * other commands of the partition go to (`forwarded.ts`), so that it sees what its connection has written.
+ * sent what the others had (read repair). The same way goes a query of keys that no replica here has.
  *
  * ```
  *   own records ──┐
@@ -9,7 +8,8 @@
  *   fetch ─▶ n3 ──┘
  * ```
  * A replica that was asked answers with what it had after the read began, so whatever was answered at `quorum` before
- * is in the records of any majority.
+ * is in the records of any majority. What was written at `one` through a node without a replica is with the node that has
+ * taken it (`forwarded-writes.ts`): that one is asked first, and waited for unless it is slow.
  */
 
 import type { ByteReader } from "../../codec/byte-reader.js";
@@ -33,6 +33,7 @@ import { nodeStopping } from "../protocol/refusal.js";
 
 import { groupOfKey } from "../requests/local-reads.js";
 import { answerTooLarge, storedRecords } from "./answer-size.js";
+import type { ForwardedWrites } from "./forwarded-writes.js";
 import { BUSY, DONE, encodeFetch, encodeRepair, FETCHED, MOVED, readOutcome, TOO_LARGE } from "./frames.js";
 import type { CommandReplica, EventualHost } from "./parts.js";
 import type { Asker, PeerRequests, Unanswered } from "./peer-requests.js";
@@ -58,6 +59,7 @@ export interface LevelReadParts {
   readonly requests: PeerRequests;
   readonly retryQueue: RetryQueue;
   readonly repairs: RepairCounts;
+  readonly forwarded: Pick<ForwardedWrites, "lastTakerOf">;
 }
 
 /** By key; a key that no replica has is not among them. */
@@ -88,6 +90,8 @@ class Share {
   readonly asked = new Set<NodeId>();
   /** Asked, and not heard of yet. */
   open = 0;
+  /** Has taken this node's writes, and its answer is waited for. */
+  taker: NodeId | undefined;
   /** Some replica has too much to do. */
   isBusy = false;
   /** Some replica knows another view. */
@@ -99,7 +103,7 @@ class Share {
   }
 
   get isEnough(): boolean {
-    return this.answers.size >= this.needed;
+    return this.answers.size >= this.needed && this.taker === undefined;
   }
 }
 
@@ -108,7 +112,7 @@ export class LevelRead {
   readonly #reading: LevelReading;
   #shares: Share[] = [];
   /** Shares that need more answers. */
-  #lacking = 0;
+  #lacking = new Set<Share>();
   #isDone = false;
   /** As of the last start. */
   #route: Route;
@@ -133,8 +137,8 @@ export class LevelRead {
     }
     this.#shares = [...shares.values()];
     for (const share of this.#shares) if (!this.#prepare(share)) return;
-    this.#lacking = this.#shares.filter((share) => !share.isEnough).length;
-    if (this.#lacking === 0) this.#finish();
+    this.#lacking = new Set(this.#shares.filter((share) => !share.isEnough));
+    if (this.#lacking.size === 0) this.#finish();
     else for (const share of this.#shares) this.#ask(share);
   }
 
@@ -172,22 +176,36 @@ export class LevelRead {
   /** Asks those that were not asked yet, if more answers are needed: at `one` the next alone. */
   #ask(share: Share): void {
     if (this.#isOver(share) || share.isEnough) return;
-    const { requests } = this.#parts;
+    const { host, requests, forwarded } = this.#parts;
     const { group, keys, asked, view } = share;
     const { deadlineMs, level } = this.#reading;
-    const asker: Asker = {
-      onAnswer: (from, reader) => this.#onAnswer(share, from, reader),
-      onSlow: () => this.#ask(share),
-      onUnanswered: (_from, why) => this.#onUnanswered(share, why),
-    };
     const encode = (request: number) => encodeFetch(request, view, keys);
-    for (const node of this.#others(share)) {
-      if (asked.has(node) || !requests.ask(node, group, FETCHED, deadlineMs, asker, encode)) continue;
+    const taker = share.answers.has(host.self) ? undefined : forwarded.lastTakerOf(group);
+    const others = this.#others(share).toSorted((a, b) => Number(b === taker) - Number(a === taker));
+    for (const node of others) {
+      if (asked.has(node)) continue;
+      if (!requests.ask(node, group, FETCHED, deadlineMs, this.#askerOf(share, node), encode)) continue;
       asked.add(node);
       share.open += 1;
+      if (node === taker) share.taker = node;
       if (level === "one") break;
     }
     this.#giveUpIfShort(share);
+  }
+
+  #askerOf(share: Share, node: NodeId): Asker {
+    const after = (handle: () => void): void => {
+      if (share.taker === node) share.taker = undefined;
+      handle();
+      if (this.#isOver(share) || !share.isEnough) return;
+      this.#lacking.delete(share);
+      if (this.#lacking.size === 0) this.#finish();
+    };
+    return {
+      onAnswer: (from, reader) => after(() => this.#onAnswer(share, from, reader)),
+      onSlow: () => after(() => this.#ask(share)),
+      onUnanswered: (_from, why) => after(() => this.#onUnanswered(share, why)),
+    };
   }
 
   #onAnswer(share: Share, from: NodeId, reader: ByteReader): void {
@@ -199,16 +217,10 @@ export class LevelRead {
       this.#fail(answerTooLarge());
       return;
     }
-    if (answer === undefined) {
-      if (outcome === BUSY) share.isBusy = true;
-      if (outcome === MOVED) share.isBehind = true;
-      this.#ask(share);
-      return;
-    }
-    const wasEnough = share.isEnough;
-    share.answers.set(from, answer);
-    if (!wasEnough && share.isEnough) this.#lacking -= 1;
-    if (this.#lacking === 0) this.#finish();
+    if (outcome === BUSY) share.isBusy = true;
+    if (outcome === MOVED) share.isBehind = true;
+    if (answer === undefined) this.#ask(share);
+    else share.answers.set(from, answer);
   }
 
   #onUnanswered(share: Share, why: Unanswered): void {

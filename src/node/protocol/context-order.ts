@@ -192,9 +192,9 @@ export class ContextOrder {
     this.#count(from, -1);
   }
 
-  /** A write that has started goes on as so many, one in each of its partitions. */
-  startParts(parts: number): void {
-    this.#count("write", parts - 1);
+  /** A command that has started goes on as so many, one in each of its partitions. */
+  startParts(kind: CommandKind, parts: number): void {
+    this.#count(kind, parts - 1);
   }
 
   /** A command of such a kind that has started is about these slots. */

@@ -113,7 +113,7 @@ export class CommandDispatch {
     const spec = carriedOutAs(asked, args, admitted);
     const partition = this.#kinds.partitionOf(spec, admitted, route);
     const order = (context.order ??= new ContextOrder());
-    const kind = this.#kinds.kindOf(spec, partition, route, order);
+    const kind = this.#kinds.kindOf(spec, admitted, partition, route, order);
     const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
     const needsSlots = kind === "query" ? order.hasSlotsWrites : order.hasTakenSlots;
     if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);

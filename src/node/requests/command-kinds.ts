@@ -12,6 +12,8 @@ export interface CommandKindsParts {
   readonly eventual: {
     /** Whether the command needs not wait for others of its context on the same partition, nor they for it. */
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
+    /** The same for a command in several partitions. */
+    isDirectInAll(spec: CommandSpec, args: Args, route: Route): boolean;
     /** Whether a write to the partition would overtake some that were passed on. */
     hasWritesLeft(group: GroupId): boolean;
   };
@@ -37,12 +39,14 @@ export class CommandKinds {
   }
 
   /** `partition`: that of all its keys, −1 when there are several or none. */
-  kindOf(spec: CommandSpec, partition: number, route: Route, order: ContextOrder): CommandKind {
+  kindOf(spec: CommandSpec, args: Args, partition: number, route: Route, order: ContextOrder): CommandKind {
     if (spec.isStaged) return "script";
     if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
+    if (route.eventual !== undefined && partition === -1)
+      return this.#kindOfWideEventual(spec, args, route, order);
     const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
     const mayBeTransaction = spec.routing === "transaction" || spec.steps !== undefined;
-    if (mayBeTransaction && partition === -1 && route.eventual === undefined) return "slots-write";
+    if (mayBeTransaction && partition === -1) return "slots-write";
     const knowsSlots = route.eventual === undefined && (spec.keys.first > 0 || spec.routing === "query");
     // Where nothing but queries is asked for, nobody need know which slots they are about. A stale one has to wait until
     // earlier writes are applied here, also those that had no place.
@@ -53,10 +57,20 @@ export class CommandKinds {
 
   /** Of a command that has started as `kind`: it may have lost the place that it had in the partitions of before. */
   kindNow(spec: CommandSpec, partition: number, kind: CommandKind, route: Route): CommandKind {
+    if (route.eventual !== undefined) return kind;
     if (kind === "write" && partition === -1 && spec.routing === "transaction") return "slots-write";
     const isElsewhere =
       kind === "read" && !this.#parts.requests.readsHere(groupIn(route.keyspace, partition));
     return isElsewhere ? "slots-read" : kind;
+  }
+
+  #kindOfWideEventual(spec: CommandSpec, args: Args, route: Route, order: ContextOrder): CommandKind {
+    const isWrite = spec.access === "write";
+    // A read that has nothing to wait for is quicker as a whole.
+    const wantsPlaces = isWrite || order.hasOpenWrites || order.hasOpenReads || order.hasWaiting;
+    if (wantsPlaces && this.#parts.eventual.isDirectInAll(spec, args, route))
+      return isWrite ? "write" : "read";
+    return kindOf(spec, -1, false);
   }
 
   /** Writes of the context may be among those that are left, and nothing waits for them so far. */
@@ -71,9 +85,7 @@ export class CommandKinds {
 
   /** Whether the command has its place among those of its context, in each of its partitions, without waiting for them. */
   #hasPlace(spec: CommandSpec, partition: number, route: Route): boolean {
-    if (partition === -1) {
-      return spec.routing === "sum" && spec.access === "write" && route.eventual === undefined;
-    }
+    if (partition === -1) return spec.routing === "sum" && spec.access === "write";
     const group = groupIn(route.keyspace, partition);
     if (route.eventual !== undefined) return this.#parts.eventual.isDirect(spec, group, route);
     if (spec.access === "write") return true;

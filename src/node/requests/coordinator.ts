@@ -162,7 +162,7 @@ export class Coordinator implements KeyLister {
   /** A write of routing `sum`: each part has its place in its partition, and counts there as a command of its own. */
   sumInPlaces(spec: CommandSpec, args: Args, route: Route, context: RequestContext, done: Done): void {
     const shares = splitByPartition(spec, args, route.partitionOf);
-    context.order?.startParts(shares.length);
+    context.order?.startParts("write", shares.length);
     this.#sum(shares, spec, route, done, context);
   }
 

@@ -122,7 +122,8 @@ export class BlockedCommand {
       const onReply = (reply: Reply): void => {
         left -= 1;
         if (this.#state !== "open") return;
-        if (reply instanceof MinikeyError) {
+        // Where the keyspace has no streams, the client's own command is to be refused, by its name.
+        if (reply instanceof MinikeyError && reply.code !== "UNSUPPORTED") {
           this.#finish(reply);
           return;
         }

@@ -186,3 +186,16 @@ test("what waits is answered when the node stops, and what comes later is refuse
   const late = await n1.ask(["GET", "k"], QUORUM);
   assert(late instanceof MinikeyError, String(late));
 });
+
+test("a read waits for the replica that has taken its node's writes, unless that is slow", async () => {
+  const peers = await Peers.start([{}, {}, {}, { hasReplica: false }]);
+  const origin = peers.nodes[3];
+  assert.equal(await origin.ask(["SET", "k", "own"]), "OK");
+  peers.delaysMs.set("n1>n4", 50);
+  assert.equal(await origin.ask(["GET", "k"], QUORUM), "own");
+  await peers.pass(50);
+  peers.silent.add("n1>n4");
+  const startMs = peers.world.nowMs;
+  assert.equal(await origin.ask(["GET", "k"], QUORUM), "own", "the others have it by the repair");
+  assert(peers.world.nowMs - startMs < REQUEST_TIMEOUT_MS / 2);
+});

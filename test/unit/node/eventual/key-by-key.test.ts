@@ -1,0 +1,72 @@
+/** Commands over several partitions of an eventual keyspace, amid others of their connection. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { ask, outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
+import { eventualCluster } from "./eventual-cluster.js";
+
+async function started(levels: ClientLevels = {}) {
+  assert.equal(new Set(["a", "b", "c"].map((key) => partitionOfKey(key, 3))).size, 3);
+  const { cluster, keyspace } = await eventualCluster(3);
+  await pass(cluster, 2_000);
+  const [sim] = cluster.nodes;
+  const context = newContext({ keyspace, ...levels });
+  const answers: unknown[] = [];
+  let count = 0;
+  const send = (...commands: string[]) => {
+    for (const command of commands) {
+      const i = count++;
+      cluster.submissions.submit(sim, command.split(" "), context, (answer) => (answers[i] = answer));
+    }
+  };
+  const answered = async () => {
+    await until(cluster, "all are answered", () => Object.keys(answers).length === count);
+    return answers;
+  };
+  return { cluster, keyspace, sim, context, send, answered };
+}
+
+test("they keep their order, and none waits for another", async () => {
+  const { context, send, answered } = await started();
+  send(
+    "SET a 1",
+    "MGET a b",
+    "MSET a 2 b 2 c 2",
+    "GET b",
+    "EXISTS a b c",
+    "DEL a b",
+    "MGET c b a",
+    "SET a 3",
+  );
+  assert.equal(context.order?.hasWaiting, false);
+  assert.deepEqual(await answered(), ["OK", ["1", null], "OK", "2", 3, 2, ["2", null, null], "OK"]);
+  assert.equal(context.order?.hasOpenWrites || context.order?.hasOpenReads, false);
+});
+
+test("a read of large values waits, so that it can be spread over turns", async () => {
+  const { cluster, keyspace, sim, context, send, answered } = await started();
+  const large = "x".repeat(600_000);
+  await ask(cluster, sim, ["MSET", "a", large, "b", large], { keyspace });
+  send("SET c 1", "MGET a b c");
+  assert.equal(context.order?.hasWaiting, true);
+  assert.deepEqual(await answered(), ["OK", [large, large, "1"]]);
+});
+
+test("what waits for other replicas counts towards its connection's pause", async () => {
+  const { context, send, answered } = await started({ writeLevel: "quorum" });
+  send(`SET a ${"x".repeat(100_000)}`);
+  assert((context.order?.keptBytes ?? 0) > 100_000);
+  await answered();
+  assert.equal(context.order?.keptBytes, 0);
+});
+
+test("a reader of streams that would wait from now on is refused by its own name", async () => {
+  const { cluster, sim } = await started();
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(sim);
+  await outcomeOf(cluster, "it is selected", connection.send(["SELECT", "1"]));
+  const reply = connection.send("XREAD BLOCK 10 STREAMS a $".split(" "));
+  assert.match(String(await outcomeOf(cluster, "it is refused", reply)), /XREAD cannot be kept/);
+});
