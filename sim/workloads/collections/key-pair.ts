@@ -1,8 +1,11 @@
 /** Two keys of one type that clients share, and the history of all that they did to them. */
 
+import assert from "node:assert/strict";
 import { itemsOf } from "../../../src/collections/items.js";
 import type { Span } from "../../../src/collections/node.js";
-import { BATCH_WEIGHT_MAX } from "../../../src/commands/weight.js";
+import { NAMINGS_MAX } from "../../../src/commands/collections/repeated-keys.js";
+import { BATCH_WEIGHT_MAX, TURN_WEIGHT_MAX } from "../../../src/commands/weight.js";
+import { MinikeyError } from "../../../src/core/errors.js";
 import { History } from "../../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../../cluster/client.js";
 import { recordFinalRead } from "../final-read.js";
@@ -42,18 +45,18 @@ const SOURCES_COUNTED_AT: Readonly<Record<string, number | undefined>> = {
   SINTERCARD: 1,
   ZUNIONSTORE: 2,
 };
-/** With well over a hundred members each, these are too much for one turn. */
-const MORE_SOURCES = 200;
 const HEAVY_EVERY = 8;
 const HEAVY_PADDING_MAX = 30;
 const SOURCES_PADDING_MAX = 450;
 /** These read, whatever the type. */
 const READS = /LEN$|CARD$|GET|RANGE$|MEMBERS?$|^ZRANK|SCORE$/;
 
+/** Too much for one turn: a sorted set of a hundred members counts each time that it is named, a set by its names alone. */
 function withMoreSources(call: Call, countAt: number): Call {
+  const more = call[0] === "ZUNIONSTORE" ? NAMINGS_MAX - 1 : TURN_WEIGHT_MAX;
   const end = countAt === 0 ? call.length : countAt + 1 + Number(call[countAt]);
-  const longer = call.toSpliced(end, 0, ...Array.from({ length: MORE_SOURCES }, () => call[end - 1]));
-  return countAt === 0 ? longer : longer.with(countAt, `${Number(call[countAt]) + MORE_SOURCES}`);
+  const longer = call.toSpliced(end, 0, ...Array.from({ length: more }, () => call[end - 1]));
+  return countAt === 0 ? longer : longer.with(countAt, `${Number(call[countAt]) + more}`);
 }
 
 export class KeyPair {
@@ -113,6 +116,11 @@ export class KeyPair {
 
   #record(call: Call, answer: Answer, invokedMs: number, isRead: boolean): void {
     const { nowMs } = this.#load.world;
+    // Else a new limit would leave a kind of command untested, unnoticed.
+    assert(
+      !(answer instanceof MinikeyError && answer.code === "BAD_REQUEST"),
+      `${call[0]} is refused: ${String(answer)}`,
+    );
     if (isKnown(answer)) {
       this.#history.record(call, answer, invokedMs, nowMs);
       if (call[0] === this.#rules.count && Number(answer) < this.#size.items / 8) this.#low.add(call[1]);

@@ -10,7 +10,7 @@ export interface KeyArgs {
   readonly count: number;
 }
 
-const NAMINGS_MAX = 64;
+export const NAMINGS_MAX = 64;
 
 /** For commands whose reply depends on how often a key is named. Throws `BAD_REQUEST`. */
 export function checkRepeats(args: Args, { first, count }: KeyArgs): void {
