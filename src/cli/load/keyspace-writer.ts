@@ -4,6 +4,7 @@
  */
 import { MinikeyError } from "../../core/errors.js";
 import { ExitError } from "../failure.js";
+import { Fills } from "./fills.js";
 import type { LoadRecord } from "./formats/records.js";
 import { type LoadCounts, Loader, type LoaderOptions } from "./loader.js";
 import { Target, type TargetOptions } from "./target.js";
@@ -23,6 +24,7 @@ export class KeyspaceWriter {
   #loader: Loader;
   #database = 0;
   #isEmpty = true;
+  readonly #fills = new Fills();
   readonly #missing = new Set<number>();
   /** Of the loaders before this one. */
   #before = { created: 0, replaced: 0 };
@@ -59,6 +61,11 @@ export class KeyspaceWriter {
   add(record: LoadRecord): void {
     this.#isEmpty = false;
     this.#loader.add(record);
+  }
+
+  /** A line could not be read: the collection that it may belong to is not continued. */
+  noteGap(): void {
+    this.#fills.noteGap();
   }
 
   async room(): Promise<void> {
@@ -142,6 +149,7 @@ export class KeyspaceWriter {
       partitionOfSlot: routes.partitionOfSlot,
       partitionsNow: () => target.partitionsNow(),
       channels: routes.channels,
+      fills: this.#fills,
       onRefused: this.#options.onRefused,
     });
   }

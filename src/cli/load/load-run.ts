@@ -38,8 +38,8 @@ export class LoadRun {
   readonly #startMs = performance.now();
   /** The last line that was read and dealt with. */
   #lastLine = 0;
-  /** What was taken last is a part of a snapshot's collection, and more parts may follow on the same line. */
-  #isInCollection = false;
+  /** Where the collection begins of which a part was taken last: more parts may follow. */
+  #collectionLine: number | undefined;
   /** Why the rest of the file could not be read. */
   #readFailure: string | undefined;
   /** Which expiries are still deferred, and why. */
@@ -134,9 +134,11 @@ export class LoadRun {
       if (this.#isInterrupted || this.#writer.failure !== undefined) return false;
       if (reader.line >= this.#options.fromLine) {
         const found = reader.read();
-        this.#isInCollection = found === "record" && isPartOfCollection(reader);
-        if (found === "bad") this.#badLines.report(reader.bad);
-        else if (found === "command") await this.#carryOut(reader);
+        if (found !== "blank") this.#notePlace(found === "record" ? reader.record : undefined);
+        if (found === "bad") {
+          this.#badLines.report(reader.bad);
+          this.#writer.noteGap();
+        } else if (found === "command") await this.#carryOut(reader);
         else if (found === "record") {
           const record = this.#recordOf(reader);
           if (!this.#takeHere(record, reader)) await this.#takeElsewhere(record, reader);
@@ -146,6 +148,11 @@ export class LoadRun {
       if (!this.#writer.hasRoom) await this.#writer.room();
     }
     return !this.#isInterrupted;
+  }
+
+  #notePlace(record: LoadRecord | undefined): void {
+    if (record?.collection === undefined) this.#collectionLine = undefined;
+    else if (record.collection.after === 0) this.#collectionLine = record.line;
   }
 
   /** Commands may follow the snapshot of an append-only file, and change its expiries. */
@@ -168,6 +175,8 @@ export class LoadRun {
       this.#writer.startWith(database, record);
       return;
     }
+    // A collection in parts is one key.
+    if ((record.collection?.after ?? 0) > 0) return;
     this.#badLines.report({ line, column: 0, reason: "", leftOut: `keys of database ${database}` });
   }
 
@@ -197,18 +206,14 @@ export class LoadRun {
       );
     }
     if (!this.#isInterrupted) return this.#readFailure;
-    const last = this.#lastLine;
-    // Another record, or another part of the collection, may be on the same line; storing one again changes nothing.
-    if (this.#input.recognition.format === "json" || this.#isInCollection) {
+    const last = this.#collectionLine ?? this.#lastLine;
+    // Another record may be on the same line, and a collection is stored from its beginning; storing one again changes nothing.
+    if (this.#input.recognition.format === "json" || this.#collectionLine !== undefined) {
       return `interrupted in line ${last}; every record before it is stored; go on with --from-line ${Math.max(1, last)}`;
     }
     return `interrupted after line ${last}, which is stored as are all before it; go on with --from-line ${last + 1}`;
   }
 }
-
-/** Only snapshots of Redis give a collection in parts. */
-const isPartOfCollection = (reader: RecordReader): boolean =>
-  reader instanceof AofReader && reader.record.collection !== undefined;
 
 /** Gives the reader a chunk after the other, and control back for each: go on with its `next` until it is false. */
 export async function* readerByChunk(

@@ -1,8 +1,9 @@
 /**
  * Writes records to a cluster: the batches of all partitions side by side, within a bound of memory.
  *
- * Every record's fate is counted exactly once. A batch that the cluster refuses for what is in it is sent again
- * record by record, which tells the bad ones from the good; or partition by partition, when the keyspace has others by now.
+ * Every record's fate is counted exactly once, and so is that of a collection in parts (fills.ts). A batch that the cluster
+ * refuses for what is in it is sent again record by record, which tells the bad ones from the good; or partition by
+ * partition, when the keyspace has others by now.
  *
  * In a strong keyspace the way to the node sends a batch again whose answer was lost, and it applies once. In an
  * eventual one no such way can (docs/consistency.md), so the loader does: records are whole values, and storing one
@@ -15,6 +16,7 @@ import { piecesOf } from "../../commands/collections/fill-size.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
+import { describeFailure, type FillPart, type Fills } from "./fills.js";
 import type { LoadRecord } from "./formats/records.js";
 import { type Batch, firstRecord, RecordQueue, splitBatch } from "./record-queue.js";
 
@@ -30,6 +32,8 @@ export interface LoaderOptions {
   readonly partitionsNow: () => Promise<Uint16Array | undefined>;
   /** Partition → the way to the node that is asked to store its records. */
   readonly channels: readonly Channel[];
+  /** Shared with the loaders before and after this one, as a collection may go on in the next. */
+  readonly fills: Fills;
   /** A record that the cluster refuses for what it is: too large, for instance. */
   readonly onRefused: (line: number, reason: string, key: Bytes) => void;
 }
@@ -51,9 +55,7 @@ export class Loader {
   readonly #options: LoaderOptions;
   readonly #queues: readonly RecordQueue[];
   #bytes = 0;
-  #created = 0;
-  #replaced = 0;
-  #refused = 0;
+  readonly #counts = { created: 0, replaced: 0, refused: 0 };
   #failure: { readonly line: number; readonly error: MinikeyError } | undefined;
   #lingerTimer: NodeJS.Timeout | undefined;
   #isDraining = false;
@@ -65,7 +67,7 @@ export class Loader {
   }
 
   get counts(): LoadCounts {
-    return { created: this.#created, replaced: this.#replaced, refused: this.#refused };
+    return { ...this.#counts };
   }
 
   /** Why the load cannot go on, and the first line whose record may not be stored. */
@@ -77,12 +79,13 @@ export class Loader {
     return this.#bytes < this.#options.bytesMax;
   }
 
-  /** Takes one record, copied; the caller waits for `room` when `hasRoom` is false. */
+  /** Takes one record, copied; the caller waits for `room` when `hasRoom` is false. Takes none after a failure. */
   add(record: LoadRecord): void {
+    if (this.#failure !== undefined) return;
     const slot = slotOfBytes(record.key, record.keyStart, record.keyEnd);
     const partition = this.#options.partitionOfSlot[slot];
     const queue = this.#queues[partition];
-    this.#bytes += queue.add(record);
+    this.#bytes += queue.add(record, this.#options.fills.partOf(record));
     if (queue.maySend) this.#sendNext(partition);
   }
 
@@ -130,6 +133,15 @@ export class Loader {
   }
 
   #send(partition: number, batch: Batch): void {
+    const { collection } = batch;
+    if (collection !== undefined && (collection.isBehindGap || collection.fill.hasFailed)) {
+      // Not at once: each release sends the next, and thousands of parts may wait.
+      queueMicrotask(() => {
+        this.#refuse(batch, `the ${collection.after} items before these were not read`);
+        this.#release(partition, batch);
+      });
+      return;
+    }
     const nowMs = performance.now();
     if (batch.deadlineMs === 0) batch.deadlineMs = nowMs + this.#options.timeoutMs;
     this.#options.channels[partition].submit({
@@ -144,9 +156,10 @@ export class Loader {
     const count = batch.lines.length;
     if (!(reply instanceof MinikeyError)) {
       const created = expectNumber(count === 1 ? expectArray(reply)[0] : reply);
-      const isMore = (batch.collection?.after ?? 0) > 0;
-      this.#created += created;
-      this.#replaced += isMore ? 0 : count - created;
+      if (batch.collection === undefined) {
+        this.#counts.created += created;
+        this.#counts.replaced += count - created;
+      } else this.#countPart(batch.collection, created);
       this.#bytes -= batch.records.length;
     } else if (this.#mayHelp(reply) && performance.now() < batch.deadlineMs) {
       batch.refusal = reply;
@@ -161,13 +174,30 @@ export class Loader {
         this.#release(partition, batch);
       });
       return;
-    } else {
-      this.#refused += 1;
-      this.#bytes -= batch.records.length;
-      const { bytes, keyStart, keyEnd } = firstRecord(batch);
-      this.#options.onRefused(batch.lines[0], reply.message, bytes.subarray(keyStart, keyEnd));
-    }
+    } else this.#refuse(batch, reply.message);
     this.#release(partition, batch);
+  }
+
+  #countPart({ fill, after }: FillPart, created: number): void {
+    if (after > 0) return;
+    fill.stored = created === 1 ? "created" : "replaced";
+    this.#counts[fill.stored] += 1;
+  }
+
+  /** Of a batch of one record. A collection fails once, and does not count as stored from then on. */
+  #refuse(batch: Batch, reason: string): void {
+    this.#bytes -= batch.records.length;
+    const { collection } = batch;
+    if (collection !== undefined) {
+      const { fill } = collection;
+      if (fill.hasFailed) return;
+      fill.hasFailed = true;
+      if (fill.stored !== undefined) this.#counts[fill.stored] -= 1;
+    }
+    this.#counts.refused += 1;
+    const { bytes, keyStart, keyEnd } = firstRecord(batch);
+    const told = collection === undefined ? reason : describeFailure(collection, reason);
+    this.#options.onRefused(batch.lines[0], told, bytes.subarray(keyStart, keyEnd));
   }
 
   async #sendInParts(partition: number, batch: Batch): Promise<void> {
@@ -194,7 +224,7 @@ export class Loader {
   #fail(batch: Batch, error: MinikeyError): void {
     let { line } = this.#failure ?? { line: Number.POSITIVE_INFINITY };
     for (const lost of [batch, ...this.#queues.flatMap((queue) => queue.takeAll())]) {
-      line = Math.min(line, lost.lines[0]);
+      line = Math.min(line, lost.collection?.fill.line ?? lost.lines[0]);
       this.#bytes -= lost.records.length;
     }
     this.#failure = { line, error: this.#failure?.error ?? error };

@@ -9,7 +9,8 @@ import { RECORDS_MAX, RecordBatchReader, writeRecordHead } from "../../codec/rec
 import { type Bytes, concatBytes, type Key } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
-import type { CollectionPlace, LoadRecord } from "./formats/records.js";
+import type { FillPart } from "./fills.js";
+import type { LoadRecord } from "./formats/records.js";
 
 /** Records as `KV.LOAD` takes them. */
 export interface Batch {
@@ -19,7 +20,7 @@ export interface Batch {
   /** Of its only record, when that expires: milliseconds since 1970; 0 for never. */
   readonly expiresAtMs: number;
   /** What its only record is, when that holds items. */
-  readonly collection: CollectionPlace | undefined;
+  readonly collection: FillPart | undefined;
   /** Of its only record, when that expires or holds items; empty for others. */
   readonly key: Key;
   /** On the clock of `performance.now()`; 0 until it is sent. */
@@ -77,10 +78,10 @@ export class RecordQueue {
   }
 
   /** Copies the record; returns the bytes that it takes in a batch. */
-  add(record: LoadRecord): number {
+  add(record: LoadRecord, collection?: FillPart): number {
     const { type, key, keyStart, keyEnd, value, valueStart, valueEnd, expiresAtMs = 0 } = record;
     const sizeBytes = keyEnd - keyStart + valueEnd - valueStart;
-    if (expiresAtMs > 0 || record.collection !== undefined) return this.#addAlone(record, sizeBytes);
+    if (expiresAtMs > 0 || collection !== undefined) return this.#addAlone(record, sizeBytes, collection);
     const isTooLarge = this.#lines.length > 0 && this.#building.length + sizeBytes > BATCH_BYTES_MAX;
     if (isTooLarge || this.#lines.length === RECORDS_MAX) this.#cut();
     const building = this.#building;
@@ -92,9 +93,9 @@ export class RecordQueue {
   }
 
   /** A batch has no room for times, and none for collections. */
-  #addAlone(record: LoadRecord, sizeBytes: number): number {
+  #addAlone(record: LoadRecord, sizeBytes: number, collection: FillPart | undefined): number {
     if (this.#lines.length > 0) this.#cut();
-    const { type, key, keyStart, keyEnd, value, valueStart, valueEnd, expiresAtMs = 0, collection } = record;
+    const { type, key, keyStart, keyEnd, value, valueStart, valueEnd, expiresAtMs = 0 } = record;
     const own = new ByteWriter(sizeBytes + HEAD_BYTES_MAX);
     writeRecordHead(own, type, key, keyStart, keyEnd, valueEnd - valueStart);
     own.raw(value, valueStart, valueEnd);

@@ -4,7 +4,7 @@ import { asBytes, type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
 import { ByteFeed, type Waiting } from "./byte-feed.js";
 import { type RdbEntry, RdbError, RdbParser } from "./rdb-parser.js";
 import type { RecordReader } from "./reader.js";
-import { type BadLine, keyProblem, type LoadRecord, recordOf } from "./records.js";
+import { type BadLine, badPartReason, keyProblem, type LoadRecord, recordOf } from "./records.js";
 
 const isMore = ({ collection }: Extract<RdbEntry, { kind: "value" }>): boolean =>
   collection !== undefined && collection.after > 0;
@@ -13,6 +13,8 @@ const isMore = ({ collection }: Extract<RdbEntry, { kind: "value" }>): boolean =
 const AOF_MARKS = ["\xfa\x08aof-base\xc0\x01", "\xfa\x0caof-preamble\xc0\x01"];
 /** Auxiliary fields come before the first key, and take about 200 bytes. */
 const HEAD_BYTES = 512;
+
+const TOO_LONG = "the value is longer than 64 MiB";
 
 export class RdbReader implements RecordReader {
   /** Keys, from 1: there are no lines. */
@@ -89,8 +91,10 @@ export class RdbReader implements RecordReader {
     if (found.kind === "other") return this.#refuse("", found.type);
     if (found.kind === "end") return "blank";
     const { key, value, database, expiresAtMs, collection } = found;
-    const problem = value === undefined ? "the value is longer than 64 MiB" : keyProblem(key.length);
-    if (value === undefined || problem !== undefined) return this.#refuse(problem ?? "");
+    const problem = keyProblem(key.length);
+    // The first part of a collection has told it.
+    if (problem !== undefined) return isMore(found) ? "blank" : this.#refuse(problem);
+    if (value === undefined) return this.#refuse(isMore(found) ? badPartReason(TOO_LONG) : TOO_LONG);
     this.database = database;
     this.record = recordOf(this.line, key, RECORD_STRING, value, expiresAtMs, collection);
     return "record";

@@ -88,6 +88,10 @@ export function keyProblem(sizeBytes: number): string | undefined {
   return `the key is ${sizeBytes} bytes; ${KEY_BYTES_MAX} are the most`;
 }
 
+/** Why further items of a collection are bad, and what that means for their key. */
+export const badPartReason = (reason: string): string =>
+  `${reason}; the key gets neither these items nor later ones`;
+
 export interface BadLine {
   readonly line: number;
   /** From 1, in characters. */
@@ -308,8 +312,8 @@ export class RecordParser implements LoadRecord {
     try {
       this.value = itemsFromJson(type, json, this.#isValuePacked);
     } catch (error) {
-      if (error instanceof MinikeyError) return error.message;
-      throw error;
+      if (!(error instanceof MinikeyError)) throw error;
+      return this.#after > 0 ? badPartReason(error.message) : error.message;
     }
     this.type = RECORD_STRING;
     this.valueStart = 0;

@@ -1,6 +1,8 @@
 /** What a loader sends, and when, to a cluster that answers as the test says. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Fills } from "../../../../src/cli/load/fills.js";
+import { recordOf } from "../../../../src/cli/load/formats/records.js";
 import { Loader } from "../../../../src/cli/load/loader.js";
 import { BATCH_BYTES_MAX } from "../../../../src/cli/load/record-queue.js";
 import type { Channel, WireRequest } from "../../../../src/client/wire.js";
@@ -32,6 +34,7 @@ class Cluster {
       partitionOfSlot: Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => slot % 2),
       partitionsNow: () => Promise.resolve(undefined),
       channels: [this.#channel(0), this.#channel(1)],
+      fills: new Fills(),
       onRefused: (line, reason) => this.refused.push([line, reason]),
     });
   }
@@ -47,6 +50,13 @@ class Cluster {
     const done = async (): Promise<void> => {};
     const listen = (): Promise<never> => assert.fail("nothing is listened to");
     return { submit, listen, forKeyspace: () => this.#channel(partition), ready: done, close: done };
+  }
+
+  /** Adds a part of a list, on the next line. */
+  addPart(key: string, after: number): void {
+    this.#line += 1;
+    const [name, leaf] = [utf8ToBytes(key), utf8ToBytes("\0\x01x")];
+    this.loader.add(recordOf(this.#line, name, RECORD_STRING, leaf, 0, { type: "list", after }));
   }
 
   /** Adds records with the keys, each on the next line. */
@@ -71,7 +81,7 @@ class Cluster {
 }
 
 function keysOf({ args }: WireRequest): string[] {
-  if (args[0] === "KV.PUT") return [asBytes(args[1] as Uint8Array).utf8Slice()];
+  if (args[0] !== "KV.LOAD") return [asBytes(args[1] as Uint8Array).utf8Slice()];
   const records = asBytes(args[2] as Uint8Array);
   const reader = new RecordBatchReader(records, 0, records.length);
   const keys: string[] = [];
@@ -240,3 +250,21 @@ test("the caller is to wait while too much is on its way, and a few records do n
   cluster.add(keysIn(1, 1));
   await waitFor("it is sent by itself", () => cluster.sent.length === 2);
 });
+
+for (const [fate, error] of [
+  ["is refused", new MinikeyError("VALUE_TOO_LARGE", "too large")],
+  ["may be lost", unknown],
+] as const) {
+  test(`behind a part that ${fate} none is sent, whether it waits already or comes later`, async () => {
+    const cluster = new Cluster();
+    for (const after of [0, 1, 2]) cluster.addPart("list", after);
+    cluster.sent[0].answer(1);
+    cluster.sent[1].answer(error);
+    cluster.addPart("list", 3);
+    const idle = cluster.loader.idle();
+    assert.equal(cluster.sent.length, 2);
+    await idle;
+    assert.equal(cluster.sent.length, 2);
+    assert.equal(cluster.loader.failure?.line, error === unknown ? 1 : undefined);
+  });
+}

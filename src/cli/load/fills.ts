@@ -1,0 +1,63 @@
+/**
+ * Collections that are stored part by part. The first part replaces what its key holds, and the others go behind it. A node
+ * cannot tell whether the items before a part are old or new, so the sender must see to it.
+ *
+ * Invariant: a part is sent only when this run has stored all parts before it. So a key holds what it held before, or a
+ * beginning of the new collection, and never some of both.
+ */
+import { type Key, latin1ToBytes } from "../../core/bytes.js";
+import { shorten } from "../../core/text.js";
+import type { CollectionPlace, LoadRecord } from "./formats/records.js";
+
+const KEY_LENGTH_SHOWN = 100;
+
+/** One collection on its way; all its parts share it. */
+export interface Fill {
+  readonly key: Key;
+  /** Of its first part: a load that is cut short goes on from there. */
+  readonly line: number;
+  /** What its first part did to the key; undefined until that is stored. */
+  stored: "created" | "replaced" | undefined;
+  /** One of its parts has failed: no later one is sent. */
+  hasFailed: boolean;
+}
+
+export interface FillPart extends CollectionPlace {
+  readonly fill: Fill;
+  /** The record before it was not the part before it. */
+  readonly isBehindGap: boolean;
+}
+
+/** Tells which collection a record belongs to. The parts of one follow each other, so only the last one is remembered. */
+export class Fills {
+  #last: Fill | undefined;
+  #isBehindGap = false;
+
+  /** Takes every record, in order. Undefined for one that holds no items. */
+  partOf({ line, key: bytes, keyStart, keyEnd, collection }: LoadRecord): FillPart | undefined {
+    if (collection === undefined) {
+      this.#last = undefined;
+      return undefined;
+    }
+    const key = bytes.latin1Slice(keyStart, keyEnd);
+    const begun = collection.after > 0 && this.#last?.key === key ? this.#last : undefined;
+    const isBehindGap = collection.after > 0 && (begun === undefined || this.#isBehindGap);
+    this.#last = begun ?? { key, line, stored: undefined, hasFailed: false };
+    this.#isBehindGap = false;
+    return { ...collection, fill: this.#last, isBehindGap };
+  }
+
+  /** A line could not be read. It may have been a part. */
+  noteGap(): void {
+    this.#isBehindGap = true;
+  }
+}
+
+/** The reason why a part has failed, and what that leaves of its key. */
+export function describeFailure({ fill, after, isBehindGap }: FillPart, reason: string): string {
+  if (after === 0) return reason;
+  const name = JSON.stringify(shorten(latin1ToBytes(fill.key).utf8Slice(), KEY_LENGTH_SHOWN));
+  if (fill.stored === undefined) return `${reason}; ${name} is left as it was`;
+  const kept = isBehindGap ? "" : `, with its first ${after === 1 ? "item" : `${after} items`}`;
+  return `${reason}; ${name} is left incomplete${kept}`;
+}
