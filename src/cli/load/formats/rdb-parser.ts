@@ -117,7 +117,7 @@ export class RdbParser implements RdbSource {
           expiresAtMs = 1_000 * (yield* feed.take(4)).readUInt32LE(0);
           break;
         case OPCODE.expiresMs:
-          expiresAtMs = sixBytesOf(yield* feed.take(8));
+          expiresAtMs = expiryIn(yield* feed.take(8));
           break;
         case OPCODE.moduleAux:
           yield* this.#skipModule();
@@ -287,5 +287,11 @@ function signed(bytes: Bytes): number {
   return value >= 2 ** (bits - 1) ? value - 2 ** bits : value;
 }
 
-/** Of eight: a time of ours needs no more. */
-const sixBytesOf = (bytes: Bytes): number => bytes.readUIntLE(0, 6);
+/**
+ * Of an i64, the lowest byte first. Redis has −1 for never, which is 0 here; its other times up to 0 are long over. A time
+ * beyond 2^53 − 1 is rounded, and the node says whether it takes it.
+ */
+function expiryIn(bytes: Bytes): number {
+  const timeMs = signed(bytes.subarray(4)) * 2 ** 32 + bytes.readUInt32LE(0);
+  return timeMs === -1 ? 0 : Math.max(1, timeMs);
+}

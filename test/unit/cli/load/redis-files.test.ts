@@ -37,9 +37,9 @@ const head = (mark: string, value: 0 | 1): string =>
   `REDIS0010\xfa${text(mark)}\xc0${String.fromCharCode(value)}`;
 const END = `\xff${"\0".repeat(8)}`;
 
-function expiring(key: string, atMs: number): string {
+function expiring(key: string, atMs: number | bigint): string {
   const moment = Buffer.alloc(8);
-  moment.writeUIntLE(atMs, 0, 6);
+  moment.writeBigInt64LE(BigInt(atMs));
   return `\xfc${moment.toString("latin1")}\0${text(key)}${text("v")}`;
 }
 
@@ -144,4 +144,15 @@ test("Ctrl-C inside a collection names its own line, which completes it", async 
   assert.match(err, /interrupted in line 1; .*--from-line 1\n$/);
   assert.equal((await load(address, input, "--from-line", "1")).status, 0);
   assert.equal(await client.command("LLEN", "list"), 10_000);
+});
+
+test("a snapshot's expiry keeps all its bits, and a key with one that is too late fails", async (t) => {
+  const { address, client } = await start(t);
+  const kept = { a: 2 ** 48, b: 1_970_324_837_000_000, c: Number.MAX_SAFE_INTEGER };
+  const keys = Object.entries({ ...kept, late: 2n ** 63n - 1n, zero: 0, before: -5, never: -1 });
+  const snapshot = keys.map(([key, atMs]) => expiring(key, atMs)).join("");
+  const { out, err } = await load(address, head("aof-base", 0) + snapshot + END);
+  await assertExpiries(client, { ...kept, late: -2, zero: -2, before: -2, never: -1 });
+  assert.match(out, /1 failed/);
+  assert.match(err, /^standard input:4: /m);
 });
