@@ -19,7 +19,7 @@ import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import { majorityOf } from "../../eventual/membership.js";
-import type { Clock } from "../../ports/clock.js";
+import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
@@ -64,6 +64,10 @@ const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024;
 /** Without any progress of a step: then the restore fails. */
 const GIVE_UP_MS = 60_000;
 const RETRY_MS = 50;
+/** A large step has so much longer for each `STEP_BYTES` of it; the client waits five minutes for an answer. */
+const GIVE_UP_A_STEP_MS = 250;
+const GIVE_UP_MS_MAX = 240_000;
+const BACKOFF_MS_MAX = 15_000;
 /** Records between two looks at the clock. */
 const RECORDS_A_LOOK = 64;
 const LOOK_AGAIN_MS = 10;
@@ -225,7 +229,10 @@ export class Restore {
     const group = groupOf(keyspace.id, partitionId(partition));
     while (this.#host.isPressed() && !this.#isOver) await this.#pause(RETRY_MS);
     const write = async () => {
-      await this.#insist((sink) => this.#host.writeOwn(group, RESTORE_PUT, args, "majority", sink));
+      await this.#insist(
+        (sink) => this.#host.writeOwn(group, RESTORE_PUT, args, "majority", sink),
+        records.length,
+      );
     };
     await this.#start(write, STEPS_MAX, records.length);
   }
@@ -235,7 +242,7 @@ export class Restore {
     const { key, type, expiresAtMs, bytes, start, end } = record;
     const args = makeArgs(["KV.PUT", key, type, "any", "0", `${expiresAtMs}`, bytes.subarray(start, end)]);
     const context = { keyspace: keyspace.id, readLevel: "default", writeLevel: "quorum" } as const;
-    await this.#insist((sink) => this.#host.submit(args, { ...context }, sink));
+    await this.#insist((sink) => this.#host.submit(args, { ...context }, sink), end - start);
   }
 
   /** Starts it when there is room for its bytes. Resolves when less than `max` are under way. */
@@ -274,19 +281,41 @@ export class Restore {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Every step may be taken twice: it is tried until it is known to be taken. */
-  async #insist(step: (sink: ReplySink) => void): Promise<Reply> {
+  /**
+   * Every step may be taken twice: it is tried until it is known to be taken. A copy whose outcome is unknown may still keep
+   * a node busy, so the next one waits the longer, the larger it is and the more there were.
+   */
+  async #insist(step: (sink: ReplySink) => void, sizeBytes = 0): Promise<Reply> {
     const { clock } = this.#host;
-    const giveUpMs = clock.monotonicMs() + GIVE_UP_MS;
+    const weight = Math.floor(sizeBytes / STEP_BYTES);
+    const giveUpMs = clock.monotonicMs() + Math.min(GIVE_UP_MS + weight * GIVE_UP_A_STEP_MS, GIVE_UP_MS_MAX);
+    let backoffMs = 0;
     for (;;) {
-      const reply = await new Promise<Reply>((resolve) => {
-        step({ onReply: (given) => resolve(retainReply(given)) });
-      });
+      const reply = await this.#attempt(step, giveUpMs);
       if (!(reply instanceof MinikeyError)) return reply;
       const isWorthAnother = reply.retryable || reply.outcome === "unknown";
-      if (!isWorthAnother || this.#isOver || clock.monotonicMs() > giveUpMs) throw reply;
-      await this.#pause(RETRY_MS);
+      if (!isWorthAnother || this.#isOver || clock.monotonicMs() >= giveUpMs) throw reply;
+      const mayBeUnderWay = reply.outcome === "unknown";
+      if (mayBeUnderWay) backoffMs = Math.min(backoffMs + RETRY_MS * (1 + weight), BACKOFF_MS_MAX);
+      await this.#pause(mayBeUnderWay ? backoffMs : RETRY_MS);
     }
+  }
+
+  /** A write that is overdue is still under way: its reply is waited for until `giveUpMs`. */
+  async #attempt(step: (sink: ReplySink) => void, giveUpMs: number): Promise<Reply> {
+    const { clock } = this.#host;
+    return await new Promise<Reply>((resolve) => {
+      let cancel: CancelTimer | undefined;
+      step({
+        onOverdue(error) {
+          cancel = clock.after(Math.max(0, giveUpMs - clock.monotonicMs()), () => resolve(error));
+        },
+        onReply(reply) {
+          cancel?.();
+          resolve(retainReply(reply));
+        },
+      });
+    });
   }
 
   async #requireEmpty(names: readonly string[]): Promise<void> {

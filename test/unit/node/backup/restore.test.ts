@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { readBackupRecords, writeBackupRecord } from "../../../../src/codec/backup-records.js";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { LeafWriter } from "../../../../src/collections/items.js";
@@ -13,6 +14,8 @@ import { Restore } from "../../../../src/node/backup/restore.js";
 import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
+import type { Clock } from "../../../../src/ports/clock.js";
+import { HandClock } from "../../../support/hand-clock.js";
 
 const SELF = nodeId("n1");
 const VALUE_BYTES = 4 * 1024 * 1024;
@@ -36,12 +39,13 @@ function recordOf(key: string): Bytes {
 async function begunRestore(
   consistency: "strong" | "eventual",
   write: (args: Args, sink: ReplySink) => void,
+  clock: Clock = systemClock(),
 ): Promise<Restore> {
   let map: ClusterMap = MAP;
   const restore = new Restore(
     {
       self: SELF,
-      clock: systemClock(),
+      clock,
       random: { id48: () => 1 },
       map: () => map,
       changeMap: async (make) => {
@@ -116,3 +120,62 @@ for (const lost of [0, 1]) {
     assert.deepEqual(arrived, [0, 1, 2, 3]);
   });
 }
+
+const UNKNOWN = new MinikeyError("OUTCOME_UNKNOWN", "no answer in time");
+
+async function pass(clock: HandClock, durationMs: number): Promise<void> {
+  for (let passedMs = 0; passedMs < durationMs; passedMs += 50) {
+    await nextTurn();
+    clock.advance(50);
+  }
+  await nextTurn();
+}
+
+/** A restore whose only step is overdue at once, as a partition's writer tells it. */
+async function overdueRestore(clock: HandClock): Promise<{ restore: Restore; sinks: ReplySink[] }> {
+  const sinks: ReplySink[] = [];
+  const write = (args: Args, sink: ReplySink): void => {
+    if (args.end(2) === args.start(2)) sink.onReply(OK);
+    else {
+      sinks.push(sink);
+      if (sink.onOverdue === undefined) sink.onReply(UNKNOWN);
+      else sink.onOverdue(UNKNOWN);
+    }
+  };
+  const restore = await begunRestore("strong", write, clock);
+  await restore.put(0, recordOf("key"));
+  return { restore, sinks };
+}
+
+test("a step that is still under way is waited for, and not sent again", async () => {
+  const clock = new HandClock();
+  const { restore, sinks } = await overdueRestore(clock);
+  await pass(clock, 30_000);
+  assert.equal(sinks.length, 1);
+  sinks[0].onReply(OK);
+  await restore.finish();
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("a restore fails when a step stays under way for minutes", async () => {
+  const clock = new HandClock();
+  const { restore } = await overdueRestore(clock);
+  const failed = assert.rejects(restore.finish(), UNKNOWN);
+  await pass(clock, 120_000);
+  await failed;
+});
+
+test("a large step whose outcome is unknown is sent again after longer and longer pauses", async () => {
+  const clock = new HandClock();
+  const sentMs: number[] = [];
+  const write = (_: Args, sink: ReplySink): void => {
+    sentMs.push(clock.monotonicMs());
+    sink.onReply(sentMs.length < 4 ? UNKNOWN : OK);
+  };
+  const restore = await begunRestore("eventual", write, clock);
+  await restore.put(0, recordOf("key"));
+  await pass(clock, 10_000);
+  const pausesMs = sentMs.slice(1).map((atMs, i) => atMs - sentMs[i]);
+  assert.deepEqual(pausesMs, [850, 1_700, 2_550]);
+  await restore.finish();
+});
