@@ -25,6 +25,16 @@ export class LongOutput {
   }
 }
 
+/** `output` with `tail` behind it. Bytes stay as they are, and chunks stay chunks. */
+export function followedBy(output: Output, tail: string): Output {
+  if (typeof output === "string") return output + tail;
+  if (!(output instanceof LongOutput)) return Buffer.concat([output, Buffer.from(tail)]);
+  return new LongOutput(function* () {
+    yield* output.chunks();
+    yield tail;
+  });
+}
+
 /** So that a million short chunks are no million writes. */
 const CHUNK_BYTES = 64 * 1024;
 

@@ -16,7 +16,7 @@ import { expectArray, expectBytes, expectNumber, expectText } from "../../client
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { holdsCollection } from "../../commands/collections/read-by.js";
 import { asBytes } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { type ErrorCode, MinikeyError } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import { printDocument } from "../../document/record-printer.js";
 import { slotOfBytes } from "../../sharding/slots.js";
@@ -49,7 +49,8 @@ export class ReplicaReport {
 
   /** After a write of `key` that was answered: which replicas show it. */
   async afterWrite(channel: Channel, key: Buffer): Promise<readonly ReplicaState[]> {
-    const wanted = versionOf(await requestOf(channel, ["KV.GET", key]));
+    const wanted = await askVersion((args) => requestOf(channel, args).catch(asReply), key);
+    if (wanted instanceof MinikeyError) throw wanted;
     const replicas = await findReplicas(channel, key);
     return Promise.all(replicas.map(async (replica) => await this.#awaitVersion(replica, key, wanted)));
   }
@@ -74,9 +75,8 @@ export class ReplicaReport {
     const node = replica.name;
     const deadlineMs = performance.now() + REPLICA_WAIT_MS;
     for (;;) {
-      const reply = await this.#ask(replica, ["KV.GET", key]);
-      if (reply instanceof MinikeyError) return describeError(node, reply);
-      const version = versionOf(reply);
+      const version = await askVersion((args) => this.#ask(replica, args), key);
+      if (version instanceof MinikeyError) return describeError(node, version);
       if (wanted === 0 ? version === 0 : version >= wanted) return { node, state: "ok", text: "OK" };
       if (performance.now() >= deadlineMs) return { node, state: "behind", text: "BEHIND" };
       await sleep(POLL_EVERY_MS);
@@ -98,8 +98,7 @@ export class ReplicaReport {
       await channel.ready();
       return await requestOf(channel, args, { readLevel: "stale" });
     } catch (error) {
-      if (error instanceof MinikeyError) return error;
-      throw error;
+      return asReply(error);
     }
   }
 }
@@ -129,8 +128,24 @@ function describeError(node: string, error: MinikeyError): ReplicaState {
     : { node, state: "error", text: `(error) ${error.toRespText()}`, json: formatJson(error) };
 }
 
-/** Of `KV.GET`'s answer; 0 when there is no such key. */
-const versionOf = (reply: WireReply): number => (reply === null ? 0 : expectNumber(expectArray(reply)[1]));
+function asReply(error: unknown): MinikeyError {
+  if (error instanceof MinikeyError) return error;
+  throw error;
+}
+
+/** Nodes of version 0.1.0 do not know `KV.ITEMS`, and a user may have no right to it. */
+const ITEMS_REFUSALS: ReadonlySet<ErrorCode> = new Set(["UNKNOWN_COMMAND", "UNSUPPORTED", "NO_PERMISSION"]);
+
+/** 0 when there is no such key. The value is not fetched, where the node can tell the version without it. */
+async function askVersion(
+  ask: (args: readonly Argument[]) => Promise<WireReply>,
+  key: Buffer,
+): Promise<number | MinikeyError> {
+  let reply = await ask(["KV.ITEMS", key, 0, 1, "STRICT"]);
+  if (reply instanceof MinikeyError && ITEMS_REFUSALS.has(reply.code)) reply = await ask(["KV.GET", key]);
+  if (reply instanceof MinikeyError) return reply;
+  return reply === null ? 0 : expectNumber(expectArray(reply)[1]);
+}
 
 /** The nodes that hold `key`, by name; none when the node asked does not know them in time. */
 async function findReplicas(channel: Channel, key: Buffer): Promise<readonly Holder[]> {

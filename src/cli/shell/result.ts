@@ -8,18 +8,19 @@
  * | what is not there | `NOT FOUND`, and what is missing in the next line | that line to stderr | to stderr |
  * | an error | `(error) ERR …` | `(error) ERR …` | `minikey: …` to stderr |
  * | a warning | before it | to stderr | to stderr |
- * | each replica (`-v`) | `[n1] VALUE v` a line, then an error | the same, the error to stderr | the same |
+ * | each replica (`-v`) | a write's reply, `[n1] VALUE v` a line, then an error | the same, the error to stderr | the same |
  *
  * With `--json` all that is for stdout is one line of JSON.
  *
  * In a pipe line n of stdout so belongs to line n of the input, as far as values have no line ends of their own.
  */
 import type { WireReply } from "../../client/wire.js";
+import { Status } from "../../commands/reply.js";
 import { asBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { printEntry } from "../../document/record-printer.js";
 import { formatHuman, formatJson, formatRaw, humanChunks, jsonChunks, rawChunks } from "./format.js";
-import { LongOutput, type Output } from "./output.js";
+import { followedBy, LongOutput, type Output } from "./output.js";
 import type { ReplicaState } from "./replica-report.js";
 
 /** What there is to show. `warning` is for people: what the answer is worth. */
@@ -77,9 +78,9 @@ export function print(result: ShellResult, form: Form): Printed {
   return withWarning(printAnswer(result, form), result.warning, form);
 }
 
-/** Of a write: its condition did not hold, or there was nothing to change. Replicas show the key as it is all the same. */
-const hasDoneNothing = (answer: Answer): boolean =>
-  answer.kind === "reply" && (answer.reply === null || answer.reply === 0);
+/** The one reply to a write that the lines of its replicas tell too. */
+const isOk = (answer: Answer): boolean =>
+  answer.kind === "reply" && answer.reply instanceof Status && answer.reply.text === "OK";
 
 function printReplicas({ answer, access, replicas }: ReplicaAnswers, form: Form): Printed {
   const { out, isFailure } = printAnswer(answer, form);
@@ -92,7 +93,7 @@ function printReplicas({ answer, access, replicas }: ReplicaAnswers, form: Form)
   }
   const lines = replicas.map(({ node, text }) => `[${node}] ${text}`).join("\n");
   if (answer.kind !== "reply" || !(answer.reply instanceof MinikeyError)) {
-    const shown = access === "write" && hasDoneNothing(answer) ? `${String(out)}\n${lines}` : lines;
+    const shown = access === "write" && !isOk(answer) ? followedBy(out ?? "", `\n${lines}`) : lines;
     return { out: shown, err: undefined, isFailure };
   }
   return form.to === "terminal"

@@ -46,3 +46,10 @@ test("a warning stands before the answer on a terminal, and leaves stdout alone 
     [undefined, "careful\nminikey: no"],
   ]);
 });
+
+test("the reply to a write stands above its replicas byte for byte", () => {
+  const answer: Answer = { kind: "reply", reply: Buffer.from([0xff]) };
+  const replicas = [{ node: "n1", state: "ok", text: "OK" }] as const;
+  const { out } = print({ kind: "replicas", answer, access: "write", replicas }, FORMS[2]);
+  assert.deepEqual(out, Buffer.from("\xff\n[n1] OK", "latin1"));
+});

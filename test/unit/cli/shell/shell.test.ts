@@ -7,6 +7,7 @@ import { runLines, runOnce } from "../../../../src/cli/shell/batch.js";
 import { complete } from "../../../../src/cli/shell/complete.js";
 import { print } from "../../../../src/cli/shell/result.js";
 import { Shell, type ShellOptions } from "../../../../src/cli/shell/shell.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
 import { type MemoryServer, startMemoryServer } from "../../../support/memory-server.js";
 
 const cleanups: (() => Promise<void>)[] = [];
@@ -112,15 +113,45 @@ test("-v shows each replica: OK after a write, the value after a read, DOWN when
   assert.equal(await run(shell, "TTL other"), "[n1] (integer) 100");
   assert.equal(await run(shell, "PUT other w NX"), "(nil)\n[n1] OK", "a write that did nothing says so");
   assert.equal(await run(shell, "PERSIST nokey"), "(integer) 0\n[n1] OK");
-  assert.equal(await run(shell, "DEL other"), "[n1] OK");
+  assert.equal(await run(shell, "DEL other"), "(integer) 1\n[n1] OK");
   assert.equal(await run(shell, "GET mykey"), "[n1] VALUE myvalue");
   assert.equal(await run(shell, "GET nokey"), "[n1] NOT FOUND");
   assert.equal(await run(shell, "STRLEN mykey"), "[n1] (integer) 7");
-  assert.equal(await run(shell, "DEL mykey"), "[n1] OK");
+  assert.equal(await run(shell, "DEL mykey"), "(integer) 1\n[n1] OK");
   assert.match(await run(shell, "INCRBY mykey x"), /^\(error\) ERR value is not an integer/);
   assert.equal(await run(shell, "DBSIZE"), "(integer) 0");
   server.database.respAddress = "127.0.0.1:1";
   assert.equal(await run(shell, "PUT mykey again"), "[n1] DOWN");
+});
+
+/** Notes the names of the commands that reach the database, which knows none by the name `unknown`. */
+function noteCommands({ database }: MemoryServer, unknown?: string): string[] {
+  const names: string[] = [];
+  const execute = database.execute.bind(database);
+  database.execute = (args, keyspace) => {
+    names.push(args.text(0));
+    if (args.text(0) !== unknown) return execute(args, keyspace);
+    return new MinikeyError("UNKNOWN_COMMAND", `unknown command '${unknown}'`);
+  };
+  return names;
+}
+
+test("-v shows what a write answers, and does not fetch the value for its version", async () => {
+  const server = await startServer();
+  const names = noteCommands(server);
+  const shell = await openShell(server.address, { verbose: true });
+  assert.equal(await run(shell, "RPUSH q job1 job2"), "(integer) 2\n[n1] OK");
+  assert.equal(await run(shell, "LPOP q"), '"job1"\n[n1] OK');
+  assert.ok(names.includes("LPOP") && !names.includes("KV.GET"), names.join());
+  await run(shell, "SET k OK");
+  assert.equal(await run(shell, "GETDEL k"), '"OK"\n[n1] OK');
+});
+
+test("-v follows a write on nodes that do not know KV.ITEMS", async () => {
+  const server = await startServer();
+  noteCommands(server, "KV.ITEMS");
+  const shell = await openShell(server.address, { verbose: true });
+  assert.equal(await run(shell, "SET k v"), "[n1] OK");
 });
 
 test("-v counts as a failure what is one without it, and with --json prints JSON alone", async () => {
