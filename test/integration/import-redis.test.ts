@@ -156,3 +156,19 @@ test("hashes, lists, sets and sorted sets come over, from the server and from it
       .map((line) => line.split("").toSorted().join(""));
   assert.deepEqual(await linesOf(loaded.address), await linesOf(server.address));
 });
+
+test("a stream whose delivery count has overflowed fails alone", { skip }, async (t) => {
+  const { server, redis } = await startBoth(t);
+  const address = `127.0.0.1:${redis.port}`;
+  const channel = openChannel(address, { session: false });
+  t.after(() => channel.close());
+  const call = (...args: Argument[]) => requestOf(channel, args);
+  await call("SET", "text", "1");
+  await call("XADD", "odd", "5-5", "a", "b");
+  await call("XGROUP", "CREATE", "odd", "g", 0);
+  await call("XCLAIM", "odd", "g", "c", 0, "5-5", "FORCE", "RETRYCOUNT", "9223372036854775807", "JUSTID");
+  await call("XCLAIM", "odd", "g", "c", 0, "5-5");
+  const ended = await runMinikey(["import", `redis://${address}`, "--json", "--connect", server.address]);
+  assert.equal(ended.err, '"odd": the delivery count of its entry 5-5 has overflowed\n');
+  assert.deepEqual([ended.status, countsOf(ended)], [1, [1, 0, 0, 0, 1]]);
+});

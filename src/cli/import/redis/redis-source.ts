@@ -152,7 +152,8 @@ export class RedisSource implements Source {
       return { key, reason: answer.message };
     }
     const expiresAtMs = this.#momentOf(expectNumber(expiry));
-    const value = type.toValue(reply);
+    const value = storedFormOf(type, reply);
+    if (value instanceof MinikeyError) return { key, reason: value.message };
     // It was deleted, or has expired, since it was listed.
     if (expiresAtMs === undefined || value === null) return undefined;
     if (value.length > VALUE_BYTES_MAX && !isCollection(type.type))
@@ -205,6 +206,16 @@ export class RedisSource implements Source {
 
 /** `XINFO` answers an error for a key that was deleted since it was listed, where other commands answer nothing. */
 const isGone = ({ message }: MinikeyError): boolean => message.endsWith("no such key");
+
+/** One odd value fails its key, and not the import. */
+function storedFormOf(type: RedisType, reply: WireReply): Uint8Array | null | MinikeyError {
+  try {
+    return type.toValue(reply);
+  } catch (error) {
+    if (error instanceof MinikeyError) return error;
+    throw error;
+  }
+}
 
 /** Errors are answers too. */
 async function answerOf(server: FailoverChannel, args: readonly Argument[]): Promise<WireReply> {

@@ -14,7 +14,7 @@ export interface RedisType {
   /** Reads the value of a key. */
   readonly command: (key: Uint8Array) => readonly Argument[];
   readonly type: ValueType;
-  /** The bytes to store; null when there are none. */
+  /** The bytes to store; null when there are none. Throws `MinikeyError` for a value that there cannot be here. */
   readonly toValue: (reply: WireReply) => Uint8Array | null;
 }
 

@@ -6,12 +6,18 @@ import { expectArray, expectBytes, expectNumber, expectText } from "../../../cli
 import { WireMap, type WireReply } from "../../../client/wire.js";
 import type { NewItem } from "../../../collections/items.js";
 import { type Span, spanOf } from "../../../collections/node.js";
-import { ID_MIN, parseId, type StreamId } from "../../../collections/stream-id.js";
+import { ID_MIN, idText, parseId, type StreamId } from "../../../collections/stream-id.js";
 import { entryKey, fieldsValue } from "../../../collections/stream-layout.js";
 import { assert } from "../../../core/assert.js";
 import { asBytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
 import type { Int64 } from "../../../core/int64.js";
-import { itemsBesideEntries, type RedisConsumer, type RedisGroup } from "../../load/formats/redis-stream.js";
+import {
+  itemsBesideEntries,
+  type RedisConsumer,
+  type RedisGroup,
+  type RedisPending,
+} from "../../load/formats/redis-stream.js";
 
 export const spanIn = (reply: WireReply): Span => spanOf(asBytes(expectBytes(reply) ?? EMPTY_BYTES));
 
@@ -33,31 +39,39 @@ function fieldsOf(reply: WireReply): (name: string) => WireReply {
   return (name) => fields.get(name) ?? null;
 }
 
+function pendingIn(reply: WireReply): RedisPending {
+  const [id, delivered, deliveries] = expectArray(reply);
+  const pending = { id: idIn(id), deliveredMs: timeIn(delivered), deliveries: integerIn(deliveries) };
+  if (pending.deliveries >= 0) return pending;
+  throw new MinikeyError(
+    "OUT_OF_RANGE",
+    `the delivery count of its entry ${idText(pending.id)} has overflowed`,
+  );
+}
+
 function consumerIn(reply: WireReply): RedisConsumer {
   const field = fieldsOf(reply);
   return {
     name: spanIn(field("name")),
     seenMs: timeIn(field("seen-time")),
     activeMs: timeIn(field("active-time") ?? field("seen-time")),
-    pending: expectArray(field("pending")).map((pending) => {
-      const [id, delivered, deliveries] = expectArray(pending);
-      return { id: idIn(id), deliveredMs: timeIn(delivered), deliveries: integerIn(deliveries) };
-    }),
+    pending: expectArray(field("pending")).map(pendingIn),
   };
 }
 
 function groupIn(reply: WireReply): RedisGroup {
   const field = fieldsOf(reply);
-  const read = field("entries-read");
+  const read = integerIn(field("entries-read") ?? -1);
   return {
     name: spanIn(field("name")),
     lastId: idIn(field("last-delivered-id")),
-    entriesRead: read === null ? undefined : integerIn(read),
+    // A count that has overflowed is not known either.
+    entriesRead: read < 0 ? undefined : read,
     consumers: expectArray(field("consumers")).map(consumerIn),
   };
 }
 
-/** In the order of their keys. */
+/** In the order of their keys. Throws `MinikeyError` for a stream that there cannot be here. */
 export function* streamItemsIn(reply: WireReply): IterableIterator<NewItem> {
   const field = fieldsOf(reply);
   const entries = expectArray(field("entries"));
