@@ -26,7 +26,7 @@ import {
   spanOf,
   writeItem,
 } from "./node.js";
-import { ID_BYTES, readId, readUint64, type StreamId, writeUint64 } from "./stream-id.js";
+import { compareIds, ID_BYTES, ID_MIN, readId, readUint64, type StreamId, writeUint64 } from "./stream-id.js";
 
 export const STREAM_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: false };
 
@@ -250,6 +250,12 @@ export interface StreamItem {
 }
 
 export const isEntry = ({ bytes, start }: Span): boolean => bytes[start] === ENTRY;
+
+/** Of an item that `isStreamItem` has let pass. Reads deliver what is behind an id, and 0-0 is behind none. */
+export function hasZeroId({ bytes, start, end }: Span): boolean {
+  const hasId = bytes[start] === ENTRY || bytes[start] === PENDING;
+  return hasId && compareIds(idOf({ bytes, keyEnd: end }), ID_MIN) === 0;
+}
 
 /** Whether more numbers come behind the one at that offset than groups and consumers could ever be made. */
 const leavesRoom = ({ bytes, start }: Span, offset: number): boolean => bytes[start + offset] < 0x80;

@@ -16,6 +16,7 @@ import type { Span } from "../../collections/node.js";
 import { partAt } from "../../collections/parts.js";
 import { itemsOfWhole, itemTree } from "../../collections/record.js";
 import { checkStreamItems } from "../../collections/stream-fill.js";
+import { hasZeroId } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, VALUE_TYPES } from "../../core/value-types.js";
 import type { Limits } from "../check.js";
@@ -71,6 +72,13 @@ function checkFill(args: Args, { valueBytesMax }: Limits): void {
   if (numberArg(args, EXPIRY_ARG) > Number.MAX_SAFE_INTEGER) throw invalidExpireTime("kv.fill");
   checkLeaf(type, spanArg(args, ITEMS_ARG));
   checkFillSize(type, spanArg(args, ITEMS_ARG), valueBytesMax);
+  if (type === "stream") checkIds(spanArg(args, ITEMS_ARG));
+}
+
+function checkIds(leaf: Span): void {
+  for (const { name } of itemsOf("stream", leaf)) {
+    if (hasZeroId(name)) throw new MinikeyError("BAD_REQUEST", "the ID of an entry must be greater than 0-0");
+  }
 }
 
 function runFill(view: KeyValueView, args: Args): Reply {

@@ -3,11 +3,12 @@ import { test } from "node:test";
 import { cutLeaf, itemsOf, LeafWriter, type NewItem, sortedLeaf } from "../../../src/collections/items.js";
 import { type Span, spanOf } from "../../../src/collections/node.js";
 import { makeId } from "../../../src/collections/stream-id.js";
-import { entryKey, fieldsValue } from "../../../src/collections/stream-layout.js";
+import { entryKey, fieldsValue, PENDING } from "../../../src/collections/stream-layout.js";
 import { PART_BYTES_MAX } from "../../../src/commands/collections/fill-size.js";
+import { itemsFromJson } from "../../../src/commands/collections/items-json.js";
 import { type Reply, Slice } from "../../../src/commands/reply.js";
 import { type Word } from "../../../src/commands/words.js";
-import { asBytes, concatBytes } from "../../../src/core/bytes.js";
+import { asBytes, concatBytes, utf8ToBytes } from "../../../src/core/bytes.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import type { CollectionType } from "../../../src/core/value-types.js";
 import { execute } from "../../../src/server/execute.js";
@@ -139,6 +140,24 @@ test("so is a stream that has used up the numbers of its groups and consumers", 
   }
   await client.fill("copy", "stream", [{ after: 0, items }]);
   assert.equal(await client.run("XGROUP", "CREATECONSUMER", "copy", "group", "next"), 1);
+});
+
+test("so is a stream with the id 0-0, which no read delivers", async () => {
+  const client = new Client();
+  const fill = (id: string) => {
+    const items = itemsFromJson("stream", spanOf(utf8ToBytes(`[["${id}","a","b"]]`)), false);
+    return client.fill("k", "stream", [{ after: 0, items }]);
+  };
+  await assert.rejects(fill("0-0"), /must be greater than 0-0/);
+  assert.equal(await client.run("EXISTS", "k"), 0);
+  await fill("0-1");
+  await client.run("XGROUP", "CREATE", "k", "group", "0");
+  await client.run("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "k", ">");
+  const leaf = concatBytes([(await client.parts("k", 1_000))[0].items]);
+  for (const { name } of itemsOf("stream", spanOf(leaf))) {
+    if (leaf[name.start] === PENDING) leaf[name.end - 1] = 0;
+  }
+  await assert.rejects(client.fill("k", "stream", [{ after: 0, items: leaf }]), /must be greater than 0-0/);
 });
 
 test("the limit for values holds for each text of a part, and a part is of bounded work", async () => {
