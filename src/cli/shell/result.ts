@@ -38,7 +38,7 @@ export type Answer = { readonly warning?: string | undefined } & (
 export interface ReplicaAnswers {
   readonly kind: "replicas";
   readonly answer: Answer;
-  readonly access: "read" | "write";
+  readonly access: "read" | "write" | "delete";
   readonly replicas: readonly ReplicaState[];
 }
 
@@ -78,9 +78,14 @@ export function print(result: ShellResult, form: Form): Printed {
   return withWarning(printAnswer(result, form), result.warning, form);
 }
 
-/** The one reply to a write that the lines of its replicas tell too. */
-const isOk = (answer: Answer): boolean =>
-  answer.kind === "reply" && answer.reply instanceof Status && answer.reply.text === "OK";
+/** Whether the lines of the replicas say all that the reply does. */
+function isToldByReplicas(answer: Answer, access: ReplicaAnswers["access"]): boolean {
+  if (access === "read") return true;
+  if (answer.kind !== "reply") return false;
+  return access === "delete"
+    ? answer.reply === 1
+    : answer.reply instanceof Status && answer.reply.text === "OK";
+}
 
 function printReplicas({ answer, access, replicas }: ReplicaAnswers, form: Form): Printed {
   const { out, isFailure } = printAnswer(answer, form);
@@ -93,7 +98,7 @@ function printReplicas({ answer, access, replicas }: ReplicaAnswers, form: Form)
   }
   const lines = replicas.map(({ node, text }) => `[${node}] ${text}`).join("\n");
   if (answer.kind !== "reply" || !(answer.reply instanceof MinikeyError)) {
-    const shown = access === "write" && !isOk(answer) ? followedBy(out ?? "", `\n${lines}`) : lines;
+    const shown = isToldByReplicas(answer, access) ? lines : followedBy(out ?? "", `\n${lines}`);
     return { out: shown, err: undefined, isFailure };
   }
   return form.to === "terminal"

@@ -240,7 +240,8 @@ export class Shell {
     const answer = await this.#answer(name, words);
     if (key === undefined || (answer.kind === "reply" && answer.reply instanceof MinikeyError)) return answer;
     const states = this.#replicas.afterWrite(this.#channel, key.key);
-    return await withReplicas("write", Promise.resolve(answer), states);
+    const isDelete = name === "DEL" || name === "DELETE" || name === "UNLINK";
+    return await withReplicas(isDelete ? "delete" : "write", Promise.resolve(answer), states);
   }
 
   async #answer(name: string, words: readonly Buffer[]): Promise<Answer> {

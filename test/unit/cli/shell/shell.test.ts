@@ -113,11 +113,11 @@ test("-v shows each replica: OK after a write, the value after a read, DOWN when
   assert.equal(await run(shell, "TTL other"), "[n1] (integer) 100");
   assert.equal(await run(shell, "PUT other w NX"), "(nil)\n[n1] OK", "a write that did nothing says so");
   assert.equal(await run(shell, "PERSIST nokey"), "(integer) 0\n[n1] OK");
-  assert.equal(await run(shell, "DEL other"), "(integer) 1\n[n1] OK");
+  assert.equal(await run(shell, "DEL other"), "[n1] OK");
   assert.equal(await run(shell, "GET mykey"), "[n1] VALUE myvalue");
   assert.equal(await run(shell, "GET nokey"), "[n1] NOT FOUND");
   assert.equal(await run(shell, "STRLEN mykey"), "[n1] (integer) 7");
-  assert.equal(await run(shell, "DEL mykey"), "(integer) 1\n[n1] OK");
+  assert.equal(await run(shell, "DEL mykey"), "[n1] OK");
   assert.match(await run(shell, "INCRBY mykey x"), /^\(error\) ERR value is not an integer/);
   assert.equal(await run(shell, "DBSIZE"), "(integer) 0");
   server.database.respAddress = "127.0.0.1:1";
