@@ -54,10 +54,8 @@ export class Fills {
 }
 
 /** The reason why a part has failed, and what that leaves of its key. */
-export function describeFailure({ fill, after, isBehindGap }: FillPart, reason: string): string {
+export function describeFailure({ fill, after }: FillPart, reason: string): string {
   if (after === 0) return reason;
   const name = JSON.stringify(shorten(latin1ToBytes(fill.key).utf8Slice(), KEY_LENGTH_SHOWN));
-  if (fill.stored === undefined) return `${reason}; ${name} is left as it was`;
-  const kept = isBehindGap ? "" : `, with its first ${after === 1 ? "item" : `${after} items`}`;
-  return `${reason}; ${name} is left incomplete${kept}`;
+  return `${reason}; ${name} ${fill.stored === undefined ? "does not get them" : "is left incomplete"}`;
 }

@@ -1,7 +1,7 @@
 /**
  * Writes records to a cluster: the batches of all partitions side by side, within a bound of memory.
  *
- * Every record's fate is counted exactly once, and so is that of a collection in parts (fills.ts). A batch that the cluster
+ * Every record's fate is counted exactly once, and a collection in parts (fills.ts) is one record. A batch that the cluster
  * refuses for what is in it is sent again record by record, which tells the bad ones from the good; or partition by
  * partition, when the keyspace has others by now.
  *
@@ -137,7 +137,7 @@ export class Loader {
     if (collection !== undefined && (collection.isBehindGap || collection.fill.hasFailed)) {
       // Not at once: each release sends the next, and thousands of parts may wait.
       queueMicrotask(() => {
-        this.#refuse(batch, `the ${collection.after} items before these were not read`);
+        this.#refuse(batch, `these items are not right behind the ${collection.after} before them`);
         this.#release(partition, batch);
       });
       return;

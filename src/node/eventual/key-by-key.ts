@@ -18,30 +18,26 @@ import type { PlacedCommand } from "../requests/placed-command.js";
 import type { EventualHost } from "./parts.js";
 
 /** A read with places takes one turn. Larger ones wait, and are spread over turns (values-read.ts). */
-const READ_KEYS_MAX = 256;
-const READ_BYTES_MAX = 1024 * 1024;
+const PLACED_KEYS_MAX = 256;
+const PLACED_BYTES_MAX = 1024 * 1024;
 
 export const goesKeyByKey = ({ keys, routing, eventual }: CommandSpec): boolean =>
   keys.first > 0 && (routing === "sum" || routing === "gather" || eventual === "each key");
 
 /** Whether all parts would have their places now. `isDirect`: whether that in a partition would. */
 export function hasPlaces(
-  host: Pick<EventualHost, "nowMs" | "replica">,
+  host: Pick<EventualHost, "replica">,
   { spec, args, route }: Pick<PlacedCommand, "spec" | "args" | "route">,
   isDirect: (group: GroupId) => boolean,
 ): boolean {
-  const isRead = spec.access === "read";
-  if (!goesKeyByKey(spec) || (isRead && args.count > READ_KEYS_MAX + 1)) return false;
-  const nowMs = host.nowMs();
-  let sizeBytes = 0;
-  return keyIndexes(spec, args).every((i) => {
-    const key = args.key(i);
-    const group = groupOfKey(key, route);
-    if (!isDirect(group)) return false;
-    const entry = spec.routing === "gather" ? host.replica(group)?.viewAt(nowMs).get(key) : undefined;
-    sizeBytes += entry === undefined ? 0 : entry.end - entry.start;
-    return sizeBytes <= READ_BYTES_MAX;
-  });
+  if (!goesKeyByKey(spec) || (spec.access === "read" && args.count > PLACED_KEYS_MAX + 1)) return false;
+  const keys = keyIndexes(spec, args).map((i) => args.key(i));
+  if (!keys.every((key) => isDirect(groupOfKey(key, route)))) return false;
+  if (spec.routing !== "gather") return true;
+  // Writes that wait before it are not measured. The pause of their connection bounds them, unless a key is read many times.
+  if (new Set(keys).size < keys.length) return false;
+  const sizes = keys.map((key) => host.replica(groupOfKey(key, route))?.writtenBytes(key) ?? 0);
+  return sizes.reduce((sum, sizeBytes) => sum + sizeBytes) <= PLACED_BYTES_MAX;
 }
 
 /** The parts count one by one in the order of the context, in place of the command. `start` carries one out. */

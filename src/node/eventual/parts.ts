@@ -44,6 +44,8 @@ export interface CommandReplica {
   repair(batch: Bytes): boolean;
   /** What is durable here, as of `nowMs`; valid until the next write. */
   viewAt(nowMs: number): KeyValueView;
+  /** Of the value that `readWritten` would find; 0 for none. */
+  writtenBytes(key: Key): number;
 }
 
 /** Which replicas have what this node's replica wrote. */

@@ -21,7 +21,7 @@ import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
+import { allocOwnBytes, type Bytes, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type HybridClock, stampAt } from "../../core/hybrid-clock.js";
 import { type GroupId, keyspaceOf, type LogIndex, logIndex, type ReplicaId, term } from "../../core/ids.js";
@@ -334,6 +334,12 @@ export class EventualReplica implements CommandReplica {
   viewAt(nowMs: number): KeyValueView {
     this.#readView.nowMs = nowMs;
     return this.#readView;
+  }
+
+  writtenBytes(key: Key): number {
+    this.#writeView.nowMs = this.#host.nowMs();
+    const entry = this.#writeView.get(key);
+    return entry === undefined ? 0 : entry.end - entry.start;
   }
 
   /** Hands to the log what was written and taken since the last time. */

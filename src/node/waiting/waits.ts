@@ -49,7 +49,7 @@ export interface WaitsHost {
   epoch(): number;
   /**
    * `none`: there is no such keyspace yet. `later`: some node has yet to say what it runs, as one that has just joined. Undefined
-   * where nobody can wait.
+   * where nobody can wait. A context whose number has got a keyspace is settled on it.
    */
   groupOf(context: Selected, key: Key): GroupId | "none" | "later" | undefined;
   leaderOf(group: GroupId): NodeId | undefined;

@@ -221,10 +221,9 @@ export class BlockedCommand {
       counts,
       (args, onReply) => this.#submit(args, { onReply }),
       (found) => {
-        const isRefused = found instanceof MinikeyError;
         // None is left for a client that has lost its rights meanwhile.
-        if (!isRefused && this.#keysLeft.length > 0) this.#keysLeft.unshift(...found);
-        this.#onReply(isRefused ? found : null);
+        if (this.#keysLeft.length > 0) this.#keysLeft.unshift(...found);
+        this.#onReply(null);
       },
     );
   }

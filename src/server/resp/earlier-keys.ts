@@ -6,24 +6,24 @@
 import { type Reply, Status } from "../../commands/reply.js";
 import { type Args, makeArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
 
-/** `then` gets those of one or more keys whose `TYPE` counts, in their order, or the error of a read. */
+/**
+ * `then` gets those of one or more keys whose `TYPE` counts, in their order. One that cannot be read is left out: a client that
+ * waited for it would keep the element that it was called for from all behind it.
+ */
 export function filterByType(
   keys: readonly Key[],
   counts: (type: string) => boolean,
   submit: (args: Args, onReply: (reply: Reply) => void) => void,
-  then: (found: Key[] | MinikeyError) => void,
+  then: (found: Key[]) => void,
 ): void {
   const found = new Set<Key>();
-  let error: MinikeyError | undefined;
   let left = keys.length;
   for (const key of keys) {
     submit(makeArgs(["TYPE", key]), (reply) => {
-      if (reply instanceof MinikeyError) error ??= reply;
-      else if (reply instanceof Status && counts(reply.text)) found.add(key);
+      if (reply instanceof Status && counts(reply.text)) found.add(key);
       left -= 1;
-      if (left === 0) then(error ?? keys.filter((it) => found.has(it)));
+      if (left === 0) then(keys.filter((it) => found.has(it)));
     });
   }
 }

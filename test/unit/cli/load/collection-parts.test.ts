@@ -52,7 +52,7 @@ test("a key whose later part is refused is named as incomplete, and counts once,
   const { out, err } = await load(part("a", 0, "x", "y") + part("a", 2, LARGE) + part("a", 3, "z"));
   assert.deepEqual(await list("a"), ["x", "y"]);
   assert.match(out, /^loaded 0 records \(0 replaced, 1 failed\)/);
-  assert.match(err, /^standard input:2: value of .*; "a" is left incomplete, with its first 2 items\n$/);
+  assert.match(err, /^standard input:2: value of .*; "a" is left incomplete\n$/);
 });
 
 test("no part is stored behind a first line that is bad, missing or left out", async (t) => {
@@ -67,7 +67,10 @@ test("no part is stored behind a first line that is bad, missing or left out", a
   for (const input of cases) {
     const { status, err } = await load(...input);
     assert.deepEqual([status, await list("a")], [1, OLD]);
-    assert.equal(err.match(/: the 2 items before these were not read; "a" is left as it was\n/g)?.length, 1);
+    assert.equal(
+      err.match(/: these items are not right behind the 2 before them; "a" does not get them\n/g)?.length,
+      1,
+    );
   }
 });
 
@@ -76,7 +79,7 @@ test("a bad line ends its collection, and says so", async (t) => {
   const { err } = await load(part("a", 0, "x") + part("a", 1, 5) + part("a", 2, "z") + part("b", 0, "y"));
   assert.deepEqual([await list("a"), await list("b")], [["x"], ["y"]]);
   assert.match(err, /:2:1: expected a text, got 5; the key gets neither these items nor later ones\n/);
-  assert.match(err, /:3: the 2 items before these were not read; "a" is left incomplete\n/);
+  assert.match(err, /:3: these items are not right behind the 2 before them; "a" is left incomplete\n/);
 });
 
 test("a large collection of a snapshot that cannot be stored counts once", async (t) => {

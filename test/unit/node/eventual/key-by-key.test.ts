@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
-import { ask, outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
+import { outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
 async function started(levels: ClientLevels = {}) {
@@ -45,12 +45,18 @@ test("they keep their order, and none waits for another", async () => {
 });
 
 test("a read of large values waits, so that it can be spread over turns", async () => {
-  const { cluster, keyspace, sim, context, send, answered } = await started();
+  const { context, send, answered } = await started();
   const large = "x".repeat(600_000);
-  await ask(cluster, sim, ["MSET", "a", large, "b", large], { keyspace });
-  send("SET c 1", "MGET a b c");
+  send(`SET a ${large}`, `SET b ${large}`, "MGET a b c");
   assert.equal(context.order?.hasWaiting, true);
-  assert.deepEqual(await answered(), ["OK", [large, large, "1"]]);
+  assert.deepEqual(await answered(), ["OK", "OK", [large, large, null]]);
+});
+
+test("so does one that names a key twice", async () => {
+  const { context, send, answered } = await started();
+  send("SET a 1", "MGET a b a");
+  assert.equal(context.order?.hasWaiting, true);
+  assert.deepEqual(await answered(), ["OK", ["1", null, "1"]]);
 });
 
 test("what waits for other replicas counts towards its connection's pause", async () => {

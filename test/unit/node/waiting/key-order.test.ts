@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { MinikeyNode } from "../../../../src/node/node.js";
+import { refusalError } from "../../../../src/node/protocol/refusal.js";
 import { encodeWaitingNews } from "../../../../src/node/waiting/frames.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
 import type { Waits } from "../../../../src/node/waiting/waits.js";
@@ -37,4 +38,17 @@ test("it passes over empty keys and those of another type, without a write or a 
     pops.map((args) => [args.count, args.key(1)]),
     [[3, "low"]],
   );
+});
+
+test("it passes over a key that cannot be read", async (t) => {
+  const { submit } = MinikeyNode.prototype;
+  t.mock.method(
+    MinikeyNode.prototype,
+    "submit",
+    function (this: MinikeyNode, ...[args, context, sink]: Parameters<typeof submit>) {
+      if (args.key(0) === "TYPE") sink.onReply(refusalError("unreachable"));
+      else submit.call(this, args, context, sink);
+    },
+  );
+  assert.equal(await servedAfter(t, ["high"], []), "low,l");
 });
