@@ -41,7 +41,7 @@ test("it passes over empty keys and those of another type, without a write or a 
 });
 
 test("it passes over a key that cannot be read", async (t) => {
-  const { submit } = MinikeyNode.prototype;
+  const submit = Reflect.get(MinikeyNode.prototype, "submit");
   t.mock.method(
     MinikeyNode.prototype,
     "submit",
