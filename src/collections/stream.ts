@@ -54,6 +54,11 @@ export interface Named<T> {
   readonly value: T;
 }
 
+export interface PendingEntry {
+  readonly id: StreamId;
+  readonly pending: Pending;
+}
+
 /** Positions in the tree, up to before `to`. */
 interface Range {
   readonly from: number;
@@ -93,6 +98,11 @@ export class Stream<T extends Tree = Tree> {
 
   get length(): number {
     return this.tree.size - this.#firstEntry;
+  }
+
+  /** Of all that is no entry: groups, consumers, and two for each that is pending. */
+  get otherItemCount(): number {
+    return this.#firstEntry;
   }
 
   /** Its position in the tree. */
@@ -225,11 +235,7 @@ export class Stream<T extends Tree = Tree> {
   }
 
   /** Of a group, or of one of its consumers, in order from `first` on. */
-  *pendingFrom(
-    group: Group,
-    first: StreamId,
-    consumer?: Consumer,
-  ): IterableIterator<{ readonly id: StreamId; readonly pending: Pending }> {
+  *pendingFrom(group: Group, first: StreamId, consumer?: Consumer): IterableIterator<PendingEntry> {
     const { number } = group;
     if (consumer === undefined) {
       const from = this.tree.seek(pendingKey(number, first)).position;

@@ -9,9 +9,10 @@ import { SET_COMMANDS } from "./collections/sets.js";
 import { SIZE_COMMAND } from "./collections/size.js";
 import { SORTED_SET_ALGEBRA } from "./collections/sorted-set-algebra.js";
 import { SORTED_SET_COMMANDS } from "./collections/sorted-sets.js";
+import { STREAM_CLAIM_COMMANDS } from "./collections/stream-claims.js";
 import { STREAM_GROUP_COMMANDS } from "./collections/stream-groups.js";
 import { XINFO } from "./collections/stream-info.js";
-import { STREAM_PENDING_COMMANDS } from "./collections/stream-pending.js";
+import { XPENDING } from "./collections/stream-pending.js";
 import { STREAM_READS } from "./collections/stream-reads.js";
 import { STREAM_COMMANDS } from "./collections/streams.js";
 import { WHOLE_COMMANDS } from "./collections/whole.js";
@@ -126,7 +127,8 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...STREAM_COMMANDS,
   ...STREAM_READS,
   ...STREAM_GROUP_COMMANDS,
-  ...STREAM_PENDING_COMMANDS,
+  XPENDING,
+  ...STREAM_CLAIM_COMMANDS,
   ...XINFO.commands,
   ...SCAN_COMMANDS,
   SCRIPT_RUN,

@@ -62,3 +62,14 @@ export function visitWhile<T>(items: Iterator<T>, visit: (item: T) => boolean, t
     return next.done !== true && visit(next.value);
   }, timesAStep);
 }
+
+/** What `make` makes of each item. */
+export function* mapping<T, U>(items: Iterator<T>, make: (item: T) => U, timesAStep?: number): Work<U[]> {
+  const made: U[] = [];
+  const add = (item: T): boolean => {
+    made.push(make(item));
+    return true;
+  };
+  yield* visitWhile(items, add, timesAStep);
+  return made;
+}

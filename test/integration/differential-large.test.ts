@@ -32,7 +32,7 @@ const IN_ORDER = `
   SUNIONSTORE @ {a}s t; SDIFFSTORE @ @ t; SCARD @; DEL @`;
 const IN_ANY_ORDER = `
   SMEMBERS t; HKEYS h; HVALS h; HGETALL h; SUNION {a}s t; SINTER {a}s {a}s; SDIFF t none; SRANDMEMBER t 99999
-  SINTERSTORE @ {a}s t; SPOP @ 99999`;
+  SINTERSTORE @ {a}s t; SPOP @ 99999; HRANDFIELD h 99999; ZRANDMEMBER {a}z 99999`;
 
 /** `#` stands for the ids of all entries but the first few. */
 const OF_STREAMS = `
@@ -40,6 +40,7 @@ const OF_STREAMS = `
   XGROUP CREATE {a}x g 0; XGROUP CREATE @ g 0; XREADGROUP GROUP g c COUNT 2000 STREAMS {a}x @ > >; XDEL @ 5 6 7
   XREADGROUP GROUP g c STREAMS @ @ > >; XREADGROUP GROUP g c STREAMS @ 0; XPENDING @ g; XCLAIM @ g d 0 #; XCLAIM @ g e 0 # JUSTID
   XAUTOCLAIM @ g d 0 0 COUNT 2000; XAUTOCLAIM @ g c 0 1500 COUNT 9999 JUSTID; XPENDING @ g; XACK {a}x g #; XPENDING {a}x g
+  XPENDING @ g - + 9999; XPENDING @ g 1000 + 1500 c; XPENDING @ g IDLE 3600000 - + 5
   XGROUP DELCONSUMER @ g c; XPENDING @ g; XDEL @ #; XRANGE @ - +; XGROUP DESTROY {a}x g; DEL @
   ZRANGESTORE @ {a}z 0 -1; ZMPOP 2 none @ MAX COUNT 9000; BZMPOP 0 1 @ MIN COUNT 9000`;
 const IDS = listOf(3_000, (i) => `${i + 1}-0`);
@@ -49,6 +50,9 @@ const commandsIn = (text: string, target: string): string[][] =>
     .trim()
     .split(/;|\n/)
     .map((line) => line.trim().replaceAll("@", target).split(" "));
+
+/** `XPENDING` alone has two integers in a row: a time, and a count. */
+const withoutIdle = (reply: Buffer): string => reply.toString("latin1").replaceAll(/:\d+\r\n(?=:)/g, "");
 
 /** Its head, and its items sorted; those of `HGETALL` two by two. */
 function sorted(reply: Buffer, [name]: readonly string[]): string[] {
@@ -97,7 +101,10 @@ describe("large collections, compared with redis-server", { skip: skipWithoutRed
       await Promise.all(adding.map(ask));
       for (const line of commandsIn(OF_STREAMS, target)) {
         const [theirs, own] = await ask(line.flatMap((word) => (word === "#" ? IDS.slice(10) : word)));
-        assert.ok(own.equals(theirs), `${line.join(" ")}: ${own.toString("latin1", 0, 200)}`);
+        assert.ok(
+          withoutIdle(own) === withoutIdle(theirs),
+          `${line.join(" ")}: ${own.toString("latin1", 0, 200)}`,
+        );
       }
       const lists = [["LRANGE", "{a}l", "0", "-1"], ["XLEN", "{a}x"], ["XRANGE", "{a}x", "-", "+"], ["PING"]];
       for (const words of [["MULTI"], ...lists]) await ask(words);

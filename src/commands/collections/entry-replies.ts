@@ -4,11 +4,13 @@ import type { Span } from "../../collections/node.js";
 import type { Stream } from "../../collections/stream.js";
 import { ID_BYTES, ID_MAX, ID_MIN, idText, type StreamId } from "../../collections/stream-id.js";
 import { countTexts, fieldsIn, fieldsOf, idOf, NO_SPAN } from "../../collections/stream-layout.js";
+import type { Walk } from "../../collections/tree.js";
+import type { Bytes } from "../../core/bytes.js";
 import { LongList, NO_LIST, type Reply } from "../reply.js";
 import { spanReply } from "./open.js";
 
 /** More are copied into one piece of memory, and sent in parts. */
-const SHORT_ENTRIES_MAX = 1_024;
+export const SHORT_ENTRIES_MAX = 1_024;
 /** So are entries with more names and values together. Each of those takes a byte at least. */
 const SHORT_TEXTS_MAX = 65_536;
 
@@ -35,15 +37,28 @@ export class EntryReplies {
     if (this.length > SHORT_ENTRIES_MAX) this.#copyShort();
   }
 
+  /** The entry that a walk is at. */
+  addAt(walk: Walk): void {
+    if (this.#long === undefined) {
+      this.add(idOf(walk), fieldsOf(walk));
+      return;
+    }
+    this.length += 1;
+    this.sizeBytes += ID_BYTES + walk.valueEnd - walk.valueStart;
+    this.#copy(this.#long, walk.bytes, walk.keyEnd - ID_BYTES, fieldsOf(walk));
+  }
+
   #copyShort(): ByteStrings {
     const long = (this.#long ??= new ByteStrings(4 * this.length));
-    for (const [id, fields] of this.#short) {
-      long.push(id, 0, ID_BYTES);
-      long.push(fields.bytes, fields.start, fields.end);
-      countTexts(fields, this.#texts);
-    }
+    for (const [id, fields] of this.#short) this.#copy(long, id, 0, fields);
     this.#short.length = 0;
     return long;
+  }
+
+  #copy(long: ByteStrings, bytes: Bytes, idAt: number, fields: Span): void {
+    long.push(bytes, idAt, idAt + ID_BYTES);
+    long.push(fields.bytes, fields.start, fields.end);
+    countTexts(fields, this.#texts);
   }
 
   #hasManyTexts(): boolean {
@@ -96,7 +111,7 @@ export function entriesIn(
   const entries = new EntryReplies();
   if (countMax === 0) return entries;
   for (const walk of stream.entries(first, last, direction)) {
-    entries.add(idOf(walk), fieldsOf(walk));
+    entries.addAt(walk);
     if (entries.length === countMax) break;
   }
   return entries;

@@ -2,22 +2,20 @@
 
 import { type Span, spanOf } from "../../collections/node.js";
 import type { Tree } from "../../collections/tree.js";
-import { assert } from "../../core/assert.js";
 import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
-import { notAFloat, syntaxError, wrongArity } from "../errors.js";
+import { notAFloat, wrongArity } from "../errors.js";
 import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
 import { ITEM_BYTES_MAX, ReadSize } from "../read-size.js";
-import { OK, ProtocolReply, type Reply, Slice } from "../reply.js";
-import { integerArg, isWord, seedOf } from "../spec.js";
+import { OK, type Reply, Slice } from "../reply.js";
+import { integerArg } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
+import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, rowReply } from "./item-replies.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
-import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
-import { checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
@@ -124,32 +122,7 @@ function incrementByFloat(view: KeyValueView, args: Args): Reply {
   );
 }
 
-// --- Choosing ---
-
-function checkRandom(args: Args): void {
-  if (args.count > 2) randomCountArg(args, 2);
-  if (args.count > 4 || (args.count === 4 && !isWord(args, 3, "WITHVALUES"))) throw syntaxError();
-}
-
-function runRandom(view: KeyValueView, seededArgs: Args): Reply {
-  const { seed, rest: args } = seedOf(seededArgs);
-  const hash = read(view, args);
-  const size = hash?.size ?? 0;
-  const count = args.count > 2 ? randomCountArg(args, 2) : 1;
-  const items = itemsAt(choosePositions(size, count, seed), (position) => itemAt(hash, position));
-  if (args.count === 2) return items.length === 0 ? null : items[0][0];
-  const fields = items.map(([field]) => field);
-  checkReplySize(args.count === 3 ? fields : items);
-  if (args.count === 3) return fields;
-  return new ProtocolReply(items.flat(), items);
-}
-
-function itemAt(hash: Tree | undefined, position: number): readonly [Slice, Slice] {
-  const walk = hash?.walk(position);
-  assert(walk?.advance() === true, "there is an item at %", position);
-  const { bytes, keyStart, keyEnd, valueStart, valueEnd } = walk;
-  return [new Slice(bytes, keyStart, keyEnd), new Slice(bytes, valueStart, valueEnd)];
-}
+// --- Scanning ---
 
 function runScan(view: KeyValueView, args: Args): Reply {
   return scanItems(read(view, args), args, ({ keyStart, keyEnd, valueStart, valueEnd }, bytes) => [
@@ -333,7 +306,6 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_OUTPUT,
     summary: "Get one or multiple random fields from a hash",
-    check: checkRandom,
-    run: runRandom,
+    ...drawing("hash"),
   }),
 ];

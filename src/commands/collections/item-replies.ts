@@ -10,7 +10,7 @@ import { spanReply } from "./open.js";
 /** More are sent in parts. */
 export const SHORT_ITEMS_MAX = 8_192;
 
-const shortOrLong = (list: LongList): Reply => (list.length > SHORT_ITEMS_MAX ? list : list.whole());
+export const shortOrLong = (list: LongList): Reply => (list.length > SHORT_ITEMS_MAX ? list : list.whole());
 
 export const stringsReply = (strings: ByteStrings, form: ListForm = "list"): Reply =>
   shortOrLong(new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form));

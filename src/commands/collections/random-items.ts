@@ -1,45 +1,58 @@
 /** Items chosen at random, the same ones wherever the seed is the same. Source: Redis 7.0, `hrandfieldWithCountCommand`. */
-import { MinikeyError } from "../../core/errors.js";
+import { ByteStrings } from "../../collections/byte-strings.js";
+import type { Tree } from "../../collections/tree.js";
+import { assert } from "../../core/assert.js";
 import { listOf } from "../../core/lists.js";
+import { countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { nextRandom } from "../random-key.js";
-import { numberArg } from "../spec.js";
-import type { Args } from "../types.js";
-import { checkItemCount, REPLY_ITEMS_MAX } from "./reply-size.js";
+import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 
-/** Argument i: so many different items, or, when it is negative, so many that may be the same. */
-export function randomCountArg(args: Args, i: number): number {
-  const count = numberArg(args, i);
-  if (count >= -REPLY_ITEMS_MAX) return count;
-  throw new MinikeyError(
-    "OUT_OF_RANGE",
-    `value is out of range, value must between -${REPLY_ITEMS_MAX} and 2^63 - 1`,
-  );
-}
+/** Walking over so many items costs no more than a search from the root. */
+const NEAR = 64;
 
-/** Positions below `size`; different ones, in order, unless `count` is negative. Throws `VALUE_TOO_LARGE` for too many. */
-export function choosePositions(size: number, count: number, seed: number): readonly number[] {
+/** Gives a number below the bound each time. */
+export function randomNumbers(seed: number): (bound: number) => number {
   let state = seed;
-  const below = (bound: number): number => {
+  return (bound) => {
     state = nextRandom(state);
     return state % bound;
   };
-  if (size === 0) return [];
-  if (count < 0) return Array.from({ length: -count }, () => below(size));
+}
+
+/** So many different positions below `size`, in order. Throws `VALUE_TOO_LARGE` for too many. */
+export function choosePositions(size: number, count: number, seed: number): readonly number[] {
   checkItemCount(Math.min(count, size));
   if (count >= size) return listOf(size, (i) => i);
+  const below = randomNumbers(seed);
   // Floyd's: each step adds one that is not there.
-  const chosen = count * DENSE_FROM < size ? new Set<number>() : new DensePositions(size);
+  const chosen = positionSet(size, count);
   for (let last = size - count; last < size; last += 1) {
     const position = below(last + 1);
     chosen.add(chosen.has(position) ? last : position);
   }
-  return chosen instanceof Set ? [...chosen].sort((a, b) => a - b) : chosen.inOrder();
+  return chosen.inOrder();
+}
+
+interface PositionSet {
+  has(position: number): boolean;
+  add(position: number): void;
+  inOrder(): number[];
+}
+
+/** For up to `count` positions below `size`. */
+export const positionSet = (size: number, count: number): PositionSet =>
+  count * DENSE_FROM < size ? new SparsePositions() : new DensePositions(size);
+
+class SparsePositions extends Set<number> implements PositionSet {
+  inOrder(): number[] {
+    return [...this].sort((a, b) => a - b);
+  }
 }
 
 /** A mark for each position: cheaper than a `Set` where one in so many is chosen. */
 const DENSE_FROM = 64;
 
-class DensePositions {
+class DensePositions implements PositionSet {
   readonly #marks: Uint8Array;
 
   constructor(size: number) {
@@ -61,12 +74,20 @@ class DensePositions {
   }
 }
 
-/** An item that is chosen again is not read again: each reading may copy its page. */
-export function itemsAt<Item>(positions: readonly number[], read: (position: number) => Item): Item[] {
-  const known = new Map<number, Item>();
-  return positions.map((position) => {
-    const item = known.get(position) ?? read(position);
-    known.set(position, item);
-    return item;
-  });
+/**
+ * Copies of the keys at these positions, each with its value behind it if that is wanted. The positions are in order: those near
+ * each other are found by one walk. Throws `VALUE_TOO_LARGE`.
+ */
+export function* itemsAt(tree: Tree, positions: readonly number[], withValues = false): Work<ByteStrings> {
+  const items = new ByteStrings(withValues ? 2 * positions.length : positions.length);
+  let walk = tree.walk(positions[0]);
+  const take = (i: number): void => {
+    if (positions[i] - walk.position > NEAR) walk = tree.walk(positions[i]);
+    while (walk.position < positions[i]) assert(walk.advance(), "there is an item at %", positions[i]);
+    items.push(walk.bytes, walk.keyStart, walk.keyEnd);
+    if (withValues) items.push(walk.bytes, walk.valueStart, walk.valueEnd);
+    checkReplyBytes(i + 1, items.sizeBytes);
+  };
+  yield* countUpTo(positions.length, take, TREE_ITEMS_A_STEP);
+  return items;
 }

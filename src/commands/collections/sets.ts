@@ -1,14 +1,12 @@
 /** Sets. Source: Redis 7.0, `t_set.c`. */
 
 import { bySize, countShared, difference, intersection, Source, union } from "../../collections/algebra.js";
-import { ByteStrings } from "../../collections/byte-strings.js";
 import type { Members } from "../../collections/members.js";
 import { type Span, spanOf } from "../../collections/node.js";
 import type { Tree } from "../../collections/tree.js";
-import { assert } from "../../core/assert.js";
 import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { atOnce, countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import type { Work } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
@@ -17,18 +15,16 @@ import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from 
 import { combinedCount, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
+import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
-import { allOf, rowReply, slicesOf, stringsReply } from "./item-replies.js";
+import { allOf, rowReply, stringsReply } from "./item-replies.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
-import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
+import { choosePositions, itemsAt } from "./random-items.js";
 import { distinctKeys, type KeyArgs } from "./repeated-keys.js";
-import { checkReplyBytes, checkReplySize } from "./reply-size.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
-/** Walking over so many members costs no more than a search from the root. */
-const NEAR = 64;
 
 const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
 
@@ -72,26 +68,10 @@ function move(view: KeyValueView, args: Args): Reply {
 
 // --- At random ---
 
-/** `SPOP key [count]`, `SRANDMEMBER key [count]` */
-const checkRandom =
-  (parseCount: (args: Args, i: number) => number) =>
-  (args: Args): void => {
-    if (args.count > 3) throw syntaxError();
-    if (args.count === 3) parseCount(args, 2);
-  };
-
-/** The positions are in order: those near each other are found by one walk. Throws `VALUE_TOO_LARGE`. */
-function* membersAt(set: Tree, positions: readonly number[]): Work<ByteStrings> {
-  const members = new ByteStrings(positions.length);
-  let walk = set.walk(positions[0]);
-  const take = (i: number): void => {
-    if (positions[i] - walk.position > NEAR) walk = set.walk(positions[i]);
-    while (walk.position < positions[i]) assert(walk.advance(), "there is a member at %", positions[i]);
-    members.push(walk.bytes, walk.keyStart, walk.keyEnd);
-    checkReplyBytes(members.length, members.sizeBytes);
-  };
-  yield* countUpTo(positions.length, take, TREE_ITEMS_A_STEP);
-  return members;
+/** `SPOP key [count]` */
+function checkPop(args: Args): void {
+  if (args.count > 3) throw syntaxError();
+  if (args.count === 3) countArg(args, 2);
 }
 
 const weighPop: Weigh = (view, seededArgs) => {
@@ -106,25 +86,9 @@ function* pop(view: LastingView, seededArgs: Args): Steps {
   const { before, tree } = edit;
   const positions = choosePositions(before?.size ?? 0, hasCount ? countArg(args, 2) : 1, seed);
   if (before === undefined || positions.length === 0) return () => (hasCount ? new SetReply([]) : null);
-  const popped = yield* membersAt(before, positions);
+  const popped = yield* itemsAt(before, positions);
   yield* removingAt(tree, positions);
   return saving(edit, hasCount ? stringsReply(popped, "set") : spanReply(popped.at(0)));
-}
-
-function choose(view: KeyValueView, seededArgs: Args): Reply {
-  const { seed, rest: args } = seedOf(seededArgs);
-  const hasCount = args.count === 3;
-  const set = read(view, args);
-  if (set === undefined) return hasCount ? [] : null;
-  const count = hasCount ? randomCountArg(args, 2) : 1;
-  const positions = choosePositions(set.size, count, seed);
-  if (count > 1) return stringsReply(atOnce(membersAt(set, positions)));
-  const chosen = itemsAt(
-    positions,
-    (from) => slicesOf(set, { from, count: 1, direction: 1, shown: "keys" })[0],
-  );
-  checkReplySize(chosen);
-  return hasCount ? chosen : chosen[0];
 }
 
 // --- Several sets ---
@@ -243,7 +207,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RW access delete",
     ...ANY_OUTPUT,
     summary: "Remove and return one or multiple random members from a set",
-    check: checkRandom(countArg),
+    check: checkPop,
     ...stepwise(weighPop, pop),
   }),
   set({
@@ -308,8 +272,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_OUTPUT,
     summary: "Get one or multiple random members from a set",
-    check: checkRandom(randomCountArg),
-    run: choose,
+    ...drawing("set"),
   }),
   set({
     ...COMBINE,

@@ -2,21 +2,18 @@
 
 import { Members } from "../../collections/members.js";
 import type { SortedSet } from "../../collections/sorted-set.js";
-import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
 import { DoubleReply, NO_LIST, type Reply } from "../reply.js";
-import { isWord, numberArg, seedOf, TWO_KEYS } from "../spec.js";
+import { isWord, numberArg, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
 import { storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
+import { drawing } from "./draws.js";
 import { answeringEach, counting, type ItemEdit, itemByItem } from "./item-by-item.js";
-import { membersReply } from "./item-replies.js";
-import { forManySearches, readSortedSet, SortedSetEdit, spanArg, spanReply } from "./open.js";
-import { choosePositions, itemsAt, randomCountArg } from "./random-items.js";
-import { checkReplyBytes } from "./reply-size.js";
+import { forManySearches, readSortedSet, SortedSetEdit, spanArg } from "./open.js";
 import { checkScanCursor, scanSortedSet } from "./scan-items.js";
 import {
   countIn,
@@ -27,7 +24,6 @@ import {
   type RangeOf,
   rangeArgs,
   rangeReply,
-  scoredAt,
 } from "./sorted-set-ranges.js";
 import { popCommand, removal } from "./sorted-set-removal.js";
 
@@ -169,30 +165,6 @@ function count(kind: RangeKind): Pick<CommandSpec, "check" | "run"> {
       return countIn(rangeArgs(args, kind, 2, 3)(set));
     },
   };
-}
-
-// --- Choosing ---
-
-function checkRandom(args: Args): void {
-  if (args.count > 2) randomCountArg(args, 2);
-  if (args.count > 4 || (args.count === 4 && !isWord(args, 3, "WITHSCORES"))) throw syntaxError();
-}
-
-function runRandom(view: KeyValueView, seededArgs: Args): Reply {
-  const { seed, rest: args } = seedOf(seededArgs);
-  const set = read(view, args);
-  const wanted = args.count > 2 ? randomCountArg(args, 2) : 1;
-  const chosen = itemsAt(choosePositions(set?.size ?? 0, wanted, seed), (from) => {
-    assert(set !== undefined, "there are no positions without a set");
-    return scoredAt(set, from);
-  });
-  if (args.count === 2) return chosen.length === 0 ? null : spanReply(chosen[0].member);
-  const members = new Members(chosen.length);
-  for (const { member, score } of chosen) {
-    members.add(member, score);
-    checkReplyBytes(members.length, members.names.sizeBytes);
-  }
-  return membersReply(members, args.count === 4);
 }
 
 // --- Ranges ---
@@ -498,7 +470,6 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     tips: ["nondeterministic_output"],
     summary: "Get one or multiple random elements from a sorted set",
-    check: checkRandom,
-    run: runRandom,
+    ...drawing("zset"),
   }),
 ];

@@ -2,19 +2,22 @@
 import type { Named, Stream } from "../../collections/stream.js";
 import { ID_MAX, ID_MIN, idText } from "../../collections/stream-id.js";
 import type { Consumer, Group } from "../../collections/stream-layout.js";
+import { mapping, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { noSuchKey, tooManyArguments } from "../errors.js";
 import { MapReply, type Reply } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
-import type { Args, KeyValueView } from "../types.js";
+import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
+import type { Args, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { type CollectionContainer, collectionContainer } from "./containers.js";
 import { endEntryReply, entriesIn } from "./entry-replies.js";
 import { readStream, spanArg, spanReply } from "./open.js";
+import { listingPending } from "./pending-replies.js";
 import { StreamExtent } from "./stream-extent.js";
 import { noGroupOfKey } from "./stream-groups.js";
 
 const mapOf = (facts: Readonly<Record<string, Reply>>): MapReply => new MapReply(Object.entries(facts));
 
-function openStream(view: KeyValueView, args: Args): Stream {
+function openStream(view: WeighedView, args: Args): Stream {
   const stream = readStream(view, args.key(2));
   if (stream === undefined) throw noSuchKey();
   return stream;
@@ -24,7 +27,7 @@ function openStream(view: KeyValueView, args: Args): Stream {
 
 const COUNT_DEFAULT = 10;
 
-/** How many entries `FULL [COUNT count]` shows, 0 for all; undefined without it. */
+/** How many entries `FULL [COUNT count]` shows; undefined without it. */
 function parseFull(args: Args): number | undefined {
   if (args.count === 3) return undefined;
   const hasCount = args.count === 6 && isWord(args, 4, "COUNT");
@@ -32,15 +35,16 @@ function parseFull(args: Args): number | undefined {
     throw tooManyArguments("XINFO", args.text(1));
   }
   const count = hasCount ? numberArg(args, 5) : COUNT_DEFAULT;
+  if (count === 0) return Number.POSITIVE_INFINITY;
   return count < 0 ? COUNT_DEFAULT : count;
 }
 
 /** Redis keeps so many entries in a node of its tree. Here they are in pages, but clients may look at the numbers. */
 const NODE_ENTRIES = 100;
 
-function describeStream(view: KeyValueView, args: Args): Reply {
+function* describeStream(view: LastingView, args: Args): Steps {
   const stream = openStream(view, args);
-  const count = parseFull(args);
+  const countMax = parseFull(args);
   const extent = new StreamExtent(stream);
   const nodes = Math.ceil(extent.length / NODE_ENTRIES);
   const facts = {
@@ -52,48 +56,58 @@ function describeStream(view: KeyValueView, args: Args): Reply {
     "entries-added": extent.added,
     "recorded-first-entry-id": idText(extent.firstId),
   };
-  if (count === undefined) {
+  if (countMax === undefined) {
     const [first, last] = [endEntryReply(stream, 1), endEntryReply(stream, -1)];
-    return mapOf({ ...facts, groups: stream.groupCount, "first-entry": first, "last-entry": last });
+    return () => mapOf({ ...facts, groups: stream.groupCount, "first-entry": first, "last-entry": last });
   }
-  const countMax = count === 0 ? Number.POSITIVE_INFINITY : count;
-  return mapOf({
-    ...facts,
-    entries: entriesIn(stream, { first: ID_MIN, last: ID_MAX, countMax }).reply,
-    groups: Array.from(stream.groups(), (group) => describeFully(stream, group, countMax)),
-  });
+  const entries = entriesIn(stream, { first: ID_MIN, last: ID_MAX, countMax }).reply;
+  const groups: Reply[] = [];
+  for (const group of stream.groups()) groups.push(yield* describeFully(stream, group, countMax));
+  return () => mapOf({ ...facts, entries, groups });
 }
 
-function describeFully(stream: Stream, { name, value: group }: Named<Group>, countMax: number): Reply {
+function* describeFully(stream: Stream, { name, value: group }: Named<Group>, countMax: number): Work<Reply> {
+  // Of one consumer it is not said whose they are.
+  const pendingOf = (consumer: Consumer | undefined): Work<Reply> =>
+    listingPending(stream, group, {
+      consumer,
+      first: ID_MIN,
+      last: ID_MAX,
+      countMax,
+      deliveredMsMax: Number.POSITIVE_INFINITY,
+      showsOwners: consumer === undefined,
+      timeOf: ({ deliveredMs }) => deliveredMs,
+    });
+  const consumers: Reply[] = [];
+  for (const { name: consumerName, value: consumer } of stream.consumers(group)) {
+    consumers.push(
+      mapOf({
+        name: spanReply(consumerName),
+        "seen-time": consumer.seenMs,
+        "active-time": consumer.activeMs === 0 ? -1 : consumer.activeMs,
+        "pel-count": stream.pendingCount(group, consumer),
+        pending: yield* pendingOf(consumer),
+      }),
+    );
+    yield;
+  }
   return mapOf({
     name: spanReply(name),
     "last-delivered-id": idText(group.lastId),
     "entries-read": group.entriesRead ?? null,
     lag: stream.countAfter(group.lastId),
     "pel-count": stream.pendingCount(group),
-    pending: pendingReply(stream, group, countMax),
-    consumers: Array.from(stream.consumers(group), ({ name: consumerName, value: consumer }) =>
-      mapOf({
-        name: spanReply(consumerName),
-        "seen-time": consumer.seenMs,
-        "active-time": consumer.activeMs === 0 ? -1 : consumer.activeMs,
-        "pel-count": stream.pendingCount(group, consumer),
-        pending: pendingReply(stream, group, countMax, consumer),
-      }),
-    ),
+    pending: yield* pendingOf(undefined),
+    consumers,
   });
 }
 
-/** Of one consumer it is not said whose they are. */
-function pendingReply(stream: Stream, group: Group, countMax: number, consumer?: Consumer): Reply {
-  const found: Reply[] = [];
-  for (const { id, pending } of stream.pendingFrom(group, ID_MIN, consumer)) {
-    if (found.length === countMax) break;
-    const owner = consumer === undefined ? [spanReply(stream.nameOf(group, pending.consumer))] : [];
-    found.push([idText(id), ...owner, pending.deliveredMs, pending.deliveries]);
-  }
-  return found;
-}
+const weighStream: Weigh = (view, args) => {
+  if (parseFull(args) === undefined) return 0;
+  return view === undefined
+    ? Number.POSITIVE_INFINITY
+    : ITEM_WEIGHT.edited * openStream(view, args).otherItemCount;
+};
 
 // --- XINFO GROUPS, XINFO CONSUMERS ---
 
@@ -111,20 +125,32 @@ function describeGroups(view: KeyValueView, args: Args): Reply {
   );
 }
 
-function describeConsumers(view: KeyValueView, args: Args): Reply {
+function openGroup(view: WeighedView, args: Args) {
   const stream = openStream(view, args);
   const group = stream.group(spanArg(args, 3));
   if (group === undefined) throw noGroupOfKey(args);
+  return { stream, group };
+}
+
+function* describeConsumers(view: LastingView, args: Args): Steps {
+  const { stream, group } = openGroup(view, args);
   const since = (timeMs: number): number => Math.max(0, view.nowMs - timeMs);
-  return Array.from(stream.consumers(group), ({ name, value: consumer }) =>
+  const describe = ({ name, value: consumer }: Named<Consumer>): Reply =>
     mapOf({
       name: spanReply(name),
       pending: stream.pendingCount(group, consumer),
       idle: since(consumer.seenMs),
       inactive: consumer.activeMs === 0 ? -1 : since(consumer.activeMs),
-    }),
-  );
+    });
+  const consumers = yield* mapping(stream.consumers(group), describe, TREE_ITEMS_A_STEP);
+  return () => consumers;
 }
+
+const weighConsumers: Weigh = (view, args) => {
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const { stream, group } = openGroup(view, args);
+  return ITEM_WEIGHT.delivered * stream.consumerCount(group);
+};
 
 export const XINFO: CollectionContainer = collectionContainer(
   {
@@ -142,7 +168,7 @@ export const XINFO: CollectionContainer = collectionContainer(
       keyAccess: "RO access",
       takes: "<key> [FULL [COUNT <count>]]",
       summary: "Describe a stream, with FULL its groups, too",
-      run: describeStream,
+      ...stepwise(weighStream, describeStream),
     },
     GROUPS: {
       arity: 3,
@@ -159,7 +185,7 @@ export const XINFO: CollectionContainer = collectionContainer(
       tips: ["nondeterministic_output"],
       takes: "<key> <groupname>",
       summary: "Describe the consumers of a group",
-      run: describeConsumers,
+      ...stepwise(weighConsumers, describeConsumers),
     },
   },
 );

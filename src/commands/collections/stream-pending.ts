@@ -1,43 +1,26 @@
-/**
- * What consumers have got and have yet to acknowledge: XPENDING, and XCLAIM and XAUTOCLAIM, with which one takes over from
- * another. Source: Redis 7.2, `t_stream.c` (`xpendingCommand`, `xclaimCommand`, `xautoclaimCommand`).
- */
-import { type EditableStream, plus, type Stream } from "../../collections/stream.js";
-import { ID_MIN, idText, largerId, parseId, type StreamId } from "../../collections/stream-id.js";
-import type { Consumer, Group, Pending } from "../../collections/stream-layout.js";
+/** `XPENDING`: what consumers have got and have yet to acknowledge. Source: Redis 7.2, `t_stream.c` (`xpendingCommand`). */
+import type { Named, Stream } from "../../collections/stream.js";
+import { ID_MIN, idText, type StreamId } from "../../collections/stream-id.js";
+import type { Consumer, Group } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
-import { type Int64, parseInt64 } from "../../core/int64.js";
-import { countUpTo, TREE_ITEMS_A_STEP, visitWhile, type Work } from "../../core/work.js";
+import { mapping, TREE_ITEMS_A_STEP } from "../../core/work.js";
 import { syntaxError } from "../errors.js";
-import { NO_LIST, type Reply } from "../reply.js";
+import { NO_LIST } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
-import { stepwise } from "../stepwise.js";
-import type {
-  Args,
-  CommandSpec,
-  KeyValueView,
-  LastingView,
-  Run,
-  Steps,
-  Weigh,
-  WeighedView,
-} from "../types.js";
+import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
+import type { Args, CommandSpec, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { collectionCommand } from "./command.js";
-import { countArg, isOption } from "./count-args.js";
-import { EntryReplies } from "./entry-replies.js";
-import { readStream, StreamEdit, spanArg, spanReply } from "./open.js";
-import { boundArg, checkName, idArg, shownArg } from "./stream-args.js";
-import { PORTION_ENTRIES, Portion, weightOfPortion } from "./stream-portion.js";
+import { readStream, spanArg, spanReply } from "./open.js";
+import { listingPending } from "./pending-replies.js";
+import { boundArg, shownArg } from "./stream-args.js";
 
 const GROUP = 2;
-const CONSUMER = 3;
 
-function noGroup(args: Args): MinikeyError {
+/** Of a command `… key group …`. */
+export function noGroup(args: Args): MinikeyError {
   const [key, group] = [shownArg(args, 1), shownArg(args, GROUP)];
   return new MinikeyError("NO_GROUP", `No such key '${key}' or consumer group '${group}'`);
 }
-
-// --- XPENDING ---
 
 interface PendingAsked {
   readonly first: StreamId;
@@ -66,323 +49,74 @@ function parsePending(args: Args): PendingAsked | undefined {
   };
 }
 
-function summary(stream: Stream, group: Group): Reply {
+function* summary(stream: Stream, group: Group): Steps {
   const last = stream.lastPending(group);
-  if (last === undefined) return [0, null, null, NO_LIST];
+  if (last === undefined) return () => [0, null, null, NO_LIST];
   let first = last;
   for (const { id } of stream.pendingFrom(group, ID_MIN)) {
     first = id;
     break;
   }
-  const consumers: Reply[] = [];
-  for (const { name, value } of stream.consumers(group)) {
-    const count = stream.pendingCount(group, value);
-    if (count > 0) consumers.push([spanReply(name), String(count)]);
-  }
-  return [stream.pendingCount(group), idText(first), idText(last), consumers];
+  const count = ({ name, value }: Named<Consumer>) => [
+    spanReply(name),
+    String(stream.pendingCount(group, value)),
+  ];
+  const counts = yield* mapping(stream.consumers(group), count, TREE_ITEMS_A_STEP);
+  const consumers = counts.filter(([, pending]) => pending !== "0");
+  return () => [stream.pendingCount(group), idText(first), idText(last), consumers];
 }
 
-function runPending(view: KeyValueView, args: Args): Reply {
+function* listPending(view: LastingView, args: Args): Steps {
   const asked = parsePending(args);
   const stream = readStream(view, args.key(1));
   const group = stream?.group(spanArg(args, GROUP));
   if (stream === undefined || group === undefined) throw noGroup(args);
-  if (asked === undefined) return summary(stream, group);
+  if (asked === undefined) return yield* summary(stream, group);
   const { first, last, countMax, idleMsMin, consumerAt } = asked;
   const consumer = consumerAt === 0 ? undefined : stream.consumer(group, spanArg(args, consumerAt));
-  const found: Reply[] = [];
-  if (countMax === 0 || (consumerAt > 0 && consumer === undefined)) return found;
-  const names = new Map<number, Reply>();
-  for (const { id, pending } of stream.pendingFrom(group, first, consumer)) {
-    if (id.compare(last) > 0) break;
-    const idleMs = view.nowMs - pending.deliveredMs;
-    if (idleMsMin !== 0 && idleMs < idleMsMin) continue;
-    const name = names.get(pending.consumer) ?? spanReply(stream.nameOf(group, pending.consumer));
-    names.set(pending.consumer, name);
-    found.push([idText(id), name, Math.max(0, idleMs), pending.deliveries]);
-    if (found.length === countMax) break;
-  }
-  return found;
-}
-
-// --- Taking over ---
-
-interface ClaimTerms {
-  /** Whose last delivery is more recent stays with its consumer. */
-  readonly idleMsMin: number;
-  readonly deliveredMs: number;
-  /** As many deliveries as there are to have been from now on; undefined: one more, unless `onlyIds`. */
-  readonly deliveries?: Int64 | undefined;
-  /** JUSTID */
-  readonly onlyIds: boolean;
-  /** FORCE: also what no consumer has got. */
-  readonly isForced?: boolean;
-}
-
-/** Of an entry that is in the stream. `old`: undefined when no consumer has it. */
-function mayClaim(
-  { idleMsMin, isForced = false }: ClaimTerms,
-  old: Pending | undefined,
-  nowMs: number,
-): boolean {
-  return old === undefined ? isForced : idleMsMin === 0 || nowMs - old.deliveredMs >= idleMsMin;
-}
-
-/** One consumer that takes over entries of its group. */
-class Claim {
-  readonly #edit: StreamEdit;
-  readonly #before: Stream;
-  readonly #stream: EditableStream;
-  readonly #group: Group;
-  readonly #consumer: Consumer;
-  readonly #isNewConsumer: boolean;
-  readonly #nowMs: number;
-  readonly #terms: ClaimTerms;
-  /** Of what is claimed, the one or the other. */
-  readonly #ids: string[] = [];
-  readonly #entries = new EntryReplies();
-  /** Of what is claimed. */
-  readonly portion = new Portion();
-
-  constructor(edit: StreamEdit, before: Stream, group: Group, args: Args, nowMs: number, terms: ClaimTerms) {
-    const name = spanArg(args, CONSUMER);
-    this.#edit = edit;
-    this.#before = before;
-    this.#stream = edit.stream;
-    this.#group = group;
-    const known = before.consumer(group, name);
-    this.#isNewConsumer = known === undefined;
-    this.#consumer = known ?? edit.stream.createConsumer(group, name, nowMs);
-    this.#nowMs = nowMs;
-    this.#terms = terms;
-  }
-
-  /** Takes an entry over, if the terms allow it. Returns false when it is not in the stream any more: then nobody has it. */
-  take(id: StreamId): boolean {
-    const { deliveredMs, deliveries, onlyIds } = this.#terms;
-    const old = this.#stream.pending(this.#group, id);
-    const fields = this.#before.entry(id);
-    if (fields === undefined) {
-      if (old !== undefined) this.#stream.removePending(this.#group, id, old);
-      return false;
-    }
-    if (!mayClaim(this.#terms, old, this.#nowMs)) return true;
-    const before = old?.deliveries ?? 1;
-    const pending = {
-      consumer: this.#consumer.number,
-      deliveredMs,
-      deliveries: deliveries ?? (onlyIds ? before : plus(before, 1)),
-    };
-    this.#stream.putPending(this.#group, id, pending);
-    if (onlyIds) this.#ids.push(idText(id));
-    else this.#entries.add(id, fields);
-    this.portion.add(onlyIds ? undefined : fields);
-    return true;
-  }
-
-  get count(): number {
-    return this.#ids.length + this.#entries.length;
-  }
-
-  /** Notes when the consumer was there. `replyOf`: makes the command's reply of what is claimed. */
-  finish(args: Args, replyOf: (claimed: Reply) => Reply): Run {
-    const nowMs = this.#nowMs;
-    const activeMs = this.count > 0 ? nowMs : this.#consumer.activeMs;
-    const consumer = { ...this.#consumer, seenMs: nowMs, activeMs };
-    this.#stream.putConsumer(this.#group, spanArg(args, CONSUMER), consumer);
-    return (view) => {
-      if (this.#isNewConsumer) view.noteStreamEvent?.(args.key(1), "xgroup-createconsumer");
-      this.#edit.save(view);
-      return replyOf(this.#terms.onlyIds ? this.#ids : this.#entries.reply);
-    };
-  }
-}
-
-function openGroup(view: LastingView, args: Args) {
-  const edit = new StreamEdit(view, args.key(1));
-  const { before } = edit;
-  const group = before?.group(spanArg(args, GROUP));
-  if (before === undefined || group === undefined) throw noGroup(args);
-  return { edit, before, group };
-}
-
-/** Argument i as an integer; `text` says what it is not. */
-function integerOr(args: Args, i: number, text: string): Int64 {
-  const value = parseInt64(args.bytes, args.start(i), args.end(i));
-  if (value === undefined) throw new MinikeyError("NOT_AN_INTEGER", text);
-  return value;
-}
-
-const idleArg = (args: Args, command: string): number =>
-  Math.max(0, Number(integerOr(args, 4, `Invalid min-idle-time argument for ${command}`)));
-
-// --- XCLAIM ---
-
-interface ClaimAsked {
-  readonly ids: readonly StreamId[];
-  readonly terms: ClaimTerms;
-  /** The group's last ID is this one at least. */
-  readonly lastId: StreamId;
-}
-
-function parseClaim(args: Args, nowMs: number): ClaimAsked {
-  const idleMsMin = idleArg(args, "XCLAIM");
-  const ids: StreamId[] = [];
-  let i = 5;
-  for (; i < args.count; i += 1) {
-    const id = parseId(spanArg(args, i));
-    if (id === undefined) break;
-    ids.push(id);
-  }
-  let wantedMs: Int64 = nowMs;
-  let deliveries: Int64 | undefined;
-  let lastId = ID_MIN;
-  let onlyIds = false;
-  let isForced = false;
-  for (; i < args.count; i += 1) {
-    const option = (word: string) => isOption(args, i, word);
-    const value = () => {
-      const name = args.text(i).toUpperCase();
-      i += 1;
-      return integerOr(args, i, `Invalid ${name} option argument for XCLAIM`);
-    };
-    if (isWord(args, i, "FORCE")) isForced = true;
-    else if (isWord(args, i, "JUSTID")) onlyIds = true;
-    else if (option("IDLE")) wantedMs = nowMs - Number(value());
-    else if (option("TIME")) wantedMs = value();
-    else if (option("RETRYCOUNT")) {
-      const given = value();
-      deliveries = given < 0 ? undefined : given;
-    } else if (option("LASTID")) {
-      i += 1;
-      lastId = idArg(args, i);
-    } else throw new MinikeyError("SYNTAX", `Unrecognized XCLAIM option '${shownArg(args, i)}'`);
-  }
-  // Clients may reckon with a clock of their own: what cannot be is now.
-  const deliveredMs = wantedMs < 0 || wantedMs > nowMs ? nowMs : Number(wantedMs);
-  return { ids, terms: { idleMsMin, deliveredMs, deliveries, onlyIds, isForced }, lastId };
-}
-
-/** XCLAIM has no cursor with which to give a part: it refuses, before the stream is changed. */
-function* checkingSize(stream: Stream, group: Group, { ids, terms }: ClaimAsked, nowMs: number): Work {
-  if (terms.onlyIds) return;
-  const claimed = new Portion();
-  const add = (i: number): void => {
-    const fields = mayClaim(terms, stream.pending(group, ids[i]), nowMs) ? stream.entry(ids[i]) : undefined;
-    if (fields === undefined) return;
-    claimed.add(fields);
-    claimed.checkWhole();
-  };
-  yield* countUpTo(ids.length, add, TREE_ITEMS_A_STEP);
-}
-
-function* claim(view: LastingView, args: Args): Steps {
-  const { edit, before, group } = openGroup(view, args);
+  if (countMax === 0 || (consumerAt > 0 && consumer === undefined)) return () => [];
   const { nowMs } = view;
-  const asked = parseClaim(args, nowMs);
-  yield* checkingSize(before, group, asked, nowMs);
-  const { ids, terms, lastId } = asked;
-  edit.stream.putGroup(spanArg(args, GROUP), { ...group, lastId: largerId(group.lastId, lastId) });
-  const taker = new Claim(edit, before, group, args, nowMs, terms);
-  yield* countUpTo(ids.length, (i) => taker.take(ids[i]), TREE_ITEMS_A_STEP);
-  return taker.finish(args, (claimed) => claimed);
+  const rows = yield* listingPending(stream, group, {
+    consumer,
+    first,
+    last,
+    countMax,
+    deliveredMsMax: idleMsMin === 0 ? Number.POSITIVE_INFINITY : nowMs - idleMsMin,
+    showsOwners: true,
+    timeOf: ({ deliveredMs }) => Math.max(0, nowMs - deliveredMs),
+  });
+  return () => rows;
 }
 
-// --- XAUTOCLAIM ---
-
-const CLAIMED_DEFAULT = 100;
-/** Entries looked at for each that may be claimed. */
-const ATTEMPTS = 10;
-const CLAIMED_MAX = 2 ** 59;
-const COUNT_REFUSAL = "COUNT must be > 0";
-
-function parseAutoClaim(args: Args) {
-  const idleMsMin = idleArg(args, "XAUTOCLAIM");
-  const first = boundArg(args, 5, "start");
-  let countMax = CLAIMED_DEFAULT;
-  let onlyIds = false;
-  for (let i = 6; i < args.count; i += 1) {
-    if (isOption(args, i, "COUNT")) {
-      i += 1;
-      countMax = countArg(args, i, 1, COUNT_REFUSAL);
-      if (countMax >= CLAIMED_MAX) throw new MinikeyError("OUT_OF_RANGE", COUNT_REFUSAL);
-    } else if (isWord(args, i, "JUSTID")) onlyIds = true;
-    else throw syntaxError();
-  }
-  return { idleMsMin, first, countMax: Math.min(countMax, PORTION_ENTRIES), onlyIds };
+/** Of the group of a command `… key group …`; 0 when there is none. */
+export function countInGroup(view: WeighedView, args: Args, what: "pending" | "consumer"): number {
+  const stream = readStream(view, args.key(1));
+  const group = stream?.group(spanArg(args, GROUP));
+  if (stream === undefined || group === undefined) return 0;
+  return what === "pending" ? stream.pendingCount(group) : stream.consumerCount(group);
 }
 
-function* claimIdle(view: LastingView, args: Args): Steps {
-  const { idleMsMin, first, countMax, onlyIds } = parseAutoClaim(args);
-  const { edit, before, group } = openGroup(view, args);
-  const { nowMs } = view;
-  const taker = new Claim(edit, before, group, args, nowMs, { idleMsMin, deliveredMs: nowMs, onlyIds });
-  const deleted: Reply[] = [];
-  let attempts = countMax * ATTEMPTS;
-  let next = ID_MIN;
-  const take = ({ id }: { readonly id: StreamId }): boolean => {
-    if (attempts === 0 || taker.portion.isFull || taker.count + deleted.length === countMax) {
-      next = id;
-      return false;
-    }
-    attempts -= 1;
-    if (!taker.take(id)) deleted.push(idText(id));
-    return true;
-  };
-  yield* visitWhile(before.pendingFrom(group, first), take, TREE_ITEMS_A_STEP);
-  return taker.finish(args, (claimed) => [idText(next), claimed, deleted]);
-}
-
-const weighAutoClaim: Weigh = (view, args) => {
-  const countPending = (source: WeighedView): number => {
-    const stream = readStream(source, args.key(1));
-    const group = stream?.group(spanArg(args, GROUP));
-    return stream === undefined || group === undefined ? 0 : stream.pendingCount(group);
-  };
-  return weightOfPortion(parseAutoClaim(args).countMax, view && (() => countPending(view)));
+/** With `IDLE` it may have to pass all. One consumer's entries are each searched for. */
+const weighPending: Weigh = (view, args) => {
+  const count = (what: "pending" | "consumer"): number =>
+    view === undefined ? Number.POSITIVE_INFINITY : countInGroup(view, args, what);
+  const asked = parsePending(args);
+  if (asked === undefined) return ITEM_WEIGHT.delivered * count("consumer");
+  const passedMax = asked.idleMsMin > 0 ? Number.POSITIVE_INFINITY : asked.countMax;
+  const passed = passedMax > TREE_ITEMS_A_STEP ? Math.min(passedMax, count("pending")) : passedMax;
+  return passed * (asked.consumerAt === 0 ? ITEM_WEIGHT.combined : ITEM_WEIGHT.edited);
 };
 
-// --- Table ---
-
-const MAY_DIFFER = ["nondeterministic_output"];
-
-export const STREAM_PENDING_COMMANDS: readonly CommandSpec[] = [
-  collectionCommand("stream", {
-    name: "XPENDING",
-    opcode: 464,
-    arity: -3,
-    flags: "readonly",
-    keyAccess: "RO access",
-    tips: MAY_DIFFER,
-    summary: "Tell what consumers of a group have yet to acknowledge",
-    check: (args) => {
-      parsePending(args);
-    },
-    run: runPending,
-  }),
-  collectionCommand("stream", {
-    name: "XCLAIM",
-    opcode: 465,
-    arity: -6,
-    flags: "write fast",
-    keyAccess: "RW update",
-    tips: MAY_DIFFER,
-    summary: "Take over entries that another consumer has yet to acknowledge",
-    check: (args) => checkName(args, CONSUMER),
-    ...stepwise((_view, args) => weightOfPortion(args.count, undefined), claim),
-  }),
-  collectionCommand("stream", {
-    name: "XAUTOCLAIM",
-    opcode: 466,
-    arity: -6,
-    flags: "write fast",
-    keyAccess: "RW delete",
-    tips: MAY_DIFFER,
-    summary: "Take over entries that nobody has acknowledged for some time",
-    check: (args) => {
-      parseAutoClaim(args);
-      checkName(args, CONSUMER);
-    },
-    ...stepwise(weighAutoClaim, claimIdle),
-  }),
-];
+export const XPENDING: CommandSpec = collectionCommand("stream", {
+  name: "XPENDING",
+  opcode: 464,
+  arity: -3,
+  flags: "readonly",
+  keyAccess: "RO access",
+  tips: ["nondeterministic_output"],
+  summary: "Tell what consumers of a group have yet to acknowledge",
+  check: (args) => {
+    parsePending(args);
+  },
+  ...stepwise(weighPending, listPending),
+});

@@ -1,8 +1,7 @@
 /** Commands whose count asks for more than one reply should hold. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Tree } from "../../../../src/collections/tree.js";
-import { itemsAt } from "../../../../src/commands/collections/random-items.js";
+import { Tree, Walk } from "../../../../src/collections/tree.js";
 import { ProtocolReply, type Reply } from "../../../../src/commands/reply.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { execute } from "../../../../src/server/execute.js";
@@ -34,7 +33,7 @@ test("what is too long for a reply is not popped", async () => {
   }
 });
 
-test("a few items are not drawn until they are gigabytes, nor read for each draw", async () => {
+test("a few items are not drawn until they are gigabytes, nor read for each draw", async (t) => {
   const run = newClient();
   const long = "x".repeat(100_000);
   await run("HSET", "h", "a", long);
@@ -43,17 +42,9 @@ test("a few items are not drawn until they are gigabytes, nor read for each draw
   for (const words of ["HRANDFIELD h -1000 WITHVALUES", "SRANDMEMBER s -1000", "ZRANDMEMBER z -1000"]) {
     await assert.rejects(run(...words.split(" ")), TOO_MUCH, words);
   }
+  const walked = t.mock.method(Walk.prototype, "advance").mock;
   assert.equal(((await run("HRANDFIELD", "h", "-1000")) as Reply[]).length, 1_000);
-  let reads = 0;
-  assert.deepEqual(
-    itemsAt([4, 7, 4, 4], (position) => [position, ++reads]),
-    [
-      [4, 1],
-      [7, 2],
-      [4, 1],
-      [4, 1],
-    ],
-  );
+  assert.equal(walked.callCount(), 1);
 });
 
 test("a consumer gets a long stream in portions, and all of it", async () => {

@@ -176,6 +176,13 @@ test("so does ZMSCORE of many members", async (t) => {
   assert.ok(most > 0 && most < 200, `${most} items in one turn`);
 });
 
+for (const count of [SIZE / 2, -SIZE]) {
+  test(`so does a draw of ${count} members`, async (t) => {
+    const [drawn] = await inSteps(t, await filledCluster(), [["ZRANDMEMBER", A, `${count}`]]);
+    assert.equal((drawn as unknown[]).length, Math.abs(count));
+  });
+}
+
 test("so does a RENAME over partitions", async (t) => {
   const cluster = await filledCluster();
   await ask(cluster, cluster.nodes[0], ["RPUSH", NEAR, ...listOf(5_000, (i) => `${i}`.padEnd(1_000))]);
@@ -190,11 +197,38 @@ test("so does a RENAME over partitions", async (t) => {
   assert.ok(most < 200, `${most} pages in one turn`);
 });
 
-test("so does a read of a group's backlog right behind the command that gives it one", async (t) => {
+/** With a stream at `NEAR`, too. */
+async function clusterWithStream(): Promise<SimCluster> {
   const cluster = await filledCluster();
   const adding = listOf(SIZE, (i) => ["XADD", NEAR, `${i + 1}`, "field", "value"]);
   assert.equal(((await ask(cluster, cluster.nodes[0], multi(...adding))) as unknown[]).length, SIZE);
   await pass(cluster, 1_000);
+  return cluster;
+}
+
+test("so do reads of what is pending, and of many consumers", async (t) => {
+  const cluster = await clusterWithStream();
+  const idle = listOf(3_000, (i) => ["XGROUP", "CREATECONSUMER", NEAR, "g", `idle ${i}`]);
+  const read = ["XREADGROUP", "GROUP", "g", "c", "STREAMS", NEAR, ">"];
+  await ask(cluster, cluster.nodes[0], multi(["XGROUP", "CREATE", NEAR, "g", "0"], ...idle, read));
+  await pass(cluster, 5_000);
+  const answers = await inSteps(t, cluster, [
+    ["XPENDING", NEAR, "g", "-", "+", `${SIZE}`],
+    ["XPENDING", NEAR, "g", "-", "+", `${SIZE / 2}`, "c"],
+    ["XPENDING", NEAR, "g", "IDLE", "3600000", "-", "+", "10"],
+    ["XINFO", "CONSUMERS", NEAR, "g"],
+    ["XPENDING", NEAR, "g"],
+    ["XINFO", "STREAM", NEAR, "FULL"],
+  ]);
+  assert.deepEqual(
+    answers.slice(0, 4).map((rows) => (rows as unknown[]).length),
+    [SIZE, SIZE / 2, 0, 3_001],
+  );
+  assert.deepEqual(answers[4], [SIZE, "1-0", `${SIZE}-0`, [["c", `${SIZE}`]]]);
+});
+
+test("so does a read of a group's backlog right behind the command that gives it one", async (t) => {
+  const cluster = await clusterWithStream();
   const read = ["XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", NEAR, ">"];
   await inSteps(t, cluster, [["XGROUP", "CREATE", NEAR, "g", "0"], read]);
   await inSteps(t, cluster, [multi(["XGROUP", "SETID", NEAR, "g", "0"], read)]);
