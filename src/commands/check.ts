@@ -11,6 +11,8 @@ import type { Args, CommandSpec } from "./types.js";
 export const DEFAULT_VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** No node has a lower limit for values: the least that `--max-value-size` takes. */
 export const VALUE_LIMIT_BYTES_MIN = 1024;
+/** That one command names. All are opened in one turn of the event loop. */
+const COLLECTIONS_MAX = 65_536;
 
 export interface Limits {
   /** The longest value, and the longest argument that a client may send. */
@@ -33,7 +35,7 @@ export interface AdmissionRules extends Limits {
  */
 export function checkCommand(spec: CommandSpec, args: Args, rules: AdmissionRules): Args {
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
-  checkKeySizes(spec, args);
+  checkKeys(spec, args);
   // What a node puts together itself may be longer than each of its parts, which it has checked.
   const valueBytesMax = spec.internal || spec.checksSizes ? Number.POSITIVE_INFINITY : rules.valueBytesMax;
   for (let i = 1; i < args.count; i += 1) {
@@ -62,10 +64,14 @@ export function hasArity(spec: Pick<CommandSpec, "arity">, count: number): boole
   return spec.arity >= 0 ? count === spec.arity : count >= -spec.arity;
 }
 
-function checkKeySizes({ keys }: CommandSpec, args: Args): void {
+function checkKeys({ keys, needs }: CommandSpec, args: Args): void {
   if (keys.first === 0) return;
+  const first = firstKeyArgument(keys, args);
   const last = lastKeyArgument(keys, args);
-  for (let i = firstKeyArgument(keys, args); i <= last; i = nextKeyArgument(keys, i)) {
+  if (last - first >= COLLECTIONS_MAX && needs === "collections") {
+    throw new MinikeyError("BAD_REQUEST", `this command takes at most ${COLLECTIONS_MAX} keys`);
+  }
+  for (let i = first; i <= last; i = nextKeyArgument(keys, i)) {
     checkKeySize(args.lengthBytes(i));
   }
 }

@@ -56,7 +56,7 @@ test("a set is gone through once, however often it is named", async (t) => {
   assert(walks.callCount() < 20, `${walks.callCount()} walks`);
 });
 
-test("a stream or a sorted set is named 64 times at most, and different ones any number", async () => {
+test("a stream or a sorted set is named 64 times at most, and different ones more often", async () => {
   const run = newClient();
   await run("XGROUP CREATE x g 0 MKSTREAM");
   const commands = (count: number) => [
@@ -72,6 +72,21 @@ test("a stream or a sorted set is named 64 times at most, and different ones any
     "ZUNION 100",
     Array.from({ length: 100 }, (_, i) => `z${i}`),
   );
+});
+
+test("a command names 65,536 collections at most", async () => {
+  const run = newClient();
+  const keys = Array.from({ length: 65_537 }, (_, i) => `k${i}`);
+  for (const parts of [
+    ["SUNION", keys],
+    [`LMPOP ${keys.length}`, keys, "LEFT"],
+    [`ZUNIONSTORE to ${keys.length}`, keys],
+    ["XREAD STREAMS", keys, times(keys.length, "0")],
+  ]) {
+    await assert.rejects(run(...parts), /at most 65536 keys/);
+  }
+  assert.equal(await run("SINTERCARD 65536", keys.slice(1)), 0);
+  assert.equal(await run("EXISTS", keys), 0);
 });
 
 test("a group or a consumer has a name of 1,024 bytes at most", async () => {
