@@ -17,7 +17,7 @@ import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
-import { backoffMs } from "./backoff.js";
+import { AddressRounds } from "./address-rounds.js";
 import { namesKeyspace, selectedBy } from "./command-kinds.js";
 import {
   asksForResp2,
@@ -77,6 +77,7 @@ const noMessagesInResp2 = (): MinikeyError =>
 
 export class FailoverChannel implements Channel {
   readonly #addresses: readonly Address[];
+  readonly #rounds: AddressRounds;
   readonly #options: FailoverOptions;
   readonly #world: ClientWorld;
   readonly #sessions: Sessions;
@@ -104,11 +105,6 @@ export class FailoverChannel implements Channel {
   #isRenewing = false;
   /** Commands that are sent again in a moment. */
   #pausing = 0;
-  #addressIndex = 0;
-  /** Addresses that failed since the last one that answered. */
-  #failures = 0;
-  /** Why, of the last round. */
-  #reasons: MinikeyError[] = [];
   #cancelBackoff: CancelTimer | undefined;
   #cancelSweep: CancelTimer | undefined;
   #isFlushScheduled = false;
@@ -122,6 +118,7 @@ export class FailoverChannel implements Channel {
 
   constructor(addresses: readonly Address[], options: FailoverOptions, world: ClientWorld) {
     this.#addresses = addresses;
+    this.#rounds = new AddressRounds(addresses);
     this.#options = options;
     this.#world = world;
     const { username, password, keyspace } = options;
@@ -343,12 +340,11 @@ export class FailoverChannel implements Channel {
       return;
     }
     if (this.#connection !== undefined || this.#cancelBackoff !== undefined) return;
-    const address = this.#addresses[this.#addressIndex];
     const { connectTimeoutMs } = this.#options;
     const settings = settingsAfter(this.#trial?.request.args ?? [], this.#settings);
     const setup = { ...settings, connectTimeoutMs, firstInFlightMax: this.#firstInFlightMax };
     const connection: NodeConnection = new NodeConnection(
-      address,
+      this.#rounds.current,
       setup,
       this.#world,
       this.#listenerFor(() => connection),
@@ -416,17 +412,14 @@ export class FailoverChannel implements Channel {
   }
 
   #tryNextAddress(reason: MinikeyError): void {
-    this.#failures += 1;
-    this.#reasons = [...this.#reasons, reason].slice(-this.#addresses.length);
-    this.#addressIndex = (this.#addressIndex + 1) % this.#addresses.length;
-    const roundIsOver = this.#failures % this.#addresses.length === 0;
+    const roundIsOver = this.#rounds.onFailed(reason);
     if (roundIsOver) this.#onRoundFailed();
     if (this.#queue.length === 0 && this.#readyWaiters.length === 0) return;
     if (!roundIsOver) {
       this.#connectIfNeeded();
       return;
     }
-    const waitMs = backoffMs(this.#failures / this.#addresses.length, this.#world.random.unit());
+    const waitMs = this.#rounds.pauseMs(this.#world.random.unit());
     this.#cancelBackoff = this.#world.clock.after(waitMs, () => {
       this.#cancelBackoff = undefined;
       if (this.#queue.length > 0 || this.#readyWaiters.length > 0) this.#connectIfNeeded();
@@ -434,14 +427,9 @@ export class FailoverChannel implements Channel {
   }
 
   #onRoundFailed(): void {
-    const isHopeless = this.#reasons.every((reason) => !reason.retryable);
-    if (isHopeless) this.#failEverything(this.#reasons[0]);
-    else this.#rejectReadyWaiters(this.#unreachable());
-  }
-
-  #unreachable(): MinikeyError {
-    const texts = this.#reasons.map((reason) => reason.message);
-    return new MinikeyError("CONNECTION_LOST", `no node answers (${texts.join("; ")})`, { outcome: "none" });
+    const { finalRefusal } = this.#rounds;
+    if (finalRefusal === undefined) this.#rejectReadyWaiters(this.#rounds.unreachable());
+    else this.#failEverything(finalRefusal);
   }
 
   #rejectReadyWaiters(error: MinikeyError): void {
@@ -466,7 +454,7 @@ export class FailoverChannel implements Channel {
   #onReply(outgoing: Outgoing, reply: WireReply): void {
     if (outgoing === this.#changing) this.#onChanged(outgoing, reply);
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
-      this.#failures = 0;
+      this.#rounds.onAnswered();
       outgoing.answer(reply);
     } else if (reply.code === "NOT_READY" || reply.code === "STOPPING") {
       outgoing.lastError = reply;
@@ -588,11 +576,11 @@ export class FailoverChannel implements Channel {
     // At `all`, the node has said that a majority has the write.
     const known =
       lastError?.code === "OUTCOME_UNKNOWN" ? `; of an earlier attempt: ${lastError.message}` : "";
-    const why = outgoing.wasSent
-      ? `no answer within ${timeoutMs} ms${known}`
-      : `not sent within ${timeoutMs} ms: ${
-          this.#reasons.length > 0 ? this.#unreachable().message : "the node is busy"
-        }`;
-    outgoing.fail(why);
+    if (outgoing.wasSent) {
+      outgoing.fail(`no answer within ${timeoutMs} ms${known}`);
+      return;
+    }
+    const why = this.#rounds.hasAnyFailed ? this.#rounds.unreachable().message : "the node is busy";
+    outgoing.fail(`not sent within ${timeoutMs} ms: ${why}`);
   }
 }
