@@ -9,15 +9,15 @@ export const PUBSUB_MUTANTS: readonly Mutant[] = [
     mistake:
       "A node that has lost the connection to another goes on telling it what changes, and not what there was.",
     file: "src/node/pubsub/pubsub.ts",
-    text: "for (const [kind, name] of this.#table.own()) link.tell(kind, name);",
-    replacement: "",
+    text: "allTopics: () => this.#table.all(),",
+    replacement: "allTopics: () => [].values(),",
     attack: MESSAGES,
   },
   {
     name: "topics-of-the-dead",
     mistake: "What the clients of a node listened to is remembered when it is gone.",
     file: "src/node/pubsub/pubsub.ts",
-    text: "    this.#table.forget(node);\n",
+    text: "    this.#forget(node);\n",
     replacement: "",
     attack: MESSAGES,
   },

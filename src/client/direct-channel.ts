@@ -26,7 +26,7 @@ import { type Database, type ReplySink, type RequestContext } from "../node/prot
 import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
 import { InTurn } from "../server/resp/in-turn.js";
-import { Forwarded, type LocalHandler, type Outbox } from "../server/resp/local/services.js";
+import { Forwarded, type LocalOutcome, type Outbox } from "../server/resp/local/services.js";
 import { DirectListening } from "./direct-listening.js";
 import { EarlierRequests } from "./earlier-requests.js";
 import type { Holds } from "./holds.js";
@@ -50,7 +50,7 @@ export interface LocalAnswers {
     args: Args,
     context: RequestContext,
     awaitEarlier: () => Promise<void>,
-  ): ReturnType<LocalHandler>;
+  ): LocalOutcome;
 }
 
 /** No object literal, as requests are none (request.ts). */
@@ -142,10 +142,10 @@ export class DirectChannel implements Channel {
   }
 
   /** Later calls wait for a local command. A derived one submits its commands of the data at once, so none need wait for it. */
-  #await(reply: Promise<Reply>, request: WireRequest, isAlone: boolean): void {
+  #await(reply: Promise<Reply | undefined>, request: WireRequest, isAlone: boolean): void {
     const stretch = this.#earlier.begin();
-    const onReply = (answer: Reply): void => {
-      this.#answer(request, answer);
+    const onReply = (answer: Reply | undefined): void => {
+      this.#answer(request, answer ?? null);
       this.#earlier.end(stretch);
       if (isAlone) this.#goOn();
     };

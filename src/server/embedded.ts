@@ -5,6 +5,7 @@ import { wrongArity } from "../commands/errors.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
 import type { NodeId } from "../core/ids.js";
+import { StepQueue } from "../core/step-queue.js";
 import type { RequestContext } from "../node/protocol/database.js";
 import { inOrderOf } from "../node/protocol/same-order.js";
 import { silentLogger } from "../platform/logger.js";
@@ -15,7 +16,7 @@ import { Transfers } from "./backup/transfers.js";
 import { ClientLimit } from "./client-limit.js";
 import { Measures } from "./metrics/measures.js";
 import { type OpenNode, openNode } from "./open-node.js";
-import { type LocalHandler, withoutConnection } from "./resp/local/services.js";
+import { type LocalOutcome, withoutConnection } from "./resp/local/services.js";
 import { LocalCommands } from "./resp/local-commands.js";
 import { PushEncoder } from "./resp/push-encoder.js";
 import { Session } from "./resp/session.js";
@@ -95,7 +96,13 @@ export class EmbeddedCommands {
       access: this.#access,
       transfers: new Transfers(node, clock),
       clock,
-      subscriptions: { pubsub: node.pubsub, clock, logger: silentLogger, pushes: new PushEncoder() },
+      subscriptions: {
+        pubsub: node.pubsub,
+        clock,
+        logger: silentLogger,
+        pushes: new PushEncoder(),
+        steps: new StepQueue(clock),
+      },
       stats: measures.resp,
       requests: measures.requests,
       slowLog: measures.slowLog,
@@ -115,7 +122,7 @@ export class EmbeddedCommands {
     args: Args,
     context: RequestContext,
     awaitEarlier: () => Promise<void>,
-  ): ReturnType<LocalHandler> {
+  ): LocalOutcome {
     if (!hasArity(spec, args.count)) return wrongArity(spec.name.toLowerCase());
     if (OF_CONNECTIONS.has(spec.name)) {
       return new MinikeyError("UNSUPPORTED", `${spec.name} is about a connection, and there is none here`);

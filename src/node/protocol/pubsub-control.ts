@@ -31,11 +31,17 @@ export interface Subscriber {
   onMessage(message: PublishedMessage, pattern: Key | undefined): boolean;
 }
 
+/** A topic, and how many clients of the cluster listen to it. */
+export interface TopicUse {
+  readonly name: Key;
+  readonly count: number;
+}
+
 export interface PubSubControl {
   /**
-   * From now on `subscriber` gets what is published on this node; once the promise has resolved, on any node that can be
-   * reached. Undefined when that holds at once. Throws `MinikeyError` for names that are too long or too many, and then nothing
-   * has changed. Names that it has already do no harm.
+   * From now on `subscriber` gets what is published on this node. Once the promise has resolved, this call and all before it
+   * hold on any node that can be reached. Undefined when they do at once. Throws `MinikeyError` for names that are too long or
+   * too many, and then nothing has changed. Names that it has already do no harm.
    */
   subscribe(kind: TopicKind, names: readonly Key[], subscriber: Subscriber): Promise<void> | undefined;
   /** It gets nothing more of these. Names that it does not have do no harm. */
@@ -47,8 +53,11 @@ export interface PubSubControl {
   publish(message: PublishedMessage): number;
   /** How many would get a message now, as `publish` counts. */
   receiverCount(kind: ChannelKind, channel: Key): number;
-  /** Topics that any client of the cluster listens to. */
-  topics(kind: TopicKind): Iterable<Key>;
+  /**
+   * Topics that any client of the cluster listens to; they may change meanwhile. Those of a node that has just gone are
+   * dropped in steps: until then they come with a count of 0, and are in `topicCount`.
+   */
+  topics(kind: TopicKind): IterableIterator<TopicUse>;
   topicCount(kind: TopicKind): number;
   /** How many clients of the cluster listen to it. */
   subscriberCount(kind: TopicKind, name: Key): number;

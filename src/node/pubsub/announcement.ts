@@ -3,7 +3,7 @@ export class Announcement {
   #left = 0;
   #onOver: (() => void) | undefined;
 
-  /** One more node is to hear of one more topic. */
+  /** One more node is to hear of them. */
   begin(): void {
     this.#left += 1;
   }

@@ -11,24 +11,16 @@
  * All share the connection with Raft, which is not to wait for them: so little of it is under way at a time. Messages wait here,
  * in order, and are given up when they are too many. Topics are never lost: they are told again when the connection comes back.
  */
-import { type Bytes, concatBytes, type Key } from "../../core/bytes.js";
+import { type Bytes, concatBytes } from "../../core/bytes.js";
 import type { NodeId } from "../../core/ids.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { encodePubSubFrame } from "../protocol/peer-frames.js";
-import type { TopicKind } from "../protocol/pubsub-control.js";
 import type { Announcement } from "./announcement.js";
-import {
-  encodeHeard,
-  encodeTaken,
-  encodeTopics,
-  type PartPlace,
-  partHead,
-  type TopicNews,
-} from "./frames.js";
+import { encodeHeard, encodeTaken, encodeTopics, type PartPlace, partHead } from "./frames.js";
+import type { Topic } from "./topic.js";
+import { UntoldTopics } from "./untold-topics.js";
 
-/** In one frame: the next follows when it was heard. */
-const TOPICS_BYTES = 64 * 1024;
 /** A longer message is sent in parts. */
 const PART_BYTES = 128 * 1024;
 /** Bytes of messages under way, which the other node has not taken yet. */
@@ -45,22 +37,16 @@ const REPORTS_WAITED = 2;
 export interface PeerLinkHost {
   readonly clock: Pick<Clock, "after">;
   readonly transport: Pick<Transport, "send" | "isUp">;
-  /** Clients of this node that listen to it. */
-  ownSubscribers(kind: TopicKind, name: Key): number;
+  /** As `TopicTable.all`. */
+  allTopics(): Iterator<Topic>;
   /** Never the same twice, also after a restart. */
   nextNumber(): number;
 }
 
-interface Untold {
-  readonly kind: TopicKind;
-  readonly name: Key;
-  readonly announcements: Announcement[];
-}
-
+/** A batch of topics: the next follows when it was heard. */
 interface Telling {
   readonly number: number;
   readonly frame: Bytes;
-  readonly announcements: readonly Announcement[];
   isSent: boolean;
   /** Reports of the other since it was sent. */
   reports: number;
@@ -73,8 +59,7 @@ export class PeerLink {
   /** The number of what it has told last of them. It tells that again until it is answered. */
   lastTold: number | undefined;
   readonly #host: PeerLinkHost;
-  /** By kind and name, in the order in which they are to be told. */
-  #untold = new Map<string, Untold>();
+  readonly #untold: UntoldTopics;
   #isAnew = true;
   #telling: Telling | undefined;
   #answers: Bytes[] = [];
@@ -91,6 +76,7 @@ export class PeerLink {
   constructor(node: NodeId, host: PeerLinkHost) {
     this.node = node;
     this.#host = host;
+    this.#untold = new UntoldTopics(host.allTopics());
   }
 
   get isUp(): boolean {
@@ -100,25 +86,20 @@ export class PeerLink {
   // --- Topics ---
 
   /** The number of this node's clients that listen to it has changed. To be followed by `flush`. */
-  tell(kind: TopicKind, name: Key, announcement?: Announcement): void {
-    const id = `${kind} ${name}`;
-    // A node that is heard and never reached has been told nothing, and would keep all names that ever were.
-    if (this.#isAnew && !this.isUp && this.#host.ownSubscribers(kind, name) === 0) {
-      this.#untold.delete(id);
-      return;
-    }
-    let untold = this.#untold.get(id);
-    if (untold === undefined) this.#untold.set(id, (untold = { kind, name, announcements: [] }));
-    if (announcement === undefined || !this.isUp) return;
-    announcement.begin();
-    untold.announcements.push(announcement);
+  tell(topic: Topic): void {
+    // A node that is heard and never reached would keep all names that ever were. It is told the whole table anyway.
+    if (!this.#isAnew || this.isUp) this.#untold.add(topic);
+  }
+
+  /** Keeps the announcement open until the other has heard all that `tell` was given. */
+  hold(announcement: Announcement): void {
+    if (this.isUp) this.#untold.hold(announcement);
   }
 
   onHeard(number: number): void {
-    const telling = this.#telling;
-    if (telling?.number !== number) return;
+    if (this.#telling?.number !== number) return;
     this.#telling = undefined;
-    for (const announcement of telling.announcements) announcement.end();
+    this.#untold.onHeard();
     this.flush();
   }
 
@@ -226,9 +207,7 @@ export class PeerLink {
   }
 
   #sendTopics(): boolean {
-    // Also that nobody listens is told once.
-    const hasNews = this.#untold.size > 0 || this.#isAnew;
-    if (this.#telling === undefined && hasNews) this.#telling = this.#nextTelling();
+    if (this.#telling === undefined && !this.#untold.isEmpty) this.#telling = this.#nextTelling();
     const telling = this.#telling;
     if (telling !== undefined && !telling.isSent) {
       telling.isSent = this.#host.transport.send(this.node, encodePubSubFrame(telling.frame));
@@ -237,20 +216,11 @@ export class PeerLink {
   }
 
   #nextTelling(): Telling {
-    const topics: TopicNews[] = [];
-    const announcements: Announcement[] = [];
-    let sizeBytes = 0;
-    for (const [id, { kind, name, announcements: own }] of this.#untold) {
-      if (sizeBytes >= TOPICS_BYTES) break;
-      this.#untold.delete(id);
-      topics.push({ kind, name, subscribers: this.#host.ownSubscribers(kind, name) });
-      announcements.push(...own);
-      sizeBytes += name.length + 4;
-    }
+    const topics = this.#untold.nextBatch();
     const number = this.#host.nextNumber();
-    const frame = encodeTopics({ number, isAnew: this.#isAnew, isAll: this.#untold.size === 0, topics });
+    const frame = encodeTopics({ number, isAnew: this.#isAnew, isAll: this.#untold.isEmpty, topics });
     this.#isAnew = false;
-    return { number, frame, announcements, isSent: false, reports: 0 };
+    return { number, frame, isSent: false, reports: 0 };
   }
 
   #sendMessages(): boolean {
@@ -272,9 +242,7 @@ export class PeerLink {
   /** The connection is gone, and what was to be said with it. Nobody waits for the other any more. */
   close(): void {
     this.#cancelRetry?.();
-    const waiting = [...this.#untold.values()].flatMap(({ announcements }) => announcements);
-    for (const announcement of [...(this.#telling?.announcements ?? []), ...waiting]) announcement.end();
-    this.#untold = new Map();
+    this.#untold.close();
     this.#telling = undefined;
   }
 }

@@ -12,6 +12,7 @@ import { tooLongName } from "../../commands/pubsub.js";
 import { type Bytes, KEY_BYTES_MAX, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
+import { StepQueue } from "../../core/step-queue.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
@@ -22,11 +23,13 @@ import type {
   PubSubControl,
   Subscriber,
   TopicKind,
+  TopicUse,
 } from "../protocol/pubsub-control.js";
 import { Announcement } from "./announcement.js";
 import { decodePubSub, encodeMessage, type TopicsFrame } from "./frames.js";
 import { PeerLink } from "./peer-link.js";
-import { type Topic, TopicTable } from "./topic-table.js";
+import type { Topic } from "./topic.js";
+import { TopicTable } from "./topic-table.js";
 
 const ANNOUNCE_MS = 1_000;
 const KEYSPACE_CHANNEL = new RegExp(`^__keyspace@\\d{1,5}__:.{1,${KEY_BYTES_MAX}}$`, "s");
@@ -46,24 +49,36 @@ export class PubSub implements PubSubControl {
   readonly #host: PubSubHost;
   readonly #table = new TopicTable();
   readonly #links = new Map<NodeId, PeerLink>();
+  readonly #sweeps: StepQueue;
   #lastNumber: number | undefined;
   #droppedMessages = 0;
   #complainedMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: PubSubHost) {
     this.#host = host;
+    this.#sweeps = new StepQueue(host.clock);
   }
 
   // --- Clients of this node ---
 
   subscribe(kind: TopicKind, names: readonly Key[], subscriber: Subscriber): Promise<void> | undefined {
     if (names.some((name) => name.length > KEY_BYTES_MAX)) throw tooLongName();
-    if (this.#table.ownCount + names.length > OWN_TOPICS_MAX) throw tooManyTopics();
-    const announcement = new Announcement();
-    for (const name of names) {
-      if (this.#table.add(kind, name, subscriber)) this.#tell(kind, name, announcement);
-    }
+    if (!this.#hasRoomFor(kind, names)) throw tooManyTopics();
+    for (const name of names) this.#tell(this.#table.add(kind, name, subscriber));
     this.#flush();
+    return this.#whenAnnounced();
+  }
+
+  /** A name that a client of this node has already takes no room. */
+  #hasRoomFor(kind: TopicKind, names: readonly Key[]): boolean {
+    const room = OWN_TOPICS_MAX - this.#table.ownCount;
+    if (names.length <= room) return true;
+    return new Set(names.filter((name) => (this.#table.get(kind, name)?.ownCount ?? 0) === 0)).size <= room;
+  }
+
+  #whenAnnounced(): Promise<void> | undefined {
+    const announcement = new Announcement();
+    for (const link of this.#links.values()) link.hold(announcement);
     if (announcement.isOver) return undefined;
     return new Promise((resolve) => {
       const cancel = this.#host.clock.after(ANNOUNCE_MS, resolve);
@@ -75,7 +90,7 @@ export class PubSub implements PubSubControl {
   }
 
   unsubscribe(kind: TopicKind, names: Iterable<Key>, subscriber: Subscriber): void {
-    for (const name of names) if (this.#table.remove(kind, name, subscriber)) this.#tell(kind, name);
+    for (const name of names) this.#tell(this.#table.remove(kind, name, subscriber));
     this.#flush();
   }
 
@@ -85,12 +100,9 @@ export class PubSub implements PubSubControl {
     if (channel.length > KEY_BYTES_MAX && !KEYSPACE_CHANNEL.test(channel)) return 0;
     let receivers = 0;
     let nodes: Set<NodeId> | undefined;
+    const addNode = (node: NodeId) => (nodes ??= new Set()).add(node);
     this.#table.reach(kind, channel, (topic) => {
-      receivers += deliver(message, topic);
-      for (const [node, count] of topic.elsewhere) {
-        receivers += count;
-        (nodes ??= new Set()).add(node);
-      }
+      receivers += topic.deliver(message) + topic.countElsewhere(addNode);
     });
     let frame: Bytes | undefined;
     for (const link of this.#links.values()) {
@@ -103,15 +115,14 @@ export class PubSub implements PubSubControl {
 
   receiverCount(kind: ChannelKind, channel: Key): number {
     let receivers = 0;
-    this.#table.reach(kind, channel, ({ subscribers, elsewhere }) => {
-      receivers += subscribers.size;
-      for (const count of elsewhere.values()) receivers += count;
+    this.#table.reach(kind, channel, ({ count }) => {
+      receivers += count;
     });
     return receivers;
   }
 
-  topics(kind: TopicKind): Iterable<Key> {
-    return this.#table.names(kind);
+  topics(kind: TopicKind): IterableIterator<TopicUse> {
+    return this.#table.ofKind(kind);
   }
 
   topicCount(kind: TopicKind): number {
@@ -119,15 +130,16 @@ export class PubSub implements PubSubControl {
   }
 
   subscriberCount(kind: TopicKind, name: Key): number {
-    return this.#table.subscribers(kind, name);
+    return this.#table.get(kind, name)?.count ?? 0;
   }
 
   get droppedMessages(): number {
     return this.#droppedMessages;
   }
 
-  #tell(kind: TopicKind, name: Key, announcement?: Announcement): void {
-    for (const link of this.#links.values()) link.tell(kind, name, announcement);
+  #tell(changed: Topic | undefined): void {
+    if (changed === undefined) return;
+    for (const link of this.#links.values()) link.tell(changed);
   }
 
   #flush(): void {
@@ -162,7 +174,12 @@ export class PubSub implements PubSubControl {
     if (link === undefined) return;
     this.#links.delete(node);
     link.close();
-    this.#table.forget(node);
+    this.#forget(node);
+  }
+
+  #forget(node: NodeId): void {
+    const sweep = this.#table.forget(node);
+    if (sweep !== undefined) this.#sweeps.start(sweep);
   }
 
   /** Throws `MinikeyError` for a malformed body. */
@@ -197,11 +214,10 @@ export class PubSub implements PubSubControl {
     if (link !== undefined) return link;
     link = new PeerLink(node, {
       ...this.#host,
-      ownSubscribers: (kind, name) => this.#table.ownSubscribers(kind, name),
+      allTopics: () => this.#table.all(),
       nextNumber: () => this.#nextNumber(),
     });
     this.#links.set(node, link);
-    for (const [kind, name] of this.#table.own()) link.tell(kind, name);
     link.flush();
     return link;
   }
@@ -214,7 +230,7 @@ export class PubSub implements PubSubControl {
 
   #onTopics(link: PeerLink, { number, isAnew, isAll, topics }: TopicsFrame): void {
     if (isAnew && number !== link.lastTold) {
-      this.#table.forget(link.node);
+      this.#forget(link.node);
       link.beginAnew();
     }
     link.lastTold = number;
@@ -227,20 +243,12 @@ export class PubSub implements PubSubControl {
 
   /** To the clients of this node. */
   #deliver(message: PublishedMessage): void {
-    this.#table.reach(message.kind, message.channel, (topic) => deliver(message, topic));
+    this.#table.reach(message.kind, message.channel, (topic) => topic.deliver(message));
   }
-}
-
-/** Returns how many get it. */
-function deliver(message: PublishedMessage, { name, isPattern, subscribers }: Topic): number {
-  let receivers = 0;
-  const pattern = isPattern ? name : undefined;
-  for (const subscriber of subscribers) if (subscriber.onMessage(message, pattern)) receivers += 1;
-  return receivers;
 }
 
 const tooManyTopics = (): MinikeyError =>
   new MinikeyError(
     "OVERLOADED",
-    `clients of this node listen to ${OWN_TOPICS_MAX} channels and patterns already: subscribe on another node`,
+    `clients of one node listen to at most ${OWN_TOPICS_MAX} channels and patterns: subscribe on another node`,
   );

@@ -166,6 +166,13 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     });
   }
 
+  awaitTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#pending.head === undefined) resolve();
+      else this.#pending.append(new PendingReply(this, 0)).task = InTurn.silent(resolve);
+    });
+  }
+
   runInTurn(pending: PendingReply, run: () => void): void {
     if (this.#owed !== undefined) this.#owed.addBehind(pending, InTurn.owed(run));
     else if (pending === this.#pending.firstWaiting) run();

@@ -9,6 +9,7 @@ import { hostAndPort } from "../../core/address.js";
 import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import { pause, pauseUntil } from "../../core/pause.js";
+import { StepQueue } from "../../core/step-queue.js";
 import type { Database, RequestContext } from "../../node/protocol/database.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
@@ -190,7 +191,12 @@ export class Connections implements ConnectionHost {
       access: this.access,
       remoteClients: options.remoteClients,
       clock: this.clock,
-      subscriptions: { ...options, pubsub: this.database.pubsub, pushes: new PushEncoder() },
+      subscriptions: {
+        ...options,
+        pubsub: this.database.pubsub,
+        pushes: new PushEncoder(),
+        steps: new StepQueue(this.clock),
+      },
       stats: this.#stats,
       requests: this.requests,
       slowLog: this.slowLog,

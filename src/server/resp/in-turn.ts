@@ -24,12 +24,17 @@ export class InTurn {
     ready?.then(begin, begin);
   }
 
-  /** A task without a reply, which is done also when the connection is gone by then. */
-  static owed(task: () => void): InTurn {
+  /** A task without a reply. */
+  static silent(task: () => void, owed?: () => void): InTurn {
     const run = (): undefined => {
       task();
     };
-    return new InTurn(run, undefined, run);
+    return new InTurn(run, undefined, owed);
+  }
+
+  /** The same, which is done also when the connection is gone by then. */
+  static owed(task: () => void): InTurn {
+    return InTurn.silent(task, task);
   }
 
   get isReady(): boolean {

@@ -9,6 +9,8 @@ import { COMMANDS } from "../../commands/table.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
+import { atOnce } from "../../core/work.js";
+import { InSteps } from "./in-steps.js";
 import { InTurn } from "./in-turn.js";
 import { aclCommand } from "./local/acl-command.js";
 import { askThis, derived } from "./local/ask.js";
@@ -30,6 +32,7 @@ import {
   type Client,
   Forwarded,
   type LocalHandler,
+  type LocalOutcome,
   type LocalReply,
   type LocalServices,
 } from "./local/services.js";
@@ -94,6 +97,7 @@ function runQueued(services: LocalServices, client: Client, { spec, args }: Queu
   const handler = WAIT_HANDLERS.get(spec.name)?.atOnce ?? HANDLERS.get(spec.name);
   assert(handler !== undefined, "nothing answers %", spec.name);
   const answer = answerBy(handler, services, client, args);
+  if (answer instanceof InSteps) return atOnce(answer.work);
   const reply = answer instanceof InTurn ? answer.run() : answer;
   if (reply instanceof Forwarded) reply.abandon();
   if (reply instanceof Promise || reply instanceof Forwarded) {
@@ -130,10 +134,11 @@ export class LocalCommands {
   }
 
   /** The reply, `MinikeyError`s included. `args` have the command's arity. */
-  run(client: Client, spec: CommandSpec, args: Args): LocalReply | InTurn | Forwarded {
+  run(client: Client, spec: CommandSpec, args: Args): LocalOutcome {
     const handler = this.#handlers.get(spec);
     assert(handler !== undefined, "nothing answers %", spec.name);
-    return answerBy(handler, this.#services, client, args);
+    const answer = answerBy(handler, this.#services, client, args);
+    return answer instanceof InSteps ? answer.begin(this.#services.subscriptions.steps) : answer;
   }
 }
 

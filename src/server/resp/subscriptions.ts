@@ -2,11 +2,16 @@
  * What one client listens to. Its commands count at once, so that those behind them are held against what the client will be then;
  * it is told, and gets messages, when their turn to be answered has come.
  *
+ * Commands are carried out at once until they have had `NAMES_AT_ONCE_MAX` names together. The next one goes in steps, and
+ * holds up those behind it. So neither one command nor a pipeline of them holds the node for long.
+ *
  * A client that does not take its messages is disconnected, as Redis does it with its defaults for `client-output-buffer-limit`.
  */
 import type { ChannelUse } from "../../access/channel-uses.js";
-import { keyReply } from "../../commands/spec.js";
+import { type Args, copyArgs } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
+import { ITEMS_A_QUEUED_STEP, type StepQueue } from "../../core/step-queue.js";
+import { atOnce, type Work } from "../../core/work.js";
 import type {
   PublishedMessage,
   PubSubControl,
@@ -17,7 +22,12 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { InTurn } from "./in-turn.js";
 import type { Client } from "./local/services.js";
-import type { PushEncoder } from "./push-encoder.js";
+import type { Confirmation, PushEncoder } from "./push-encoder.js";
+import type { Protocol } from "./resp-writer.js";
+
+export const NAMES_AT_ONCE_MAX = 1_024;
+/** Of a client that is gone. Few, as thousands may go in one turn. */
+const NAMES_DROPPED_AT_ONCE_MAX = 8;
 
 /** Messages that were not taken: never more, but for a single one, and not as many for so long. */
 export const UNTAKEN_BYTES_MAX = 32 * 1024 * 1024;
@@ -29,6 +39,8 @@ export interface SubscriptionsHost {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
   readonly pushes: PushEncoder;
+  /** Shared by all clients. */
+  readonly steps: StepQueue;
 }
 
 /** How Redis calls what is done, by kind. */
@@ -40,16 +52,30 @@ const WORDS: Readonly<Record<TopicKind, readonly [begin: string, end: string]>> 
 
 const KINDS = ["channel", "pattern", "shard"] as const satisfies readonly TopicKind[];
 
+/** Some names of a `SUBSCRIBE`, which the client has yet to be told. */
+interface Added {
+  readonly confirmations: readonly Confirmation[];
+  /** Of the last subscription among them. */
+  readonly serial: number;
+  readonly announced: Promise<void> | undefined;
+}
+
 export class Subscriptions implements Subscriber {
   readonly #host: SubscriptionsHost;
   readonly #client: Client;
-  readonly #names: Readonly<Record<TopicKind, Set<Key>>> = {
-    channel: new Set(),
-    pattern: new Set(),
-    shard: new Set(),
+  /** Each with its serial number. */
+  readonly #names: Readonly<Record<TopicKind, Map<Key, number>>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shard: new Map(),
   };
-  /** Topics that the client has not been told it has, and how many commands are to tell it. */
-  readonly #untold = new Map<string, number>();
+  #lastSerial = 0;
+  /** The client has been told of the subscriptions up to this one, and gets no messages of later ones. */
+  #toldSerial = 0;
+  #namesAtOnceLeft = NAMES_AT_ONCE_MAX;
+  /** The command whose names are being added in steps. */
+  #adding: { readonly kind: TopicKind; readonly args: Args } | undefined;
+  #isClosed = false;
   #slowSinceMs: number | undefined;
 
   constructor(host: SubscriptionsHost, client: Client) {
@@ -62,82 +88,159 @@ export class Subscriptions implements Subscriber {
   }
 
   get isEmpty(): boolean {
-    return this.count("channel") + this.count("pattern") + this.count("shard") === 0;
+    return this.#total === 0;
+  }
+
+  get #total(): number {
+    return this.count("channel") + this.count("pattern") + this.count("shard");
   }
 
   /** What its user needs the right to. */
   *channelUses(): IterableIterator<ChannelUse> {
     for (const kind of KINDS) {
-      for (const name of this.#names[kind]) yield { name, isPattern: kind === "pattern" };
+      for (const name of this.#names[kind].keys()) yield { name, isPattern: kind === "pattern" };
+    }
+    if (this.#adding === undefined) return;
+    const { kind, args } = this.#adding;
+    for (const name of namesIn(args)) yield { name, isPattern: kind === "pattern" };
+  }
+
+  /** Whether a command of so many names is carried out at once. */
+  #takeAtOnce(count: number): boolean {
+    const fits = count <= this.#namesAtOnceLeft;
+    this.#namesAtOnceLeft = fits ? this.#namesAtOnceLeft - count : NAMES_AT_ONCE_MAX;
+    return fits;
+  }
+
+  // --- SUBSCRIBE ---
+
+  /** Throws or rejects with `MinikeyError`, and then nothing has changed. */
+  subscribe(kind: TopicKind, args: Args): InTurn | Promise<undefined> {
+    if (!this.#takeAtOnce(args.count - 1)) return this.#subscribeInSteps(kind, copyArgs(args));
+    const { protocol } = this.#client.session;
+    const added = this.#add(kind, [...namesIn(args)]);
+    return new InTurn(() => this.#tellAdded(kind, added, protocol), added.announced);
+  }
+
+  async #subscribeInSteps(kind: TopicKind, args: Args): Promise<undefined> {
+    const { steps } = this.#host;
+    const turn = this.#client.awaitTurn();
+    this.#adding = { kind, args };
+    const added = await steps.run(this.#addAll(kind, args)).finally(() => {
+      this.#adding = undefined;
+    });
+    await added.at(-1)?.announced;
+    await turn;
+    await steps.run(this.#tellAll(kind, added));
+  }
+
+  *#addAll(kind: TopicKind, args: Args): Work<Added[]> {
+    const serialBefore = this.#lastSerial;
+    const added: Added[] = [];
+    try {
+      yield* this.#inBatches(namesIn(args), (names) => added.push(this.#add(kind, names)));
+      return added;
+    } catch (error) {
+      const isNew = (name: Key): boolean => (this.#names[kind].get(name) ?? 0) > serialBefore;
+      yield* this.#inBatches(namesIn(args), (names) => this.#remove(kind, names.filter(isNew)));
+      this.#lastSerial = serialBefore;
+      throw error;
     }
   }
 
-  /** Throws `MinikeyError`, and then nothing has changed. */
-  subscribe(kind: TopicKind, names: readonly Key[]): InTurn {
-    const ready = this.#host.pubsub.subscribe(kind, names, this);
+  #add(kind: TopicKind, names: readonly Key[]): Added {
+    const announced = this.#host.pubsub.subscribe(kind, names, this);
     const own = this.#names[kind];
-    const added: string[] = [];
-    const told = names.map((name): [Key, number] => {
-      if (!own.has(name)) added.push(idOf(kind, name));
-      own.add(name);
-      return [name, this.#countToTell(kind)];
+    const confirmations = names.map((name) => {
+      if (!own.has(name)) own.set(name, (this.#lastSerial += 1));
+      return this.#confirmationOf(kind, name);
     });
-    for (const id of added) this.#untold.set(id, (this.#untold.get(id) ?? 0) + 1);
-    const [word] = WORDS[kind];
-    const tell = (): undefined => {
-      for (const id of added) this.#onTold(id);
-      for (const [name, count] of told) this.#push(word, name, count);
-    };
-    return new InTurn(tell, ready);
+    return { confirmations, serial: this.#lastSerial, announced };
   }
 
-  /** Without `names`: all of that kind. */
-  unsubscribe(kind: TopicKind, names?: readonly Key[]): InTurn {
-    const own = this.#names[kind];
-    const told = (names ?? [...own]).map((name): [Key | undefined, number] => {
-      own.delete(name);
-      return [name, this.#countToTell(kind)];
-    });
-    const removed = told.flatMap(([name]) => (name === undefined ? [] : [name]));
-    this.#host.pubsub.unsubscribe(kind, removed, this);
-    if (told.length === 0) told.push([undefined, this.#countToTell(kind)]);
-    const [, word] = WORDS[kind];
-    return new InTurn(() => {
-      for (const [name, count] of told) this.#push(word, name, count);
-      return undefined;
+  *#tellAll(kind: TopicKind, all: readonly Added[]): Work {
+    for (const added of all) {
+      if (this.#isClosed) return;
+      this.#tellAdded(kind, added, this.#client.session.protocol);
+      yield;
+    }
+  }
+
+  #tellAdded(kind: TopicKind, { confirmations, serial }: Added, protocol: Protocol): undefined {
+    this.#toldSerial = serial;
+    this.#client.push(this.#host.pushes.confirmations(WORDS[kind][0], confirmations, protocol));
+  }
+
+  // --- UNSUBSCRIBE ---
+
+  /** Without names: from all of that kind. */
+  unsubscribe(kind: TopicKind, args: Args): InTurn | Promise<undefined> {
+    const { protocol } = this.#client.session;
+    const isAll = args.count === 1;
+    if (isAll && this.count(kind) === 0) {
+      const nothing = [this.#confirmationOf(kind, undefined)];
+      return new InTurn(() => this.#tellRemoved(kind, nothing, protocol));
+    }
+    const isAtOnce = this.#takeAtOnce(isAll ? this.count(kind) : args.count - 1);
+    const names = isAll ? this.#names[kind].keys() : namesIn(isAtOnce ? args : copyArgs(args));
+    if (!isAtOnce) return this.#unsubscribeInSteps(kind, names, protocol);
+    const confirmations = this.#remove(kind, [...names]);
+    return new InTurn(() => this.#tellRemoved(kind, confirmations, protocol));
+  }
+
+  async #unsubscribeInSteps(kind: TopicKind, names: Iterable<Key>, protocol: Protocol): Promise<undefined> {
+    await this.#client.awaitTurn();
+    const remove = (some: Key[]) => this.#tellRemoved(kind, this.#remove(kind, some), protocol);
+    await this.#host.steps.run(this.#inBatches(names, remove));
+  }
+
+  #remove(kind: TopicKind, names: readonly Key[]): Confirmation[] {
+    this.#host.pubsub.unsubscribe(kind, names, this);
+    return names.map((name) => {
+      this.#names[kind].delete(name);
+      return this.#confirmationOf(kind, name);
     });
   }
 
-  /** The client is gone, or wants nothing more. It is told nothing. */
+  #tellRemoved(kind: TopicKind, confirmations: readonly Confirmation[], protocol: Protocol): undefined {
+    this.#client.push(this.#host.pushes.confirmations(WORDS[kind][1], confirmations, protocol));
+  }
+
+  /** The client is gone, or wants nothing more. It is told nothing, and gets no more messages. */
   close(): void {
+    this.#isClosed = true;
+    if (this.#total <= NAMES_DROPPED_AT_ONCE_MAX) atOnce(this.#dropAll());
+    else this.#host.steps.start(this.#dropAll());
+  }
+
+  *#dropAll(): Work {
     for (const kind of KINDS) {
-      this.#host.pubsub.unsubscribe(kind, this.#names[kind], this);
-      this.#names[kind].clear();
+      for (const names of batchesOf(this.#names[kind].keys())) {
+        this.#host.pubsub.unsubscribe(kind, names, this);
+        yield;
+      }
+    }
+  }
+
+  /** A batch a step, as long as the client is there. */
+  *#inBatches(names: Iterable<Key>, take: (batch: Key[]) => void): Work {
+    for (const batch of batchesOf(names)) {
+      if (this.#isClosed) return;
+      take(batch);
+      yield;
     }
   }
 
   /** As Redis counts: shard channels by themselves. */
-  #countToTell(kind: TopicKind): number {
-    return kind === "shard" ? this.count("shard") : this.count("channel") + this.count("pattern");
+  #confirmationOf(kind: TopicKind, name: Key | undefined): Confirmation {
+    const count = kind === "shard" ? this.count("shard") : this.count("channel") + this.count("pattern");
+    return { name, count };
   }
 
-  #onTold(id: string): void {
-    const left = (this.#untold.get(id) ?? 0) - 1;
-    if (left > 0) this.#untold.set(id, left);
-    else this.#untold.delete(id);
-  }
-
-  #push(word: string, name: Key | undefined, count: number): void {
-    const { protocol } = this.#client.session;
-    const shown = name === undefined ? null : keyReply(name);
-    this.#client.push(this.#host.pushes.encode([word, shown, count], protocol));
-  }
+  // --- Messages ---
 
   onMessage(message: PublishedMessage, pattern: Key | undefined): boolean {
-    if (this.#untold.size > 0) {
-      const id = pattern === undefined ? idOf(message.kind, message.channel) : idOf("pattern", pattern);
-      if (this.#untold.has(id)) return false;
-    }
+    if (this.#isClosed || this.#isUntold(message, pattern)) return false;
     const client = this.#client;
     if (client.session.closing) return false;
     const bytes = this.#host.pushes.message(message, pattern, client.session.protocol);
@@ -154,6 +257,12 @@ export class Subscriptions implements Subscriber {
     return true;
   }
 
+  #isUntold({ kind, channel }: PublishedMessage, pattern: Key | undefined): boolean {
+    if (this.#toldSerial === this.#lastSerial) return false;
+    const serial = pattern === undefined ? this.#names[kind].get(channel) : this.#names.pattern.get(pattern);
+    return serial === undefined || serial > this.#toldSerial;
+  }
+
   #isTooMuch(untakenBytes: number): boolean {
     if (untakenBytes <= UNTAKEN_BYTES_LONG_MAX) {
       this.#slowSinceMs = undefined;
@@ -165,4 +274,16 @@ export class Subscriptions implements Subscriber {
   }
 }
 
-const idOf = (kind: TopicKind, name: Key): string => `${kind} ${name}`;
+function* namesIn(args: Args): IterableIterator<Key> {
+  for (let i = 1; i < args.count; i += 1) yield args.key(i);
+}
+
+function* batchesOf(names: Iterable<Key>): IterableIterator<Key[]> {
+  let batch: Key[] = [];
+  for (const name of names) {
+    if (batch.push(name) < ITEMS_A_QUEUED_STEP) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
+}

@@ -1,12 +1,20 @@
 /** Publish and subscribe. Source: Redis 7.0, `pubsub.c`. */
 import { Glob, patternArg } from "../../../commands/glob.js";
 import { checkPublish } from "../../../commands/pubsub.js";
-import { LongList, type Reply } from "../../../commands/reply.js";
+import { LongList, type Reply, Slice } from "../../../commands/reply.js";
 import type { Publication } from "../../../commands/script-runner.js";
 import { keyReply } from "../../../commands/spec.js";
-import type { Args } from "../../../commands/types.js";
+import { type Args, copyArgs } from "../../../commands/types.js";
 import { copyBytes, type Key } from "../../../core/bytes.js";
-import type { ChannelKind, PubSubControl, TopicKind } from "../../../node/protocol/pubsub-control.js";
+import { ITEMS_A_QUEUED_STEP } from "../../../core/step-queue.js";
+import { countUpTo, visitWhile, type Work } from "../../../core/work.js";
+import type {
+  ChannelKind,
+  PubSubControl,
+  TopicKind,
+  TopicUse,
+} from "../../../node/protocol/pubsub-control.js";
+import { InSteps } from "../in-steps.js";
 import { InTurn } from "../in-turn.js";
 import { Subscriptions } from "../subscriptions.js";
 import type { Client, LocalHandler, LocalServices, Outbox } from "./services.js";
@@ -46,8 +54,6 @@ export function publishIn(
 
 // --- SUBSCRIBE, UNSUBSCRIBE ---
 
-const namesIn = (args: Args): Key[] => Array.from({ length: args.count - 1 }, (_, i) => args.key(i + 1));
-
 function subscriptionsOf({ subscriptions }: LocalServices, client: Client): Subscriptions {
   const { session } = client;
   session.subscriptions ??= new Subscriptions(subscriptions, client);
@@ -57,40 +63,61 @@ function subscriptionsOf({ subscriptions }: LocalServices, client: Client): Subs
 const subscribe =
   (kind: TopicKind): LocalHandler =>
   (services, client, args) =>
-    subscriptionsOf(services, client).subscribe(kind, namesIn(args));
+    subscriptionsOf(services, client).subscribe(kind, args);
 
 const unsubscribe =
   (kind: TopicKind): LocalHandler =>
   (services, client, args) =>
-    subscriptionsOf(services, client).unsubscribe(kind, args.count === 1 ? undefined : namesIn(args));
+    subscriptionsOf(services, client).unsubscribe(kind, args);
 
 // --- PUBSUB: of the whole cluster ---
 
 /** A longer list is sent part by part. */
 const LIST_MAX = 1_000;
 
+function listReply(length: number, valueBytes: number, itemAt: (i: number) => Reply): Reply {
+  const list = new LongList(length, valueBytes, itemAt);
+  return length <= LIST_MAX ? list.toArray() : list;
+}
+
+function* listChannels(topics: Iterator<TopicUse>, glob: Glob | undefined): Work<Reply> {
+  // A channel that is left and joined again between two steps comes twice.
+  const found = new Set<Key>();
+  const names: Key[] = [];
+  let sizeBytes = 0;
+  const visit = ({ name, count }: TopicUse): boolean => {
+    if (count === 0 || glob?.matches(name) === false || found.has(name)) return true;
+    found.add(name);
+    names.push(name);
+    sizeBytes += name.length;
+    return true;
+  };
+  yield* visitWhile(topics, visit, ITEMS_A_QUEUED_STEP);
+  return listReply(names.length, sizeBytes, (i) => keyReply(names[i]));
+}
+
 const channels =
   (kind: ChannelKind): LocalHandler =>
   ({ database }, _client, args) => {
     const glob = args.count === 3 ? new Glob(patternArg(args, 2)) : undefined;
-    const names: Key[] = [];
-    let sizeBytes = 0;
-    for (const name of database.pubsub.topics(kind)) {
-      if (glob?.matches(name) === false) continue;
-      names.push(name);
-      sizeBytes += name.length;
-    }
-    if (names.length <= LIST_MAX) return names.map(keyReply);
-    return new LongList(names.length, sizeBytes, (i) => keyReply(names[i]));
+    return new InSteps(listChannels(database.pubsub.topics(kind), glob));
   };
+
+/** The names begin at the third argument. */
+function* countSubscribers(pubsub: PubSubControl, kind: ChannelKind, args: Args): Work<Reply> {
+  const counts: number[] = [];
+  const count = (i: number) => counts.push(pubsub.subscriberCount(kind, args.key(i + 2)));
+  yield* countUpTo(args.count - 2, count, ITEMS_A_QUEUED_STEP);
+  const nameAt = (i: number) => new Slice(args.bytes, args.start(i + 2), args.end(i + 2));
+  return listReply(2 * counts.length, args.bytes.length, (i) =>
+    i % 2 === 0 ? nameAt(i >> 1) : counts[i >> 1],
+  );
+}
 
 const subscriberCounts =
   (kind: ChannelKind): LocalHandler =>
   ({ database }, _client, args) =>
-    Array.from({ length: args.count - 2 }, (_, i) => args.key(i + 2)).flatMap((name): Reply[] => [
-      keyReply(name),
-      database.pubsub.subscriberCount(kind, name),
-    ]);
+    new InSteps(countSubscribers(database.pubsub, kind, copyArgs(args)));
 
 const ABOUT_CHANNELS = { flags: ["pubsub", "loading", "stale"], categories: ["@pubsub", "@slow"] };
 

@@ -12,6 +12,7 @@ import type { RequestMeter } from "../../metrics/request-meter.js";
 import type { ServerStats } from "../../metrics/server-stats.js";
 import type { SlowLog } from "../../metrics/slow-log.js";
 import type { RemoteClients } from "../../remote-clients.js";
+import type { InSteps } from "../in-steps.js";
 import type { InTurn } from "../in-turn.js";
 import type { Session } from "../session.js";
 import type { SubscriptionsHost } from "../subscriptions.js";
@@ -25,6 +26,8 @@ export interface Client {
   push(bytes: Bytes): void;
   /** For a command's handler, before it returns its promise: resolves when the commands before it are answered. */
   awaitEarlier(): Promise<void>;
+  /** The same, when their replies are written, too: what is pushed from then on follows them. Never, if the client goes. */
+  awaitTurn(): Promise<void>;
   /** Takes no more commands; ends the connection when those taken are answered. */
   finish(): void;
   /** Ends the connection at once. */
@@ -37,6 +40,7 @@ const doNothing = (): void => undefined;
 export const withoutConnection = (session: Session): Client => ({
   ...{ session, inputBytes: 0, outputBytes: 0, push: doNothing, finish: doNothing, close: doNothing },
   awaitEarlier: () => Promise.resolve(),
+  awaitTurn: () => Promise.resolve(),
 });
 
 /** What `CONFIG SET` changes, until the node ends. */
@@ -71,7 +75,7 @@ export interface LocalServices {
 }
 
 /** Undefined when the client gets no reply. A promise holds up the connection's later commands. */
-export type LocalReply = Reply | undefined | Promise<Reply>;
+export type LocalReply = Reply | undefined | Promise<Reply | undefined>;
 
 /** Each sends a message that a script has published. */
 export type Outbox = (() => void)[];
@@ -85,12 +89,11 @@ export abstract class Forwarded {
   abstract abandon(): void;
 }
 
+/** What the caller of a local command has to deal with. */
+export type LocalOutcome = LocalReply | InTurn | Forwarded;
+
 /** May throw `MinikeyError`, which is the reply then. Its number of arguments has been checked. */
-export type LocalHandler = (
-  services: LocalServices,
-  client: Client,
-  args: Args,
-) => LocalReply | InTurn | Forwarded;
+export type LocalHandler = (services: LocalServices, client: Client, args: Args) => LocalOutcome | InSteps;
 
 /** For a command that is about the data, and so must not overtake those before it. Later ones wait for it. */
 export const behindEarlier =

@@ -151,7 +151,7 @@ test("a message reaches the clients of all nodes, and PUBLISH tells how many the
   assert.deepEqual(byPattern.got, ["n* news: 2", "n* news: 1", "n* nobody: ?"]);
   assert.deepEqual(shard.got, ["news: of the shard"]);
   for (const { pubsub } of peers.nodes) {
-    assert.deepEqual([...pubsub.topics("channel")].toSorted(), ["chat", "news"]);
+    assert.deepEqual(Array.from(pubsub.topics("channel"), ({ name }) => name).toSorted(), ["chat", "news"]);
     assert.deepEqual([pubsub.subscriberCount("channel", "news"), pubsub.topicCount("pattern")], [2, 2]);
   }
   second.pubsub.unsubscribe("channel", ["news"], byName);
@@ -310,4 +310,24 @@ test("names of channels are bounded", () => {
   assert.equal(pubsub.topicCount("channel"), 0);
   assert.equal(pubsub.subscribe("pattern", ["x*"], new Listener()), undefined);
   assert.equal(publish({ pubsub } as Peer, long, ""), 0);
+});
+
+test("a subscription is confirmed only when those before it are known, too", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  await peers.pass(10);
+  const names = Array.from({ length: 10_000 }, (_, i) => `c${i}`);
+  const earlier = first.pubsub.subscribe("channel", names, new Listener());
+  await listen(peers, first, "channel", "c3000");
+  assert.equal(second.pubsub.topicCount("channel"), names.length);
+  await earlier;
+});
+
+test("at the limit of a node's names, clients can still join those that it has", () => {
+  const { pubsub } = new Peers(1).nodes[0];
+  const names = Array.from({ length: 1_000_000 }, (_, i) => `${i}`);
+  assert.equal(pubsub.subscribe("channel", names, new Listener()), undefined);
+  assert.equal(pubsub.subscribe("channel", ["7"], new Listener()), undefined);
+  assert.throws(() => pubsub.subscribe("channel", ["8", "new"], new Listener()), /at most 1000000/);
+  assert.deepEqual([pubsub.subscriberCount("channel", "7"), pubsub.subscriberCount("channel", "8")], [2, 1]);
 });
