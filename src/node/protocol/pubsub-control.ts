@@ -51,6 +51,8 @@ export interface PubSubControl {
    * far as this node knows.
    */
   publish(message: PublishedMessage): number;
+  /** For a publisher that can wait: whether this turn of the event loop has had enough messages. Then `goOn` is called in the next. */
+  readonly mustWait: (goOn: () => void) => boolean;
   /** How many would get a message now, as `publish` counts. */
   receiverCount(kind: ChannelKind, channel: Key): number;
   /**

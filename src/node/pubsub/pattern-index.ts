@@ -41,15 +41,18 @@ export class PatternIndex<T> {
     if (byPrefix?.size === 0) this.#byLength.delete(prefix.length);
   }
 
-  /** Calls `visit` with the value of each pattern that the channel matches, the oldest first. */
-  match(channel: Key, visit: (value: T) => void): void {
-    if (this.#byLength.size === 0) return;
+  /** Calls `visit` with the value of each pattern that the channel matches, the oldest first. Returns how many were tried. */
+  match(channel: Key, visit: (value: T) => void): number {
+    if (this.#byLength.size === 0) return 0;
+    let tried = 0;
     const matching: Pattern<T>[] = [];
     for (const [length, byPrefix] of this.#byLength) {
       const patterns = byPrefix.get(channel.slice(0, length));
       if (patterns === undefined) continue;
+      tried += patterns.size;
       for (const pattern of patterns.values()) if (pattern.glob.matches(channel)) matching.push(pattern);
     }
     for (const { value } of matching.sort((a, b) => a.sequence - b.sequence)) visit(value);
+    return tried;
   }
 }

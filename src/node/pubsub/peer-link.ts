@@ -159,9 +159,9 @@ export class PeerLink {
     this.flush();
   }
 
-  /** A frame of a message has come from the other. */
-  take(body: Bytes): void {
-    this.#takenBytes += body.length;
+  /** A frame of a message has come from the other, and is dealt with. */
+  take(sizeBytes: number): void {
+    this.#takenBytes += sizeBytes;
     if (this.#takenBytes < TAKEN_BYTES) return;
     this.#answers.push(encodeTaken(this.#takenBytes));
     this.#takenBytes = 0;

@@ -26,7 +26,9 @@ import type {
   TopicUse,
 } from "../protocol/pubsub-control.js";
 import { Announcement } from "./announcement.js";
+import { DeliveryPace } from "./delivery-pace.js";
 import { decodePubSub, encodeMessage, type TopicsFrame } from "./frames.js";
+import { Inbox } from "./inbox.js";
 import { PeerLink } from "./peer-link.js";
 import type { Topic } from "./topic.js";
 import { TopicTable } from "./topic-table.js";
@@ -50,6 +52,9 @@ export class PubSub implements PubSubControl {
   readonly #table = new TopicTable();
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #sweeps: StepQueue;
+  /** Of what is published here. The inbox has a pace of its own, so that neither starves the other. */
+  readonly #pace: DeliveryPace;
+  readonly #inbox: Inbox;
   #lastNumber: number | undefined;
   #droppedMessages = 0;
   #complainedMs = Number.NEGATIVE_INFINITY;
@@ -57,6 +62,9 @@ export class PubSub implements PubSubControl {
   constructor(host: PubSubHost) {
     this.#host = host;
     this.#sweeps = new StepQueue(host.clock);
+    this.#pace = new DeliveryPace(host.clock);
+    const inboxPace = new DeliveryPace(host.clock);
+    this.#inbox = new Inbox(inboxPace, (message) => this.#deliver(message, inboxPace));
   }
 
   // --- Clients of this node ---
@@ -95,23 +103,23 @@ export class PubSub implements PubSubControl {
   }
 
   publish(message: PublishedMessage): number {
-    const { kind, channel } = message;
+    const { channel } = message;
     // Nobody can listen to it. Patterns do match the channel of a keyspace notification, which holds a whole key.
     if (channel.length > KEY_BYTES_MAX && !KEYSPACE_CHANNEL.test(channel)) return 0;
-    let receivers = 0;
+    let elsewhere = 0;
     let nodes: Set<NodeId> | undefined;
     const addNode = (node: NodeId) => (nodes ??= new Set()).add(node);
-    this.#table.reach(kind, channel, (topic) => {
-      receivers += topic.deliver(message) + topic.countElsewhere(addNode);
-    });
+    const here = this.#deliver(message, this.#pace, (topic) => (elsewhere += topic.countElsewhere(addNode)));
     let frame: Bytes | undefined;
     for (const link of this.#links.values()) {
       if (link.hasToldAll && nodes?.has(link.node) !== true) continue;
       frame ??= encodeMessage(message);
       if (!link.send(frame)) this.#onDropped(link);
     }
-    return receivers;
+    return here + elsewhere;
   }
+
+  readonly mustWait = (goOn: () => void): boolean => this.#pace.mustWait(goOn);
 
   receiverCount(kind: ChannelKind, channel: Key): number {
     let receivers = 0;
@@ -197,14 +205,13 @@ export class PubSub implements PubSubControl {
         link.onTaken(frame.bytes);
         break;
       case "message":
-        this.#deliver(frame.message);
-        link.take(body);
+        this.#onMessage(link, frame.message, body.length);
         break;
       case "part": {
         const whole = link.join(frame.bytes, frame);
         const message = whole && decodePubSub(whole);
-        if (message?.type === "message") this.#deliver(message.message);
-        link.take(body);
+        if (message?.type === "message") this.#onMessage(link, message.message, body.length);
+        else link.take(body.length);
       }
     }
   }
@@ -241,9 +248,22 @@ export class PubSub implements PubSubControl {
     link.answerHeard(number);
   }
 
-  /** To the clients of this node. */
-  #deliver(message: PublishedMessage): void {
-    this.#table.reach(message.kind, message.channel, (topic) => topic.deliver(message));
+  /** `sizeBytes`: of its last frame. */
+  #onMessage(link: PeerLink, message: PublishedMessage, sizeBytes: number): void {
+    this.#inbox.add(message, () => {
+      if (this.#links.get(link.node) === link) link.take(sizeBytes);
+    });
+  }
+
+  /** To the clients of this node. Returns how many get it. */
+  #deliver(message: PublishedMessage, pace: DeliveryPace, onTopic?: (topic: Topic) => void): number {
+    let receivers = 0;
+    const tried = this.#table.reach(message.kind, message.channel, (topic) => {
+      receivers += topic.deliver(message);
+      onTopic?.(topic);
+    });
+    pace.note(message.end - message.start, receivers + tried);
+    return receivers;
   }
 }
 

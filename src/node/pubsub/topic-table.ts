@@ -66,12 +66,12 @@ export class TopicTable {
     return visitWhile(this.all(), sweep, ITEMS_A_QUEUED_STEP);
   }
 
-  /** Calls `visit` for each topic that a message on this channel is for: the channel itself first. */
-  reach(kind: ChannelKind, channel: Key, visit: (topic: Topic) => void): void {
+  /** Calls `visit` for each topic that a message on this channel is for, the channel itself first. Returns the patterns tried. */
+  reach(kind: ChannelKind, channel: Key, visit: (topic: Topic) => void): number {
     const exact = this.get(kind, channel);
     if (exact !== undefined) visit(exact);
     // As in Redis, patterns are for channels that belong to no shard.
-    if (kind !== "shard") this.#patterns.match(channel, visit);
+    return kind === "shard" ? 0 : this.#patterns.match(channel, visit);
   }
 
   get(kind: TopicKind, name: Key): Topic | undefined {

@@ -260,6 +260,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     if (reply instanceof InTurn) {
       this.#enqueue(measure, keptArgs).task = reply;
       reply.whenReady(() => this.#pending.beginTasks());
+      this.#pending.beginTasks();
       return;
     }
     if (reply instanceof Forwarded) {

@@ -4,6 +4,9 @@
  */
 import type { Reply } from "../../commands/reply.js";
 
+/** Whether others are to go first. Then `goOn` is called later. */
+type MustWait = (goOn: () => void) => boolean;
+
 export class InTurn {
   /** Undefined: there is no reply. */
   readonly run: () => Reply | undefined;
@@ -11,18 +14,21 @@ export class InTurn {
   readonly owed: (() => void) | undefined;
   #isReady: boolean;
   #onReady: (() => void) | undefined;
+  #mustWait: MustWait | undefined;
 
   /** `ready`: what it waits for beside its turn; never rejects. */
-  constructor(run: () => Reply | undefined, ready?: Promise<void>, owed?: () => void) {
+  constructor(run: () => Reply | undefined, ready?: Promise<void>, owed?: () => void, mustWait?: MustWait) {
     this.run = run;
     this.owed = owed;
+    this.#mustWait = mustWait;
     this.#isReady = ready === undefined;
-    const begin = (): void => {
-      this.#isReady = true;
-      this.#onReady?.();
-    };
-    ready?.then(begin, begin);
+    ready?.then(this.#begin, this.#begin);
   }
+
+  readonly #begin = (): void => {
+    this.#isReady = true;
+    this.#onReady?.();
+  };
 
   /** A task without a reply. */
   static silent(task: () => void, owed?: () => void): InTurn {
@@ -37,12 +43,16 @@ export class InTurn {
     return InTurn.silent(task, task);
   }
 
-  get isReady(): boolean {
+  /** Its turn has come: whether it may run now. It lets others go first once at most, so that busy clients do not starve it. */
+  takeTurn(): boolean {
+    if (!this.#isReady) return false;
+    this.#isReady = this.#mustWait?.(this.#begin) !== true;
+    this.#mustWait = undefined;
     return this.#isReady;
   }
 
+  /** `run` is called when it has waited, and `takeTurn` is to be asked again. */
   whenReady(run: () => void): void {
-    if (this.#isReady) run();
-    else this.#onReady = run;
+    this.#onReady = run;
   }
 }

@@ -34,7 +34,7 @@ export class OwedTasks {
       if (!(step instanceof InTurn)) {
         if (step.isWaiting) return;
         this.#steps.pop();
-      } else if (step.isReady) {
+      } else if (step.takeTurn()) {
         this.#steps.pop();
         step.owed?.();
       } else {

@@ -87,7 +87,7 @@ export class PendingReply implements ReplySink {
   /** Its turn has come: does what waits for that. False when there is nothing, or it has to wait on. */
   tryBegin(): boolean {
     const { task } = this;
-    if (task?.isReady !== true) return false;
+    if (task?.takeTurn() !== true) return false;
     this.task = undefined;
     const reply = task.run();
     if (reply === undefined) this.protocol = 0;

@@ -35,7 +35,7 @@ const publish =
       order?.letGo(bytes.length);
       return database.pubsub.publish({ kind, channel, bytes, start: 0, end: bytes.length });
     };
-    return new InTurn(send, undefined, send);
+    return new InTurn(send, undefined, send, database.pubsub.mustWait);
   };
 
 /** A message of a script or transaction. Without an `outbox` it leaves at once. Returns how many clients it is for. */

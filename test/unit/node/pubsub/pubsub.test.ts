@@ -10,6 +10,7 @@ import type {
   Subscriber,
   TopicKind,
 } from "../../../../src/node/protocol/pubsub-control.js";
+import { WORK_A_TURN } from "../../../../src/node/pubsub/delivery-pace.js";
 import { QUEUE_BYTES_MAX } from "../../../../src/node/pubsub/peer-link.js";
 import { PubSub } from "../../../../src/node/pubsub/pubsub.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -330,4 +331,44 @@ test("at the limit of a node's names, clients can still join those that it has",
   assert.equal(pubsub.subscribe("channel", ["7"], new Listener()), undefined);
   assert.throws(() => pubsub.subscribe("channel", ["8", "new"], new Listener()), /at most 1000000/);
   assert.deepEqual([pubsub.subscriberCount("channel", "7"), pubsub.subscriberCount("channel", "8")], [2, 1]);
+});
+
+/** So many subscribers of `news`. Returns the last. */
+async function crowdOn(peers: Peers, peer: Peer, count: number): Promise<Listener> {
+  const subscribe = () => peer.pubsub.subscribe("channel", ["news"], { onMessage: () => true });
+  const confirmed = Array.from({ length: count - 1 }, subscribe).at(-1);
+  await peers.pass(10);
+  await confirmed;
+  return await listen(peers, peer, "channel", "news");
+}
+
+test("a burst from another node reaches many subscribers over many turns, in its order", async () => {
+  const peers = new Peers();
+  const [first, second] = peers.nodes;
+  const { got } = await crowdOn(peers, second, 1_000);
+  const texts = Array.from({ length: 500 }, (_, i) => `${i}`);
+  for (const text of texts) publish(first, "news", text);
+  await peers.world.run(1_000, () => peers.underWayBytes === 0);
+  assert.ok(got.length < 100, `${got.length} messages were handed out as they came`);
+  await peers.pass(1_000);
+  assert.deepEqual(
+    got,
+    texts.map((text) => `news: ${text}`),
+  );
+});
+
+test("what waits to be handed out counts as under way, and none of it is lost", async () => {
+  const peers = new Peers();
+  const [first, second] = peers.nodes;
+  const { got } = await crowdOn(peers, second, WORK_A_TURN);
+  const framesBefore = peers.frames;
+  for (let i = 0; i < 60; i += 1) publish(first, "news", "x".repeat(64 * 1024));
+  let mostAhead = 0;
+  await peers.world.run(5_000, () => {
+    mostAhead = Math.max(mostAhead, peers.frames - framesBefore - got.length);
+    return got.length === 60;
+  });
+  assert.equal(got.length, 60);
+  // A window has 16 of them; the others are frames that say what was taken.
+  assert.ok(mostAhead <= 16 + 15, `${mostAhead}`);
 });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { toArgs } from "../../../../src/commands/words.js";
 import { StepQueue } from "../../../../src/core/step-queue.js";
+import type { PublishedMessage } from "../../../../src/node/protocol/pubsub-control.js";
 import { withoutConnection } from "../../../../src/server/resp/local/services.js";
 import { PushEncoder } from "../../../../src/server/resp/push-encoder.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
@@ -166,3 +167,23 @@ test("a change of rights is held against the names that a long SUBSCRIBE has yet
     NAMES,
   );
 });
+
+for (const isGone of [false, true]) {
+  test(`a burst to many subscribers takes many turns${isGone ? ", also of a client that is gone" : ""}`, async (t) => {
+    const { pubsub, open } = await start(t);
+    const got: string[] = [];
+    const note = ({ bytes, start, end }: PublishedMessage): boolean =>
+      got.push(bytes.latin1Slice(start, end)) > 0;
+    for (let i = 0; i < 2_000; i += 1)
+      await pubsub.subscribe("channel", ["news"], { onMessage: i === 0 ? note : () => true });
+    const most = watchTurns(t, () => got.length);
+    const texts = Array.from({ length: 500 }, (_, i) => `${i}`);
+    const publisher = await open();
+    send(publisher, ...texts.map((text) => ["PUBLISH", "news", text]));
+    assert.equal(await next(publisher), ":2000\r\n");
+    if (isGone) publisher.close();
+    await waitFor("all messages", () => got.length === texts.length);
+    assert.deepEqual(got, texts);
+    assert.ok(most() <= 64, `${most()} messages in one turn`);
+  });
+}
