@@ -7,6 +7,7 @@ import { PATTERN_BYTES_MAX } from "../commands/glob.js";
 import { type Key, keyToText } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { CATEGORIES, type CommandCatalog } from "./command-catalog.js";
+import { hasMissingSubcommands, isMissingCommand } from "./missing-commands.js";
 import { ALL_COMMANDS, isNumber, Selector, type SelectorFields } from "./selector.js";
 import { keyPattern, newUser, type User } from "./user.js";
 
@@ -230,11 +231,13 @@ function checkCommandRule(rule: Key, catalog: CommandCatalog): void {
     if (!CATEGORIES.includes(name.slice(1))) throw new RuleProblem(NOT_THERE);
     return;
   }
-  if (catalog.named(name) !== undefined) return;
+  if (catalog.named(name) !== undefined || isMissingCommand(name)) return;
   const [command, argument, ...more] = name.split("|");
   const spec = catalog.named(command);
-  if (rule.startsWith("-") || argument === undefined || spec === undefined) throw new RuleProblem(NOT_THERE);
-  const hasSubcommands = catalog.subcommandsOf(spec) !== undefined;
+  const isKnown = spec !== undefined || isMissingCommand(command);
+  if (rule.startsWith("-") || argument === undefined || !isKnown) throw new RuleProblem(NOT_THERE);
+  const hasSubcommands =
+    spec === undefined ? hasMissingSubcommands(command) : catalog.subcommandsOf(spec) !== undefined;
   if (more.length > 0) throw new RuleProblem(hasSubcommands ? NO_FIRST_ARGUMENT : NOT_THERE);
   if (argument === "") throw new RuleProblem(SYNTAX);
   if (hasSubcommands) throw new RuleProblem(NOT_THERE);

@@ -67,6 +67,23 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     a ACL DELUSER nobody u u
     a ACL DELUSER default
     a ACL USERS`,
+  "rules may name the commands of Redis that are missing here": `
+    a ACL SETUSER u on nopass ~* +@all -DEBUG
+    a ACL GETUSER u
+    a ACL SETUSER u -shutdown -monitor -replicaof -function -function|load -cluster|reset -set
+    b AUTH u any
+    b GET k
+    b SET k v
+    a ACL SETUSER u -@all +pfadd
+    a ACL GETUSER u
+    b GET k
+    a ACL SETUSER u +debug|sleep (+sort +geoadd +setbit ~x)
+    a ACL SETUSER u -debug|sleep
+    a ACL SETUSER u +debug|
+    a ACL SETUSER u +debug|a|b
+    a ACL SETUSER u +function|nosuch
+    a ACL SETUSER u +function|load|x
+    a ACL DELUSER u`,
   "passwords and logins": `
     a ACL SETUSER u on >one >two ~* +@all
     b AUTH u one

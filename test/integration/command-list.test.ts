@@ -57,6 +57,13 @@ describe("the table of missing commands", { skip: skipWithoutRedis() }, () => {
     );
   });
 
+  it("has only commands that the rules of a user may name", async (t) => {
+    const client = await RespClient.connect(ports.ownPort);
+    t.after(() => client.close());
+    const rules = (await commandList(ports.redisPort)).map((name) => `-${name.replace(" ", "|")}`);
+    assert.equal(await client.call("ACL", "SETUSER", "app", "+@all", ...rules), "OK");
+  });
+
   it("is right about those that are listed and refused", async (t) => {
     const client = await RespClient.connect(ports.ownPort);
     t.after(() => client.close());
