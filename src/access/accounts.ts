@@ -12,7 +12,7 @@ import type { CommandCatalog } from "./command-catalog.js";
 import { DeniedError, noAuth } from "./denied.js";
 import { commandInside, keyUsesOf, unwrapped } from "./key-uses.js";
 import { type KeyspaceLookup, reachedKeyspace } from "./reached-keyspace.js";
-import { type Asked, type Denial, RANK, Selector } from "./selector.js";
+import { type Asked, type Denial, isCloser, Selector } from "./selector.js";
 import { newUser, type User } from "./user.js";
 import { DEFAULT_USER, type StoredUser, type UsersDocument, userOf } from "./users-document.js";
 
@@ -222,7 +222,7 @@ function closestDenial({ root, selectors }: User, asked: Asked): Denial | undefi
   for (const selector of selectors) {
     if (closest === undefined) return undefined;
     const denial = selector.denialOf(asked);
-    if (denial === undefined || RANK[denial.reason] > RANK[closest.reason]) closest = denial;
+    if (denial === undefined || isCloser(denial, closest)) closest = denial;
   }
   return closest;
 }

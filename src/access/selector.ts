@@ -33,17 +33,25 @@ export interface SelectorFields {
   readonly databases: readonly string[] | "all";
 }
 
-/** What is not allowed, the later the closer the command came. */
+/** What is not allowed, the later the closer the command came. `place` counts its keys, or its channels, from 0. */
 export type Denial =
   | { readonly reason: "command" }
   | { readonly reason: "database"; readonly database: number | undefined }
-  | { readonly reason: "key"; readonly key: Key }
-  | { readonly reason: "channel"; readonly channel: Key };
+  | { readonly reason: "key"; readonly key: Key; readonly place: number }
+  | { readonly reason: "channel"; readonly channel: Key; readonly place: number };
 
-export const RANK = { command: 1, database: 2, key: 3, channel: 4 } as const satisfies Record<
+const RANK = { command: 1, database: 2, key: 3, channel: 4 } as const satisfies Record<
   Denial["reason"],
   number
 >;
+
+const placeOf = (denial: Denial): number => ("place" in denial ? denial.place : 0);
+
+/** Whether the command came closer to being allowed with `denial` than with `other`. */
+export const isCloser = (denial: Denial, other: Denial): boolean =>
+  denial.reason === other.reason
+    ? placeOf(denial) > placeOf(other)
+    : RANK[denial.reason] > RANK[other.reason];
 
 /** A command as selectors look at it. */
 export interface Asked {
@@ -90,10 +98,14 @@ export class Selector {
       return { reason: "database", database: typeof keyspace === "string" ? undefined : keyspace.number };
     }
     const { keys } = this.fields;
-    const deniedKey = keys === "all" ? undefined : asked.keys().find((use) => !isAllowed(use, keys));
-    if (deniedKey !== undefined) return { reason: "key", key: deniedKey.key };
-    const denied = channelUsesOf(spec, args).find((use) => !this.allowsChannel(use));
-    return denied && { reason: "channel", channel: denied.name };
+    if (keys !== "all") {
+      const uses = asked.keys();
+      const place = uses.findIndex((use) => !isAllowed(use, keys));
+      if (place !== -1) return { reason: "key", key: uses[place].key, place };
+    }
+    const channels = channelUsesOf(spec, args);
+    const place = channels.findIndex((use) => !this.allowsChannel(use));
+    return place === -1 ? undefined : { reason: "channel", channel: channels[place].name, place };
   }
 
   /** To listen to a pattern takes the right to just that pattern, as in Redis. */

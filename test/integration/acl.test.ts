@@ -84,6 +84,13 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     a ACL SETUSER u +function|nosuch
     a ACL SETUSER u +function|load|x
     a ACL DELUSER u`,
+  "of several selectors, the one that allows the most keys or channels names what is refused": `
+    a ACL SETUSER u on nopass +mget +subscribe ~a &a "(+mget +subscribe ~a ~b &a &b)" "(+mget ~c)"
+    a ACL DRYRUN u MGET a b c
+    a ACL DRYRUN u MGET b d
+    a ACL DRYRUN u MGET d a
+    a ACL DRYRUN u SUBSCRIBE a b c
+    a ACL DELUSER u`,
   "passwords and logins": `
     a ACL SETUSER u on >one >two ~* +@all
     b AUTH u one
