@@ -110,6 +110,7 @@ const getKeys =
     const indexes = keyIndexes(spec, inner);
     const { countAt = 0 } = spec.keys;
     if (indexes.length === 0 || countAt > (indexes.at(-1) ?? 0)) {
+      if (spec.flags.includes("no_mandatory_keys")) return [];
       throw new MinikeyError("BAD_REQUEST", "Invalid arguments specified for command");
     }
     return indexes.map((at, i) =>
