@@ -32,6 +32,17 @@ function rawset(t, k, v)
   return raw_rawset(t, k, v)
 end
 
+-- Reading a global that is not there is an error, so scripts ask for one with this.
+function globals.rawget(...)
+  local t, k = ...
+  if type(t) ~= "table" then
+    local got = select("#", ...) == 0 and "no value" or type(t)
+    error("bad argument #1 to 'rawget' (table expected, got " .. got .. ")", 2)
+  end
+  if k == nil and select("#", ...) < 2 then error("bad argument #2 to 'rawget' (value expected)", 2) end
+  return rawget(protected[t] or t, k)
+end
+
 table.insert = table.make_insert(protected)
 table.make_insert = nil
 

@@ -361,6 +361,27 @@ describe("Lua", () => {
     }
   });
 
+  it("lets a script ask with rawget whether a global or a library's function exists", () => {
+    const asked = [
+      "_G, 'cjson'",
+      "_G, 'KEYS'",
+      "redis, 'setresp'",
+      "_G, 'nosuch'",
+      "table, 'unpack'",
+      "{ 7 }, 1",
+    ];
+    assert.equal(
+      run(`return table.concat({ ${asked.map((one) => `type(rawget(${one}))`).join(", ")} }, ' ')`),
+      "table table function nil nil number",
+    );
+    assert.equal(run("return tostring(rawget(setmetatable({}, { __index = { a = 1 } }), 'a'))"), "nil");
+    assert.match(
+      errorOf("rawget(1, 2)"),
+      /user_script:1: bad argument #1 to 'rawget' \(table expected, got number/,
+    );
+    assert.match(errorOf("rawget({})"), /user_script:1: bad argument #2 to 'rawget' \(value expected/);
+  });
+
   it("knows a script by its SHA-1 until all are forgotten", () => {
     const name = lua.compiled.load(latin1ToBytes("return 1"));
     assert.equal(name, "e0e1f9fabfc9d4800c877a703b823ac0578ff8db");
