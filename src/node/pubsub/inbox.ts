@@ -2,7 +2,6 @@
  * Messages of other nodes, handed to the clients of this one in their order and at a pace. What waits here is not yet taken: so
  * its sender has no more under way than its window (peer-link.ts).
  */
-import { copyBytes } from "../../core/bytes.js";
 import type { PublishedMessage } from "../protocol/pubsub-control.js";
 import type { DeliveryPace } from "./delivery-pace.js";
 
@@ -23,14 +22,14 @@ export class Inbox {
     this.#deliver = deliver;
   }
 
+  /** The message's bytes stay as they are, as those of a frame do. */
   add(message: PublishedMessage, onTaken: () => void): void {
-    if (this.#waiting.size === 0 && !this.#pace.mustWait(this.#goOn)) {
-      this.#deliver(message);
-      onTaken();
+    if (this.#waiting.size > 0 || this.#pace.mustWait(this.#goOn)) {
+      this.#waiting.add({ message, onTaken });
       return;
     }
-    const bytes = copyBytes(message.bytes, message.start, message.end);
-    this.#waiting.add({ message: { ...message, bytes, start: 0, end: bytes.length }, onTaken });
+    this.#deliver(message);
+    onTaken();
   }
 
   readonly #goOn = (): void => {

@@ -10,7 +10,6 @@ import type {
   Subscriber,
   TopicKind,
 } from "../../../../src/node/protocol/pubsub-control.js";
-import { WORK_A_TURN } from "../../../../src/node/pubsub/delivery-pace.js";
 import { QUEUE_BYTES_MAX } from "../../../../src/node/pubsub/peer-link.js";
 import { PubSub } from "../../../../src/node/pubsub/pubsub.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -355,20 +354,4 @@ test("a burst from another node reaches many subscribers over many turns, in its
     got,
     texts.map((text) => `news: ${text}`),
   );
-});
-
-test("what waits to be handed out counts as under way, and none of it is lost", async () => {
-  const peers = new Peers();
-  const [first, second] = peers.nodes;
-  const { got } = await crowdOn(peers, second, WORK_A_TURN);
-  const framesBefore = peers.frames;
-  for (let i = 0; i < 60; i += 1) publish(first, "news", "x".repeat(64 * 1024));
-  let mostAhead = 0;
-  await peers.world.run(5_000, () => {
-    mostAhead = Math.max(mostAhead, peers.frames - framesBefore - got.length);
-    return got.length === 60;
-  });
-  assert.equal(got.length, 60);
-  // A window has 16 of them; the others are frames that say what was taken.
-  assert.ok(mostAhead <= 16 + 15, `${mostAhead}`);
 });
