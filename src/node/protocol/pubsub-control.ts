@@ -51,7 +51,7 @@ export interface PubSubControl {
    * far as this node knows.
    */
   publish(message: PublishedMessage): number;
-  /** For a publisher that can wait: whether this turn of the event loop has had enough messages. Then `goOn` is called in the next. */
+  /** For a publisher that can wait: whether this turn of the event loop has had enough messages. Then `goOn` is called later. */
   readonly mustWait: (goOn: () => void) => boolean;
   /** How many would get a message now, as `publish` counts. */
   receiverCount(kind: ChannelKind, channel: Key): number;

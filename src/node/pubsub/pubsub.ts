@@ -54,6 +54,7 @@ export class PubSub implements PubSubControl {
   readonly #sweeps: StepQueue;
   /** Of what is published here. The inbox has a pace of its own, so that neither starves the other. */
   readonly #pace: DeliveryPace;
+  readonly #inboxPace: DeliveryPace;
   readonly #inbox: Inbox;
   #lastNumber: number | undefined;
   #droppedMessages = 0;
@@ -63,8 +64,8 @@ export class PubSub implements PubSubControl {
     this.#host = host;
     this.#sweeps = new StepQueue(host.clock);
     this.#pace = new DeliveryPace(host.clock);
-    const inboxPace = new DeliveryPace(host.clock);
-    this.#inbox = new Inbox(inboxPace, (message) => this.#deliver(message, inboxPace));
+    this.#inboxPace = new DeliveryPace(host.clock);
+    this.#inbox = new Inbox(this.#inboxPace);
   }
 
   // --- Clients of this node ---
@@ -210,8 +211,7 @@ export class PubSub implements PubSubControl {
       case "part": {
         const whole = link.join(frame.bytes, frame);
         const message = whole && decodePubSub(whole);
-        if (message?.type === "message") this.#onMessage(link, message.message, body.length);
-        else link.take(body.length);
+        this.#onMessage(link, message?.type === "message" ? message.message : undefined, body.length);
       }
     }
   }
@@ -248,9 +248,10 @@ export class PubSub implements PubSubControl {
     link.answerHeard(number);
   }
 
-  /** `sizeBytes`: of its last frame. */
-  #onMessage(link: PeerLink, message: PublishedMessage, sizeBytes: number): void {
-    this.#inbox.add(message, () => {
+  /** A frame of so many bytes has come, and with it a message or only a part of one. */
+  #onMessage(link: PeerLink, message: PublishedMessage | undefined, sizeBytes: number): void {
+    this.#inbox.add(() => {
+      if (message !== undefined) this.#deliver(message, this.#inboxPace);
       if (this.#links.get(link.node) === link) link.take(sizeBytes);
     });
   }

@@ -14,7 +14,7 @@ export class InTurn {
   readonly owed: (() => void) | undefined;
   #isReady: boolean;
   #onReady: (() => void) | undefined;
-  #mustWait: MustWait | undefined;
+  readonly #mustWait: MustWait | undefined;
 
   /** `ready`: what it waits for beside its turn; never rejects. */
   constructor(run: () => Reply | undefined, ready?: Promise<void>, owed?: () => void, mustWait?: MustWait) {
@@ -43,11 +43,9 @@ export class InTurn {
     return InTurn.silent(task, task);
   }
 
-  /** Its turn has come: whether it may run now. It lets others go first once at most, so that busy clients do not starve it. */
+  /** Its turn has come: whether it may run now. */
   takeTurn(): boolean {
-    if (!this.#isReady) return false;
-    this.#isReady = this.#mustWait?.(this.#begin) !== true;
-    this.#mustWait = undefined;
+    this.#isReady &&= this.#mustWait?.(this.#begin) !== true;
     return this.#isReady;
   }
 

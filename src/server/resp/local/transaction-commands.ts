@@ -143,6 +143,7 @@ function execInTurn(services: LocalServices, context: RequestContext, execution:
     () => execution.finish(reply),
     ready,
     () => execution.publish(reply),
+    services.database.pubsub.mustWait,
   );
 }
 

@@ -10,6 +10,7 @@ import type {
   Subscriber,
   TopicKind,
 } from "../../../../src/node/protocol/pubsub-control.js";
+import { WORK_A_TURN } from "../../../../src/node/pubsub/delivery-pace.js";
 import { QUEUE_BYTES_MAX } from "../../../../src/node/pubsub/peer-link.js";
 import { PubSub } from "../../../../src/node/pubsub/pubsub.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -29,6 +30,7 @@ interface Peer {
   readonly id: NodeId;
   readonly pubsub: PubSub;
   readonly logger: LogRecorder;
+  readonly process: SimProcess;
 }
 
 class Peers {
@@ -47,7 +49,8 @@ class Peers {
   }
 
   #newPeer(id: NodeId): Peer {
-    const { clock } = new SimProcess(this.world, 0);
+    const process = new SimProcess(this.world, 0);
+    const { clock } = process;
     const { random } = this.world;
     const logger = new LogRecorder();
     const isUp = (peer: NodeId): boolean => !this.#down.has(peer) && !this.#down.has(id);
@@ -55,7 +58,7 @@ class Peers {
       if (isUp(peer)) this.#deliver(id, peer, parts);
       return isUp(peer);
     };
-    return { id, logger, pubsub: new PubSub({ clock, random, logger, transport: { isUp, send } }) };
+    return { id, logger, process, pubsub: new PubSub({ clock, random, logger, transport: { isUp, send } }) };
   }
 
   #deliver(from: NodeId, to: NodeId, parts: readonly Uint8Array[]): void {
@@ -355,3 +358,17 @@ test("a burst from another node reaches many subscribers over many turns, in its
     texts.map((text) => `news: ${text}`),
   );
 });
+
+for (const sizeBytes of [100_000, 128 * 1024]) {
+  test(`no more than a window of messages of ${sizeBytes} bytes waits at a node that is slow to hand them out`, async () => {
+    const peers = new Peers();
+    const [first, second] = peers.nodes;
+    const { got } = await crowdOn(peers, second, WORK_A_TURN);
+    second.process.turnGapMs = 50;
+    for (let i = 0; i < 60; i += 1) publish(first, "news", "x".repeat(sizeBytes));
+    await peers.world.run(10_000, () => got.length >= 5);
+    peers.deaf.add(`${first.id}>${second.id}`);
+    await peers.pass(10_000);
+    assert.ok(got.length > 5 && got.length <= 5 + 12, `${got.length} have arrived`);
+  });
+}

@@ -168,8 +168,8 @@ test("a change of rights is held against the names that a long SUBSCRIBE has yet
   );
 });
 
-for (const isGone of [false, true]) {
-  test(`a burst to many subscribers takes many turns${isGone ? ", also of a client that is gone" : ""}`, async (t) => {
+for (const how of ["as it is", "of a client that is gone", "in transactions"]) {
+  test(`a burst to many subscribers takes many turns, ${how}`, async (t) => {
     const { pubsub, open } = await start(t);
     const got: string[] = [];
     const note = ({ bytes, start, end }: PublishedMessage): boolean =>
@@ -179,9 +179,13 @@ for (const isGone of [false, true]) {
     const most = watchTurns(t, () => got.length);
     const texts = Array.from({ length: 500 }, (_, i) => `${i}`);
     const publisher = await open();
-    send(publisher, ...texts.map((text) => ["PUBLISH", "news", text]));
-    assert.equal(await next(publisher), ":2000\r\n");
-    if (isGone) publisher.close();
+    const commandsOf = (text: string): string[][] =>
+      how === "in transactions"
+        ? [["MULTI"], ["PUBLISH", "news", text], ["EXEC"]]
+        : [["PUBLISH", "news", text]];
+    send(publisher, ...texts.flatMap(commandsOf));
+    await next(publisher);
+    if (how === "of a client that is gone") publisher.close();
     await waitFor("all messages", () => got.length === texts.length);
     assert.deepEqual(got, texts);
     assert.ok(most() <= 64, `${most()} messages in one turn`);
