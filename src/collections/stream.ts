@@ -100,11 +100,6 @@ export class Stream<T extends Tree = Tree> {
     return this.tree.size - this.#firstEntry;
   }
 
-  /** Of all that is no entry: groups, consumers, and two for each that is pending. */
-  get otherItemCount(): number {
-    return this.#firstEntry;
-  }
-
   /** Its position in the tree. */
   get #firstEntry(): number {
     return this.tree.seek(BEFORE_ENTRIES).position;
@@ -192,6 +187,12 @@ export class Stream<T extends Tree = Tree> {
 
   get groupCount(): number {
     return this.#countOf(keyOf(GROUP, []));
+  }
+
+  /** Of all groups together: how many they and their consumers are, and what they have yet to acknowledge. */
+  get groupTotals(): { readonly named: number; readonly pending: number } {
+    const named = this.groupCount + this.#countOf(keyOf(CONSUMER, []));
+    return { named, pending: this.#countOf(keyOf(PENDING, [])) };
   }
 
   /** In the order of their names, as all that is named. */

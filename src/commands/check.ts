@@ -66,13 +66,14 @@ export function hasArity(spec: Pick<CommandSpec, "arity">, count: number): boole
 
 function checkKeys({ keys, needs }: CommandSpec, args: Args): void {
   if (keys.first === 0) return;
-  const first = firstKeyArgument(keys, args);
   const last = lastKeyArgument(keys, args);
-  if (last - first >= COLLECTIONS_MAX && needs === "collections") {
-    throw new MinikeyError("BAD_REQUEST", `this command takes at most ${COLLECTIONS_MAX} keys`);
-  }
-  for (let i = first; i <= last; i = nextKeyArgument(keys, i)) {
+  let count = 0;
+  for (let i = firstKeyArgument(keys, args); i <= last; i = nextKeyArgument(keys, i)) {
+    count += 1;
     checkKeySize(args.lengthBytes(i));
+  }
+  if (count > COLLECTIONS_MAX && needs === "collections") {
+    throw new MinikeyError("BAD_REQUEST", `this command takes at most ${COLLECTIONS_MAX} keys`);
   }
 }
 

@@ -89,12 +89,13 @@ const bytesOf = ({ start, end }: Span): number => end - start;
 function* repliesOf(type: Drawable, tree: Tree, draws: Draws, hasPairs: boolean): Work<LongList> {
   const { positions, count, indexAt } = draws;
   const withValues = hasPairs && type === "hash";
-  const items = yield* itemsAt(tree, positions, withValues);
+  const headBytes = type === "zset" ? SCORE_BYTES : 0;
+  const items = yield* itemsAt(tree, positions, { withValues, headBytes });
   const keyOf = (i: number): Span => items.at(withValues ? 2 * indexAt(i) : indexAt(i));
   const valueOf = (i: number): Span => items.at(2 * indexAt(i) + 1);
   const nameOf = (i: number): Span => {
     const { bytes, start, end } = keyOf(i);
-    return { bytes, start: type === "zset" ? start + SCORE_BYTES : start, end };
+    return { bytes, start: start + headBytes, end };
   };
   let sizeBytes = 0;
   yield* countUpTo(count, (i) => (sizeBytes += bytesOf(nameOf(i)) + (withValues ? bytesOf(valueOf(i)) : 0)));

@@ -74,11 +74,18 @@ class DensePositions implements PositionSet {
   }
 }
 
+interface Shown {
+  readonly withValues?: boolean;
+  /** What a key has before the item's name, and does not count towards the size of a reply. */
+  readonly headBytes?: number;
+}
+
 /**
  * Copies of the keys at these positions, each with its value behind it if that is wanted. The positions are in order: those near
  * each other are found by one walk. Throws `VALUE_TOO_LARGE`.
  */
-export function* itemsAt(tree: Tree, positions: readonly number[], withValues = false): Work<ByteStrings> {
+export function* itemsAt(tree: Tree, positions: readonly number[], shown: Shown = {}): Work<ByteStrings> {
+  const { withValues = false, headBytes = 0 } = shown;
   const items = new ByteStrings(withValues ? 2 * positions.length : positions.length);
   let walk = tree.walk(positions[0]);
   const take = (i: number): void => {
@@ -86,7 +93,7 @@ export function* itemsAt(tree: Tree, positions: readonly number[], withValues = 
     while (walk.position < positions[i]) assert(walk.advance(), "there is an item at %", positions[i]);
     items.push(walk.bytes, walk.keyStart, walk.keyEnd);
     if (withValues) items.push(walk.bytes, walk.valueStart, walk.valueEnd);
-    checkReplyBytes(i + 1, items.sizeBytes);
+    checkReplyBytes(i + 1, items.sizeBytes - (i + 1) * headBytes);
   };
   yield* countUpTo(positions.length, take, TREE_ITEMS_A_STEP);
   return items;

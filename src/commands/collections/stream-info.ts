@@ -7,7 +7,7 @@ import { noSuchKey, tooManyArguments } from "../errors.js";
 import { MapReply, type Reply } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../stepwise.js";
-import type { Args, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
+import type { Args, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { type CollectionContainer, collectionContainer } from "./containers.js";
 import { endEntryReply, entriesIn } from "./entry-replies.js";
 import { readStream, spanArg, spanReply } from "./open.js";
@@ -62,7 +62,10 @@ function* describeStream(view: LastingView, args: Args): Steps {
   }
   const entries = entriesIn(stream, { first: ID_MIN, last: ID_MAX, countMax }).reply;
   const groups: Reply[] = [];
-  for (const group of stream.groups()) groups.push(yield* describeFully(stream, group, countMax));
+  for (const group of stream.groups()) {
+    groups.push(yield* describeFully(stream, group, countMax));
+    yield;
+  }
   return () => mapOf({ ...facts, entries, groups });
 }
 
@@ -103,17 +106,20 @@ function* describeFully(stream: Stream, { name, value: group }: Named<Group>, co
 }
 
 const weighStream: Weigh = (view, args) => {
-  if (parseFull(args) === undefined) return 0;
-  return view === undefined
-    ? Number.POSITIVE_INFINITY
-    : ITEM_WEIGHT.edited * openStream(view, args).otherItemCount;
+  const countMax = parseFull(args);
+  if (countMax === undefined) return 0;
+  if (view === undefined) return Number.POSITIVE_INFINITY;
+  const { named, pending } = openStream(view, args).groupTotals;
+  // A pending entry is shown with its group, and with its consumer.
+  const shown = named === 0 ? 0 : Math.min(2 * pending, named * countMax);
+  return ITEM_WEIGHT.delivered * named + ITEM_WEIGHT.edited * shown;
 };
 
 // --- XINFO GROUPS, XINFO CONSUMERS ---
 
-function describeGroups(view: KeyValueView, args: Args): Reply {
+function* describeGroups(view: LastingView, args: Args): Steps {
   const stream = openStream(view, args);
-  return Array.from(stream.groups(), ({ name, value: group }) =>
+  const describe = ({ name, value: group }: Named<Group>): Reply =>
     mapOf({
       name: spanReply(name),
       consumers: stream.consumerCount(group),
@@ -121,9 +127,13 @@ function describeGroups(view: KeyValueView, args: Args): Reply {
       "last-delivered-id": idText(group.lastId),
       "entries-read": group.entriesRead ?? null,
       lag: stream.countAfter(group.lastId),
-    }),
-  );
+    });
+  const groups = yield* mapping(stream.groups(), describe, TREE_ITEMS_A_STEP);
+  return () => groups;
 }
+
+const weighGroups: Weigh = (view, args) =>
+  view === undefined ? Number.POSITIVE_INFINITY : ITEM_WEIGHT.delivered * openStream(view, args).groupCount;
 
 function openGroup(view: WeighedView, args: Args) {
   const stream = openStream(view, args);
@@ -176,7 +186,7 @@ export const XINFO: CollectionContainer = collectionContainer(
       keyAccess: "RO access",
       takes: "<key>",
       summary: "Describe the consumer groups of a stream",
-      run: describeGroups,
+      ...stepwise(weighGroups, describeGroups),
     },
     CONSUMERS: {
       arity: 4,

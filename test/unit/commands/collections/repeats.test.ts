@@ -80,12 +80,12 @@ test("a command names 65,536 collections at most", async () => {
   for (const parts of [
     ["SUNION", keys],
     [`LMPOP ${keys.length}`, keys, "LEFT"],
-    [`ZUNIONSTORE to ${keys.length}`, keys],
+    ["ZUNIONSTORE to 65536", keys.slice(1)],
     ["XREAD STREAMS", keys, times(keys.length, "0")],
   ]) {
     await assert.rejects(run(...parts), /at most 65536 keys/);
   }
-  assert.equal(await run("SINTERCARD 65536", keys.slice(1)), 0);
+  assert.equal(await run("ZUNIONSTORE to 65535", keys.slice(2)), 0);
   assert.equal(await run("EXISTS", keys), 0);
 });
 

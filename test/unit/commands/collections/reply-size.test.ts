@@ -47,6 +47,12 @@ test("a few items are not drawn until they are gigabytes, nor read for each draw
   assert.equal(walked.callCount(), 1);
 });
 
+test("scores do not count towards the size of a draw", async () => {
+  const run = newClient();
+  await run("ZADD", "z", ...Array.from({ length: 64 }, (_, i) => ["1", `${i}`.padEnd(1024 * 1024)]).flat());
+  assert.equal(((await run("ZRANDMEMBER", "z", "64")) as Reply[]).length, 64);
+});
+
 test("a consumer gets a long stream in portions, and all of it", async () => {
   const run = newClient();
   await run("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM");

@@ -227,6 +227,18 @@ test("so do reads of what is pending, and of many consumers", async (t) => {
   assert.deepEqual(answers[4], [SIZE, "1-0", `${SIZE}-0`, [["c", `${SIZE}`]]]);
 });
 
+test("so do reads of many groups", async (t) => {
+  const cluster = await filledCluster();
+  const creating = listOf(3_000, (i) => ["XGROUP", "CREATE", NEAR, `g${i}`, "0", "MKSTREAM"]);
+  await ask(cluster, cluster.nodes[0], multi(...creating));
+  await pass(cluster, 5_000);
+  const [groups] = await inSteps(t, cluster, [
+    ["XINFO", "GROUPS", NEAR],
+    ["XINFO", "STREAM", NEAR, "FULL"],
+  ]);
+  assert.equal((groups as unknown[]).length, 3_000);
+});
+
 test("so does a read of a group's backlog right behind the command that gives it one", async (t) => {
   const cluster = await clusterWithStream();
   const read = ["XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", NEAR, ">"];
