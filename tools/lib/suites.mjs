@@ -41,12 +41,21 @@ const LONG = [
   ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
   ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/bootstrap-lives"]),
   ...filesIn("unit", ["scripts/engine", "node/sizes"]),
+  ...filesIn("unit", [
+    "client/thread",
+    "client/connection-settings",
+    "node/homes",
+    "node/partition/precomputation",
+  ]),
   ...filesIn("unit/tools", ["build", "test-run"]),
   ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb-crash"]),
   ...filesIn("sim", ["regressions", "eventual", "command", "mutants"]),
   // Installing and starting.
   ...filesIn("setup", ["git-install", "fresh-clone"]),
   ...filesIn("integration", ["deploy", "examples", "other-programs", "bad-start"]),
+  ...filesIn("integration", ["npm-parent", "member-flags", "bench", "monitoring"]),
+  // Changes of the cluster, on real processes.
+  ...filesIn("integration", ["join", "split", "recover", "encrypted-peers"]),
   // Faults under load.
   ...filesIn("integration/faults", [
     "kill-leader",
@@ -80,6 +89,13 @@ const LONG = [
     "system4",
     "databases",
   ]),
+  ...filesIn("integration", [
+    "dashboard",
+    "differential-large",
+    "load-routes",
+    "import-redis",
+    "import-slots",
+  ]),
   ...filesIn("integration", ["eventual-keyspaces", "eventual-surfaces"]),
   ...filesIn("integration", ["cluster-secret", "rotate-secret", "client-tls", "users", "user-command"]),
 ];
@@ -88,7 +104,7 @@ const LONG = [
 const SLOW = [
   ...filesIn("contract", ["storage-engine-lmdb"]),
   ...filesIn("sim", ["smoke"]),
-  ...filesIn("integration", ["dashboard", "differential", "faults/kill-any-node"]),
+  ...filesIn("integration", ["differential", "faults/kill-any-node"]),
 ];
 
 /** They begin: else one of them would run alone at the end. */
