@@ -26,15 +26,17 @@ export const HELD_WITHIN_MS = 500;
 export const STALE_AFTER_MS = 3_600_000;
 /** Several reports long. */
 export const GONE_BACK_AFTER_MS = 2_000;
+/** Of a clock that is held. The first reports that a node hears may have come late, and there is nothing to compare them with. */
+const TOLD_AFTER_MS = 2_000;
 
 export interface ClusterClockHost {
   /** Milliseconds since 1970; may jump. */
   wallMs(): number;
   /** Milliseconds from an arbitrary start; never goes back. */
   monotonicMs(): number;
-  /** The own clock has begun to be held: so much ahead of the median, behind it when negative. */
+  /** The own clock has been held for a while: so much ahead of the median, behind it when negative. */
   onHeld(aheadMs: number): void;
-  /** The own clock is followed again. */
+  /** After `onHeld`: the own clock is followed again. */
   onReleased(): void;
 }
 
@@ -53,7 +55,9 @@ export class ClusterClock {
   #others: number[] = [];
   /** When the first of what was heard will be stale, by the monotonic clock. */
   #staleAtMs = Number.POSITIVE_INFINITY;
-  #isHeld = false;
+  /** By the monotonic clock; undefined while the own clock is followed. */
+  #heldSinceMs: number | undefined;
+  #hasTold = false;
 
   constructor(host: ClusterClockHost) {
     this.#host = host;
@@ -76,7 +80,7 @@ export class ClusterClock {
   nowMs(): number {
     const wallMs = this.#host.wallMs();
     if (this.#others.length === 0) {
-      if (this.#isHeld) this.#release();
+      this.#release();
       return wallMs;
     }
     const monotonicMs = this.#host.monotonicMs();
@@ -84,11 +88,12 @@ export class ClusterClock {
     const medianMs = monotonicMs + this.#medianWith(wallMs - monotonicMs);
     const aheadMs = wallMs - medianMs;
     if (Math.abs(aheadMs) <= HELD_WITHIN_MS) {
-      if (this.#isHeld) this.#release();
+      this.#release();
       return wallMs;
     }
-    if (!this.#isHeld) {
-      this.#isHeld = true;
+    this.#heldSinceMs ??= monotonicMs;
+    if (!this.#hasTold && monotonicMs - this.#heldSinceMs >= TOLD_AFTER_MS) {
+      this.#hasTold = true;
       this.#host.onHeld(Math.round(aheadMs));
     }
     const keptMs = Math.max(0, 2 * HELD_WITHIN_MS - Math.abs(aheadMs));
@@ -119,7 +124,9 @@ export class ClusterClock {
   }
 
   #release(): void {
-    this.#isHeld = false;
+    this.#heldSinceMs = undefined;
+    if (!this.#hasTold) return;
+    this.#hasTold = false;
     this.#host.onReleased();
   }
 }

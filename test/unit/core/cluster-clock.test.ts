@@ -134,6 +134,17 @@ test("a clock that jumps is held at once, follows its old way, and is told of on
   assert.deepEqual(node.said, [`held, ${HOUR_MS - 7} ms ahead`, "released"]);
 });
 
+test("a node that stood still at its start, and so heard the first reports late, says nothing of its clock", () => {
+  const node = new Node(0);
+  for (const lateMs of [800, 0]) {
+    node.hear("n2", -lateMs);
+    node.hear("n3", -lateMs);
+    assert.equal(node.offMs === 0, lateMs === 0);
+    node.pass(500);
+  }
+  assert.deepEqual(node.said, []);
+});
+
 test("the latest that was heard of a node counts", () => {
   const node = new Node(0);
   node.hear("n2", -HOUR_MS);
