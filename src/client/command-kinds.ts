@@ -4,6 +4,7 @@
  */
 import { COMMANDS } from "../commands/table.js";
 import type { CommandSpec } from "../commands/types.js";
+import { BATCH_WEIGHT_MAX, goesByData } from "../commands/weight.js";
 import type { Argument, CommandKind } from "./wire.js";
 
 /** Answered by the node itself, and yet they change something; so do those with the flag `write`, as FLUSHALL. */
@@ -26,6 +27,25 @@ export function kindOf(args: readonly Argument[]): CommandKind {
   }
   // A caller's own ONCE carries a number already.
   return hasOneKey(spec, args.length) && spec.name !== "ONCE" ? "write-once" : "write";
+}
+
+/** They go through all keys, or wait for other nodes, and have no weight that says so. */
+const LONG_COMMANDS: ReadonlySet<string> = new Set([
+  "KEYS",
+  "FLUSHDB",
+  "FLUSHALL",
+  "BIGKEYS",
+  "WAIT",
+  "WAITAOF",
+]);
+
+/** Whether a healthy node may need seconds for the command: a script, or one of many items (docs/adr/0041). */
+export function mayTakeLong(args: readonly Argument[]): boolean {
+  if (args.length > BATCH_WEIGHT_MAX) return true;
+  const spec = COMMANDS.byName(String(args[0]));
+  return (
+    spec !== undefined && (spec.script !== undefined || goesByData(spec) || LONG_COMMANDS.has(spec.name))
+  );
 }
 
 /** The keyspace that a `SELECT` asks for; undefined for any other command. */

@@ -20,7 +20,7 @@ export interface ConnectOptions {
   readonly timeoutMs?: number;
   /** To connect and be greeted by one node; 2,000 ms when absent. */
   readonly connectTimeoutMs?: number;
-  /** A node that owes an answer and sends nothing for this long is left for the next; 4,000 ms when absent. */
+  /** A node that owes an answer and gives no sign of life for this long is left for the next; 4,000 ms when absent. */
   readonly stallMs?: number;
   /** Calls that may wait in this client; beyond, they reject with `OVERLOADED`. 262,144 when absent. */
   readonly pendingMax?: number;

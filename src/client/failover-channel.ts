@@ -6,8 +6,8 @@
  * front of the queue in its old order; the rest is answered "outcome unknown". Nothing waits beyond its
  * deadline, and nothing is answered twice.
  *
- * A node that owes answers and sends nothing for `stallMs` counts as lost: a stopped process keeps its
- * sockets open. One that reaches no majority is left, too: it may be the one that is cut off.
+ * A node that owes answers and gives no sign of life for `stallMs` counts as lost (stall-watch.ts): a stopped process keeps
+ * its sockets open. One that reaches no majority is left, too: it may be the one that is cut off.
  *
  * A command that changes the connection (`SELECT`, `AUTH`, `HELLO` …) travels alone. What came before it may have to be sent
  * again, with the settings of before; what comes after it needs those that it leaves. `RESET` is carried out here, by a new
@@ -74,6 +74,9 @@ export interface FailoverOptions {
 /** In RESP2 a message cannot be told from a reply. */
 const noMessagesInResp2 = (): MinikeyError =>
   new MinikeyError("UNSUPPORTED", "subscribe() needs RESP3: use another client for it, or for HELLO 2");
+
+/** JavaScript may give a duration as text, from a variable of the environment: `+` would join the two. */
+const later = (nowMs: number, durationMs: number | string): number => nowMs + Number(durationMs);
 
 export class FailoverChannel implements Channel {
   readonly #addresses: readonly Address[];
@@ -154,8 +157,8 @@ export class FailoverChannel implements Channel {
       this.#sweptMs = clock.monotonicMs();
       this.#cancelSweep = clock.every(SWEEP_EVERY_MS, () => this.#sweep());
     }
-    const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs;
-    this.#queue.push(new Outgoing(withOwnBytes(request), clock.monotonicMs() + timeoutMs, this.#onAnswered));
+    const deadlineMs = later(clock.monotonicMs(), request.timeoutMs ?? this.#options.timeoutMs);
+    this.#queue.push(new Outgoing(withOwnBytes(request), deadlineMs, this.#onAnswered));
     this.#scheduleFlush();
   }
 
@@ -500,7 +503,7 @@ export class FailoverChannel implements Channel {
     if (readLevel === "all" || writeLevel === "all" || this.#connection?.kind === "eventual") return;
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
-    this.#staysUntilMs = nowMs + this.#options.stallMs;
+    this.#staysUntilMs = later(nowMs, this.#options.stallMs);
     this.#isRetiring = true;
   }
 
@@ -561,7 +564,7 @@ export class FailoverChannel implements Channel {
     this.#refused.forEach(onWaiting);
     this.#connection?.forEachInFlight(onWaiting);
     const connection = this.#connection;
-    if (connection?.isReady === true && connection.silentMs(nowMs) > this.#options.stallMs) {
+    if (connection?.isReady === true && connection.isStalled(nowMs, this.#options.stallMs)) {
       const where = formatAddress(connection.address);
       connection.destroy(
         new MinikeyError("CONNECTION_LOST", `${where}: silent for ${this.#options.stallMs} ms`),

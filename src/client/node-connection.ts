@@ -16,6 +16,7 @@ import type { Outgoing } from "./outgoing.js";
 import { Queue } from "./queue.js";
 import { ReplyParser } from "./reply-parser.js";
 import { RequestWriter } from "./request-writer.js";
+import { StallWatch } from "./stall-watch.js";
 import { type KeyspaceEntry, toKeyspaces } from "./values.js";
 import type { Argument, WireReply } from "./wire.js";
 import type { ClientWorld, Link } from "./world.js";
@@ -78,6 +79,7 @@ export class NodeConnection {
   readonly #setup: ConnectionSetup;
   readonly #clock: ClientWorld["clock"];
   readonly #link: Link;
+  readonly #stallWatch: StallWatch;
   readonly #writer = new RequestWriter();
   readonly #inFlight = new Queue<InFlight>();
   readonly #cancelHandshake: CancelTimer;
@@ -102,6 +104,7 @@ export class NodeConnection {
     this.#inFlightMax = setup.firstInFlightMax;
     this.#listener = listener;
     this.#clock = world.clock;
+    this.#stallWatch = new StallWatch(address, world);
     this.#lastProgressMs = world.clock.monotonicMs();
     this.#waitsFor = world.usesTls === true ? "tls" : "answer";
     const parser = new ReplyParser(
@@ -141,9 +144,14 @@ export class NodeConnection {
     return this.#state === "ready" && this.#isWritable && isLess && !this.#isAskingKind;
   }
 
-  /** How long the node has owed an answer without sending anything; 0 when it owes none. */
-  silentMs(nowMs: number): number {
-    return this.#inFlight.length === 0 ? 0 : nowMs - this.#lastProgressMs;
+  /** Whether the node has owed an answer for longer than `stallMs` without a sign of life (stall-watch.ts). */
+  isStalled(nowMs: number, stallMs: number): boolean {
+    const silentMs = this.#inFlight.length === 0 ? 0 : nowMs - this.#lastProgressMs;
+    return this.#stallWatch.isStalled(silentMs, stallMs, () => {
+      const calls: Outgoing[] = [];
+      this.forEachInFlight((outgoing) => calls.push(outgoing));
+      return calls;
+    });
   }
 
   /** Adds a command to what the next `flush` writes. */
@@ -363,6 +371,7 @@ export class NodeConnection {
     this.#state = "closed";
     this.#cancelHandshake();
     this.#link.destroy();
+    this.#stallWatch.endProbe();
     const unanswered: Outgoing[] = [];
     for (const item of this.#inFlight.takeAll()) if (!("onControlReply" in item)) unanswered.push(item);
     this.#listener.onClosed(reason, unanswered, refused);
