@@ -5,7 +5,7 @@
  * Invariant: a part is sent only when this run has stored all parts before it. So a key holds what it held before, or a
  * beginning of the new collection, and never some of both.
  */
-import { type Key, latin1ToBytes } from "../../core/bytes.js";
+import { type Bytes, type Key, latin1ToBytes } from "../../core/bytes.js";
 import { shorten } from "../../core/text.js";
 import type { CollectionPlace, LoadRecord } from "./formats/records.js";
 
@@ -20,6 +20,8 @@ export interface Fill {
   stored: "created" | "replaced" | undefined;
   /** One of its parts has failed: no later one is sent. */
   hasFailed: boolean;
+  /** A part has failed, or could not be read: it does not count as stored. */
+  isIncomplete: boolean;
 }
 
 export interface FillPart extends CollectionPlace {
@@ -42,16 +44,20 @@ export class Fills {
     const key = bytes.latin1Slice(keyStart, keyEnd);
     const begun = collection.after > 0 && this.#last?.key === key ? this.#last : undefined;
     const isBehindGap = collection.after > 0 && (begun === undefined || this.#isBehindGap);
-    this.#last = begun ?? { key, line, stored: undefined, hasFailed: false };
+    this.#last = begun ?? { key, line, stored: undefined, hasFailed: false, isIncomplete: false };
     this.#isBehindGap = false;
     return { ...collection, fill: this.#last, isBehindGap };
   }
 
-  /** A line could not be read. It may have been a part. */
-  noteGap(): void {
+  /** A line could not be read. It may have been a part. Returns the collection that it is known to be one of. */
+  noteGap(partOf: Bytes | undefined): Fill | undefined {
     this.#isBehindGap = true;
+    return partOf !== undefined && this.#last?.key === partOf.latin1Slice() ? this.#last : undefined;
   }
 }
+
+export const gapReason = ({ after }: CollectionPlace): string =>
+  `these items are not right behind the ${after} before them`;
 
 /** The reason why a part has failed, and what that leaves of its key. */
 export function describeFailure({ fill, after }: FillPart, reason: string): string {

@@ -5,7 +5,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import { ExitError } from "../failure.js";
 import { Fills } from "./fills.js";
-import type { LoadRecord } from "./formats/records.js";
+import type { BadLine, LoadRecord } from "./formats/records.js";
 import { type LoadCounts, Loader, type LoaderOptions } from "./loader.js";
 import { Target, type TargetOptions } from "./target.js";
 
@@ -64,8 +64,8 @@ export class KeyspaceWriter {
   }
 
   /** A line could not be read: the collection that it may belong to is not continued. */
-  noteGap(): void {
-    this.#fills.noteGap();
+  noteGap({ partOf }: BadLine): void {
+    this.#loader.noteGap(partOf);
   }
 
   async room(): Promise<void> {

@@ -12,6 +12,7 @@ import { type FormatName, RefusedFile } from "./formats/recognition.js";
 import { type Input, type InputWishes, openInput } from "./input/open-input.js";
 import { openSource, type Source } from "./input/source.js";
 import { LoadRun, readerByChunk } from "./load-run.js";
+import { PartCheck } from "./part-check.js";
 import { describeInput, type LoadResult, refusedResult, resultOf, summaryOf } from "./summary.js";
 
 export interface LoadOptions {
@@ -104,16 +105,22 @@ async function withReadableTwice(source: Source, use: (source: Source) => Promis
   }
 }
 
-/** Fails when any line is no record; nothing has been written then. */
+/** Fails when any line is no record, or a part of a collection out of its place; nothing has been written then. */
 async function checkAll(source: Source, flags: LoadOptions): Promise<void> {
   const startMs = performance.now();
   const input = await openInput(source, wishesOf(flags));
   const badLines = new BadLines(source.name, note);
   const reader = input.recognition.openReader();
+  const parts = new PartCheck();
   let lastLine = 0;
   for await (const _ of readerByChunk(reader, input.chunks)) {
     while (reader.next()) {
-      if (reader.read() === "bad") badLines.report(reader.bad);
+      const found = reader.read();
+      if (found === "bad") badLines.report(reader.bad);
+      // The load sees no part before its first line.
+      const gap =
+        found === "record" && reader.line >= flags.fromLine ? parts.check(reader.record) : undefined;
+      if (gap !== undefined) badLines.report(gap);
       lastLine = reader.line;
     }
   }

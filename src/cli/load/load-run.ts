@@ -137,7 +137,7 @@ export class LoadRun {
         if (found !== "blank") this.#notePlace(found === "record" ? reader.record : undefined);
         if (found === "bad") {
           this.#badLines.report(reader.bad);
-          this.#writer.noteGap();
+          this.#writer.noteGap(reader.bad);
         } else if (found === "command") await this.#carryOut(reader);
         else if (found === "record") {
           const record = this.#recordOf(reader);

@@ -16,7 +16,7 @@ import { piecesOf } from "../../commands/collections/fill-size.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
-import { describeFailure, type FillPart, type Fills } from "./fills.js";
+import { describeFailure, type Fill, type FillPart, type Fills, gapReason } from "./fills.js";
 import type { LoadRecord } from "./formats/records.js";
 import { type Batch, firstRecord, RecordQueue, splitBatch } from "./record-queue.js";
 
@@ -89,6 +89,12 @@ export class Loader {
     if (queue.maySend) this.#sendNext(partition);
   }
 
+  /** A line could not be read. `partOf`: the key that it has further items of, if that is known. */
+  noteGap(partOf: Bytes | undefined): void {
+    const fill = this.#options.fills.noteGap(partOf);
+    if (fill !== undefined) this.#markIncomplete(fill);
+  }
+
   /** Resolves when there is room for more. */
   async room(): Promise<void> {
     while (!this.hasRoom) {
@@ -137,7 +143,7 @@ export class Loader {
     if (collection !== undefined && (collection.isBehindGap || collection.fill.hasFailed)) {
       // Not at once: each release sends the next, and thousands of parts may wait.
       queueMicrotask(() => {
-        this.#refuse(batch, `these items are not right behind the ${collection.after} before them`);
+        this.#refuse(batch, gapReason(collection));
         this.#release(partition, batch);
       });
       return;
@@ -181,7 +187,12 @@ export class Loader {
   #countPart({ fill, after }: FillPart, created: number): void {
     if (after > 0) return;
     fill.stored = created === 1 ? "created" : "replaced";
-    this.#counts[fill.stored] += 1;
+    if (!fill.isIncomplete) this.#counts[fill.stored] += 1;
+  }
+
+  #markIncomplete(fill: Fill): void {
+    if (!fill.isIncomplete && fill.stored !== undefined) this.#counts[fill.stored] -= 1;
+    fill.isIncomplete = true;
   }
 
   /** Of a batch of one record. A collection fails once, and does not count as stored from then on. */
@@ -192,7 +203,7 @@ export class Loader {
       const { fill } = collection;
       if (fill.hasFailed) return;
       fill.hasFailed = true;
-      if (fill.stored !== undefined) this.#counts[fill.stored] -= 1;
+      this.#markIncomplete(fill);
     }
     this.#counts.refused += 1;
     const { bytes, keyStart, keyEnd } = firstRecord(batch);

@@ -60,14 +60,15 @@ export class JsonReader implements RecordReader {
   }
 
   /** The parser counts columns from where the part begins. */
-  #located({ column, reason }: BadLine): BadLine {
+  #located(bad: BadLine): BadLine {
+    const { column } = bad;
     const { bytes, start, end, number, indent } = this.#splitter;
-    if (column === 0) return { line: number, column, reason };
+    if (column === 0) return { ...bad, line: number };
     const before = bytes.utf8Slice(start, end).slice(0, column - 1);
     const lineStart = before.lastIndexOf("\n") + 1;
     if (lineStart > 0) {
-      return { line: number + before.split("\n").length - 1, column: column - lineStart, reason };
+      return { ...bad, line: number + before.split("\n").length - 1, column: column - lineStart };
     }
-    return { line: number, column: indent < 0 ? 0 : indent + column, reason };
+    return { ...bad, line: number, column: indent < 0 ? 0 : indent + column };
   }
 }

@@ -76,6 +76,8 @@ export class RdbParser implements RdbSource {
   readonly #feed: ByteFeed;
   #database = 0;
   #open: Open | undefined;
+  /** Of the collection that the latest entry has further items of, whether or not they could be read. */
+  continuedKey: Bytes | undefined;
 
   constructor(feed: ByteFeed) {
     this.#feed = feed;
@@ -90,6 +92,7 @@ export class RdbParser implements RdbSource {
   }
 
   *entry(): Waiting<RdbEntry> {
+    this.continuedKey = this.#open?.key;
     if (this.#open !== undefined) return yield* this.#items(this.#open);
     const feed = this.#feed;
     let expiresAtMs = 0;

@@ -101,7 +101,8 @@ export class RdbReader implements RecordReader {
   }
 
   #refuse(reason: string, leftOut?: string): "bad" {
-    this.bad = { line: this.line, column: 0, reason, ...(leftOut === undefined ? {} : { leftOut }) };
+    const partOf = this.#parser.continuedKey;
+    this.bad = { line: this.line, column: 0, reason, partOf, ...(leftOut === undefined ? {} : { leftOut }) };
     return "bad";
   }
 }

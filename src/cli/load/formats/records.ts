@@ -99,6 +99,8 @@ export interface BadLine {
   readonly reason: string;
   /** What it is instead of a record, where there may be many: they are counted and named together. */
   readonly leftOut?: string;
+  /** The key of the collection that it has further items of, where that can be told. */
+  readonly partOf?: Bytes | undefined;
 }
 
 const QUOTE = 0x22;
@@ -146,7 +148,17 @@ export class RecordParser implements LoadRecord {
     if (format === "lines") return isBlank(line) ? "blank" : this.#parseKeyValue(line);
     if (format === "records") return isBlank(line) ? "blank" : this.#parseRecordText(line);
     if (this.#scanObject(line)) return this.#finishJson();
-    return isBlank(line) ? "blank" : this.#explain(line);
+    if (isBlank(line)) return "blank";
+    this.#explain(line);
+    return this.#notePart();
+  }
+
+  /** Of a bad line of JSON whose key is still as it was scanned. One that is cut off has told its key and `after` before. */
+  #notePart(): "bad" {
+    if (this.#after <= 0 || this.keyStart < 0) return "bad";
+    const decode = this.#isKeyPacked ? unpackBase64 : unescaped;
+    this.bad = { ...this.bad, partOf: decode(this.key, this.keyStart, this.keyEnd) };
+    return "bad";
   }
 
   #refuse(column: number, reason: string): "bad" {
@@ -272,7 +284,12 @@ export class RecordParser implements LoadRecord {
 
   /** Turns the parts of a good line into what is stored. */
   #finishJson(): "record" | "bad" {
-    const problem = this.#takeItems() ?? this.#unpack() ?? this.#applyType();
+    const badItems = this.#takeItems();
+    if (badItems !== undefined) {
+      this.#refuse(1, badItems);
+      return this.#notePart();
+    }
+    const problem = this.#unpack() ?? this.#applyType();
     if (problem !== undefined) return this.#refuse(1, problem);
     if (this.#isKeyEscaped) {
       const key = unescaped(this.key, this.keyStart, this.keyEnd);

@@ -82,6 +82,35 @@ test("a bad line ends its collection, and says so", async (t) => {
   assert.match(err, /:3: these items are not right behind the 2 before them; "a" is left incomplete\n/);
 });
 
+test("a collection whose last line is bad or cut off does not count as loaded", async (t) => {
+  const { load, list } = await start(t);
+  const whole = part("c", 0, "x") + part("other", 1, 5);
+  const bad = part("a", 0, "x") + part("a", 1, 5);
+  const cutOff = part('"é', 0, "x") + part('"é', 1, "y").slice(0, -4);
+  const { out } = await load(whole + bad + cutOff);
+  assert.deepEqual(await list("a"), ["x"]);
+  assert.match(out, /^loaded 1 record \(0 replaced, 3 failed\)/);
+});
+
+test("a collection in which its snapshot is cut off does not count as loaded", async (t) => {
+  const { load } = await start(t);
+  // 0x4000 + 10,000 is the length of the list.
+  const snapshot = `REDIS0010\0\x01k\x01v\x01\x01l\x67\x10${`\x32${"x".repeat(50)}`.repeat(9_000)}`;
+  const { out } = await load(Buffer.from(snapshot, "latin1"));
+  assert.match(out, /^loaded 1 record \(0 replaced, 1 failed\)/);
+});
+
+test("--strict writes nothing when a part of a collection is missing", async (t) => {
+  const { load, list } = await start(t);
+  const whole = part("b", 0, "x", "y") + part("b", 2, "z");
+  const noMiddle = part("a", 0, "x") + part("a", 2, "z") + part("a", 3, "w");
+  const otherType = part("d", 0, "x") + part("d", 1, "y").replace("list", "set");
+  const { status, err } = await load(whole + noMiddle + part("c", 1, "y") + otherType, "--strict");
+  assert.deepEqual([status, await list("a"), await list("b")], [1, OLD, OLD]);
+  assert.deepEqual(err.match(/\d+(?=: these items are not right behind)/g), ["4", "6", "8"]);
+  assert.equal((await load(whole, "--strict")).status, 0);
+});
+
 test("a large collection of a snapshot that cannot be stored counts once", async (t) => {
   const { load } = await start(t);
   // 0x4000 + 10,000 is the length of the list.
