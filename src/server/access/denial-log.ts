@@ -23,7 +23,6 @@ export interface DenialEntry extends DenialRecord {
   readonly updatedWallMs: number;
 }
 
-const ENTRIES_MAX = 128;
 /** The same within this time is one entry. */
 const SAME_WITHIN_MS = 60_000;
 
@@ -38,6 +37,8 @@ export const cutForLog = (text: string): string =>
 export type Denied = Pick<DeniedError, "reason" | "object">;
 
 export class DenialLog {
+  /** `acllog-max-len`. As in Redis, a lower one takes effect with the next entry. */
+  lengthMax = 128;
   readonly #clock: Clock;
   /** The latest first. */
   #entries: readonly DenialEntry[] = [];
@@ -76,7 +77,7 @@ export class DenialLog {
       createdWallMs: updatedWallMs,
     };
     const latest = { ...record, id, count: count + 1, atMs, createdWallMs, updatedWallMs };
-    this.#entries = [latest, ...others].slice(0, ENTRIES_MAX);
+    this.#entries = [latest, ...others].slice(0, this.lengthMax);
   }
 
   /** The latest first. */

@@ -145,6 +145,16 @@ const POLICIES = [
 ];
 
 export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string, Parameter>([
+  [
+    "acllog-max-len",
+    settable(
+      integer(0, "9223372036854775807"),
+      ({ access }) => access.denials.lengthMax,
+      ({ access }, length) => {
+        access.denials.lengthMax = length;
+      },
+    ),
+  ],
   ["appendfsync", fixed(oneOf("everysec", "always", "no"), "always", ALL_ON_DISK)],
   ["appendonly", fixed(YES_OR_NO, "yes", ALL_ON_DISK)],
   ["bind", chosen(TEXT, ({ host }) => host)],

@@ -204,6 +204,18 @@ test("ACL LOG numbers its entries, and says when each was made and last counted"
   assert.ok(beforeMs - 1_000 <= first && first <= second && second <= last);
 });
 
+test("ACL LOG keeps as many entries as acllog-max-len says", async () => {
+  const { ask } = await connect(await startServer());
+  assert.deepEqual(await ask("CONFIG GET acllog-max-len"), ["acllog-max-len", "128"]);
+  await ask("CONFIG SET acllog-max-len 2");
+  for (const user of ["a", "b", "c"]) await ask(`AUTH ${user} x`);
+  const entries = (await ask("ACL LOG")) as readonly (readonly unknown[])[];
+  assert.deepEqual(
+    entries.map((entry) => entry[entry.indexOf("username") + 1]),
+    ["c", "b"],
+  );
+});
+
 test("ACL LOG counts a script's denial once, however often the node runs the script", async (t) => {
   const database = new MemoryDatabase({ clock: systemClock() });
   const { scripts } = database;
