@@ -110,7 +110,7 @@ function* lineChunks(items: Iterable<WireReply>): Generator<Buffer, void, undefi
 export const rawChunks = (reply: WireReply): Iterable<Buffer> =>
   Array.isArray(reply) ? lineChunks(reply as readonly WireReply[]) : [formatRaw(reply)];
 
-/** One line of JSON. Errors are `{"error", "code"}`; bytes that are no text are `{"base64"}`. */
+/** One line of JSON. Errors are `{"error", "code"}`; bytes that are no text are `{"base64"}`. Maps are as over HTTP. */
 export function formatJson(reply: WireReply): string {
   return JSON.stringify(toJson(reply));
 }
@@ -139,12 +139,17 @@ function toJson(reply: WireReply): unknown {
     const text = reply.toString("utf8");
     return Buffer.from(text).equals(reply) ? text : { base64: reply.toString("base64") };
   }
-  if (reply instanceof WireMap) {
-    return Object.fromEntries(
-      reply.entries.map(([key, value]) => [formatRaw(key).toString(), toJson(value)]),
-    );
-  }
+  if (reply instanceof WireMap) return mapToJson(reply);
   if (reply instanceof WireSet) return reply.items.map(toJson);
   if (Array.isArray(reply)) return (reply as readonly WireReply[]).map(toJson);
   return reply;
+}
+
+/** As pairs where a name is no text, or the object would be taken for bytes or an error. */
+function mapToJson({ entries }: WireMap): unknown {
+  const pairs = entries.map(([name, value]) => [toJson(name), toJson(value)] as const);
+  const has = (wanted: string): boolean => pairs.some(([name]) => name === wanted);
+  const isReserved = pairs.length === 1 ? has("base64") : pairs.length === 2 && has("error") && has("code");
+  if (isReserved || pairs.some(([name]) => typeof name === "object")) return pairs;
+  return Object.fromEntries(pairs.map(([name, value]) => [String(name), value]));
 }

@@ -57,3 +57,11 @@ test("JSON is one line that says what the reply was", () => {
     '{"error":"syntax error","code":"SYNTAX"}',
   );
 });
+
+test("in JSON a hash keeps fields that are no text, and does not pass for an error or for bytes", () => {
+  const hash = (...names: Buffer[]): string => formatJson(new WireMap(names.map((name, i) => [name, i])));
+  assert.equal(hash(Buffer.from([255]), Buffer.from([254])), '[[{"base64":"/w=="},0],[{"base64":"/g=="},1]]');
+  assert.equal(hash(text("error"), text("code")), '[["error",0],["code",1]]');
+  assert.equal(hash(text("base64")), '[["base64",0]]');
+  assert.equal(hash(text("error"), text("__proto__")), '{"error":0,"__proto__":1}');
+});
