@@ -9,7 +9,7 @@ import { MinikeyError } from "../core/errors.js";
 import type { ValueType } from "../core/value-types.js";
 import type { Clock } from "../ports/clock.js";
 import { textOf } from "./command-kinds.js";
-import { requestOf } from "./request.js";
+import { checkSubscription, requestOf } from "./request.js";
 import {
   expectArray,
   expectBytes,
@@ -138,7 +138,7 @@ export class Client {
 
   /**
    * The value: text for bytes, the JSON value of a document, null when there is no such key. Rejects with `WRONG_TYPE` for
-   * hashes, lists and sets, which have commands of their own: `command("HGETALL", key)`.
+   * collections and streams, which have commands of their own: `command("HGETALL", key)`.
    */
   async get(key: KeyInput, options: ReadOptions = {}): Promise<Json> {
     return toEntry(await this.#read(["KV.GET", key], options))?.value ?? null;
@@ -177,7 +177,7 @@ export class Client {
     return expectNumber(await this.#read(["EXISTS", key], options)) > 0;
   }
 
-  /** `string` (bytes), `json` (a document), `hash`, `list`, `set`, `zset`, or null when there is no such key. */
+  /** `string` (bytes), `json` (a document), `hash`, `list`, `set`, `zset`, `stream`, or null when there is no such key. */
   async type(key: KeyInput, options: ReadOptions = {}): Promise<ValueType | null> {
     const name = expectText(await this.#read(["TYPE", key], options));
     return name === "none" ? null : (name as ValueType);
@@ -268,6 +268,7 @@ export class Client {
    * what ends it. A message that is published while the client has no connection is lost.
    */
   async subscribe(channel: string, listener: MessageListener): Promise<() => Promise<void>> {
+    checkSubscription(channel, listener);
     return await this.#channel.listen(channel, (bytes) => {
       try {
         listener(bytes.toString("utf8"), { channel, bytes });
@@ -306,9 +307,6 @@ export class Client {
     // They are about the connection, which all calls of this client share.
     if (/^(?:multi|watch)$/i.test(String(args[0]))) {
       throw new MinikeyError("UNSUPPORTED", "MULTI and WATCH are not supported here: use a Redis client");
-    }
-    if (/^client$/i.test(String(args[0])) && /^reply$/i.test(textOf(args[1] ?? ""))) {
-      throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
     }
     return requestOf(this.#channel, args, {
       readLevel: options.readConsistency,

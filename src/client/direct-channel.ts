@@ -27,6 +27,7 @@ import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
 import { InTurn } from "../server/resp/in-turn.js";
 import { Forwarded, type LocalOutcome, type Outbox } from "../server/resp/local/services.js";
+import { unsupportedCommand } from "../server/resp/unsupported-commands.js";
 import { DirectListening } from "./direct-listening.js";
 import { EarlierRequests } from "./earlier-requests.js";
 import type { Holds } from "./holds.js";
@@ -89,6 +90,7 @@ export class DirectChannel implements Channel {
   }
 
   listen(channel: string, onMessage: OnMessage): Promise<StopListening> {
+    if (!this.#isClosed && this.#holds.isStopping) return Promise.reject(nodeStopping());
     return this.#listening.listen(channel, onMessage);
   }
 
@@ -112,7 +114,9 @@ export class DirectChannel implements Channel {
     this.#context.readLevel = request.readLevel ?? "default";
     this.#context.writeLevel = request.writeLevel ?? "default";
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
-    if (spec?.routing === "local") this.#runLocal(spec, args, request);
+    const refusal = spec === undefined ? unsupportedCommand(args) : undefined;
+    if (refusal !== undefined) this.#answer(request, refusal);
+    else if (spec?.routing === "local") this.#runLocal(spec, args, request);
     else this.#submitToNode(args, request);
   }
 

@@ -1,7 +1,7 @@
 /** The channels that a client in the node's own process listens to: for the node they are those of one subscriber. */
 import { type Key, keyFromText } from "../core/bytes.js";
 import type { PublishedMessage, PubSubControl, Subscriber } from "../node/protocol/pubsub-control.js";
-import { clientClosed, type OnMessage, type StopListening } from "./wire.js";
+import { clientClosed, deliver, type OnMessage, type StopListening } from "./wire.js";
 
 export class DirectListening implements Subscriber {
   readonly #pubsub: PubSubControl;
@@ -33,8 +33,7 @@ export class DirectListening implements Subscriber {
   }
 
   onMessage({ channel, bytes, start, end }: PublishedMessage): boolean {
-    const copy = Buffer.from(bytes.subarray(start, end));
-    for (const listener of this.#listeners.get(channel) ?? []) listener(copy);
+    deliver(this.#listeners.get(channel), Buffer.from(bytes.subarray(start, end)));
     return true;
   }
 

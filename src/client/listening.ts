@@ -4,7 +4,14 @@
  */
 import { MinikeyError } from "../core/errors.js";
 import type { CancelTimer, Clock } from "../ports/clock.js";
-import type { Argument, OnMessage, StopListening, WireReply, WireRequest } from "./wire.js";
+import {
+  type Argument,
+  deliver,
+  type OnMessage,
+  type StopListening,
+  type WireReply,
+  type WireRequest,
+} from "./wire.js";
 
 /** A node that has gone silent is noticed only by what it owes: it is asked so often. */
 const PING_MS = 2_000;
@@ -72,8 +79,7 @@ export class Listening {
   /** `message`, the channel and what was published. */
   onMessage([, channel, bytes]: readonly WireReply[]): void {
     if (!Buffer.isBuffer(channel) || !Buffer.isBuffer(bytes)) return;
-    const topic = this.#topics.get(channel.toString());
-    for (const listener of topic?.listeners ?? []) listener(bytes);
+    deliver(this.#topics.get(channel.toString())?.listeners, bytes);
   }
 
   onConnectionLost(): void {

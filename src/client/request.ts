@@ -1,7 +1,7 @@
 /** One command over a channel, as a promise. */
 import { isUint8Array } from "node:util/types";
 import { MinikeyError } from "../core/errors.js";
-import { kindOf } from "./command-kinds.js";
+import { kindOf, textOf } from "./command-kinds.js";
 import {
   type Argument,
   type Channel,
@@ -32,7 +32,7 @@ export function requestOf(
 ): Promise<WireReply> {
   return new Promise((resolve, reject) => {
     checkArguments(args);
-    if (isSubscribing(String(args[0]))) throw noMessages(String(args[0]));
+    checkHasReply(args);
     checkLevel(levels.readLevel, READ_LEVELS);
     checkLevel(levels.writeLevel, WRITE_LEVELS);
     const onReply = (reply: WireReply): void =>
@@ -69,6 +69,28 @@ class Request implements WireRequest {
   }
 }
 
+/** Replies are matched to commands by their order. */
+function checkHasReply(args: readonly Argument[]): void {
+  const name = String(args[0]);
+  if (isSubscribing(name)) throw noMessages(name);
+  if (name.length === "client".length && /^client$/i.test(name) && /^reply$/i.test(textOf(args[1] ?? ""))) {
+    throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
+  }
+}
+
+/** Throws `BAD_REQUEST` for what their types forbid. Messages are handed out by the channel's text: no other would hear any. */
+export function checkSubscription(channel: unknown, listener: unknown): void {
+  if (typeof channel !== "string") {
+    throw new MinikeyError("BAD_REQUEST", `the channel is ${describeType(channel)}: expected text`);
+  }
+  checkArguments(["SUBSCRIBE", channel]);
+  if (typeof listener !== "function") {
+    throw new MinikeyError("BAD_REQUEST", `the listener is ${describeType(listener)}: expected a function`);
+  }
+}
+
+const describeType = (value: unknown): string => (value === null ? "null" : `of type ${typeof value}`);
+
 /** They are answered with messages, which are no replies. */
 const isSubscribing = (name: string): boolean =>
   name.length >= "subscribe".length && /^[ps]?(?:un)?subscribe$/i.test(name);
@@ -88,6 +110,7 @@ const ROLES: Readonly<Record<string, readonly string[]>> = {
   GET: ["", "the key"],
   "KV.QUERY": ["", "the path"],
   "KV.COMPUTE": ["", "", "the formula"],
+  SUBSCRIBE: ["", "the channel"],
 };
 
 /** Halves of surrogate pairs, also those in pairs: told at once of a text without characters beyond U+00FF. */
@@ -100,7 +123,7 @@ function checkArguments(args: readonly unknown[]): void {
     const argument = args[i];
     if (typeof argument === "string") checkText(args, i, argument);
     else if (!isArgument(argument)) {
-      const got = argument === null ? "null" : `of type ${typeof argument}`;
+      const got = describeType(argument);
       throw new MinikeyError("BAD_REQUEST", `${roleOf(args, i)} is ${got}: expected text, bytes or a number`);
     }
   }

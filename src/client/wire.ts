@@ -65,6 +65,13 @@ export interface WireRequest {
 /** Gets what was published: bytes that may be a view into a larger buffer. */
 export type OnMessage = (bytes: Buffer) => void;
 
+/** Hands a message to those who listen as it comes: not to one that a listener adds meanwhile, nor to one that it ends. */
+export function deliver(listeners: ReadonlySet<OnMessage> | undefined, bytes: Buffer): void {
+  if (listeners === undefined) return;
+  const present = [...listeners];
+  for (const listener of present) if (listeners.has(listener)) listener(bytes);
+}
+
 /** Resolves when the node knows. */
 export type StopListening = () => Promise<void>;
 

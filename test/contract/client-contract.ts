@@ -84,6 +84,37 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     );
   });
 
+  testIt("a subscription that could hear nothing is refused", async (client) => {
+    for (const channel of [undefined, null, 5, Buffer.from("news"), "\ud800"]) {
+      await assert.rejects(
+        client.subscribe(channel as string, () => undefined),
+        { code: "BAD_REQUEST", message: /^the channel / },
+      );
+    }
+    await assert.rejects(client.subscribe("news", undefined as never), { code: "BAD_REQUEST" });
+  });
+
+  testIt("a listener that is added during a message does not get that message", async (client) => {
+    const heard: string[] = [];
+    let adding: Promise<unknown> | undefined;
+    await client.subscribe("adding", () => {
+      adding ??= client.subscribe("adding", (text) => heard.push(text));
+    });
+    await client.publish("adding", "first");
+    await waitFor("the first is heard", () => adding !== undefined);
+    await adding;
+    await client.publish("adding", "second");
+    await waitFor("the second is heard", () => heard.includes("second"));
+    assert.deepEqual(heard, ["second"]);
+  });
+
+  testIt("a command of Redis that is left out on purpose is refused with the reason", async (client) => {
+    await assert.rejects(client.command("SORT", "list"), {
+      code: "UNSUPPORTED",
+      message: /^SORT is not supported: /,
+    });
+  });
+
   testIt("half of a surrogate pair is sent as nothing else", async (client) => {
     const half = "ab\ud800c";
     const refused = (what: string): { code: string; message: string } => ({

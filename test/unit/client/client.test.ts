@@ -59,6 +59,10 @@ test("an embedded node keeps its data over a restart, and its directory to itsel
   await first.client().put("k", { n: 1 });
   await assert.rejects(startNode({ dataDir }), { code: "DATA_IN_USE" });
   await first.stop();
+  await assert.rejects(
+    first.client().subscribe("news", () => undefined),
+    { code: "STOPPING" },
+  );
   const second = await startNode({ dataDir });
   t.after(() => second.stop());
   assert.deepEqual(await second.client().get("k"), { n: 1 });

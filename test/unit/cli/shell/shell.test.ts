@@ -67,6 +67,12 @@ test("MULTI is refused with all up to EXEC, and so is WATCH: the shell connects 
   assert.equal(await run(shell, "SET a 1"), "OK");
 });
 
+test("CLIENT REPLY is refused: every line has its answer", async () => {
+  const shell = await openShell((await startServer()).address);
+  assert.match(await run(shell, "client reply off"), /CLIENT REPLY is not supported/);
+  assert.equal(await run(shell, "PING"), "PONG");
+});
+
 test("help names every command that clients may send, and describes one", async () => {
   const shell = await openShell((await startServer()).address);
   const overview = await run(shell, "help");
