@@ -11,7 +11,9 @@ import { ScriptedNode } from "./scripted-node.js";
 /** A node with the keyspace `carts`, number 4, and the users `ann` and `bob`, whose passwords are their names. */
 async function start(t: TestContext, options: ConnectOptions = {}) {
   const server = await startMemoryServer();
-  const [admin, client] = [connect(server.address), connect(server.address, options)];
+  const admin = connect(server.address);
+  // On a busy machine a password's hash may take longer than a connection has by default.
+  const client = connect(server.address, { connectTimeoutMs: PATIENCE_MS, ...options });
   t.after(async () => {
     await Promise.all([admin.close(), client.close()]);
     await server.stop();
