@@ -6,6 +6,8 @@ import { listFiles } from "./source.mjs";
 
 /** Simulated clusters make much garbage that dies young. */
 const FOR_SIMULATIONS = ["--single-threaded-gc", "--min-semi-space-size=32", "--max-semi-space-size=64"];
+/** In a process that lives for a minute, compiling is a third of the work: with less inlining all takes a tenth less. */
+const FOR_SHORT_TESTS = [...FOR_SIMULATIONS, "--max-inlined-bytecode-size-cumulative=300"];
 
 /**
  * By folder. What a process loads and compiles for one file serves the next. Those of users' programs run what users install
@@ -13,7 +15,7 @@ const FOR_SIMULATIONS = ["--single-threaded-gc", "--min-semi-space-size=32", "--
  */
 export const SUITES = [
   // One process more than cores: some files wait for processes that they start.
-  { name: "unit", folders: ["test/unit"], concurrency: 3, filesPerProcess: 25, nodeFlags: FOR_SIMULATIONS },
+  { name: "unit", folders: ["test/unit"], concurrency: 3, filesPerProcess: 25, nodeFlags: FOR_SHORT_TESTS },
   { name: "contract", folders: ["test/contract"], concurrency: 2 },
   {
     name: "simulation",
