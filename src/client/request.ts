@@ -73,7 +73,8 @@ class Request implements WireRequest {
 function checkHasReply(args: readonly Argument[]): void {
   const name = String(args[0]);
   if (isSubscribing(name)) throw noMessages(name);
-  if (name.length === "client".length && /^client$/i.test(name) && /^reply$/i.test(textOf(args[1] ?? ""))) {
+  if (name.length !== "client".length || !/^client$/i.test(name)) return;
+  if (/^reply$/i.test(textOf(args[1] ?? "")) && !/^on$/i.test(textOf(args[2] ?? ""))) {
     throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
   }
 }

@@ -50,6 +50,7 @@ test("MULTI and CLIENT REPLY are refused by the client: other calls share its co
   });
   await assert.rejects(client.command("multi"), { code: "UNSUPPORTED" });
   await assert.rejects(client.command("client", "reply", "skip"), { code: "UNSUPPORTED" });
+  assert.equal(await client.command("client", "reply", "on"), "OK");
   assert.equal(await client.put("k", "v"), true);
 });
 
