@@ -5,7 +5,7 @@
  */
 import { decodeJson, encodeJson } from "./cjson.js";
 import { DEFAULT_SETTINGS, type JsonFunction, type JsonSettings, SETTERS } from "./cjson-settings.js";
-import { FIRST_UPVALUE, type LuaStack } from "./state.js";
+import { FIRST_UPVALUE, keepingNothing, type LuaStack } from "./state.js";
 
 /** The number of `cjson` itself. */
 const GLOBAL_INSTANCE = 0;
@@ -38,7 +38,9 @@ export class JsonInstances {
     this.#stack = stack;
     const functions: Record<string, JsonFunction> = { encode: encodeJson, decode: decodeJson, ...SETTERS };
     for (const [name, run] of Object.entries(functions)) {
-      const pointer = stack.pointerTo(() => run(stack, state().settingsOf(stack.numberAt(FIRST_UPVALUE))));
+      const pointer = stack.pointerTo(
+        keepingNothing(() => run(stack, state().settingsOf(stack.numberAt(FIRST_UPVALUE)))),
+      );
       this.#pointers.set(name, pointer);
     }
     const makeAnother = stack.pointerTo(() => {

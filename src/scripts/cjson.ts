@@ -1,9 +1,10 @@
 /** `cjson`, as Redis's scripts have it: JSON of bytes, whatever their encoding. Source: lua-cjson 2.1. */
-import { spanOf } from "../collections/node.js";
+import type { Span } from "../collections/node.js";
 import { parseDouble } from "../commands/double-text.js";
-import { allocUnsafeBytes, type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, latin1ToBytes } from "../core/bytes.js";
 import { INTEGER_MAX, type JsonSettings } from "./cjson-settings.js";
 import { formatNumber } from "./format-number.js";
+import { OutputBytes } from "./output-bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Whatever a script sets: each level takes of the node's own stack. */
@@ -23,11 +24,37 @@ const ESCAPES: Readonly<Record<string, string>> = {
     "\r": "\\r",
   },
 };
-/** Control characters among them. */
-const ESCAPED = /[^ -~\u0080-\u00ff]|["\\/]/g;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
 
-const quote = (text: string): string =>
-  `"${text.replace(ESCAPED, (character) => ESCAPES[character] ?? `\\u00${character.charCodeAt(0).toString(16).padStart(2, "0")}`)}"`;
+function escapeOf(byte: number): string | undefined {
+  const isControl = byte < 0x20 || byte === 0x7f;
+  return (
+    ESCAPES[String.fromCharCode(byte)] ??
+    (isControl ? `\\u00${byte.toString(16).padStart(2, "0")}` : undefined)
+  );
+}
+
+/** By the byte; undefined for one that stays as it is. */
+const ESCAPED = Array.from({ length: 256 }, (_, byte) => escapeOf(byte));
+
+function encodeString(stack: LuaStack, output: OutputBytes, position: number): void {
+  const { bytes, start, end } = stack.stringAt(position);
+  stack.countBytes(end - start);
+  output.byte(QUOTE);
+  let from = start;
+  for (let at = start; at < end; at += 1) {
+    const escaped = ESCAPED[bytes[at]];
+    if (escaped === undefined) continue;
+    stack.countBytes(escaped.length - 1);
+    stack.countWork();
+    output.copy(bytes, from, at);
+    output.latin1(escaped);
+    from = at + 1;
+  }
+  output.copy(bytes, from, end);
+  output.byte(QUOTE);
+}
 
 function numberText(stack: LuaStack, value: number, settings: JsonSettings): string {
   if (Number.isFinite(value) || settings.encodesInvalidNumbers === true) {
@@ -37,40 +64,40 @@ function numberText(stack: LuaStack, value: number, settings: JsonSettings): str
   return stack.fail("Cannot serialise number: must not be NaN or Inf");
 }
 
-function encode(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
+function encode(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
   stack.count();
   switch (stack.typeAt(-1)) {
     case TYPES.string:
-      parts.push(quotedAt(stack, -1));
+      encodeString(stack, output, -1);
       return;
     case TYPES.number:
-      parts.push(numberText(stack, stack.numberAt(-1), settings));
+      output.latin1(numberText(stack, stack.numberAt(-1), settings));
       return;
     case TYPES.boolean:
-      parts.push(stack.booleanAt(-1) ? "true" : "false");
+      output.latin1(stack.booleanAt(-1) ? "true" : "false");
       return;
     case TYPES.nil:
-      parts.push("null");
+      output.latin1("null");
       return;
     case TYPES.lightUserdata:
-      parts.push("null");
+      output.latin1("null");
       return;
     case TYPES.table:
-      encodeTable(stack, settings, parts, depth + 1);
+      encodeTable(stack, settings, output, depth + 1);
       return;
     default:
       stack.fail("Cannot serialise function: type not supported");
   }
 }
 
-function encodeTable(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
+function encodeTable(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
   if (depth > Math.min(settings.encodeDepthMax, DEPTH_MAX)) {
     stack.fail(`Cannot serialise, excessive nesting (${depth})`);
   }
   if (stack.lua.lua_checkstack(stack.state, 3) === 0) stack.fail("stack overflow");
   const length = arrayLength(stack, settings);
-  if (length > 0) encodeArray(stack, settings, parts, length, depth);
-  else encodeObject(stack, settings, parts, depth);
+  if (length > 0) encodeArray(stack, settings, output, length, depth);
+  else encodeObject(stack, settings, output, depth);
 }
 
 /** The largest position; 0 for what is no array. An array with holes is written with `null` in them. */
@@ -79,6 +106,7 @@ function arrayLength(stack: LuaStack, { convertsSparse, sparseRatio, sparseSafe 
   let count = 0;
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
+    stack.countWork();
     const key = stack.typeAt(-2) === TYPES.number ? stack.numberAt(-2) : 0;
     if (key < 1 || key > INTEGER_MAX || !Number.isInteger(key)) {
       stack.pop(2);
@@ -95,54 +123,54 @@ function arrayLength(stack: LuaStack, { convertsSparse, sparseRatio, sparseSafe 
 function encodeArray(
   stack: LuaStack,
   settings: JsonSettings,
-  parts: string[],
+  output: OutputBytes,
   length: number,
   depth: number,
 ): void {
   for (let i = 1; i <= length; i += 1) {
-    parts.push(i === 1 ? "[" : ",");
+    output.latin1(i === 1 ? "[" : ",");
     stack.lua.lua_rawgeti(stack.state, -1, i);
-    encode(stack, settings, parts, depth);
+    encode(stack, settings, output, depth);
     stack.pop();
   }
-  parts.push("]");
+  output.latin1("]");
 }
 
-function quotedAt(stack: LuaStack, at: number): string {
-  const text = stack.latin1At(at);
-  stack.count(text.length);
-  return quote(text);
-}
-
-function encodeObject(stack: LuaStack, settings: JsonSettings, parts: string[], depth: number): void {
+function encodeObject(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
   let separator = "{";
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
     const type = stack.typeAt(-2);
+    output.latin1(separator);
     // Reading a number as a string would change the key.
-    if (type === TYPES.number)
-      parts.push(separator, `"${numberText(stack, stack.numberAt(-2), settings)}"`, ":");
-    else if (type === TYPES.string) parts.push(separator, quotedAt(stack, -2), ":");
+    if (type === TYPES.number) output.latin1(`"${numberText(stack, stack.numberAt(-2), settings)}"`);
+    else if (type === TYPES.string) encodeString(stack, output, -2);
     else stack.fail("Cannot serialise table: table key must be a number or string");
-    encode(stack, settings, parts, depth);
+    output.latin1(":");
+    encode(stack, settings, output, depth);
     stack.pop();
     separator = ",";
   }
-  parts.push(separator === "{" ? "{}" : "}");
+  output.latin1(separator === "{" ? "{}" : "}");
 }
 
 export function encodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'encode' (expected 1 argument)");
-  const parts: string[] = [];
-  encode(stack, settings, parts, 0);
-  stack.pushLatin1(parts.join(""));
+  const output = new OutputBytes();
+  encode(stack, settings, output, 0);
+  stack.pushBytes(output);
   return 1;
 }
 
 // --- Decoding ---
 
 const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
-const LITERALS = { true: true, false: false, null: null } as const;
+const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
+/** What follows a number in an array or an object. */
+const isBehindValue = (byte: number): boolean => byte === 0x2c || byte === 0x5d || byte === 0x7d;
+/** A double holds every integer of so many. */
+const EXACT_DIGITS_MAX = 15;
+const LITERALS = Object.entries({ true: true, false: false, null: null });
 /** As C's `strtod` reads them, but not with the point first. Groups: the sign, hexadecimal, infinite. */
 const NUMBER =
   /(?!\.)([+-]?)(?:(0x(?:[\da-f]+\.?[\da-f]*|\.[\da-f]+)(?:p[+-]?\d+)?)|(inf(?:inity)?)|nan(?:\(\w*\))?|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)/iy;
@@ -192,11 +220,12 @@ class Decoder {
   }
 
   #value(depth: number): void {
-    this.#stack.count();
+    this.#stack.countWork();
     const next = this.#peek();
     if (next === "{") this.#object(depth + 1);
     else if (next === "[") this.#array(depth + 1);
-    else if (next === '"') this.#stack.pushBytes(spanOf(this.#string()));
+    else if (next === '"') this.#stack.pushBytes(this.#string());
+    else if (isDigit(next.charCodeAt(0))) this.#stack.pushNumber(this.#shortInteger() ?? this.#number());
     else if (!this.#literal()) this.#stack.pushNumber(this.#number());
   }
 
@@ -216,7 +245,7 @@ class Decoder {
     }
     for (;;) {
       if (this.#peek() !== '"') this.#expected("object key string");
-      this.#stack.pushBytes(spanOf(this.#string()));
+      this.#stack.pushBytes(this.#string());
       if (this.#peek() !== ":") this.#expected("colon");
       this.#at += 1;
       this.#value(depth);
@@ -245,7 +274,7 @@ class Decoder {
   }
 
   #literal(): boolean {
-    for (const [word, value] of Object.entries(LITERALS)) {
+    for (const [word, value] of LITERALS) {
       if (!this.#text.startsWith(word, this.#at)) continue;
       this.#at += word.length;
       if (value === null) this.#stack.lua.lua_pushlightuserdata(this.#stack.state, 0);
@@ -253,6 +282,19 @@ class Decoder {
       return true;
     }
     return false;
+  }
+
+  /** The most frequent kind of number, without a pattern. Undefined for any other, of which nothing is read. */
+  #shortInteger(): number | undefined {
+    const text = this.#text;
+    let value = 0;
+    let at = this.#at;
+    for (; isDigit(text.charCodeAt(at)); at += 1) value = 10 * value + (text.charCodeAt(at) - 0x30);
+    const digits = at - this.#at;
+    const hasLeadingZero = digits > 1 && text[this.#at] === "0";
+    if (digits > EXACT_DIGITS_MAX || hasLeadingZero || !isBehindValue(text.charCodeAt(at))) return undefined;
+    this.#at = at;
+    return value;
   }
 
   #number(): number {
@@ -271,20 +313,22 @@ class Decoder {
   }
 
   /** Valid until the next one is read. */
-  #string(): Bytes {
+  #string(): Span {
     const text = this.#text;
     const bytes = this.#bytes;
     let length = 0;
     for (this.#at += 1; ; this.#at += 1) {
-      const character = text.charAt(this.#at);
-      if (character === '"') break;
-      if (character === "" || character < " ") this.#expected("string end");
-      if (character !== "\\") {
-        bytes[length] = character.charCodeAt(0);
+      const byte = this.#at < text.length ? text.charCodeAt(this.#at) : 0;
+      if (byte === QUOTE) break;
+      // Other control characters are taken as they are, though JSON has none.
+      if (byte === 0) this.#expected("string end");
+      if (byte !== BACKSLASH) {
+        bytes[length] = byte;
         length += 1;
         continue;
       }
       this.#at += 1;
+      this.#stack.countWork();
       const escaped = text.charAt(this.#at);
       const plain = UNESCAPED[escaped];
       if (plain !== undefined) {
@@ -294,7 +338,7 @@ class Decoder {
       else this.#expected("string end");
     }
     this.#at += 1;
-    return bytes.subarray(0, length);
+    return { bytes, start: 0, end: length };
   }
 
   /** `\uXXXX`, or two of them that are one character. Ends at its last digit. */
@@ -318,7 +362,6 @@ class Decoder {
 
 export function decodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'decode' (expected 1 argument)");
-  const { bytes, start, end } = stack.stringAt(1);
-  new Decoder(stack, settings, copyBytes(bytes, start, end).latin1Slice()).run();
+  new Decoder(stack, settings, stack.latin1At(1)).run();
   return 1;
 }

@@ -1,54 +1,38 @@
 /** `cmsgpack`: MessagePack. Source: its specification (2013), and lua-cmsgpack 0.4 for what Lua's values become. */
-import { allocUnsafeBytes, type Bytes, copyBytes } from "../core/bytes.js";
+import type { Bytes } from "../core/bytes.js";
+import { OutputBytes } from "./output-bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Tables in tables; what is deeper is nil. */
 const DEPTH_MAX = 16;
 
-class Writer {
-  bytes: Bytes = allocUnsafeBytes(256);
-  length = 0;
+/** A float on its way, and its bytes. */
+const FLOAT = new DataView(new ArrayBuffer(8));
 
-  #room(sizeBytes: number): number {
-    const at = this.length;
-    this.length += sizeBytes;
-    if (this.length > this.bytes.length) {
-      const larger = allocUnsafeBytes(2 * this.length);
-      this.bytes.copy(larger, 0, 0, at);
-      this.bytes = larger;
-    }
-    return at;
-  }
-
+class Writer extends OutputBytes {
   /** A kind, and an integer of `sizeBytes`. */
   head(kind: number, value = 0, sizeBytes = 0): void {
-    const at = this.#room(1 + sizeBytes);
+    const at = this.reserve(1 + sizeBytes);
     this.bytes[at] = kind;
-    let rest = value;
-    for (let i = sizeBytes; i > 0; i -= 1) {
-      this.bytes[at + i] = ((rest % 256) + 256) % 256;
-      rest = Math.floor(rest / 256);
-    }
+    const high = sizeBytes > 4 ? Math.floor(value / 2 ** 32) : 0;
+    // A shift takes the lowest 32 bits of any integer, and counts its places modulo 32.
+    for (let i = 0; i < sizeBytes; i += 1) this.bytes[at + sizeBytes - i] = (i < 4 ? value : high) >> (8 * i);
   }
 
   /** In four bytes where that is enough. */
   float(value: number): void {
     const isShort = Math.fround(value) === value;
-    const at = this.#room(isShort ? 5 : 9);
-    this.bytes[at] = isShort ? 0xca : 0xcb;
-    const view = new DataView(this.bytes.buffer, this.bytes.byteOffset);
-    if (isShort) view.setFloat32(at + 1, value);
-    else view.setFloat64(at + 1, value);
-  }
-
-  copy(source: Bytes, start: number, end: number): void {
-    const at = this.#room(end - start);
-    source.copy(this.bytes, at, start, end);
+    if (isShort) FLOAT.setFloat32(0, value);
+    else FLOAT.setFloat64(0, value);
+    this.byte(isShort ? 0xca : 0xcb);
+    for (let i = 0; i < (isShort ? 4 : 8); i += 1) this.byte(FLOAT.getUint8(i));
   }
 }
 
+const isInt64 = (value: number): boolean => Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
+
 function packNumber(writer: Writer, value: number): void {
-  if (!Number.isSafeInteger(value)) writer.float(value);
+  if (!isInt64(value)) writer.float(value);
   else if (value >= 0) packUnsigned(writer, value);
   else if (value >= -32) writer.head(value & 0xff);
   else if (value >= -(2 ** 7)) writer.head(0xd0, value, 1);
@@ -68,7 +52,7 @@ function packUnsigned(writer: Writer, value: number): void {
 function packString(writer: Writer, stack: LuaStack): void {
   const { bytes, start, end } = stack.stringAt(-1);
   const length = end - start;
-  stack.count(length);
+  stack.countBytes(length);
   if (length < 32) writer.head(0xa0 | length);
   else if (length < 2 ** 8) writer.head(0xd9, length, 1);
   else if (length < 2 ** 16) writer.head(0xda, length, 2);
@@ -94,7 +78,8 @@ function packTable(writer: Writer, stack: LuaStack, depth: number): void {
   let isArray = true;
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
-    const key = stack.typeAt(-2) === TYPES.number ? stack.numberAt(-2) : 0;
+    stack.countWork();
+    const key: number = isArray && stack.typeAt(-2) === TYPES.number ? stack.numberAt(-2) : 0;
     isArray &&= key > 0 && Number.isInteger(key);
     last = Math.max(last, key);
     count += 1;
@@ -136,7 +121,7 @@ export function pack(stack: LuaStack): number {
     packValue(writer, stack, 0);
     stack.pop();
   }
-  stack.pushBytes({ bytes: writer.bytes, start: 0, end: writer.length });
+  stack.pushBytes(writer);
   return 1;
 }
 
@@ -188,8 +173,8 @@ class Unpacker {
 
   #float(sizeBytes: 4 | 8): number {
     const at = this.#take(sizeBytes);
-    const view = new DataView(copyBytes(this.#bytes, at, at + sizeBytes).buffer);
-    return sizeBytes === 4 ? view.getFloat32(0) : view.getFloat64(0);
+    for (let i = 0; i < sizeBytes; i += 1) FLOAT.setUint8(i, this.#bytes[at + i]);
+    return sizeBytes === 4 ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0);
   }
 
   #string(length: number): void {
@@ -216,6 +201,7 @@ class Unpacker {
 
   value(): void {
     const stack = this.#stack;
+    stack.countWork();
     const kind = this.#unsigned(1);
     if (kind < 0x80) return stack.pushNumber(kind);
     if (kind >= 0xe0) return stack.pushNumber(kind - 256);
@@ -227,7 +213,7 @@ class Unpacker {
 
   #other(kind: number): void {
     const stack = this.#stack;
-    const sizeBytes = 2 ** (kind & 3);
+    const sizeBytes = 1 << (kind & 3);
     if (kind === 0xc0) return stack.pushNil();
     if (kind === 0xc2 || kind === 0xc3) return stack.pushBoolean(kind === 0xc3);
     if (kind >= 0xc4 && kind <= 0xc6) return this.#string(this.#unsigned(sizeBytes));

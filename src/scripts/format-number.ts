@@ -2,6 +2,7 @@
 
 /** The most that JavaScript writes: enough to tell a tie from what is near one. */
 const EXACT_DIGITS = 100;
+const POWERS_OF_TEN = Array.from({ length: 15 }, (_, power) => 10 ** power);
 const TIE_AFTER_EVEN_DIGIT = /^([\d.]*[02468])\.?50*e(.*)$/;
 
 /** `d.ddd` and the power of ten. A tie goes to the even digit, where JavaScript would round it up. */
@@ -20,7 +21,10 @@ function withPoint(whole: string, fraction: string): string {
 
 function formatSize(size: number, digits: number): string {
   if (size === Infinity) return "inf";
-  if (Number.isInteger(size) && size < 10 ** digits) return String(size);
+  if (Number.isInteger(size) && size < POWERS_OF_TEN[digits]) return String(size);
+  // The shortest text that says the number, if it has no more digits than are wanted, is what rounding would give.
+  const shortest = size >= 1e-4 && size < POWERS_OF_TEN[digits] ? String(size) : undefined;
+  if (shortest !== undefined && shortest.length <= digits + 1) return shortest;
   const [mantissa, power] = round(size, digits);
   const all = mantissa.replace(".", "");
   if (power < -4 || power >= digits) {

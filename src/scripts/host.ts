@@ -13,7 +13,7 @@ import { formatInteger, parseInteger } from "./format-integer.js";
 import type { Lrand48 } from "./random.js";
 import { type Protocol, pushError, pushReply } from "./replies.js";
 import { LINE_BYTES_MAX, LOG_LEVELS, type LogLevel } from "./script-log.js";
-import { type LuaFunction, type LuaStack, TYPES } from "./state.js";
+import { keepingNothing, type LuaFunction, type LuaStack, TYPES } from "./state.js";
 import { packStruct, sizeOfStruct, unpackStruct } from "./struct.js";
 
 const VERSION = [7, 2, 0] as const;
@@ -66,9 +66,14 @@ export class Host {
     this.#setFunctions(this.#functions);
     new JsonInstances(stack, () => this.#engine.caller().json).push();
     stack.setField(-2, "cjson");
-    this.#setTable("cmsgpack", { pack, unpack, unpack_one: unpackOne, unpack_limit: unpackLimit });
+    this.#setTable("cmsgpack", {
+      pack: keepingNothing(pack),
+      unpack,
+      unpack_one: unpackOne,
+      unpack_limit: unpackLimit,
+    });
     this.#setTable("bit", BIT);
-    this.#setTable("struct", { pack: packStruct, unpack: unpackStruct, size: sizeOfStruct });
+    this.#setTable("struct", { pack: keepingNothing(packStruct), unpack: unpackStruct, size: sizeOfStruct });
     stack.pushLatin1(VERSION.join("."));
     stack.setField(-2, "version");
     stack.pushNumber(VERSION[0] * 2 ** 16 + VERSION[1] * 2 ** 8 + VERSION[2]);

@@ -34,6 +34,19 @@ export interface Made {
   sizeBytes: number;
 }
 
+/** For a function whose results are all in Lua: what it makes in JavaScript counts only while it runs. */
+export const keepingNothing =
+  (run: LuaFunction): LuaFunction =>
+  (stack) => {
+    const { made } = stack;
+    const { sizeBytes } = made;
+    try {
+      return run(stack);
+    } finally {
+      made.sizeBytes = sizeBytes;
+    }
+  };
+
 /** Ends a script. */
 export class MadeTooMuch extends Error {}
 
@@ -122,13 +135,22 @@ export class LuaStack {
 
   /** A value is made in JavaScript. Throws when a script has made too much. */
   count(textBytes = 0): void {
-    const { made } = this;
-    made.values += 1;
-    made.sizeBytes += VALUE_BYTES + textBytes;
-    if (made.sizeBytes > MADE_BYTES_MAX) {
+    this.countBytes(VALUE_BYTES + textBytes);
+    this.countWork();
+  }
+
+  /** Of a value that has been counted. */
+  countBytes(sizeBytes: number): void {
+    this.made.sizeBytes += sizeBytes;
+    if (this.made.sizeBytes > MADE_BYTES_MAX) {
       throw new MadeTooMuch(`it made replies or texts of more than ${MADE_BYTES_MAX / 1024 / 1024} MiB`);
     }
-    if (made.values % VALUES_A_LOOK === 0) this.onWork();
+  }
+
+  /** A value is looked at, or made in Lua. Throws when the script's time is over. */
+  countWork(): void {
+    this.made.values += 1;
+    if (this.made.values % VALUES_A_LOOK === 0) this.onWork();
   }
 
   // --- Reading ---

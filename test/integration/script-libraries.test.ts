@@ -12,7 +12,7 @@ import { skipWithoutRedis, startRedis } from "../support/redis-server.js";
 const lines = (text: string): string[] => text.trim().split("\n");
 
 /** Redis keeps the settings of `cjson` for later scripts, so each of these has an instance of its own: `c`. */
-const CJSON = lines(`
+const CJSON = lines(String.raw`
 return {c.encode_sparse_array()}
 return {c.encode_sparse_array(true,3,4)}
 c.encode_sparse_array('on') return {c.encode_sparse_array(nil,nil,7)}
@@ -55,6 +55,12 @@ c.encode_invalid_numbers(true) return c.encode({1/0,-1/0,tonumber('nan'),{[1/0]=
 c.encode_invalid_numbers('null') return c.encode({1/0,0/0,{[-1/0]=1}})
 c.encode_number_precision(2) return {c.encode(1/3),cjson.encode(1/3),c.new().encode(1/3)}
 local t={} for name,v in pairs(c) do t[#t+1]=name..type(v)..type(cjson[name]) end table.sort(t) return t
+return c.decode('["a\tb","c\nd\1"]')
+return pcall(c.decode,'"a\0b"') and 1 or 0
+return c.encode(c.decode('[0,7,10,007,123456789012345,12345678901234567890,{"a":12},1e2,3 ,-4,2.50]'))
+c.decode_invalid_numbers(false) return pcall(c.decode,'[007]') and 1 or 0
+local t={} for i=0,255 do t[#t+1]=string.char(i) end return redis.sha1hex(c.encode({[table.concat(t,'x')]=t}))
+local t={} for p=1,14 do c.encode_number_precision(p) for e=-6,15 do t[#t+1]=c.encode({1.5*10^e,0.1+10^e,-1.2345*10^e}) end end return table.concat(t)
 c.own=1 return {c.own,c.null==cjson.null,c._NAME,c._VERSION}
 `).map((script) => `local c=cjson.new() ${script}`);
 
@@ -87,6 +93,7 @@ return {cmsgpack.unpack_limit('abc',2)}
 return {cmsgpack.unpack_limit('abc','5',1.5)}
 return cmsgpack.unpack_limit('abc',-1,1)
 return cmsgpack.unpack()
+local t={} for e=0,64 do t[#t+1]=redis.sha1hex(cmsgpack.pack(2^e,-2^e,2^e-1,-2^e-1,2^e*1.1,-2^e*1.1)) end return t
 local s,at,t=cmsgpack.pack(0.5,-300,('x'):rep(1e5),0.1),0,{} while at~=-1 do at,t[#t+1]=cmsgpack.unpack_one(s,at) end return cjson.encode(t)
 `);
 

@@ -208,6 +208,31 @@ describe("Lua", () => {
     }
   });
 
+  it("does not count what cjson, cmsgpack and struct have given back to Lua", (t) => {
+    stopClock(t);
+    const tables = t.mock.method(LuaStack.prototype, "pushTable").mock;
+    const almostAll = (): Reply => {
+      (tables.calls[0].this as LuaStack).made.sizeBytes = 256 * 2 ** 20 - 10_000;
+      return null;
+    };
+    for (const call of ["cjson.encode(s)", "cjson.decode(s)", "cmsgpack.pack(s)", "struct.pack('s', s)"]) {
+      const source = `local s = '[1,2,3]' redis.call('x') for i = 1, 200 do ${call} end return 'well'`;
+      assert.equal(run(source, almostAll), "well", call);
+    }
+  });
+
+  it("stops a script in the middle of a long cmsgpack.unpack", (t) => {
+    let nowMs = 0;
+    t.mock.method(performance, "now", () => nowMs);
+    const pushes = t.mock.method(LuaStack.prototype, "pushBoolean", function (this: LuaStack) {
+      nowMs += 1;
+      this.pushNil();
+    }).mock;
+    const source = String.raw`return #cmsgpack.unpack('\220\40\0' .. ('\195'):rep(10240))`;
+    assert.throws(() => run(source), /without a pause/);
+    assert.ok(pushes.callCount() < 3_000);
+  });
+
   it("has its memory again after a script that filled it, or told the collector to stop", (t) => {
     stopClock(t);
     const filling = "local a = {} for i = 1, 30 do a[i] = string.rep(i .. 'x', 5000000) end";
