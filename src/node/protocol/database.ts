@@ -41,6 +41,8 @@ export interface RequestContext {
   /** `default`: none was chosen, and the keyspace's own holds (`DEFAULT_LEVELS`). */
   readLevel: ReadLevel | "default";
   writeLevel: WriteLevel | "default";
+  /** Its client has closed the connection, or its own side of it. What it has sent is carried out all the same. */
+  hasClientLeft?: boolean;
   /** The node's own: what of this context is under way. Left out by whoever makes the context. */
   order?: ContextOrder;
 }

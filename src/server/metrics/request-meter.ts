@@ -15,6 +15,9 @@ import { type Family, familyOf } from "./family.js";
 import { HotKeys } from "./hot-keys.js";
 import { type CountFound, LOOKUPS } from "./lookups.js";
 
+/** The least that the latency monitor can be told to notice. */
+export const NOTICED_US = 1_000;
+
 /** Answers that share a reading of the clock. */
 const ANSWERS_A_READING = 16;
 /** From here on an error says that the node could not, not that the client asked for the wrong thing. */

@@ -20,6 +20,14 @@ export function logDropped(
   logger.warn(problem, { client, unsentBytes, unsentBytesMax: limits.outputBytesMax });
 }
 
+export function logFailed({ logger }: Pick<ConnectionHost, "logger">, client: string, error: Error): void {
+  logger.debug("client connection failed", { client, error: error.message });
+}
+
+export function logCrossProtocol({ logger }: Pick<ConnectionHost, "logger">, client: string): void {
+  logger.warn("a web browser may be attacking: closed the connection", { client });
+}
+
 /** Says why there is no such command, or names what was sent, like Redis. */
 export function unknownCommand(args: Args): MinikeyError {
   const refusal = unsupportedCommand(args);

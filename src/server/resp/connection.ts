@@ -16,36 +16,35 @@ import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { CancelTimer } from "../../ports/clock.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
-import { type CommandMeasure, toStamp } from "../metrics/request-meter.js";
+import { type CommandMeasure, NOTICED_US, toStamp } from "../metrics/request-meter.js";
 import { throwOutside } from "../throw-outside.js";
-import { isCrossProtocolRequest, logDropped, tooMuchAtOnce, unknownCommand } from "./bad-requests.js";
+import {
+  isCrossProtocolRequest,
+  logCrossProtocol,
+  logDropped,
+  logFailed,
+  tooMuchAtOnce,
+  unknownCommand,
+} from "./bad-requests.js";
 import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-command.js";
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
 import { ANSWERS_PAUSE, ExpectedLoad, KEPT_BYTES_PAUSE, OUTPUT_BYTES_PAUSE } from "./flow-limits.js";
 import { GatheredAnswers } from "./gathered-answers.js";
+import { GoneSocket } from "./gone-socket.js";
 import { InTurn } from "./in-turn.js";
-import { Departure, type Leaver } from "./leaving.js";
+import { CLOSE_LINGER_MS, Departure, type Leaver } from "./leaving.js";
 import { type Client, Forwarded } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import { OwedTasks } from "./owed-tasks.js";
 import { type RequestHandler, RequestParser } from "./parser.js";
 import { PendingReplies } from "./pending-replies.js";
 import { PendingReply, type ReplyQueue } from "./pending-reply.js";
-import { estimateReplyBytes } from "./reply-size.js";
+import { COPIED_PUSH_BYTES_MAX, estimateReplyBytes } from "./reply-size.js";
 import type { RespWriter } from "./resp-writer.js";
 import type { Session } from "./session.js";
 import { refusalInSubscribedMode } from "./subscribed-mode.js";
 
 export type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
-
-/** Longer ones are not copied: their bytes are shared by all who get them. */
-const COPIED_PUSH_BYTES_MAX = 16 * 1024;
-
-/** The least that the latency monitor can be told to notice. */
-const NOTICED_US = 1_000;
-
-/** How long a client may take to close its side. */
-const LINGER_MS = 500;
 
 export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   readonly session: Session;
@@ -91,9 +90,9 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   }
 
   #listen(socket: ClientSocket): void {
-    socket.on("end", () => (this.session.blocked === undefined ? this.finish() : this.close()));
+    socket.on("end", () => this.#onInputEnd());
     socket.on("drain", () => this.#host.flushLater(this));
-    socket.on("error", (error) => this.#onSocketError(error));
+    socket.on("error", (error) => logFailed(this.#host, this.session.remoteAddress, error));
     socket.on("close", () => {
       if (socket === this.#socket) this.#onSocketClosed();
     });
@@ -115,7 +114,14 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.session.lastActiveMs = nowMs;
     this.#arrivedUs = toStamp(nowMs);
     this.#parser.feed(bytes, start, end, roomStart);
-    if (this.session.blocked !== undefined && this.inputBytes > BLOCKED_BYTES_MAX) this.#socket.pause();
+    if (!this.#readsOn) this.#socket.pause();
+  }
+
+  /** Commands that are held back are carried out first. */
+  #onInputEnd(): void {
+    this.session.context.hasClientLeft = true;
+    if (this.session.blocked !== undefined) this.close();
+    else if (!this.#paused || this.inputBytes === 0) this.finish();
   }
 
   onCommand(args: Args): void {
@@ -162,7 +168,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   awaitEarlier(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#pending.firstWaiting === undefined) resolve();
-      else this.#pending.append(this.#owing(resolve));
+      else this.#pending.append(PendingReply.owing(this, resolve));
     });
   }
 
@@ -176,11 +182,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   runInTurn(pending: PendingReply, run: () => void): void {
     if (this.#owed !== undefined) this.#owed.addBehind(pending, InTurn.owed(run));
     else if (pending === this.#pending.firstWaiting) run();
-    else this.#pending.insertBehind(pending, this.#owing(run));
-  }
-
-  #owing(task: () => void): PendingReply {
-    return Object.assign(new PendingReply(this, 0), { task: InTurn.owed(task) });
+    else this.#pending.insertBehind(pending, PendingReply.owing(this, run));
   }
 
   #deny(spec: CommandSpec, error: MinikeyError): void {
@@ -237,9 +239,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   #refuse(args: Args): void {
     if (isCrossProtocolRequest(args)) {
-      this.#host.logger.warn("a web browser may be attacking: closed the connection", {
-        client: this.session.remoteAddress,
-      });
+      logCrossProtocol(this.#host, this.session.remoteAddress);
       this.close();
     } else this.#reply(this.session.transaction.refuse(unknownCommand(args)));
   }
@@ -294,7 +294,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   /** `measure`: where its answer is counted. */
   #enqueue(measure?: CommandMeasure, args?: KeptArguments): PendingReply {
-    const pending = new PendingReply(this, this.#replyProtocol());
+    const pending = new PendingReply(this, this.session.takeReplyProtocol());
     pending.measure = measure;
     pending.arrivedUs = this.#arrivedUs;
     pending.args = args;
@@ -308,17 +308,10 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
       return;
     }
     if (reply instanceof MinikeyError) this.#host.onError(reply);
-    const protocol = this.#replyProtocol();
+    const protocol = this.session.takeReplyProtocol();
     if (protocol === 0 || !this.#hasRoomFor(reply)) return;
     this.#writer().write(reply, protocol);
     this.#gathered.add(1);
-  }
-
-  #replyProtocol(): 0 | 2 | 3 {
-    const session = this.session;
-    if (session.replies === "on") return session.protocol;
-    if (session.replies === "skip-next") session.replies = "on";
-    return 0;
   }
 
   onReply(pending: PendingReply, answer: Reply): void {
@@ -491,17 +484,22 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   #pause(): void {
     this.#parser.pause();
-    if (this.#paused) return;
     this.#paused = true;
-    if (this.session.blocked === undefined) this.#socket.pause();
   }
 
   #resume(): void {
     this.#paused = false;
     this.#parser.resume();
-    // The commands held back may have been too many again. Of a client that waits it has to be noticed when it goes.
-    const isWatched = this.session.blocked !== undefined && this.inputBytes <= BLOCKED_BYTES_MAX;
-    if ((!this.#paused || isWatched) && !this.#closed) this.#socket.resume();
+    if (this.#closed) return;
+    if (this.session.context.hasClientLeft === true) this.#onInputEnd();
+    else if (this.#readsOn) this.#socket.resume();
+    else this.#socket.pause();
+  }
+
+  /** Also while a command holds up the next ones: it has to be noticed when its client goes. */
+  get #readsOn(): boolean {
+    if (!this.#paused) return true;
+    return this.#held && this.inputBytes <= (this.session.blocked === undefined ? 0 : BLOCKED_BYTES_MAX);
   }
 
   /** Replies not taken by the client yet, in bytes. */
@@ -554,6 +552,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
 
   #discardReplies(): void {
     this.#closed = true;
+    this.session.context.hasClientLeft = true;
     this.#gathered.clear();
     this.session.blocked?.abandon();
     this.#owed ??= new OwedTasks(this.#pending.head);
@@ -568,7 +567,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #endWhenDone(): void {
     if (this.#pending.head !== undefined || !this.#socket.writable) return;
     this.#socket.resume();
-    const lingerMs = this.#departure?.lingerMs ?? LINGER_MS;
+    const lingerMs = this.#departure?.lingerMs ?? CLOSE_LINGER_MS;
     this.#socket.end(() => {
       this.#cancelLinger ??= this.#host.clock.after(lingerMs, () => this.close());
     });
@@ -581,14 +580,13 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     this.close();
   }
 
-  #onSocketError(error: Error): void {
-    this.#host.logger.debug("client connection failed", {
-      client: this.session.remoteAddress,
-      error: error.message,
-    });
-  }
-
   #onSocketClosed(): void {
+    if (this.#paused && this.inputBytes > 0 && !this.session.closing) {
+      this.#socket = new GoneSocket(this.#host.clock, () => this.#onSocketClosed());
+      this.#onInputEnd();
+      this.#flushLater();
+      return;
+    }
     this.#discardReplies();
     this.#cancelLinger?.();
     this.#parser.close();

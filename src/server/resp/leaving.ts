@@ -7,6 +7,9 @@ import { type Bytes, latin1ToBytes } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Session } from "./session.js";
 
+/** How long a client may take to close its side. */
+export const CLOSE_LINGER_MS = 500;
+
 /**
  * How long a client that was at work may take to close its side. If this side closed while its last answers are unread, what it
  * sends next could cost it these: it would repeat what was carried out.

@@ -10,7 +10,7 @@ import { MinikeyError } from "../../core/errors.js";
 import type { ReplySink } from "../../node/protocol/database.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
 import type { CommandMeasure } from "../metrics/request-meter.js";
-import type { InTurn } from "./in-turn.js";
+import { InTurn } from "./in-turn.js";
 import type { Forwarded, Outbox } from "./local/services.js";
 import { LongReply } from "./long-reply.js";
 import type { ReplyCopies } from "./reply-copies.js";
@@ -51,6 +51,11 @@ export class PendingReply implements ReplySink {
   constructor(queue: ReplyQueue, protocol: Protocol | 0) {
     this.#queue = queue;
     this.protocol = protocol;
+  }
+
+  /** No command: a task that is done in its turn, also when the client has gone. */
+  static owing(queue: ReplyQueue, task: () => void): PendingReply {
+    return Object.assign(new PendingReply(queue, 0), { task: InTurn.owed(task) });
   }
 
   get isWaiting(): boolean {

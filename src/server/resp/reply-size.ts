@@ -13,6 +13,9 @@ import {
 } from "../../commands/reply.js";
 import { utf8Length } from "../../core/bytes.js";
 
+/** Longer pushes are not copied: their bytes are shared by all who get them. */
+export const COPIED_PUSH_BYTES_MAX = 16 * 1024;
+
 /** Type, length and line ends of a value; a number, a status, an error. */
 const FRAME_BYTES = 8;
 

@@ -57,6 +57,13 @@ export class Session {
     if (mayWrite(spec)) this.#noteWritten(this.context);
   }
 
+  /** Of the reply to the command at hand; 0 when the client wants none. */
+  takeReplyProtocol(): Protocol | 0 {
+    if (this.replies === "on") return this.protocol;
+    if (this.replies === "skip-next") this.replies = "on";
+    return 0;
+  }
+
   /** What is known of its writes now. */
   replaceWritten(written: readonly Written[]): void {
     this.written.length = 0;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { connect } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
@@ -8,6 +9,7 @@ import { ClientTransaction } from "../../../../src/server/resp/transaction.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { waitFor } from "../../../support/wait.js";
 
 const OK = "+OK\r\n";
 const QUEUED = "+QUEUED\r\n";
@@ -48,6 +50,16 @@ describe("MULTI", () => {
     connection.close();
     return replies;
   }
+
+  it("is carried out for a client that closes at once, though the replies before it cannot be sent", async (t) => {
+    const other = await open();
+    t.after(() => other.close());
+    const leaving = connect(server.port, "127.0.0.1");
+    const lines = `CLIENT SETNAME leaving\r\n${"WATCH w\r\n".repeat(20)}MULTI\r\nINCR n\r\nEXEC\r\n`;
+    leaving.write(lines, () => leaving.destroy());
+    await waitFor("it is carried out", async () => (await say(other, "GET n")) === "$1\r\n1\r\n");
+    await waitFor("it is forgotten", async () => !(await say(other, "CLIENT LIST")).includes("name=leaving"));
+  });
 
   it("queues up to EXEC, which carries all out, over keys of several partitions", async () => {
     const replies = await repliesTo("MULTI", "SET a 1", "INCR b", "MGET a b c", "exec", "GET a", "EXEC");

@@ -161,6 +161,13 @@ describe("TLS for clients", () => {
     assert.equal(await read(socket), "+PONG\r\n".repeat(100));
   });
 
+  it("carries out all that such a client has sent, also behind a command that holds the others up", async (t) => {
+    const { resp, files } = await start(t);
+    const socket = dial(t, resp.port, files);
+    socket.end(`WATCH k\r\nMULTI\r\nINCR k\r\nEXEC\r\n${"WATCH k\r\n".repeat(3)}INCR k\r\n`);
+    assert.equal(await read(socket), `+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n${"+OK\r\n".repeat(3)}:2\r\n`);
+  });
+
   it("takes a handshake that comes byte by byte", async (t) => {
     const started = await start(t);
     const raw = connect({ port: started.resp.port, host, noDelay: true });
