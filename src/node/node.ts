@@ -264,7 +264,7 @@ export class MinikeyNode implements Database {
       ...{ ...parts, ...options, self: this.#self, versions, map, publisher },
       ...{ groups: this.#groups, requests: this.#requests },
     });
-    const base = { self: this.#self, clock, random, transport, versions };
+    const base = { self: this.#self, clock, random, logger, transport, versions };
     const latches = new Latches({ ...base, keeper: () => this.#leaderOf(META_GROUP) });
     this.#coordinator = new Coordinator({
       ...base,

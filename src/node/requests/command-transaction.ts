@@ -10,6 +10,7 @@ import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { Work } from "../../core/work.js";
 import type { Route } from "../cluster/router.js";
+import type { RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
@@ -30,6 +31,7 @@ export interface AskedTransaction extends TransactionSink {
   readonly args: Args;
   readonly route: Route;
   readonly place: TransactionPlace;
+  readonly context?: Pick<RequestContext, "hasClientLeft">;
 }
 
 export class CommandTransaction implements Transaction {
@@ -58,6 +60,10 @@ export class CommandTransaction implements Transaction {
     this.#host = host;
     this.#asked = asked;
     this.#log = host.notifications.isOn ? host.notifications.newLog() : undefined;
+  }
+
+  get hasClientLeft(): boolean {
+    return this.#asked.context?.hasClientLeft === true;
   }
 
   namedKeys(): readonly Key[] {

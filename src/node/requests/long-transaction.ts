@@ -7,6 +7,7 @@ import { type StagedView, tooMuchToWrite } from "../../commands/staged-view.js";
 import type { Key } from "../../core/bytes.js";
 import { checked } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
+import { checkOrphan, type OrphanHost } from "./orphaned-scripts.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { Requests } from "./requests.js";
 import { notCarriedOut, RunLimit } from "./run-limit.js";
@@ -18,7 +19,7 @@ const KEYS_MAX = 1_048_576;
 const PARTITION_KEYS_MAX = 262_144;
 const READ_BYTES_MAX = 2 ** 30;
 
-export interface LongHost {
+export interface LongHost extends OrphanHost {
   readonly requests: Pick<Requests, "valueBytesMax">;
   readonly clock: Clock;
 }
@@ -28,13 +29,18 @@ export interface LongHost {
  * Rejects with `MinikeyError`.
  */
 export async function runLong(
-  { requests, clock }: LongHost,
+  host: LongHost,
   stage: TransactionStage,
   member: QueuedTransaction,
 ): Promise<readonly Part[] | undefined> {
+  const { requests, clock } = host;
   const slices = member.transaction.slices();
   const touched = new Set<Key>();
   const limit = new RunLimit(clock, stage.isHolding);
+  const checkStep = (view: StagedView): void => {
+    checkSize(stage, touched.size + view.touchedCount);
+    checkOrphan(host, member, limit);
+  };
   let turnWork = TURN_WORK;
   let next = slices.next();
   while (next.done !== true) {
@@ -44,9 +50,7 @@ export async function runLong(
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
-    const slowSteps =
-      steps &&
-      ((view: StagedView) => checked(steps(view), () => checkSize(stage, touched.size + view.touchedCount)));
+    const slowSteps = steps && ((view: StagedView) => checked(steps(view), () => checkStep(view)));
     const step: Step = {
       transaction: { run, slowSteps, findsKeys },
       keys: [],

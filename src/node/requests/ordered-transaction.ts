@@ -5,7 +5,7 @@ import { pooledCopy } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Route } from "../cluster/router.js";
 import type { ContextOrder } from "../protocol/context-order.js";
-import type { ReplySink } from "../protocol/database.js";
+import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { refusalError } from "../protocol/refusal.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import type { AskedTransaction } from "./command-transaction.js";
@@ -17,6 +17,7 @@ export class OrderedTransaction implements AskedTransaction {
   readonly args: Args;
   readonly route: Route;
   readonly place: TransactionPlace;
+  readonly context: RequestContext;
   readonly #order: ContextOrder;
   readonly #earlier: EarlierCommands;
   readonly #slots: ReadonlySet<number> | undefined;
@@ -25,7 +26,7 @@ export class OrderedTransaction implements AskedTransaction {
 
   /** `slots`: that it has taken; undefined for one that counts as a script. */
   constructor(
-    { spec, args, route, sink }: PlacedCommand,
+    { spec, args, route, context, sink }: PlacedCommand,
     order: ContextOrder,
     earlier: EarlierCommands,
     slots?: ReadonlySet<number>,
@@ -34,6 +35,7 @@ export class OrderedTransaction implements AskedTransaction {
     this.args = copyArgs(args, pooledCopy);
     this.route = route;
     this.place = order.newTransactionPlace();
+    this.context = context;
     this.#order = order;
     this.#earlier = earlier;
     this.#slots = slots;

@@ -24,6 +24,8 @@ export interface Transaction extends TransactionSink {
   /** It may want others, as scripts do. */
   readonly findsKeys: boolean;
   readonly mayWrite: boolean;
+  /** As `RequestContext` has it, by now. */
+  readonly hasClientLeft: boolean;
   /**
    * Carried out on a view that holds its writes back: again whenever something was not at hand, or has changed since. So it
    * must come to the same end on the same entries. The last time counts.

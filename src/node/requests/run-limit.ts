@@ -21,6 +21,10 @@ export class RunLimit {
     return this.#isHolding ? ABANDONED_AFTER_MS : RUN_MS_MAX;
   }
 
+  get spentMs(): number {
+    return this.#limitMs - (this.deadlineMs - this.#clock.monotonicMs());
+  }
+
   /** The run has waited for so long, which does not count. */
   extend(waitedMs: number): this {
     this.deadlineMs += waitedMs;

@@ -36,7 +36,7 @@ import { lockedTimeoutMs } from "./request-clock.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 import type { TurnWork } from "./turn-work.js";
 
-export interface QueueHost extends RoundHost {
+export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
   readonly latches: Pick<Latches, "acquire">;
 }
 
@@ -84,7 +84,7 @@ const WAITED_TIMEOUTS = 4;
 export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
-  readonly #host: QueueHost;
+  readonly #host: QueueHost & RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
   /** By how many rounds each is had. */
@@ -94,7 +94,7 @@ export class TransactionQueue implements TurnWork {
   readonly #clients: Gathering;
 
   constructor(host: QueueHost) {
-    this.#host = host;
+    this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
     this.contended = new ContendedKeys(host.clock);
     this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
   }
@@ -235,6 +235,18 @@ export class TransactionQueue implements TurnWork {
     if (nowMs - queued.sinceMs <= limitMs) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();
+    return false;
+  }
+
+  #isAwaited(running: QueuedTransaction): boolean {
+    const claims = new Set<Claim>();
+    addClaims(claims, running);
+    for (const one of this.#queued) {
+      if (one.isRunning || one.isAnswered || !hasClaimIn(claims, one)) continue;
+      if (!one.transaction.hasClientLeft) return true;
+      // Whoever waits for this one waits for both.
+      addClaims(claims, one);
+    }
     return false;
   }
 

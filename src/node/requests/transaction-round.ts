@@ -13,6 +13,7 @@ import { joined } from "../../core/lists.js";
 import { connected, groupedBy } from "./connected.js";
 import { type GuardTurns, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
+import type { OrphanHost } from "./orphaned-scripts.js";
 import {
   addClaims,
   type Claim,
@@ -26,7 +27,7 @@ import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
 import { type StageHost, TransactionStage } from "./transaction-stage.js";
 import { STEPS_GRACE_MS, within } from "./within.js";
 
-export interface RoundHost extends StageHost {
+export interface RoundHost extends StageHost, OrphanHost {
   readonly guardTurns: GuardTurns;
   readonly commits: TransactionCommits;
 }

@@ -7,6 +7,7 @@ import { TURN_WEIGHT_MAX } from "../../commands/weight.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
 import { numberOf } from "../cluster/cluster-map.js";
 import type { Route } from "../cluster/router.js";
@@ -30,6 +31,7 @@ export interface TransactionRunnerParts {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
   readonly requests: Requests;
   readonly latches: Latches;
   /** As `NodeOptions` has it. */
@@ -51,12 +53,21 @@ export class TransactionRunner {
   /** By the keyspace's number. */
   readonly #queues = new Map<number, TransactionQueue>();
 
-  constructor({ requests, clock, random, self, latches, turnMs }: TransactionRunnerParts, lister: KeyLister) {
+  constructor(parts: TransactionRunnerParts, lister: KeyLister) {
+    const { requests, clock, random, logger, self, latches, turnMs } = parts;
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
-    this.#queueHost = { requests, clock, latches, lister, commits, heavyRuns: new HeavyRuns(clock, turnMs) };
+    this.#queueHost = {
+      requests,
+      clock,
+      logger,
+      latches,
+      lister,
+      commits,
+      heavyRuns: new HeavyRuns(clock, turnMs),
+    };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),

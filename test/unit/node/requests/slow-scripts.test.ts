@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../../sim/cluster/node-scripts.js";
+import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { slowed } from "../../../../sim/workloads/scripts/slowed.js";
 import { StagedView } from "../../../../src/commands/staged-view.js";
 import { listOf } from "../../../../src/core/lists.js";
@@ -109,6 +110,45 @@ test("nor is one refused that waits for another which waits for it", async () =>
   const [counted] = await replies(cluster, cluster.nodes[0], [count]);
   const [, countedBehind] = (await outcomeOf(cluster, "it ends", sent)) as unknown[];
   assert.deepEqual(new Set([counted, countedBehind]), new Set([1, 2]));
+});
+
+/** Sends the commands, and closes the connection when they have arrived. */
+async function sendAndLeave(cluster: SimCluster, commands: readonly string[][]): Promise<void> {
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(cluster.nodes[0]);
+  const sent = Promise.all(commands.map((words) => connection.send(words, 60_000)));
+  await pass(cluster, 1_000);
+  connection.close();
+  await sent;
+}
+
+test("an endless one whose client has left makes way after 5 s for those who wait, also from a MULTI", async () => {
+  const cluster = await busyCluster(100);
+  const count = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", A];
+  const ways = [[ENDLESS], [["WATCH", B], ["MULTI"], ENDLESS, ["EXEC"]]];
+  for (const [i, commands] of ways.entries()) {
+    const beganMs = cluster.world.nowMs;
+    await sendAndLeave(cluster, commands);
+    assert.deepEqual(await replies(cluster, cluster.nodes[0], [count]), [i + 1]);
+    const tookMs = cluster.world.nowMs - beganMs;
+    assert.ok(tookMs > 5_000 && tookMs < 10_000, `${tookMs} ms`);
+  }
+});
+
+test("one whose client has left is carried out when only that client's other scripts wait for it", async () => {
+  const cluster = await busyCluster(100);
+  const append = (text: string) => `redis.call('APPEND', KEYS[1], '${text}')`;
+  const beganMs = cluster.world.nowMs;
+  await sendAndLeave(cluster, [
+    slow(`for _ = 1, 8e5 do end ${append("a")}`, A),
+    ["EVAL", append("b"), "1", A],
+  ]);
+  for (let i = 0; i < 40 && (await ask(cluster, cluster.nodes[1], ["EXISTS", A])) === 0; i += 1)
+    await pass(cluster, 500);
+  assert.ok(cluster.world.nowMs - beganMs > 6_000, "it has taken long");
+  await pass(cluster, 2_000);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["GET", A]), "ab");
 });
 
 test("one whose key is written between its steps runs again, with its keys locked", async (t) => {
