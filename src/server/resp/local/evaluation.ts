@@ -29,6 +29,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
   readonly #scripts: Scripts;
   readonly #services: LocalServices;
   readonly #client: Client;
+  /** With the rights of now: a change while the script runs would let a part of it through, and that part stays. */
   readonly #principal: Refusal[0];
   /** A copy: the commands behind the script may select another keyspace before it runs. */
   readonly #selected: Refusal[3];
@@ -54,7 +55,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
     this.#scripts = scripts;
     this.#services = services;
     this.#client = client;
-    this.#principal = principal;
+    this.#principal = services.access.asItIs(principal);
     this.#selected = { keyspace: context.keyspace, number: context.number };
     this.#run = scripts.begin(this);
     this.args = runArgs(this.#run, args, keyCount, this.emptyKeys.length);

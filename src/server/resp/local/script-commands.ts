@@ -25,9 +25,11 @@ const evaluate =
     if (scripts.isReady) return new Kind(scripts, services, client, { spec, args });
     // The first script of a node, or of a new engine.
     const own = copyArgs(args);
+    const { principal, context } = client.session;
+    const asker = { principal: services.access.asItIs(principal), context };
     return Promise.all([scripts.prepare(), client.awaitEarlier()]).then(async () => {
-      const evaluation = new Kind(scripts, services, client, { spec, args: own });
-      return evaluation.finish(await askThis(services, client.session.context, evaluation.args));
+      const evaluation = new Kind(scripts, services, client, { spec, args: own }, asker);
+      return evaluation.finish(await askThis(services, context, evaluation.args));
     });
   };
 

@@ -1,7 +1,7 @@
 /** The rights of commands that are carried out later than they are taken: over sockets, with a database in memory. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Args } from "../../../../src/commands/types.js";
+import { type Args, copyArgs } from "../../../../src/commands/types.js";
 import type { ReplySink, RequestContext } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import type { Clock } from "../../../../src/ports/clock.js";
@@ -60,6 +60,37 @@ test("a script keeps its rights when RESET follows it", async (t) => {
   const { database, app } = await start(t, "+@all ~* db=1");
   await database.scripts.prepare();
   assert.deepEqual(await ask(app, "SELECT 1", WRITING_SCRIPT, "RESET"), ["+OK", "+OK", "+RESET"]);
+});
+
+const TRANSFER = `EVAL "redis.call('decr', KEYS[1]) return redis.call('incr', KEYS[2])" 2 from to`;
+
+for (const lines of [[TRANSFER], ["MULTI", TRANSFER, "EXEC"]]) {
+  test(`a script keeps the rights that its ${lines.at(-1)?.slice(0, 4)} was taken with`, async (t) => {
+    const { database, admin, app } = await start(t, "+@all ~*");
+    await database.scripts.prepare();
+    const held = t.mock.method(database, "submit", (args: Args, context: RequestContext, sink: ReplySink) => {
+      held.mock.restore();
+      const own = copyArgs(args);
+      ask(admin, "ACL SETUSER app resetkeys ~from").then(
+        () => database.submit(own, context, sink),
+        assert.ifError,
+      );
+    });
+    await ask(app, ...lines);
+    assert.deepEqual(await ask(admin, "GET from", "GET to"), ["$2\r\n-1", "$1\r\n1"]);
+    assert.match((await ask(app, TRANSFER))[0], /^-NOPERM /);
+  });
+}
+
+test("the first script of a node keeps its rights while Lua is loaded", async (t) => {
+  const { database, admin, app } = await start(t, "+@all ~*");
+  const held = t.mock.method(database.scripts, "prepare", async () => {
+    held.mock.restore();
+    await ask(admin, "ACL SETUSER app resetkeys ~from");
+    await database.scripts.prepare();
+  });
+  assert.deepEqual(await ask(app, TRANSFER), [":1"]);
+  assert.match((await ask(app, TRANSFER))[0], /^-NOPERM /);
 });
 
 test("a long transaction has the rights of its EXEC to its end", async (t) => {
