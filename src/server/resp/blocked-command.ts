@@ -334,12 +334,16 @@ export class BlockedCommand {
     this.#end(undefined);
   }
 
-  /** The users have changed: the wait ends with the refusal, if the command gets one now. */
-  checkAgain(refusalOf: (spec: CommandSpec, args: Args) => MinikeyError | undefined): void {
+  /** The users have changed: the wait ends with the refusal, if the command gets one now. Returns that, once. */
+  checkAgain(
+    refusalOf: (spec: CommandSpec, args: Args) => MinikeyError | undefined,
+  ): MinikeyError | undefined {
     const refusal = refusalOf(this.#client.spec, this.#args);
-    if (refusal === undefined) return;
+    if (refusal === undefined) return undefined;
+    const hasEnded = this.#state !== "open" || this.#last !== undefined;
     this.#keysLeft = [];
     this.#end(refusal);
+    return hasEnded ? undefined : refusal;
   }
 
   /** `CLIENT UNBLOCK`. */

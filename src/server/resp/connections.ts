@@ -264,9 +264,12 @@ export class Connections implements ConnectionHost {
       const { subscriptions, blocked, context } = connection.session;
       const mayListen =
         subscriptions === undefined || this.access.mayListen(principal, subscriptions.channelUses());
-      if (mayListen && !this.access.isGone(principal))
-        blocked?.checkAgain((spec, args) => this.access.refusal(principal, spec, args, context));
-      else if (connection.pendingCount === 0) connection.close();
+      if (mayListen && !this.access.isGone(principal)) {
+        const refusal = blocked?.checkAgain((spec, args) =>
+          this.access.refusal(principal, spec, args, context),
+        );
+        if (refusal !== undefined) this.onDenied(connection, refusal);
+      } else if (connection.pendingCount === 0) connection.close();
       else connection.finish();
     }
   }

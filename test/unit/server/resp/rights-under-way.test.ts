@@ -135,6 +135,7 @@ for (const [rules, line, change] of [
     await ask(admin, `ACL SETUSER app ${change}`, "RPUSH q job");
     assert.deepEqual(await ask(admin, "LLEN q"), [":1"]);
     assert.match(String(await app.reply()), /^-NOPERM /);
+    assert.match((await ask(admin, "ACL LOG"))[0], /^\*1\r\n.*count\r\n:1\r\n.*toplevel.* user=app /s);
   });
 }
 
