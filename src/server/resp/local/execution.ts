@@ -135,7 +135,12 @@ export class Execution {
 
   /** The reply to `EXEC`. `reply`: of the data, to the bundle. */
   finish(reply: Reply, outbox?: Outbox): Reply {
-    return this.#repliesTo(this.#answers, reply, outbox);
+    const replies = this.#repliesTo(this.#answers, reply, outbox);
+    // The connection counts a reply that is an error, and looks into none.
+    if (Array.isArray(replies)) {
+      for (const one of replies) if (one instanceof MinikeyError) this.#services.stats.countError(one);
+    }
+    return replies;
   }
 
   /** In the place of `finish`, when the client has gone: what has been written is told to others all the same. */

@@ -114,6 +114,18 @@ test("a long transaction has the rights of its EXEC to its end", async (t) => {
   assert.deepEqual(await ask(admin, "GET from", "GET to"), ["$4\r\n-100", "$3\r\n100"]);
 });
 
+test("INFO counts the errors in the reply of an EXEC", async (t) => {
+  const { admin, app } = await start(t, "+@all ~*");
+  await ask(app, "MULTI", "SET a 1", "LPOP a", "SET b 1");
+  await ask(admin, "ACL SETUSER app resetkeys ~a");
+  await ask(app, "EXEC");
+  const [counts] = await ask(admin, "INFO errorstats");
+  assert.deepEqual(counts.match(/errorstat_\S+/g), [
+    "errorstat_WRONGTYPE:count=1",
+    "errorstat_NOPERM:count=1",
+  ]);
+});
+
 async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
   client.send(encodeRequest(wordsOf(line)));
   await waitFor("it waits", async () => (await ask(admin, "INFO clients"))[0].includes("blocked_clients:1"));
