@@ -12,7 +12,7 @@ import { isWord } from "../../commands/spec.js";
 import { outsideTransactions } from "../../commands/transact.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { ERROR_CLASSES, MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import { isSelected, type Selected } from "../../node/protocol/select-number.js";
 import { setsInCluster } from "./local/config-command.js";
@@ -142,7 +142,8 @@ export class ClientTransaction {
     this.#isSpoilt = true;
     if (spec?.name !== "EXEC") return refusal;
     this.reset();
-    return aborted(`: ${refusal.message}`);
+    const word = ERROR_CLASSES[refusal.code].resp;
+    return aborted(word === "ERR" ? `: ${refusal.message}` : `: ${word} ${refusal.message}`);
   }
 
   /** For EXEC: all is over with it, whatever it comes to. Throws `MinikeyError` when there is nothing to carry out. */

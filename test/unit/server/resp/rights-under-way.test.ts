@@ -126,6 +126,13 @@ test("INFO counts the errors in the reply of an EXEC", async (t) => {
   ]);
 });
 
+test("an EXEC that is refused says NOPERM", async (t) => {
+  const { admin, app } = await start(t, "+@all ~*");
+  await ask(app, "MULTI");
+  await ask(admin, "ACL SETUSER app -exec");
+  assert.match((await ask(app, "EXEC"))[0], /^-EXECABORT Transaction discarded because of: NOPERM User app /);
+});
+
 async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
   client.send(encodeRequest(wordsOf(line)));
   await waitFor("it waits", async () => (await ask(admin, "INFO clients"))[0].includes("blocked_clients:1"));
