@@ -131,7 +131,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
     const spec = specOf(args);
     if (spec === undefined || spec.internal) this.#refuse(args);
     else {
-      session.onCommand(spec);
+      session.onCommand(spec, args, this.#host.access.catalog);
       const denied =
         this.#host.access.refusal(session.principal, spec, args, session.context) ??
         refusalInSubscribedMode(session, this.#host.access, spec, args);

@@ -1,6 +1,7 @@
 /** What a connection carries from command to command, as far as commands read and change it. */
 import type { Principal } from "../../access/access-control.js";
-import type { CommandSpec } from "../../commands/types.js";
+import type { CommandCatalog } from "../../access/command-catalog.js";
+import type { Args, CommandSpec } from "../../commands/types.js";
 import { keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { BlockedCommand } from "./blocked-command.js";
@@ -52,8 +53,10 @@ export class Session {
     this.lastActiveMs = nowMs;
   }
 
-  onCommand(spec: CommandSpec): void {
-    this.lastCommand = spec;
+  onCommand(spec: CommandSpec, args: Args, catalog: CommandCatalog): void {
+    // Commands on strings pay no look-up.
+    const mayContain = spec.routing === "local" || spec.group === "stream";
+    this.lastCommand = mayContain ? (catalog.resolve(spec, args) ?? spec) : spec;
     if (mayWrite(spec)) this.#noteWritten(this.context);
   }
 

@@ -133,6 +133,17 @@ test("an EXEC that is refused says NOPERM", async (t) => {
   assert.match((await ask(app, "EXEC"))[0], /^-EXECABORT Transaction discarded because of: NOPERM User app /);
 });
 
+test("CLIENT LIST and ACL LOG name a subcommand that is refused, queued, or answered by the data", async (t) => {
+  const { admin, app } = await start(t, "+@all -config ~k");
+  const lastOf = async (line: string) => /cmd=(\S+) user=app/.exec((await ask(admin, line))[0])?.[1];
+  await ask(app, "CONFIG GET timeout");
+  assert.equal(await lastOf("ACL LOG"), "config|get");
+  await ask(app, "XINFO STREAM k");
+  assert.equal(await lastOf("CLIENT LIST"), "xinfo|stream");
+  await ask(app, "MULTI", "OBJECT ENCODING k");
+  assert.equal(await lastOf("CLIENT LIST"), "object|encoding");
+});
+
 async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
   client.send(encodeRequest(wordsOf(line)));
   await waitFor("it waits", async () => (await ask(admin, "INFO clients"))[0].includes("blocked_clients:1"));
