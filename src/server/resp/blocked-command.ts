@@ -96,6 +96,10 @@ export class BlockedCommand {
     this.#begunMs = this.#sinceMs;
   }
 
+  get hasTimeout(): boolean {
+    return this.#cancelTimeout !== undefined;
+  }
+
   begin(): undefined {
     // It was ended while the commands before it were carried out.
     if (this.#state !== "open") return;

@@ -44,9 +44,11 @@ function clients(services: LocalServices): Line[] {
   let inputBytesMax = 0;
   let outputBytesMax = 0;
   let blocked = 0;
+  let withTimeout = 0;
   for (const { session, inputBytes, outputBytes } of services.clients()) {
     count += 1;
     if (session.blocked !== undefined) blocked += 1;
+    if (session.blocked?.hasTimeout === true) withTimeout += 1;
     inputBytesMax = Math.max(inputBytesMax, inputBytes);
     outputBytesMax = Math.max(outputBytesMax, outputBytes);
   }
@@ -58,7 +60,7 @@ function clients(services: LocalServices): Line[] {
     ["client_recent_max_output_buffer", outputBytesMax],
     ["blocked_clients", blocked],
     ["tracking_clients", 0],
-    ["clients_in_timeout_table", 0],
+    ["clients_in_timeout_table", withTimeout],
     ["pending_requests", services.database.pendingRequests],
   ];
 }

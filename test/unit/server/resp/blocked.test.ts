@@ -43,6 +43,15 @@ async function start({ isSlow = false } = {}) {
 
 const textOf = async (connection: RawConnection): Promise<string> => (await connection.reply()).toString();
 
+test("INFO counts the clients that wait with a timeout", async () => {
+  const { ask, block } = await start();
+  await block("BLPOP", "a", "0");
+  await block("BLPOP", "b", "1000");
+  assert.match(await ask("INFO", "clients"), /clients_in_timeout_table:1\r/);
+  await ask("RPUSH", "b", "1");
+  assert.match(await ask("INFO", "clients"), /clients_in_timeout_table:0\r/);
+});
+
 test("a client waits for the first of its keys to have something, and what it sends meanwhile waits with it", async () => {
   const { ask, block, blockedCount } = await start();
   const first = await block("BLPOP", "a", "b", "0");
