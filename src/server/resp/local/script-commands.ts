@@ -13,7 +13,7 @@ import { goesByItself } from "../leaving.js";
 import { askThis } from "./ask.js";
 import { Evaluation, LibraryEvaluation } from "./evaluation.js";
 import { type LocalHandler, type LocalServices } from "./services.js";
-import { container } from "./subcommands.js";
+import { container, type Subcommand } from "./subcommands.js";
 
 const bytesAt = (args: Args, i: number): Bytes => copyBytes(args.bytes, args.start(i), args.end(i));
 
@@ -49,13 +49,12 @@ const withScripts =
 
 const NO_SCRIPT_RUNS = new MinikeyError("NOT_BUSY", "No scripts in execution right now.");
 
-export const scriptCommand = container("SCRIPT", {
+const SCRIPT_SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   LOAD: {
     arity: 3,
     countMax: 3,
     help: "<script> -- Load a script into the scripts cache without executing it.",
     flags: ["noscript", "stale"],
-    categories: ["@slow", "@scripting"],
     run: withScripts((scripts, args, { loadedScripts }) => {
       const source = bytesAt(args, 2);
       const name = scripts.load(source);
@@ -67,7 +66,6 @@ export const scriptCommand = container("SCRIPT", {
     arity: -3,
     help: "<sha1> [<sha1> ...] -- Return information about the existence of the scripts in the script cache.",
     flags: ["noscript"],
-    categories: ["@slow", "@scripting"],
     run: withScripts((scripts, args) =>
       Array.from({ length: args.count - 2 }, (_, i) => (scripts.has(args.text(i + 2).toLowerCase()) ? 1 : 0)),
     ),
@@ -77,7 +75,6 @@ export const scriptCommand = container("SCRIPT", {
     countMax: 3,
     help: "[ASYNC|SYNC] -- Flush the Lua scripts cache.",
     flags: ["noscript"],
-    categories: ["@slow", "@scripting"],
     run: withScripts((scripts, args, { loadedScripts }) => {
       if (args.count === 3 && !isWord(args, 2, "ASYNC") && !isWord(args, 2, "SYNC")) {
         throw new MinikeyError("SYNTAX", "SCRIPT FLUSH only support SYNC|ASYNC option");
@@ -91,17 +88,17 @@ export const scriptCommand = container("SCRIPT", {
     arity: 2,
     help: "-- Stop the slow scripts of this node: they have then done nothing.",
     flags: ["noscript", "allow_busy"],
-    categories: ["@slow", "@scripting"],
     run: ({ database }) => (database.scripts?.kill() === true ? OK : NO_SCRIPT_RUNS),
   },
   DEBUG: {
     arity: 3,
     help: "(YES|SYNC|NO) -- Refused; there is no debugger.",
     flags: ["noscript"],
-    categories: ["@slow", "@scripting"],
     run: () => unsupported("SCRIPT DEBUG", "there is no debugger"),
   },
-});
+};
+
+export const scriptCommand = container("SCRIPT", SCRIPT_SUBCOMMANDS, { categories: ["@slow", "@scripting"] });
 
 export const isEvaluation = ({ script }: CommandSpec): boolean => script !== undefined;
 

@@ -144,6 +144,11 @@ test("CLIENT LIST and ACL LOG name a subcommand that is refused, queued, or answ
   assert.equal(await lastOf("CLIENT LIST"), "object|encoding");
 });
 
+test("+@scripting allows SCRIPT HELP", async (t) => {
+  const { app } = await start(t, "+@scripting");
+  assert.match((await ask(app, "SCRIPT HELP"))[0], /^\*/);
+});
+
 async function block(admin: RawConnection, client: RawConnection, line: string): Promise<void> {
   client.send(encodeRequest(wordsOf(line)));
   await waitFor("it waits", async () => (await ask(admin, "INFO clients"))[0].includes("blocked_clients:1"));
