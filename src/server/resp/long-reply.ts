@@ -10,7 +10,8 @@ import { type Protocol, RespWriter } from "./resp-writer.js";
 
 /** A part ends behind the item with which it has so many bytes: about a millisecond's work. */
 const PART_BYTES = 512 * 1024;
-const PART_ITEMS_MAX = 8_192;
+/** With those inside them. */
+export const PART_ITEMS_MAX = 8_192;
 const AROUND_BYTES = 64;
 
 /** A long list, and how much of it is written. */
@@ -85,7 +86,8 @@ export class LongReply {
   #writeItems(writer: RespWriter, section: Section): void {
     const { list, form } = section;
     const fullAt = writer.length + PART_BYTES;
-    const end = Math.min(list.length, section.next + PART_ITEMS_MAX);
+    const count = Math.ceil(PART_ITEMS_MAX / (1 + list.innerItems / Math.max(1, list.length)));
+    const end = Math.min(list.length, section.next + count);
     for (; section.next < end && writer.length < fullAt; section.next += 1) {
       if (form === "pairs" && section.next % 2 === 0) writer.beginArray(2);
       writer.write(list.itemAt(section.next), this.#protocol);

@@ -17,7 +17,7 @@ import { utf8Length } from "../../core/bytes.js";
 export const COPIED_PUSH_BYTES_MAX = 16 * 1024;
 
 /** Type, length and line ends of a value; a number, a status, an error. */
-const FRAME_BYTES = 8;
+export const FRAME_BYTES = 8;
 
 export function estimateReplyBytes(reply: Reply): number {
   if (reply instanceof Slice) return FRAME_BYTES + reply.end - reply.start;

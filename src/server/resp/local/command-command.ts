@@ -11,6 +11,7 @@ import { COMMANDS } from "../../../commands/table.js";
 import { Args, type CommandSpec, type KeyPositions } from "../../../commands/types.js";
 import { describeArity, USAGE } from "../../../commands/usage.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { replyByName } from "./reply-by-name.js";
 import type { LocalHandler } from "./services.js";
 import { type Container, container } from "./subcommands.js";
 
@@ -129,14 +130,12 @@ function named(name: string): CommandSpec | undefined {
 const subcommandNamed = (subcommands: readonly CommandSpec[], word: string): CommandSpec | undefined =>
   subcommands.find((spec) => spec.name.endsWith(`|${word.toUpperCase()}`));
 
-/** Those that arguments name, `config|get` too; undefined for what there is not. */
-function namedFrom(containers: Containers, args: Args, first: number): (CommandSpec | undefined)[] {
-  return Array.from({ length: args.count - first }, (_, i) => {
-    const [name, word, ...more] = args.text(first + i).split("|");
-    if (word === undefined) return named(name);
-    const subcommands = containers.get(name.toUpperCase())?.subcommands ?? [];
-    return more.length === 0 ? subcommandNamed(subcommands, word) : undefined;
-  });
+/** `config|get` too; undefined for what there is not. */
+function namedIn(containers: Containers, text: string): CommandSpec | undefined {
+  const [name, word, more] = text.split("|", 3);
+  if (word === undefined) return named(name);
+  const subcommands = containers.get(name.toUpperCase())?.subcommands ?? [];
+  return more === undefined ? subcommandNamed(subcommands, word) : undefined;
 }
 
 /** Without those whose places depend on the arguments. */
@@ -211,14 +210,20 @@ const list =
 /** `others` are all containers but this one. */
 export function commandCommand(others: Containers): Container {
   const containers = new Map(others);
-  const info: LocalHandler = (_services, _client, args) => {
-    const specs = args.count === 2 ? LISTED : namedFrom(containers, args, 2);
-    return specs.map((spec) => (spec === undefined ? null : describe(containers, spec)));
-  };
-  const docs: LocalHandler = (_services, _client, args) => {
-    const specs = args.count === 2 ? LISTED : namedFrom(containers, args, 2);
-    return new MapReply(specs.filter((spec) => spec !== undefined).map((spec) => document(containers, spec)));
-  };
+  const info: LocalHandler = (_services, _client, args) =>
+    args.count === 2
+      ? LISTED.map((spec) => describe(containers, spec))
+      : replyByName(args, 2, "list", (name) => {
+          const spec = namedIn(containers, name);
+          return [spec === undefined ? null : describe(containers, spec)];
+        });
+  const docs: LocalHandler = (_services, _client, args) =>
+    args.count === 2
+      ? new MapReply(LISTED.map((spec) => document(containers, spec)))
+      : replyByName(args, 2, "map", (name) => {
+          const spec = namedIn(containers, name);
+          return spec === undefined ? [] : document(containers, spec);
+        });
   const anyOrder = { tips: ["nondeterministic_output_order"] };
   const subcommands = container(
     "COMMAND",

@@ -13,6 +13,7 @@ import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { watchTurns } from "../../../support/turns.js";
 import { waitFor } from "../../../support/wait.js";
 
 const NAMES = Array.from({ length: 6_000 }, (_, i) => `c${i}`);
@@ -44,23 +45,6 @@ async function start(t: TestContext) {
     return connection;
   };
   return { pubsub: database.pubsub, open };
-}
-
-/** Looks in every turn. What is returned tells the largest change of `read` from one to the next. */
-function watchTurns(t: TestContext, read: () => number): () => number {
-  let [last, most] = [read(), 0];
-  const look = (): number => {
-    most = Math.max(most, Math.abs(read() - last));
-    last = read();
-    return most;
-  };
-  const onTurn = (): void => {
-    look();
-    immediate = setImmediate(onTurn);
-  };
-  let immediate = setImmediate(onTurn);
-  t.after(() => clearImmediate(immediate));
-  return look;
 }
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;

@@ -1,0 +1,48 @@
+/** Commands of the node with thousands of names, and clients that go all at once: a turn of the event loop deals with some. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { systemClock } from "../../../../src/platform/clock.js";
+import { Connection } from "../../../../src/server/resp/connection.js";
+import { RespWriter } from "../../../../src/server/resp/resp-writer.js";
+import { startRespServer } from "../../../../src/server/resp/server.js";
+import { LogRecorder } from "../../../support/log-recorder.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
+import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
+import { countCalls, watchTurns } from "../../../support/turns.js";
+import { waitFor } from "../../../support/wait.js";
+
+async function start(t: TestContext) {
+  const clock = systemClock();
+  const limits = { valueBytesMax: 1024 * 1024 };
+  const database = new MemoryDatabase({ clock, ...limits });
+  const logger = new LogRecorder();
+  const server = await startRespServer({ host: "127.0.0.1", port: 0, database, logger, clock, limits });
+  const client = await RawConnection.open(server.port);
+  t.after(async () => {
+    client.close();
+    await server.stop();
+  });
+  const ask = async (...words: string[]): Promise<string> => (await client.call(...words)).toString();
+  return { server, database, client, ask };
+}
+
+const repeated = (words: readonly string[], times: number): string[] =>
+  Array.from({ length: times }, () => words).flat();
+
+for (const [subcommand, protocol] of [
+  ["INFO", "2"],
+  ["DOCS", "2"],
+  ["DOCS", "3"],
+]) {
+  test(`COMMAND ${subcommand} of many names is written in parts, in RESP${protocol}`, async (t) => {
+    const { ask } = await start(t);
+    await ask("HELLO", protocol);
+    const [names, times] = [["set", "none", "CONFIG|GET", "Get"], 1_000];
+    const [, sign, count, items] = /^(.)(\d+)\r\n(.*)$/s.exec(await ask("COMMAND", subcommand, ...names))!;
+    const writes = countCalls(t, RespWriter.prototype, "write");
+    const mostInATurn = watchTurns(t, writes.callCount);
+    const reply = await ask("COMMAND", subcommand, ...repeated(names, times));
+    assert(reply === `${sign}${Number(count) * times}\r\n${items.repeat(times)}`, "it says the same of each");
+    assert(mostInATurn() <= 10_000, `${mostInATurn()} items in a turn`);
+  });
+}
