@@ -67,8 +67,27 @@ const watch: LocalHandler = (services, client, args) => {
   });
 };
 
-/** As of now, whatever level the connection reads at. Rejects with `MinikeyError`. */
+/** Each is a read of its own. */
+const VERSIONS_AT_ONCE_MAX = 1_024;
+
+/** Each as of some moment before it ends. Later commands of the connection must wait. Rejects with `MinikeyError`. */
 async function versionsOf(
+  services: LocalServices,
+  context: RequestContext,
+  keys: readonly Key[],
+): Promise<readonly KeyVersion[]> {
+  const versions: KeyVersion[] = [];
+  for (let from = 0; from < keys.length; from += VERSIONS_AT_ONCE_MAX) {
+    if (from > 0) await pause(services.clock, 0);
+    versions.push(
+      ...(await versionsAtOnce(services, context, keys.slice(from, from + VERSIONS_AT_ONCE_MAX))),
+    );
+  }
+  return versions;
+}
+
+/** As of now, whatever level the connection reads at. */
+async function versionsAtOnce(
   services: LocalServices,
   context: RequestContext,
   keys: readonly Key[],

@@ -46,3 +46,15 @@ for (const [subcommand, protocol] of [
     assert(mostInATurn() <= 10_000, `${mostInATurn()} items in a turn`);
   });
 }
+
+test("WATCH of many keys asks for some versions in a turn, and watches the last key too", async (t) => {
+  const { database, client, ask } = await start(t);
+  const keys = Array.from({ length: 2_500 }, (_, i) => `key:${i}`);
+  const mostInATurn = watchTurns(t, countCalls(t, database, "submit").callCount);
+  client.send(Buffer.concat([encodeRequest(["WATCH", ...keys]), encodeRequest(["SET", keys[2_499], "1"])]));
+  assert.equal(`${(await client.reply()).toString()}${(await client.reply()).toString()}`, "+OK\r\n+OK\r\n");
+  await ask("MULTI");
+  await ask("SET", "a", "1");
+  assert.equal(await ask("EXEC"), "*-1\r\n");
+  assert(mostInATurn() <= 1_100, `${mostInATurn()} in a turn`);
+});
