@@ -66,6 +66,8 @@ export interface ConnectionHost extends BlockedHost {
     tookUs: number,
     args: KeptArguments | undefined,
   ): void;
+  /** The client sends no more, and waits for no element: has `finish` called, now or soon. */
+  onEnded(connection: Connection): void;
   onClosed(connection: Connection): void;
 }
 

@@ -121,7 +121,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   #onInputEnd(): void {
     this.session.context.hasClientLeft = true;
     if (this.session.blocked !== undefined) this.close();
-    else if (!this.#paused || this.inputBytes === 0) this.finish();
+    else if (!this.#paused || this.inputBytes === 0) this.#host.onEnded(this);
   }
 
   onCommand(args: Args): void {

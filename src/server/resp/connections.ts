@@ -10,6 +10,7 @@ import { allocOwnBytes, type Bytes } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import { pause, pauseUntil } from "../../core/pause.js";
 import { StepQueue } from "../../core/step-queue.js";
+import { repeat } from "../../core/work.js";
 import type { Database, RequestContext } from "../../node/protocol/database.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
@@ -102,6 +103,10 @@ const UNCOUNTED_MAX = 64;
 /** What one command may well add to them, when it is about many partitions. */
 const REQUESTS_A_COMMAND = 64;
 
+/** To end and close a socket takes up to 0.1 ms, and thousands of clients may go at once. */
+const ENDED_AT_ONCE_MAX = 32;
+const ENDED_A_STEP = 8;
+
 /** How often a connection that waits for the node to have less to do looks again. */
 const OVERLOAD_RETRY_MS = 5;
 const SAMPLE_PERIOD_MS = 1_000;
@@ -146,6 +151,9 @@ export class Connections implements ConnectionHost {
   readonly #clientLimit: ClientLimit;
   readonly #remoteClients: RemoteClients | undefined;
   readonly #pendingRequestsMax: number;
+  readonly #steps: StepQueue;
+  /** Their clients have ended them, and they wait for their turn to be finished. */
+  readonly #ended: Connection[] = [];
 
   #lastClientId = 0;
   #flushDue: Connection[] = [];
@@ -163,6 +171,7 @@ export class Connections implements ConnectionHost {
   constructor(options: ConnectionsOptions) {
     const { valueBytesMax } = options.limits;
     this.clock = options.clock;
+    this.#steps = new StepQueue(this.clock);
     this.database = options.database;
     this.logger = options.logger;
     this.access = options.access ?? accessTo(options);
@@ -195,7 +204,7 @@ export class Connections implements ConnectionHost {
         ...options,
         pubsub: this.database.pubsub,
         pushes: new PushEncoder(),
-        steps: new StepQueue(this.clock),
+        steps: this.#steps,
       },
       stats: this.#stats,
       requests: this.requests,
@@ -355,6 +364,22 @@ export class Connections implements ConnectionHost {
 
   putBack(...taken: Parameters<ConnectionHost["putBack"]>): void {
     this.#putBack.add(...taken);
+  }
+
+  onEnded(connection: Connection): void {
+    if (this.#flushDue.length < ENDED_AT_ONCE_MAX) {
+      connection.finish();
+      return;
+    }
+    connection.session.closing = true;
+    if (this.#ended.length === 0) this.#steps.start(repeat(() => this.#finishNext(), ENDED_A_STEP));
+    this.#ended.push(connection);
+  }
+
+  /** False when it was the last. */
+  #finishNext(): boolean {
+    this.#ended.shift()?.finish();
+    return this.#ended.length > 0;
   }
 
   onClosed(connection: Connection): void {

@@ -58,3 +58,13 @@ test("WATCH of many keys asks for some versions in a turn, and watches the last 
   assert.equal(await ask("EXEC"), "*-1\r\n");
   assert(mostInATurn() <= 1_100, `${mostInATurn()} in a turn`);
 });
+
+test("subscribers that go all at once are let go over several turns", async (t) => {
+  const { server, database } = await start(t);
+  const clients = await Promise.all(Array.from({ length: 200 }, () => RawConnection.open(server.port)));
+  await Promise.all(clients.map((client, i) => client.call("SUBSCRIBE", `c${i}`)));
+  const mostInATurn = watchTurns(t, countCalls(t, Connection.prototype, "finish").callCount);
+  for (const client of clients) client.close();
+  await waitFor("all are gone", () => database.pubsub.topicCount("channel") === 0);
+  assert(mostInATurn() > 0 && mostInATurn() <= 100, `${mostInATurn()} in a turn`);
+});
