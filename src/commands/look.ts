@@ -44,10 +44,14 @@ export function resolveAll(
 ): (Resolved | undefined)[] {
   let from = 0;
   return paths.map(({ count }) => {
-    const own = looked.slice(from, from + count);
+    const first = from;
     from += count;
-    const meaning = own.findIndex((one) => one !== undefined);
-    const first = own[meaning];
-    return first && { meaning, ...first };
+    for (let meaning = 0; meaning < count; meaning += 1) {
+      const one = looked[first + meaning];
+      if (one === undefined) continue;
+      const { type, version, expiresAtMs, found, bytes } = one;
+      return { meaning, type, version, expiresAtMs, found, bytes };
+    }
+    return undefined;
   });
 }

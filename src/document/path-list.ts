@@ -14,11 +14,15 @@ import { ByteWriter } from "../codec/byte-writer.js";
 import { type Bytes, KEY_BYTES_MAX, type Key, writeKey } from "../core/bytes.js";
 import { isPlainCode } from "./field-name.js";
 import { PATH_SEGMENTS_MAX } from "./key-path.js";
-import { type PathCandidates, pathCandidates } from "./path-candidates.js";
+import { type PathCandidates, pathCandidates, singleCandidate } from "./path-candidates.js";
 import { type PathCursor, PlainCursor, SegmentsCursor } from "./path-cursor.js";
 
 const DOT = 0x2e;
 const BYTES_INITIAL = 1024;
+/** Of a path that is one key, whatever is in it, and leads to the whole value. */
+const WHOLE_KEY = "whole key";
+
+type Listed = PathCandidates | typeof WHOLE_KEY | undefined;
 
 export class PathList {
   readonly #writer: ByteWriter;
@@ -28,7 +32,7 @@ export class PathList {
   readonly #firstKeys: number[] = [0];
   readonly #keyEnds: number[] = [];
   /** Of those paths that are not plain. */
-  readonly #listed: (PathCandidates | undefined)[] = [];
+  readonly #listed: Listed[] = [];
   readonly #plainCursor = new PlainCursor();
 
   constructor(bytesInitial = BYTES_INITIAL) {
@@ -94,7 +98,26 @@ export class PathList {
     this.#add(own, candidates);
   }
 
-  #add(start: number, listed: PathCandidates | undefined): void {
+  /** The whole value of the key `bytes[start, end)`. */
+  addKey(bytes: Bytes, start: number, end: number): void {
+    const own = this.#writer.length;
+    this.#writer.raw(bytes, start, end);
+    this.#keyEnds.push(own + end - start);
+    this.#add(own, WHOLE_KEY);
+  }
+
+  /** A path of another list. */
+  addFrom(other: PathList, path: number): void {
+    const own = this.#writer.length;
+    const start = other.startOf(path);
+    const endKey = other.firstKeyOf(path + 1);
+    this.#writer.raw(other.bytes, start, other.endOfKey(endKey - 1));
+    for (let key = other.firstKeyOf(path); key < endKey; key += 1)
+      this.#keyEnds.push(own + other.endOfKey(key) - start);
+    this.#add(own, other.#listed[path]);
+  }
+
+  #add(start: number, listed: Listed): void {
     this.#starts.push(start);
     this.#listed.push(listed);
     this.#firstKeys.push(this.#keyEnds.length);
@@ -140,12 +163,14 @@ export class PathList {
   wayBehind(path: number, key: number): PathCursor {
     const listed = this.#listed[path];
     const last = this.#firstKeys[path + 1] - 1;
-    if (listed !== undefined) return new SegmentsCursor(listed.pathAt(last - key));
+    if (typeof listed === "object") return new SegmentsCursor(listed.pathAt(last - key));
     this.#plainCursor.reset(this.bytes, this.#keyEnds[key] + 1, this.#keyEnds[last]);
     return this.#plainCursor;
   }
 
   candidatesAt(path: number): PathCandidates {
-    return this.#listed[path] ?? pathCandidates(this.longestKeyOf(path));
+    const listed = this.#listed[path];
+    if (listed === WHOLE_KEY) return singleCandidate(this.longestKeyOf(path), []);
+    return listed ?? pathCandidates(this.longestKeyOf(path));
   }
 }

@@ -10,7 +10,7 @@ import type { PathList } from "../../document/path-list.js";
 import { valueTooLarge, wrongArity } from "../errors.js";
 import { OK, type Reply, Slice } from "../reply.js";
 import { bytesReply, command } from "../spec.js";
-import type { Args, CommandSpec, Entry, KeyValueView, Looked, QueryPlan } from "../types.js";
+import type { Args, AskedPaths, CommandSpec, Entry, KeyValueView, Looked, QueryPlan } from "../types.js";
 import { documentOf, pathArg, valueArg, withCanonicalValues } from "./documents.js";
 import { textReply, valueAt } from "./values.js";
 import { withValue } from "./whole.js";
@@ -35,11 +35,13 @@ function fieldNames(path: JsonPath): readonly string[] | undefined {
 function planGet(args: Args, paths: PathList): QueryPlan {
   const path = pathArg(args, args.count - 1);
   const names = fieldNames(path);
-  const keys = Array.from({ length: args.count - 2 }, (_, i) => args.key(i + 1));
-  for (const key of keys) paths.add(singleCandidate(key, names ?? []));
+  for (let i = 1; i < args.count - 1; i += 1) {
+    if (names === undefined || names.length === 0) paths.addKey(args.bytes, args.start(i), args.end(i));
+    else paths.add(singleCandidate(args.key(i), names));
+  }
   return {
-    answer(results) {
-      const work = new DocumentWork(sizeOfDifferent(keys, results));
+    answer(results, asked) {
+      const work = new DocumentWork(names === undefined ? sizeOfDifferent(asked, results) : 0);
       let sizeBytes = 0;
       return results.map((looked) => {
         if (looked?.type !== "json") return null;
@@ -58,11 +60,11 @@ function planGet(args: Args, paths: PathList): QueryPlan {
 }
 
 /** Bytes of what was found, each key once: naming a key again gives no right to more work. */
-function sizeOfDifferent(keys: readonly Key[], results: readonly (Looked | undefined)[]): number {
+function sizeOfDifferent(asked: AskedPaths, results: readonly (Looked | undefined)[]): number {
   const sizes = new Map<Key, number>();
   for (const [i, looked] of results.entries()) {
     if (looked !== undefined && looked.found.kind !== "missing") {
-      sizes.set(keys[i], looked.found.end - looked.found.start);
+      sizes.set(asked.candidatesAt(i).keyAt(0), looked.found.end - looked.found.start);
     }
   }
   return [...sizes.values()].reduce((sum, size) => sum + size, 0);

@@ -26,16 +26,15 @@ import { type Reply, Slice } from "../../commands/reply.js";
 import { command, KEY_VALUE_PAIRS } from "../../commands/spec.js";
 import { COMMANDS } from "../../commands/table.js";
 import {
-  type Args,
+  Args,
   type CommandSpec,
   type Entry,
   type Looked,
   type Lookup,
-  makeArgs,
   type ValueType,
 } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { allocUnsafeBytes, EMPTY_BYTES, type Key, pooledCopy, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Found, JsonKind } from "../../document/found.js";
 import { KV_PAGES } from "./pages-command.js";
@@ -49,16 +48,24 @@ export function fieldArgs(
   positions: readonly number[],
   known: readonly (Looked | undefined)[],
 ): Args {
-  const parts: Parameters<typeof makeArgs>[0][number][] = [KV_FIELD.name];
-  const writer = new ByteWriter(64);
+  const writer = new ByteWriter(64, allocUnsafeBytes);
+  const args = new Args(EMPTY_BYTES);
+  const addWord = (word: Key): void => {
+    const start = writer.reserve(word.length);
+    writeKey(writer.bytes, start, word);
+    args.push(start, writer.length);
+  };
+  addWord(KV_FIELD.name);
   for (const position of positions) {
     const { key, path } = lookups[position];
-    writer.clear();
+    addWord(key);
+    const start = writer.length;
     writer.varint(known[position]?.version ?? NOT_KNOWN);
     for (const segment of path) writer.utf8(segment);
-    parts.push(key, writer.toBytes());
+    args.push(start, writer.length);
   }
-  return makeArgs(parts);
+  args.bytes = writer.toBytes();
+  return args;
 }
 
 /** The place that argument i names. Throws `MinikeyError` `PROTOCOL` when it names none. */
@@ -134,17 +141,17 @@ export function answerAt(reply: Reply, i: number, known: Looked | undefined, kee
 }
 
 function lookedOf(version: number, fields: readonly Reply[], keeps: boolean): Looked {
-  const [, type, expires, value, at, elements] = fields;
-  const common = { type: type as ValueType, version, expiresAtMs: Number(expires) };
+  const [, name, expires, value, at, elements] = fields;
+  const [type, expiresAtMs] = [name as ValueType, Number(expires)];
   if (!(value instanceof Slice)) {
     const kind = at as JsonKind;
     const found = { kind: "missing", depth: Number(value), at: kind, elements: Number(elements) } as const;
-    return { ...common, found, bytes: EMPTY_BYTES };
+    return { type, version, expiresAtMs, found, bytes: EMPTY_BYTES };
   }
-  const { bytes, start, end } = value;
-  if (!keeps) return { ...common, found: { kind: "value", start, end }, bytes };
-  const copy = copyBytes(bytes, start, end);
-  return { ...common, found: { kind: "value", start: 0, end: copy.length }, bytes: copy };
+  const bytes = keeps ? pooledCopy(value.bytes, value.start, value.end) : value.bytes;
+  const start = keeps ? 0 : value.start;
+  const found = { kind: "value", start, end: start + value.end - value.start } as const;
+  return { type, version, expiresAtMs, found, bytes };
 }
 
 export const KV_FIELD: CommandSpec = command({

@@ -3,10 +3,12 @@
  * written to them, so what concerns the same slots waits for it (protocol/context-order.ts).
  */
 
+import { firstKeyArgument, lastKeyArgument } from "../../commands/key-positions.js";
 import { keyIndexes, planQuery, slotOfArg } from "../../commands/plan.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
+import { listOf } from "../../core/lists.js";
 import { PathList } from "../../document/path-list.js";
-import { GrowingKey } from "../../sharding/slots.js";
+import { GrowingKey, SLOT_COUNT } from "../../sharding/slots.js";
 import { ANY_SLOT, type Slots } from "../protocol/taken-slots.js";
 
 /** What the command may have to wait for. */
@@ -17,8 +19,13 @@ export function slotsOf(spec: CommandSpec, args: Args): Slots {
   return first === last ? slotOfArg(args, first) : slotsOfKeys(spec, args);
 }
 
-const slotsOfKeys = (spec: CommandSpec, args: Args): ReadonlySet<number> =>
-  new Set(keyIndexes(spec, args).map((i) => slotOfArg(args, i)));
+/** Of more keys than there are slots, all: hardly any would be left out, and whoever waits in vain loses only time. */
+function slotsOfKeys(spec: CommandSpec, args: Args): ReadonlySet<number> {
+  const { keys } = spec;
+  const count = (lastKeyArgument(keys, args) - firstKeyArgument(keys, args)) / keys.step;
+  if (count > SLOT_COUNT) return new Set(listOf(SLOT_COUNT, (slot) => slot));
+  return new Set(keyIndexes(spec, args).map((i) => slotOfArg(args, i)));
+}
 
 /** The slots of all keys that a command over several partitions may look at or write. */
 export function slotsTakenBy(spec: CommandSpec, args: Args): ReadonlySet<number> {

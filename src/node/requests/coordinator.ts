@@ -10,7 +10,6 @@ import { type FanOut, type FanOutStep, fanOut } from "../../commands/fan-out.js"
 import { planQuery, type Share, splitByPartition } from "../../commands/plan.js";
 import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
-import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { cursorOffset, ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import {
@@ -25,7 +24,6 @@ import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection } from "../../core/value-types.js";
-import { singleCandidate } from "../../document/path-candidates.js";
 import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
@@ -201,18 +199,9 @@ export class Coordinator implements KeyLister {
     }
     const { paths } = this.#reads;
     const first = paths.count;
-    for (let i = 1; i < args.count; i += 1) paths.add(singleCandidate(args.key(i), []));
-    const onResolved: PathSink["onResolved"] = (results, _paths, isKept) => {
-      if (results instanceof MinikeyError) {
-        done(results);
-        return;
-      }
-      const values = results.map(valueOf);
-      const sizeBytes = valueBytesOf(values);
-      if (sizeBytes > READ_BYTES_MAX) done(new ReadTooLarge());
-      // It may be sent by and by.
-      else done(isKept === true ? new LongList(values.length, sizeBytes, (i) => values[i]) : values);
-    };
+    for (let i = 1; i < args.count; i += 1) paths.addKey(args.bytes, args.start(i), args.end(i));
+    const onResolved: PathSink["onResolved"] = (results, _paths, isKept) =>
+      done(results instanceof MinikeyError ? results : valuesOf(results, isKept === true));
     this.#reads.look(first, route, { onResolved });
   }
 
@@ -328,8 +317,18 @@ function nextStep(rounds: FanOut, answers: readonly Reply[]): FanOutStep {
   }
 }
 
+/** `areKept`: their bytes stay as they are, so that the list may be sent by and by. */
+function valuesOf(results: readonly (Resolved | undefined)[], areKept: boolean): Reply {
+  const sizeBytes = results.reduce((sum, looked) => sum + sizeOf(looked), 0);
+  if (sizeBytes > READ_BYTES_MAX) return new ReadTooLarge();
+  return areKept ? new LongList(results.length, sizeBytes, (i) => valueOf(results[i])) : results.map(valueOf);
+}
+
 /** A whole value as bytes, a document as its JSON. */
 function valueOf(looked: Resolved | undefined): Reply {
   if (looked?.found.kind !== "value" || isCollection(looked.type)) return null;
   return new Slice(looked.bytes, looked.found.start, looked.found.end);
 }
+
+const sizeOf = (looked: Resolved | undefined): number =>
+  looked?.found.kind !== "value" || isCollection(looked.type) ? 0 : looked.found.end - looked.found.start;

@@ -276,11 +276,7 @@ export class LocalReads {
     else if (long.keptBytes > KEPT_BYTES_MAX) this.#endLong(long, tooMuchAtOnce());
     else {
       this.#host.replyBudget.mayTake(work);
-      if (long.isComplete)
-        this.#endLong(
-          long,
-          lookThrough(long.read, (key) => long.entryOf(key)),
-        );
+      if (long.isComplete) this.#endLong(long, long.finish());
       else this.#goOnLater(long);
     }
   }
@@ -296,7 +292,7 @@ export class LocalReads {
     read.isDone = true;
     this.#open -= 1;
     const first = this.paths.count;
-    for (const candidates of read.allCandidates()) this.paths.add(candidates);
+    for (let path = read.first; path < read.end; path += 1) this.paths.addFrom(read.turn.paths, path);
     this.#look(first, read.route, read.sink, long);
   }
 
@@ -327,6 +323,8 @@ export class LocalReads {
     let at = from;
     for (let isFull = false; at < reads.length && !isFull; at += 1) {
       const { first, end } = reads[at];
+      // It is long, and makes its partitions ready in each step.
+      if (end - first > PATHS_AT_ONCE_MAX) continue;
       for (let path = first; path < end; path += 1) {
         const start = paths.startOf(path);
         const firstKey = paths.firstKeyOf(path);

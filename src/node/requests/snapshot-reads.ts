@@ -6,7 +6,7 @@
  * `floor` is a revision that was committed before the questions were asked. Then:
  *
  * - A partition whose answer says "unchanged since the floor or before" had these values at every moment from when
- *   the questions were asked until it answered.
+ *   the questions were asked until it answered. Many are asked over several turns: the moment of the first counts.
  * - If all partitions say so, all values stood together at the moment when the questions were asked.
  * - If all but one say so even when asked again after that one has answered, all values stood together at the
  *   moment of its answer, whenever that was. So a key that is written all the time costs no more than this.
@@ -37,6 +37,7 @@ import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
+import { listOf } from "../../core/lists.js";
 import type { PathCandidates } from "../../document/path-candidates.js";
 import type { PathList } from "../../document/path-list.js";
 import type { Clock } from "../../ports/clock.js";
@@ -60,6 +61,8 @@ export type KnownEntries = ReadonlyMap<Key, Entry | undefined>;
 
 /** Times that all are asked before the lock. */
 const ROUNDS_MAX = 3;
+/** When so many are asked for, the other partitions are asked in the next turn of the event loop. */
+const LOOKUPS_A_TURN = 4_096;
 /** Nothing of the partition is known to have been committed. */
 const NO_FLOOR = -1;
 
@@ -70,9 +73,9 @@ const NO_PATHS: AskedPaths = {
   },
 };
 
-/** Gets, once, one result a lookup, in order, or why there are none. Bytes are valid during the call. */
+/** Gets, once, one result a lookup, in order, or why there are none. Bytes are valid during the call, unless they `areKept`. */
 interface LookSink {
-  onLooked(results: readonly (Looked | undefined)[] | MinikeyError): void;
+  onLooked(results: readonly (Looked | undefined)[] | MinikeyError, areKept: boolean): void;
 }
 
 /** What such reads need of their node. */
@@ -111,8 +114,11 @@ export class SnapshotReads {
   /** Asks the partitions, wherever they are. */
   ask(paths: readonly PathCandidates[], route: Route, sink: PathSink): void {
     const asked: AskedPaths = { candidatesAt: (i) => paths[i] };
-    const onLooked: LookSink["onLooked"] = (results) =>
-      sink.onResolved(results instanceof MinikeyError ? results : resolveAll(paths, results), asked);
+    const onLooked: LookSink["onLooked"] = (results, areKept) => {
+      const resolved = results instanceof MinikeyError ? results : resolveAll(paths, results);
+      // A short answer is better sent at once.
+      sink.onResolved(resolved, asked, areKept && paths.length > LOOKUPS_A_TURN);
+    };
     new SnapshotRead(lookupsOf(paths), route, false, { onLooked }, this.#host).start();
   }
 
@@ -169,21 +175,24 @@ class SnapshotRead {
     this.#route = host.requests.currentRoute(route);
     this.#sink = sink;
     this.#host = host;
-    this.#results = Array.from<Looked | undefined>({ length: lookups.length });
+    this.#results = listOf<Looked | undefined>(lookups.length, () => undefined);
     this.#startMs = host.clock.monotonicMs();
     this.#keeps = keeps;
     this.#cutUp();
   }
 
   #cutUp(): void {
-    this.#parts = [];
-    this.#lookups.forEach((lookup, i) => this.#partOf(lookup.key).positions.push(i));
+    const parts = new Map<GroupId, Part>();
+    this.#lookups.forEach(({ key }, i) => {
+      const group = groupOfKey(key, this.#route);
+      let part = parts.get(group);
+      if (part === undefined) parts.set(group, (part = this.#newPart(group)));
+      part.positions.push(i);
+    });
+    this.#parts = [...parts.values()];
   }
 
-  #partOf(key: Key): Part {
-    const group = groupOfKey(key, this.#route);
-    const known = this.#parts.find((part) => part.group === group);
-    if (known !== undefined) return known;
+  #newPart(group: GroupId): Part {
     const floor = this.#host.requests.appliedRevision(group) ?? NO_FLOOR;
     const part: Part = {
       group,
@@ -193,7 +202,6 @@ class SnapshotRead {
       changedAt: 0,
       onReply: (reply) => this.#onReply(part, reply),
     };
-    this.#parts.push(part);
     return part;
   }
 
@@ -217,17 +225,33 @@ class SnapshotRead {
   }
 
   #ask(parts: readonly Part[]): void {
-    const { requests } = this.#host;
     this.#open = parts.length;
     this.#copied = new ReadSize();
-    for (const part of parts) {
+    this.#askFrom(0, parts);
+  }
+
+  #askFrom(first: number, parts: readonly Part[]): void {
+    const { requests, clock } = this.#host;
+    let next = first;
+    for (let count = 0; next < parts.length && count < LOOKUPS_A_TURN; next += 1) {
+      const part = parts[next];
       const args = fieldArgs(this.#lookups, part.positions, this.#results);
+      count += part.positions.length;
       requests.read(part.group, KV_FIELD, args, this.#route.guarantee, part, undefined);
     }
+    if (next === parts.length) return;
+    clock.after(0, () => {
+      if (this.#awaits(parts[next])) this.#askFrom(next, parts);
+    });
+  }
+
+  /** False when the read is over, or has begun anew in other partitions. */
+  #awaits(part: Part): boolean {
+    return this.#sink !== undefined && this.#parts.includes(part);
   }
 
   #onReply(part: Part, reply: Reply): void {
-    if (this.#sink === undefined || !this.#parts.includes(part)) return;
+    if (!this.#awaits(part)) return;
     if (reply === MOVED) {
       this.#beginAnew();
       return;
@@ -260,8 +284,7 @@ class SnapshotRead {
   #note(part: Part, reply: Reply): void {
     part.revision = revisionOf(reply);
     part.changedAt = 0;
-    // Other parts answer later; there may be more of them since a split.
-    const keeps = this.#keeps || this.#parts.length > 1;
+    const keeps = this.#copiesValues;
     // A client may name a key many times. Those who keep entries name each once, and have bounds of their own.
     if (keeps && !this.#keeps) this.#copied.add(valueBytesOf(reply));
     part.positions.forEach((position, i) => {
@@ -269,6 +292,11 @@ class SnapshotRead {
       part.changedAt = Math.max(part.changedAt, changedAt);
       this.#results[position] = looked;
     });
+  }
+
+  /** Other parts answer later; there may be more of them since a split. */
+  get #copiesValues(): boolean {
+    return this.#keeps || this.#parts.length > 1;
   }
 
   /** All that were asked have answered. */
@@ -349,7 +377,7 @@ class SnapshotRead {
     if (sink === undefined) return;
     this.#sink = undefined;
     this.#cancelTimer?.();
-    sink.onLooked(results);
+    sink.onLooked(results, this.#copiesValues);
   }
 }
 

@@ -32,6 +32,14 @@ function itemsOf(reply: Reply): readonly Reply[] {
   return Array.isArray(reply) ? reply : [];
 }
 
+/** A long list is not made whole for it. */
+function countValues(reply: Reply): number {
+  if (!(reply instanceof LongList)) return itemsOf(reply).filter((item) => item !== null).length;
+  let found = 0;
+  for (let i = 0; i < reply.length; i += 1) if (reply.itemAt(i) !== null) found += 1;
+  return found;
+}
+
 /** Not nil, 0 or empty, nor a list of nothing but these. */
 function hasContent(reply: Reply): boolean {
   if (reply instanceof ProtocolReply) return hasContent(reply.resp2);
@@ -55,7 +63,7 @@ export const LOOKUPS: ReadonlyMap<string, CountFound> = new Map([
   ["STRLEN", hasLength],
   ["GETRANGE", hasLength],
   ["SUBSTR", hasLength],
-  ["MGET", (reply) => itemsOf(reply).filter((item) => item !== null).length],
+  ["MGET", countValues],
   ["EXISTS", count],
   ["TOUCH", count],
   ["TYPE", one((reply) => !(reply instanceof Status && reply.text === "none"))],

@@ -1,0 +1,61 @@
+/** Commands of thousands of keys over several partitions: a turn of the event loop deals with some of them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import { Draft } from "../../../../src/commands/draft.js";
+import { COMMANDS } from "../../../../src/commands/table.js";
+import { Args, makeArgs } from "../../../../src/commands/types.js";
+import { PathList } from "../../../../src/document/path-list.js";
+import { slotsTakenBy } from "../../../../src/node/requests/command-slots.js";
+import { Requests } from "../../../../src/node/requests/requests.js";
+import { SLOT_COUNT } from "../../../../src/sharding/slots.js";
+import { countCalls } from "../../../support/turns.js";
+import { eventualCluster } from "../eventual/eventual-cluster.js";
+import { ask, mostInOneTurn, pass, pipeline, startedCluster } from "../scenario.js";
+
+const PARTITIONS = 4;
+const KEYS = Array.from({ length: 10_000 }, (_, i) => `key:${i}`);
+const PAIRS = KEYS.flatMap((key) => [key, `of ${key}`]);
+const VALUES = KEYS.map((key) => `of ${key}`);
+
+test("MGET follows its paths as it finds their keys, and makes no object for a path", async (t) => {
+  const cluster = await startedCluster({ partitions: PARTITIONS });
+  assert.equal(await ask(cluster, cluster.nodes[0], ["MSET", ...PAIRS]), "OK");
+  await pass(cluster, 200);
+  const made = [countCalls(t, PathList.prototype, "add"), countCalls(t, PathList.prototype, "candidatesAt")];
+  const followed = countCalls(t, PathList.prototype, "wayBehind");
+  const replies = pipeline(cluster, 0, [["MGET", ...KEYS, "none", KEYS[0]]]);
+  const [most] = await mostInOneTurn(cluster, [followed], () => replies.length === 1);
+  assert.deepEqual(replies, [[...VALUES, null, VALUES[0]]]);
+  assert(most > 0 && most <= 4_096, `${most} in a turn`);
+  assert.deepEqual(
+    made.map((calls) => calls.callCount()),
+    [0, 0],
+  );
+});
+
+test("JSON.MGET finds the fields of small and of large documents in the order of its keys", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS });
+  const [sim] = cluster.nodes;
+  await ask(cluster, sim, ["JSON.SET", "small", "$", '{"a":1}']);
+  await ask(cluster, sim, ["JSON.SET", "large", "$", `{"text":"${"x".repeat(1_000)}","a":2}`]);
+  await pass(cluster, 200);
+  const keys = KEYS.slice(0, 4_500).map((_, i) => ["small", "large", "none"][i % 3]);
+  const fields = keys.map((_, i) => ["[1]", "[2]", null][i % 3]);
+  assert.deepEqual(await ask(cluster, sim, ["JSON.MGET", ...keys, "$.a"]), fields);
+});
+
+test("MGET through a node without replicas of all keys asks the partitions over several turns", async (t) => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, replicas: 1 });
+  assert.equal(await ask(cluster, cluster.nodes[0], ["MSET", ...PAIRS]), "OK");
+  const questions = countCalls(t, Requests.prototype, "read");
+  const replies = pipeline(cluster, 0, [["MGET", ...KEYS]]);
+  assert.equal(questions.callCount(), 2);
+  await mostInOneTurn(cluster, [], () => replies.length === 1);
+  assert.deepEqual(replies, [VALUES]);
+});
+
+test("a command of more keys than there are slots takes all slots", () => {
+  const args = makeArgs(["MGET", ...KEYS, ...KEYS]);
+  assert.equal(slotsTakenBy(COMMANDS.byName("MGET")!, args).size, SLOT_COUNT);
+});
