@@ -17,7 +17,17 @@ import { ReadSize } from "./read-size.js";
 import { OK, type Reply } from "./reply.js";
 import { ALL_KEYS, command, integerArg, isWord, KEY_VALUE_PAIRS, TWO_KEYS, valueReply } from "./spec.js";
 import { stepwise } from "./stepwise.js";
-import type { Args, CommandSpec, Entry, KeyValueView, LastingView, Steps, Weigh } from "./types.js";
+import {
+  Args,
+  type CommandSlice,
+  type CommandSpec,
+  type Entry,
+  type KeyValueView,
+  type LastingView,
+  type Slices,
+  type Steps,
+  type Weigh,
+} from "./types.js";
 
 function runGetAll(view: KeyValueView, args: Args): Reply {
   const replies: Reply[] = [];
@@ -45,13 +55,52 @@ function runSetAll(view: KeyValueView, args: Args): Reply {
   return OK;
 }
 
+function hasAny(view: KeyValueView, pairs: Args): boolean {
+  for (let i = 1; i + 1 < pairs.count; i += 2) if (view.has(pairs.key(i))) return true;
+  return false;
+}
+
 /** A key that is named twice is written once, with the last value: its version counts that way on every replica. */
 function runSetAllIfAbsent(view: KeyValueView, args: Args): Reply {
+  if (hasAny(view, args)) return 0;
   const valueAt = new Map<Key, number>();
   for (let i = 1; i + 1 < args.count; i += 2) valueAt.set(args.key(i), i + 1);
-  for (const key of valueAt.keys()) if (view.has(key)) return 0;
   for (const [key, i] of valueAt) view.set(key, "string", args.bytes, args.start(i), args.end(i), 0);
   return 1;
+}
+
+/** Arguments of one slice: an even number. */
+const SLICE_ARGUMENTS = 256;
+
+/** The same on a draft, which keeps only the last value of a key. Its writes have the events of an `MSET`. */
+function* setAllIfAbsentInSlices(args: Args): Slices {
+  for (const pairs of pairsInSlices(args)) {
+    if ((yield sliceOf(pairs, (view) => (hasAny(view, pairs) ? 1 : 0))) === 1) return 0;
+  }
+  for (const pairs of pairsInSlices(args)) {
+    const write = (view: KeyValueView) =>
+      view.events?.record("MSET", runSetAll, view, pairs) ?? runSetAll(view, pairs);
+    const reply = yield sliceOf(pairs, write);
+    if (reply instanceof MinikeyError) throw reply;
+  }
+  return 1;
+}
+
+const sliceOf = (pairs: Args, run: CommandSlice["run"]): CommandSlice => ({
+  run,
+  work: pairs.count,
+  findsKeys: false,
+});
+
+/** The command with some of its pairs at a time. */
+function* pairsInSlices(args: Args): IterableIterator<Args> {
+  for (let from = 1; from < args.count; from += SLICE_ARGUMENTS) {
+    const pairs = new Args(args.bytes);
+    pairs.push(args.start(0), args.end(0));
+    const end = Math.min(from + SLICE_ARGUMENTS, args.count);
+    for (let i = from; i < end; i += 1) pairs.push(args.start(i), args.end(i));
+    yield pairs;
+  }
 }
 
 // --- RENAME, RENAMENX, COPY ---
@@ -183,6 +232,7 @@ export const MULTI_KEY_COMMANDS: readonly CommandSpec[] = [
     summary: "Set multiple keys to multiple values, only if none of the keys exist",
     check: checkPairs("MSETNX"),
     run: runSetAllIfAbsent,
+    slices: setAllIfAbsentInSlices,
   }),
   command({
     name: "RENAME",

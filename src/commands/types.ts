@@ -338,7 +338,7 @@ export interface CommandSpec {
   readonly script: ScriptForm | undefined;
   /** Carried out by the node that was asked, on a staged view, also when all keys are in one partition. */
   readonly isStaged: boolean;
-  /** Of a staged command, for when it is too long for one turn: what `run` does, in parts. */
+  /** For when it runs on a staged view, and is too long for one turn: what `run` does, in parts. */
   readonly slices: ((args: Args) => Slices) | undefined;
   /** It is known to be too long before it has run. */
   readonly isLong: boolean;

@@ -8,13 +8,14 @@ import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../
 import { TURN_WEIGHT_MAX, weightOn } from "../../commands/weight.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
-import type { Work } from "../../core/work.js";
+import { ITEMS_A_QUEUED_STEP } from "../../core/step-queue.js";
+import { countUpTo, type Work } from "../../core/work.js";
 import type { Route } from "../cluster/router.js";
 import type { RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { TransactionPlace } from "../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../replication/log-versions.js";
-import type { Transaction, TransactionSink } from "./queued-transaction.js";
+import { distinct, type Transaction, type TransactionSink } from "./queued-transaction.js";
 import type { Entries, KnownEntries, SnapshotReads } from "./snapshot-reads.js";
 
 export interface CommandTransactionHost {
@@ -44,6 +45,7 @@ export class CommandTransaction implements Transaction {
   readonly isKnownToAll: boolean;
   readonly #host: CommandTransactionHost;
   readonly #asked: AskedTransaction;
+  #gatheredKeys: readonly Key[] | undefined = undefined;
   #log: EventRecorder | undefined;
   /** That the events in the log come with. */
   #lastReply: Reply | undefined = undefined;
@@ -52,10 +54,11 @@ export class CommandTransaction implements Transaction {
     const { spec } = asked;
     this.findsKeys = spec.isStaged;
     this.mayWrite = spec.access === "write";
-    this.isLong = spec.isLong;
     this.route = asked.route;
     this.place = asked.place;
     this.isPlain = spec.needs === undefined && spec.routing === "transaction";
+    const hasManyKeys = !spec.isStaged && spec.slices !== undefined && asked.args.count > TURN_WEIGHT_MAX;
+    this.isLong = spec.isLong || hasManyKeys;
     this.isKnownToAll = spec.needs !== undefined || host.versions.mayClientsUse(TRANSACTIONS);
     this.#host = host;
     this.#asked = asked;
@@ -68,7 +71,15 @@ export class CommandTransaction implements Transaction {
 
   namedKeys(): readonly Key[] {
     const { spec, args } = this.#asked;
-    return keyIndexes(spec, args).map((i) => args.key(i));
+    return this.#gatheredKeys ?? distinct(keyIndexes(spec, args).map((i) => args.key(i)));
+  }
+
+  *gatherKeys(): Work {
+    const { spec, args } = this.#asked;
+    const indexes = keyIndexes(spec, args);
+    const keys = new Set<Key>();
+    yield* countUpTo(indexes.length, (i) => keys.add(args.key(indexes[i])), ITEMS_A_QUEUED_STEP);
+    this.#gatheredKeys = [...keys];
   }
 
   run(view: KeyValueView): Reply {

@@ -54,6 +54,12 @@ export class EndingKeys {
 
   /** The same, but it waits for none that begins later. */
   afterPresent(keys: readonly Key[], run: () => void): void {
+    // Mostly a transaction waits for its own end, and may have very many keys to list.
+    const [oldest] = this.#all;
+    if (this.#all.size === 1 && this.#unlisted.size === 1 && oldest.keys.includes(keys[0])) {
+      oldest.waiting.push(run);
+      return;
+    }
     const present = new Set<Ending>();
     for (const key of this.isEmpty ? [] : keys) {
       if (this.has(key)) for (const ending of this.#byKey.get(key) ?? []) present.add(ending);

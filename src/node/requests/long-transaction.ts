@@ -75,7 +75,8 @@ export async function runLong(
   member.reply = next.value;
   member.keys = [...touched];
   const parts = await partsInTurns(stage, member.keys);
-  if (parts.some(({ checks }) => checks.length > PARTITION_KEYS_MAX)) {
+  // A single command is bounded by its arguments.
+  if (!member.transaction.isPlain && parts.some(({ checks }) => checks.length > PARTITION_KEYS_MAX)) {
     throw notCarriedOut(`more than ${PARTITION_KEYS_MAX} of its keys are in one partition`);
   }
   return parts;

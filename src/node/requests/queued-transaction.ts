@@ -19,8 +19,10 @@ export interface TransactionSink extends ReplySink {
 
 /** What is carried out as one by the node that was asked. It is told its reply, or why there is none. */
 export interface Transaction extends TransactionSink {
-  /** Those that it will be about, as far as that is known. */
+  /** Those that it will be about, as far as that is known, each once. */
   namedKeys(): readonly Key[];
+  /** Does the work of `namedKeys` ahead. */
+  gatherKeys(): Work;
   /** It may want others, as scripts do. */
   readonly findsKeys: boolean;
   readonly mayWrite: boolean;

@@ -24,7 +24,6 @@ import {
   addClaims,
   type Claim,
   claimedOf,
-  distinct,
   hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
@@ -109,7 +108,7 @@ export class TransactionQueue implements TurnWork {
     this.#queued.push({
       transaction,
       sender: place.sender,
-      keys: distinct(transaction.namedKeys()),
+      keys: transaction.namedKeys(),
       listed: NO_PREFIXES,
       mode: "local",
       isHeavy: false,

@@ -175,7 +175,8 @@ export class TransactionRound<T extends QueuedTransaction> {
 
   async #runLong(member: T): Promise<Outcome<T> | undefined> {
     const parts = await runLong(this.#host, this.#stage, member);
-    member.isDear = this.#stage.draft.hasWrites;
+    // After a conflict `MSETNX` mostly finds a key, and has nothing to write.
+    member.isDear = this.#stage.draft.hasWrites && !member.transaction.isPlain;
     return parts && { ran: [member], parts };
   }
 

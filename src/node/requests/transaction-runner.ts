@@ -6,6 +6,7 @@ import type { Reply } from "../../commands/reply.js";
 import { TURN_WEIGHT_MAX } from "../../commands/weight.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
+import { StepQueue } from "../../core/step-queue.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
@@ -48,6 +49,7 @@ export class TransactionRunner {
   readonly commits: TransactionCommits;
   readonly #requests: Requests;
   readonly #clock: Clock;
+  readonly #steps: StepQueue;
   readonly #shared: SharedTransactions;
   readonly #queueHost: Omit<QueueHost, "guardTurns">;
   /** By the keyspace's number. */
@@ -59,15 +61,9 @@ export class TransactionRunner {
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
-    this.#queueHost = {
-      requests,
-      clock,
-      logger,
-      latches,
-      lister,
-      commits,
-      heavyRuns: new HeavyRuns(clock, turnMs),
-    };
+    this.#steps = new StepQueue(clock);
+    const heavyRuns = new HeavyRuns(clock, turnMs);
+    this.#queueHost = { requests, clock, logger, latches, lister, commits, heavyRuns };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
@@ -82,7 +78,16 @@ export class TransactionRunner {
     if (waiting !== undefined) waiting.push(() => this.run(transaction));
     else if (this.#requests.isAnyStarting(keyspace))
       this.#clock.after(STARTING_POLL_MS, () => this.run(transaction));
+    else if (transaction.isPlain && transaction.isLong) this.#beginLong(transaction);
     else this.#begin(transaction);
+  }
+
+  /** An `MSETNX` of many keys. Later transactions of its connection wait for it by their places. */
+  #beginLong(transaction: Transaction): void {
+    this.#steps.run(transaction.gatherKeys()).then(
+      () => this.#queueOf(transaction.route).run(transaction),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
   }
 
   #begin(transaction: Transaction): void {

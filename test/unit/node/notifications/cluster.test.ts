@@ -137,3 +137,14 @@ test("in an eventual keyspace the replica that takes a write notifies it", async
   await pass(cluster, 1_000);
   assert.deepEqual(heard, ["1:a incrby", "1:a del"]);
 });
+
+test("an MSETNX that runs in slices has the events of a short one", async () => {
+  const cluster = await startedCluster({ ...SMALL, nodes: 1 });
+  const [only] = cluster.nodes;
+  await turnOn(cluster, only, "$nK");
+  const heard = await listen(cluster, only);
+  const keys = Array.from({ length: 2_100 }, (_, i) => `k${i}`);
+  assert.equal(await ask(cluster, only, ["MSETNX", ...[...keys, "k0"].flatMap((key) => [key, "1"])]), 1);
+  await pass(cluster, 100);
+  assert.deepEqual(heard, [...keys.flatMap((key) => [`0:${key} new`, `0:${key} set`]), "0:k0 set"]);
+});

@@ -47,3 +47,14 @@ test("who waits for the transactions that have his keys now waits for none that 
   endFirst();
   assert.equal(calls, 1);
 });
+
+test("who waits for the only transaction does not have all of its keys listed", () => {
+  const ending = new EndingKeys();
+  let [looks, calls] = [0, 0];
+  const keys = Object.defineProperty(["a", "b"], 1, { get: () => `b${(looks += 1)}` });
+  const end = ending.begin(keys);
+  ending.afterPresent(["a"], () => (calls += 1));
+  assert.deepEqual([looks, calls], [0, 0]);
+  end();
+  assert.equal(calls, 1);
+});

@@ -18,6 +18,32 @@ const KEYS = Array.from({ length: 10_000 }, (_, i) => `key:${i}`);
 const PAIRS = KEYS.flatMap((key) => [key, `of ${key}`]);
 const VALUES = KEYS.map((key) => `of ${key}`);
 
+test("MSETNX runs in slices, in its place among the commands of its connection", async (t) => {
+  const cluster = await startedCluster({ partitions: PARTITIONS });
+  const counts = [countCalls(t, Draft.prototype, "get"), countCalls(t, Draft.prototype, "set")];
+  const keysMade = countCalls(t, Args.prototype, "key");
+  const replies = pipeline(cluster, 0, [
+    ["MSETNX", ...PAIRS, KEYS[0], "last"],
+    ["MSETNX", KEYS[1], "later", "other", "later", "another", "later"],
+    ["MGET", KEYS[0], KEYS[1], KEYS[9_999], "other"],
+  ]);
+  assert(keysMade.callCount() < 100, "its keys are gathered in later turns");
+  const most = await mostInOneTurn(cluster, counts, () => replies.length === 3);
+  assert.deepEqual(replies, [1, 0, ["last", VALUES[1], VALUES[9_999], null]]);
+  for (const count of most) assert(count > 0 && count <= 2_048, `${count} in a turn`);
+});
+
+test("MSETNX writes nothing when its last key exists, also through a node without replicas of all keys", async () => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, replicas: 1 });
+  const [sim] = cluster.nodes;
+  const pairs = PAIRS.slice(0, 5_000);
+  assert.equal(await ask(cluster, sim, ["SET", "taken", "1"]), "OK");
+  assert.equal(await ask(cluster, sim, ["MSETNX", ...pairs, "taken", "2"]), 0);
+  assert.equal(await ask(cluster, sim, ["DBSIZE"]), 1);
+  assert.equal(await ask(cluster, sim, ["MSETNX", ...pairs]), 1);
+  assert.equal(await ask(cluster, sim, ["DBSIZE"]), 2_501);
+});
+
 test("MGET follows its paths as it finds their keys, and makes no object for a path", async (t) => {
   const cluster = await startedCluster({ partitions: PARTITIONS });
   assert.equal(await ask(cluster, cluster.nodes[0], ["MSET", ...PAIRS]), "OK");
