@@ -445,7 +445,7 @@ export class EventualCoordinator {
       case "transaction":
         if (spec.access === "read" && levelsOf(route).read !== "one")
           this.#readAtLevel(spec, kept, route, done);
-        else if (spec.routing === "gather") this.#readValues(spec, kept, route, done);
+        else if (spec.access === "read") this.#readValues(spec, kept, route, done);
         else this.#split(spec, kept, route, done);
         break;
       case "all-sum":

@@ -5,7 +5,7 @@
  * Where this node's replicas carry out all parts as they come, each has its place among the commands of its connection. Then the
  * command waits for none before it, nor those behind it for the command.
  */
-import { keyIndexes, type Share, splitByPartition } from "../../commands/plan.js";
+import { keyIndexes, type Share, slotOfArg, splitByPartition } from "../../commands/plan.js";
 import { OK, type Reply } from "../../commands/reply.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -31,9 +31,12 @@ export function hasPlaces(
   isDirect: (group: GroupId) => boolean,
 ): boolean {
   if (!goesKeyByKey(spec) || (spec.access === "read" && args.count > PLACED_KEYS_MAX + 1)) return false;
-  const keys = keyIndexes(spec, args).map((i) => args.key(i));
-  if (!keys.every((key) => isDirect(groupOfKey(key, route)))) return false;
+  const indexes = keyIndexes(spec, args);
+  const partitions = new Set<number>();
+  for (const i of indexes) partitions.add(route.partitionOf(slotOfArg(args, i)));
+  for (const partition of partitions) if (!isDirect(groupIn(route.keyspace, partition))) return false;
   if (spec.routing !== "gather") return true;
+  const keys = indexes.map((i) => args.key(i));
   // Writes that wait before it are not measured. The pause of their connection bounds them, unless a key is read many times.
   if (new Set(keys).size < keys.length) return false;
   const sizes = keys.map((key) => host.replica(groupOfKey(key, route))?.writtenBytes(key) ?? 0);

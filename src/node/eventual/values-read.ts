@@ -1,5 +1,5 @@
 /**
- * The values of several keys from this node's own replicas, one by one: each key is by itself in an eventual keyspace.
+ * The values of several keys, or how many exist, from this node's own replicas, one by one: each key is by itself in an eventual keyspace.
  * Where that takes long, others have their turns in between.
  */
 import { slotOfArg } from "../../commands/plan.js";
@@ -12,7 +12,7 @@ import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { retainReply } from "../partition/retain-reply.js";
-import type { Done } from "../requests/gather.js";
+import { type Done, sumOf } from "../requests/gather.js";
 import type { EventualHost } from "./parts.js";
 
 /** Work of one turn, counted in bytes to copy: about a millisecond. */
@@ -30,7 +30,7 @@ export class ValuesRead {
   readonly #values: Reply[] = [];
   #valueBytes = 0;
 
-  /** Of a command of routing `gather`, whose `args` stay as they are until `run` has called `done`. */
+  /** Of a read of routing `gather` or `sum`, whose `args` stay as they are until `run` has called `done`. */
   constructor(
     host: Pick<EventualHost, "clock" | "nowMs" | "replica">,
     spec: CommandSpec,
@@ -64,7 +64,7 @@ export class ValuesRead {
         done(reply);
         return;
       }
-      const [value] = retainReply(reply) as readonly Reply[];
+      const [value] = this.#spec.routing === "sum" ? [reply] : (retainReply(reply) as readonly Reply[]);
       const sizeBytes = valueBytesOf(value);
       this.#values.push(value);
       this.#valueBytes += sizeBytes;
@@ -92,6 +92,7 @@ export class ValuesRead {
 
   #reply(): Reply {
     const values = this.#values;
+    if (this.#spec.routing === "sum") return sumOf(values, "read");
     if (this.#valueBytes + KEY_BYTES * values.length < TURN_BYTES) return values;
     return new LongList(values.length, this.#valueBytes, (i) => values[i]);
   }

@@ -85,3 +85,17 @@ test("a command of more keys than there are slots takes all slots", () => {
   const args = makeArgs(["MGET", ...KEYS, ...KEYS]);
   assert.equal(slotsTakenBy(COMMANDS.byName("MGET")!, args).size, SLOT_COUNT);
 });
+
+test("EXISTS in an eventual keyspace goes over several turns", async (t) => {
+  const { cluster, keyspace } = await eventualCluster(3);
+  const [sim] = cluster.nodes;
+  assert.equal(await ask(cluster, sim, ["MSET", ...PAIRS.slice(-10)], { keyspace }), "OK");
+  const looks = countCalls(t, Args.prototype, "key");
+  const replies: unknown[] = [];
+  const words = ["EXISTS", ...KEYS, KEYS[9_999]];
+  cluster.submissions.submit(sim, words, newContext({ keyspace }), (reply) => replies.push(reply));
+  const atOnce = looks.callCount();
+  const [most] = await mostInOneTurn(cluster, [looks], () => replies.length === 1);
+  assert.deepEqual(replies, [6]);
+  assert(Math.max(atOnce, most) <= 4_096, `${atOnce} at once, then ${most} in a turn`);
+});
