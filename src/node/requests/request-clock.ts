@@ -86,3 +86,10 @@ export class RequestClock {
     return !this.hasLastingLock || lateMs >= lockedTimeoutMs(requestTimeoutMs) - requestTimeoutMs;
   }
 }
+
+/** A command has a millisecond more than a request's time for so many writes: 20 s for the most that a client can send. */
+const WRITES_A_MS = 25;
+
+/** Of a command over partitions that writes so many keys. */
+export const writesTimeoutMs = (requestTimeoutMs: number, writes: number): number =>
+  requestTimeoutMs + Math.floor(writes / WRITES_A_MS);

@@ -22,6 +22,7 @@ import {
   type QueuedTransaction,
   type ReadMode,
 } from "./queued-transaction.js";
+import { writesTimeoutMs } from "./request-clock.js";
 import { type Hold, type TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
 import { type StageHost, TransactionStage } from "./transaction-stage.js";
@@ -222,15 +223,20 @@ export class TransactionRound<T extends QueuedTransaction> {
     const onCommitted = () => {
       for (const { transaction } of members) transaction.onCommitted();
     };
-    const deadlineMs = clock.monotonicMs() + requests.requestTimeoutMs;
+    const [{ transaction: first, keys }] = members;
+    const timeMs = writesTimeoutMs(
+      requests.requestTimeoutMs,
+      first.isPlain && first.isLong ? keys.length : 0,
+    );
+    const deadlineMs = clock.monotonicMs() + timeMs;
     const commit = { parts, level: this.#stage.source.route.level, deadlineMs, onCommitted, hold };
-    const isAtOnce = parts.length === 1 && hold === undefined && members[0].transaction.isKnownToAll;
+    const isAtOnce = parts.length === 1 && hold === undefined && first.isKnownToAll;
     const done = members.length;
     try {
       // A single write ends within a request's time by itself.
       const outcome = await (isAtOnce
         ? commits.commitAtOnce(commit)
-        : within(clock, requests.requestTimeoutMs + STEPS_GRACE_MS, commits.commit(commit)));
+        : within(clock, timeMs + STEPS_GRACE_MS, commits.commit(commit)));
       if (outcome === undefined) return { done, unknown: unknownOutcome() };
       return outcome === "committed" ? { done } : "conflict";
     } catch (error) {

@@ -20,7 +20,7 @@ import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
-import { lockedTimeoutMs } from "./request-clock.js";
+import { lockedTimeoutMs, writesTimeoutMs } from "./request-clock.js";
 import type { Requests } from "./requests.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
@@ -41,8 +41,6 @@ export interface TransactionRunnerParts {
 
 /** Tries together with others, before it is tried alone. */
 const SHARED_TRIES_MAX = 3;
-/** A command has a millisecond more than a request's time for so many writes: 20 s for the most that a client can send. */
-const WRITES_A_MS = 25;
 const STARTING_POLL_MS = 10;
 
 export class TransactionRunner {
@@ -110,7 +108,7 @@ export class TransactionRunner {
   async #writeInTurn(transaction: Transaction, blind: BlindWrites): Promise<Reply> {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
-    const timeMs = this.#requests.requestTimeoutMs + Math.floor(blind.writes.length / WRITES_A_MS);
+    const timeMs = writesTimeoutMs(this.#requests.requestTimeoutMs, blind.writes.length);
     const lockedUntilMs = this.#clock.monotonicMs() + lockedTimeoutMs(timeMs);
     for (let leftMs = timeMs; ; ) {
       const writing = this.#write(transaction, blind, Math.min(leftMs, timeMs)).catch(asReply);

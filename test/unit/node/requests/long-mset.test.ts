@@ -12,11 +12,11 @@ import { ask, keysApart, mostInOneTurn, startedCluster, until } from "../scenari
 const PARTITIONS = 4;
 const COUNT = 30_000;
 const VALUE = "v".repeat(100);
-const MSET = ["MSET", ...Array.from({ length: COUNT }, (_, i) => [`key:${i}`, VALUE]).flat()];
+const PAIRS = Array.from({ length: COUNT }, (_, i) => [`key:${i}`, VALUE]).flat();
 
-function begin(cluster: SimCluster): { reply?: unknown } {
+function begin(cluster: SimCluster, name = "MSET"): { reply?: unknown } {
   const outcome: { reply?: unknown } = {};
-  cluster.submissions.submit(cluster.nodes[0], MSET, newContext(), (reply) => {
+  cluster.submissions.submit(cluster.nodes[0], [name, ...PAIRS], newContext(), (reply) => {
     outcome.reply = reply;
   });
   return outcome;
@@ -35,22 +35,27 @@ test("its large parts leave in turns of their own", async (t) => {
   assert.equal(await ask(cluster, cluster.nodes[1], ["DBSIZE"]), COUNT);
 });
 
-test("it may take a second longer than other requests", async (t) => {
-  const cluster = await startedCluster({ partitions: PARTITIONS });
-  const commit = Reflect.get(TransactionCommits.prototype, "commit");
-  const { clock } = cluster.nodes[0].process!;
-  t.mock.method(
-    TransactionCommits.prototype,
-    "commit",
-    async function (this: TransactionCommits, ...asked: Parameters<typeof commit>) {
-      await pause(clock, cluster.requestTimeoutMs + 1_000);
-      return await commit.apply(this, asked);
-    },
-  );
-  const outcome = begin(cluster);
-  await until(cluster, "it is answered", () => "reply" in outcome);
-  assert.equal(outcome.reply, "OK");
-});
+for (const [name, reply] of [
+  ["MSET", "OK"],
+  ["MSETNX", 1],
+] as const) {
+  test(`${name} may take a second longer than other requests`, async (t) => {
+    const cluster = await startedCluster({ partitions: PARTITIONS });
+    const commit = Reflect.get(TransactionCommits.prototype, "commit");
+    const { clock } = cluster.nodes[0].process!;
+    t.mock.method(
+      TransactionCommits.prototype,
+      "commit",
+      async function (this: TransactionCommits, ...asked: Parameters<typeof commit>) {
+        await pause(clock, cluster.requestTimeoutMs + 1_000);
+        return await commit.apply(this, asked);
+      },
+    );
+    const outcome = begin(cluster, name);
+    await until(cluster, "it is answered", () => "reply" in outcome);
+    assert.equal(outcome.reply, reply);
+  });
+}
 
 test("of a key that is named twice the last value counts", async () => {
   const cluster = await startedCluster({ partitions: PARTITIONS });
