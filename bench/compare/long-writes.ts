@@ -1,6 +1,6 @@
 /**
  * How long another client's `PING` waits, on the node that is asked and on the others, while much is written at once: by one
- * `MULTI` of many commands, by commands of many items, or by a command on large collections; beside redis-server. The figures are the medians of the rounds.
+ * `MULTI` of many commands, by commands of many items or keys, or by a command on large collections; beside redis-server. The figures are the medians of the rounds.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { withCluster } from "../../test/support/cluster.js";
@@ -77,6 +77,21 @@ function onLargeCollections(size: number): Load[] {
   ];
 }
 
+function ofManyKeys(count: number): Load[] {
+  const keys = Array.from({ length: count }, (_, i) => `key:${i}`);
+  const pairs = keys.flatMap((key) => [key, "12345678"]);
+  const request = (name: string, words: readonly string[]) => encodeRequest([name, ...words]).toString();
+  return [
+    { name: `\`MSETNX\` of ${count} keys`, requests: [request("MSETNX", pairs)] },
+    // Of the keys that are left from that. Each value takes two lines.
+    {
+      name: `\`MGET\` of ${count} keys`,
+      requests: [request("MGET", keys), ...pairs.map(() => "")],
+      before: ["PING\r\n"],
+    },
+  ];
+}
+
 const largeSize = (scale: number): number => Math.ceil(1_000_000 * scale);
 
 /** By their names behind `--only`. */
@@ -96,6 +111,7 @@ const LOADS = {
       [1_000, 100],
     ].map(([commands, members]) => pipeline(commands, Math.ceil(members * scale))),
   combining: (scale: number): Load[] => onLargeCollections(largeSize(scale)),
+  keys: (scale: number): Load[] => ofManyKeys(Math.ceil(100_000 * scale)),
 };
 
 interface Outcome {

@@ -35,6 +35,7 @@ const PARTS = [
   "transactions",
   "bulk",
   "combining",
+  "keys",
   "eventual",
   "large",
   "prefix",
@@ -114,7 +115,7 @@ async function main(): Promise<void> {
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
-  for (const only of ["transactions", "bulk", "combining"] as const)
+  for (const only of ["transactions", "bulk", "combining", "keys"] as const)
     if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
