@@ -83,6 +83,10 @@ export class NodeScripts implements Scripts {
     return LUA.kill();
   }
 
+  stopSlowRuns(): void {
+    // The engine serves all nodes and later lives, so it must not stop.
+  }
+
   end(run: number): readonly Publication[] {
     const publications = LUA.end(this.#runs.get(run) ?? NO_RUN);
     this.#runs.delete(run);

@@ -58,6 +58,8 @@ export interface Scripts {
   steps(run: number, view: KeyValueView, args: Args): Work<Reply>;
   /** Stops the slow runs that have not come to their end. False when there are none. */
   kill(): boolean;
+  /** The node is stopping: from now on a slow run is stopped after its next step, also one that begins later. */
+  stopSlowRuns(): void;
   /** Returns what its last try has published. */
   end(run: number): readonly Publication[];
 }

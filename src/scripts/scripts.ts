@@ -58,6 +58,7 @@ export class LuaScripts implements Scripts {
   readonly #runs = new Map<number, OpenRun>();
   readonly #published = { sizeBytes: 0 };
   #latest = 0;
+  #isStopping = false;
   #seed: number;
   /** That a script has last run on at once, and until when those on it may. */
   #view: KeyValueView | undefined;
@@ -169,6 +170,10 @@ export class LuaScripts implements Scripts {
     return slow.length > 0;
   }
 
+  stopSlowRuns(): void {
+    this.#isStopping = true;
+  }
+
   carryOut(number: number, view: KeyValueView, args: Args): Reply {
     const run = this.#beginTry(number, view);
     try {
@@ -206,6 +211,8 @@ export class LuaScripts implements Scripts {
         const reply = lua.step(script);
         run.hasEnded = reply !== undefined;
         if (reply !== undefined) return reply;
+        // Not before the step: a quick script counts as slow when others have used up the time of its round.
+        if (this.#isStopping) throw stoppedWithNode();
         yield;
       }
     } catch (error) {
@@ -247,3 +254,7 @@ const clientGone = (): MinikeyError => new MinikeyError("BAD_REQUEST", "the scri
 
 const killed = (): MinikeyError =>
   new MinikeyError("SCRIPT_ERROR", "ERR Script killed by user with SCRIPT KILL...");
+
+/** Not `STOPPING`: the library would send the script again, behind later commands that have been carried out. */
+const stoppedWithNode = (): MinikeyError =>
+  new MinikeyError("SCRIPT_ERROR", "ERR the node is stopping: the script was stopped, and has done nothing");

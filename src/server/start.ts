@@ -54,6 +54,8 @@ const REQUEST_TIMEOUT_MS = 2_500;
  * the leader for as long as they wait, less what its answer needs.
  */
 const PROGRAM_REQUEST_TIMEOUT_MS = 9_000;
+/** For so long after a node was told to stop, slow scripts may come to their end: as long as other clients have to leave. */
+const LAST_SCRIPTS_MS = 2_000;
 
 /**
  * Resolves once the node is a member of its cluster. `onFatal` is called when it cannot go on: the process should
@@ -137,6 +139,10 @@ export async function startServer(
     await node.handOver();
     await Promise.all(servers.map(async (server) => await server.leave?.()));
   };
+  const stop = async () => {
+    const cancel = clock.after(LAST_SCRIPTS_MS, () => node.scripts?.stopSlowRuns());
+    await leave().then(stopAll).finally(cancel);
+  };
   let respConnections: Connections | undefined;
   try {
     const respPort = await listen(config.respPort, async (port) => {
@@ -165,7 +171,7 @@ export async function startServer(
       respPort,
       httpPort,
       program,
-      stop: async () => await leave().then(stopAll),
+      stop,
     };
   } catch (error) {
     await stopAll();

@@ -1,12 +1,16 @@
-/** Which ports a node opens that is started alone. */
+/** A node that is started alone: which ports it opens, and how it stops. */
 import assert from "node:assert/strict";
 import { type ListenOptions, Server } from "node:net";
 import { type TestContext, test } from "node:test";
+import { Redis } from "ioredis";
+import { freePort } from "../../../src/platform/free-port.js";
+import { LuaEngine } from "../../../src/scripts/engine.js";
 import { loadConfig } from "../../../src/server/config/load-config.js";
 import { PEER_PORT } from "../../../src/server/config/node-config.js";
 import { makeSecret } from "../../../src/server/peer-security/cluster-secret.js";
 import { startServer } from "../../../src/server/start.js";
 import { makeTempDir } from "../../support/temp-dir.js";
+import { waitFor } from "../../support/wait.js";
 
 /** The ports that a node without servers for clients asks for. It is given free ones instead: those may be in use. */
 async function portsOpened(
@@ -42,4 +46,28 @@ test("a node that is started alone listens for peers only with a secret or an ex
   assert.deepEqual(await portsOpened(t, { peerPort: "17380" }), [17_380]);
   const secret = makeSecret();
   assert.deepEqual(await portsOpened(t, {}, { MINIKEY_CLUSTER_SECRET: secret }), [PEER_PORT]);
+});
+
+test("a node that stops ends an endless script and those that wait behind it, and carries out a quick one", async (t) => {
+  const respPort = await freePort("127.0.0.1");
+  const { config } = await loadConfig({
+    flags: { data: makeTempDir(t), respPort: `${respPort}`, httpPort: "off", logLevel: "error" },
+    environment: {},
+  });
+  const server = await startServer(config, assert.ifError);
+  const redis = new Redis(respPort, "127.0.0.1", { retryStrategy: () => null });
+  t.after(() => redis.disconnect());
+  // The first script of a node holds up the commands behind it while Lua is loaded.
+  await redis.eval("return redis.call('SET', 'n', 0)", 0);
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const count = "redis.call('INCR', KEYS[1])";
+  const endless = `${count} while true do end`;
+  const answers = Promise.all(
+    [endless, endless, `return ${count}`].map((script) => redis.eval(script, 1, "n").catch(String)),
+  );
+  await waitFor("the script has begun", () => steps.callCount() > 0);
+  await server.stop();
+  const [first, second, counted] = await answers;
+  for (const answer of [first, second]) assert.match(String(answer), /the node is stopping/);
+  assert.equal(counted, 1);
 });
