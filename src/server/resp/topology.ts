@@ -77,7 +77,7 @@ const alone = (master: MemberInfo, slots: readonly SlotRange[]): Shard => ({
 
 /**
  * What nobody leads who can be reached, this node takes. Who leads nothing takes half from the node that has most:
- * clients keep an answer for long, and can only fall back on masters that it named.
+ * clients keep an answer for long, and can only fall back on masters that it named. A node that is drained takes none: it is about to go.
  */
 function shardsByLeader(
   status: ClusterStatus,
@@ -101,8 +101,9 @@ function shardsByLeader(
     next = last + 1;
   }
   if (next < SLOT_COUNT) own.push([next, SLOT_COUNT - 1]);
-  for (const slots of led.values()) {
-    if (slots.length === 0) slots.push(...takeHalf(mostSlots([...led.values()])));
+  const drained = new Set(status.members.filter(({ draining }) => draining).map(({ id }) => id));
+  for (const [id, slots] of led) {
+    if (slots.length === 0 && !drained.has(id)) slots.push(...takeHalf(mostSlots([...led.values()])));
   }
   return [alone(self, own), ...others.map((member) => alone(member, led.get(member.id) ?? []))];
 }

@@ -7,9 +7,13 @@ import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 
 /** The slots of each master, as the node with this index tells them. */
-function mastersToldBy(database: MemoryDatabase, asked: number): Record<string, string> {
+function mastersToldBy(database: MemoryDatabase, asked: number, drained?: number): Record<string, string> {
   const status = database.status();
-  const members = status.members.map((member, i) => ({ ...member, self: i === asked }));
+  const members = status.members.map((member, i) => ({
+    ...member,
+    self: i === asked,
+    draining: i === drained,
+  }));
   const source = {
     database: { status: () => ({ ...status, nodeId: nodeId(`n${asked + 1}`), members }) },
     clusterMasters: "leaders",
@@ -26,6 +30,13 @@ test("a node that leads nothing is a master too, and all nodes say the same", ()
   for (const asked of [0, 1, 2]) assert.deepEqual(mastersToldBy(database, asked), told);
   database.gone.add(1);
   assert.deepEqual(mastersToldBy(database, 0), { n1: "0,8191", n3: `8192,${SLOT_COUNT - 1}` });
+});
+
+test("a node that is drained is given no slots, also by itself", () => {
+  const database = new MemoryDatabase({ clock: new HandClock(), partitions: 1 });
+  database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+  const told = { n1: "0,8191", n3: `8192,${SLOT_COUNT - 1}` };
+  for (const asked of [0, 1, 2]) assert.deepEqual(mastersToldBy(database, asked, 1), told);
 });
 
 test("a node whose address the cluster does not know is where the client has found it", () => {
