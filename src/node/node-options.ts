@@ -66,6 +66,8 @@ export interface NodeParts {
   readonly idleMs?: (() => number) | undefined;
   /** The node cannot go on: its disk failed, or it must not. */
   readonly onFatal: (error: unknown) => void;
+  /** The node has read that it is no member any more. Peers stop answering it; `onFatal` follows. */
+  readonly onRemoval?: (() => void) | undefined;
   /** Told how long each checkpoint took. */
   readonly onCheckpoint?: ((durationMs: number) => void) | undefined;
   /** Told of each replica that is opened, before it applies anything: for who watches a node from outside. */

@@ -208,13 +208,11 @@ export class MinikeyNode implements Database {
       scheduleTurn: () => this.#scheduleTurn(),
     });
     this.#reconciler = new MapReconciler({
+      ...parts,
       self: this.#self,
       peerAddress: options.peerAddress,
       founding: foundingMapOf(options),
       known: known.members,
-      clock,
-      logger,
-      transport,
       peers: this.#peerRegistry,
       groups: this.#groups,
       requests: this.#requests,
@@ -223,7 +221,6 @@ export class MinikeyNode implements Database {
         onRemoved: (group) => this.#view.forget(group),
         onRetired: (group) => this.#requests.onReplicaRetired(group),
       },
-      onFatal: parts.onFatal,
     });
     this.#memberKeys =
       parts.trust &&

@@ -79,6 +79,8 @@ export interface NodeSettings {
   readonly logger: Logger;
   /** The node cannot go on; the process should end. Called at most once. */
   readonly onFatal: (error: unknown) => void;
+  /** As `NodeParts` has it. */
+  readonly onRemoval?: () => void;
 }
 
 /** A follower that lacks no more than its partition's share of this gets it from the log, else a snapshot. */
@@ -230,6 +232,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
         logger,
         transport,
         trust: security,
+        onRemoval: settings.onRemoval,
         idleMs: () => performance.nodeTiming.idleTime,
         scripts: new LuaScripts({
           seed: 1 + random.below(2 ** 30),

@@ -19,6 +19,7 @@ import { ClientLimit, clientsPossible } from "./client-limit.js";
 import { type NodeConfig, PEER_PORT } from "./config/node-config.js";
 import { countMembers } from "./data-directory.js";
 import { startHttpServer } from "./http/server.js";
+import { LastAnswers } from "./last-answers.js";
 import { Measures } from "./metrics/measures.js";
 import { ServerStats } from "./metrics/server-stats.js";
 import { openNode } from "./open-node.js";
@@ -74,6 +75,7 @@ export async function startServer(
   const firstPassword = await readFirstPassword(config);
   const peerCount = Math.max(config.cluster?.length ?? 1, await countMembers(config.data)) - 1;
   const clientLimit = limitClients(config, peerCount, logger);
+  const lastAnswers = new LastAnswers(systemClock(), onFatal);
   const { node, clock, storage, ...opened } = await openNode({
     id: config.id === undefined ? undefined : nodeId(config.id),
     dataDir: config.data,
@@ -97,7 +99,8 @@ export async function startServer(
     rebuild: config.rebuild,
     secrets,
     logger,
-    onFatal,
+    onFatal: lastAnswers.onFatal,
+    onRemoval: lastAnswers.onRemoval,
   });
   const access = accessTo({ database: node, clock, logger, firstPassword });
   if (!isLoopback(config.host)) warnWithoutPassword(access, logger);
@@ -164,6 +167,7 @@ export async function startServer(
     tls?.watchFiles();
     node.announce(advertised.respAddress(respPort), advertised.httpAddress(httpPort));
     await opened.start();
+    lastAnswers.onStarted();
     access.start(() => node.status().epoch > 0);
     backups.start();
     return {
@@ -180,11 +184,11 @@ export async function startServer(
 
   async function listen(
     port: number | "off",
-    start: (port: number) => Promise<{ port: number; stop(): Promise<void> }>,
+    start: (port: number) => Promise<{ port: number; leave(): Promise<void>; stop(): Promise<void> }>,
   ): Promise<number> {
     if (port === "off") return 0;
     const server = await start(port);
-    servers.push(server);
+    servers.push({ leave: () => server.leave(), stop: lastAnswers.watch(server) });
     return server.port;
   }
 }

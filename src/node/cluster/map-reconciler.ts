@@ -62,6 +62,8 @@ export interface MapReconcilerOptions {
   readonly router: Router;
   readonly listener: GroupListener;
   readonly onFatal: (error: unknown) => void;
+  /** As `NodeParts` has it. */
+  readonly onRemoval?: (() => void) | undefined;
 }
 
 const ANNOUNCE_AGAIN_MS = 1_000;
@@ -261,6 +263,7 @@ export class MapReconciler {
     this.#dialMembers();
     router.follow(map);
     requests.onNewMap();
+    if (hasLeft(map, memberNumberOf(meta.replica))) this.#options.onRemoval?.();
     const member = map.members.find(({ id }) => id === self);
     // A map from before this disk: what it says this node holds was on another one.
     if (member?.incarnation !== this.#incarnation) return;

@@ -1,4 +1,4 @@
-/** A node that is started alone: which ports it opens, and how it stops. */
+/** Whole nodes in this process: which ports they open, and how they end. */
 import assert from "node:assert/strict";
 import { type ListenOptions, Server } from "node:net";
 import { type TestContext, test } from "node:test";
@@ -48,15 +48,25 @@ test("a node that is started alone listens for peers only with a secret or an ex
   assert.deepEqual(await portsOpened(t, {}, { MINIKEY_CLUSTER_SECRET: secret }), [PEER_PORT]);
 });
 
-test("a node that stops ends an endless script and those that wait behind it, and carries out a quick one", async (t) => {
-  const respPort = await freePort("127.0.0.1");
+/** The client connects once. */
+async function startWithClient(
+  t: TestContext,
+  flags = {},
+  onFatal: (error: unknown) => void = assert.ifError,
+) {
+  const respPort = `${await freePort("127.0.0.1")}`;
   const { config } = await loadConfig({
-    flags: { data: makeTempDir(t), respPort: `${respPort}`, httpPort: "off", logLevel: "error" },
+    flags: { data: makeTempDir(t), respPort, httpPort: "off", logLevel: "error", ...flags },
     environment: {},
   });
-  const server = await startServer(config, assert.ifError);
-  const redis = new Redis(respPort, "127.0.0.1", { retryStrategy: () => null });
+  const server = await startServer(config, onFatal);
+  const redis = new Redis(server.respPort, "127.0.0.1", { retryStrategy: () => null });
   t.after(() => redis.disconnect());
+  return { server, redis };
+}
+
+test("a node that stops ends an endless script and those that wait behind it, and carries out a quick one", async (t) => {
+  const { server, redis } = await startWithClient(t);
   // The first script of a node holds up the commands behind it while Lua is loaded.
   await redis.eval("return redis.call('SET', 'n', 0)", 0);
   const steps = t.mock.method(LuaEngine.prototype, "step").mock;
@@ -70,4 +80,36 @@ test("a node that stops ends an endless script and those that wait behind it, an
   const [first, second, counted] = await answers;
   for (const answer of [first, second]) assert.match(String(answer), /the node is stopping/);
   assert.equal(counted, 1);
+});
+
+test("a node that is removed ends only when every write that it has passed on is answered", async (t) => {
+  const peerPort = `${await freePort("127.0.0.1")}`;
+  const first = await startWithClient(t, { peerPort, partitions: "1", replicas: "1" });
+  const answers = { counted: 0, unknown: 0 };
+  let atItsEnd: typeof answers | undefined;
+  const second = await startWithClient(t, { id: "n2", peerPort: "0", join: `127.0.0.1:${peerPort}` }, () => {
+    atItsEnd = { ...answers };
+  });
+  const count = async () => {
+    while (second.redis.status !== "end") {
+      const answer = await second.redis.incr("n").catch(String);
+      if (typeof answer === "number") answers.counted += 1;
+      else if (answer.includes("TIMEOUT")) answers.unknown += 1;
+    }
+  };
+  const counting = count();
+  try {
+    const isTaken = async (...words: string[]) =>
+      (await first.redis.call("NODE", ...words).catch(String)) === "OK";
+    await waitFor("it is drained", () => isTaken("DRAIN", "n2"));
+    await waitFor("it counts", () => answers.counted > 0);
+    await waitFor("it is removed", () => isTaken("REMOVE", "n2"));
+    const { counted, unknown } = await waitFor("it ends", () => atItsEnd);
+    const stored = Number(await first.redis.get("n"));
+    assert.ok(stored >= counted && stored <= counted + unknown, JSON.stringify({ stored, counted, unknown }));
+  } finally {
+    second.redis.disconnect();
+    first.redis.disconnect();
+    await Promise.all([counting, first.server.stop(), second.server.stop()]);
+  }
 });
