@@ -42,6 +42,8 @@ export const UNGREETED_MAX = 32;
 /** Complaints about strangers: in this time each once, and no more than so many. */
 const COMPLAINT_PERIOD_MS = 10_000;
 const COMPLAINTS_MAX = 10;
+/** No reason to complain: members dial a node that joins before it has heard that it is one of them. */
+const NO_PEERS_YET = "this node has no peers yet";
 
 export interface TcpTransportOptions {
   readonly greeting: Greeting;
@@ -257,7 +259,7 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
   // What the incoming connections tell.
 
   refusalOf({ greeting, instance }: Hello, key: string | undefined): string | undefined {
-    if (this.#events!.isGuest === true) return "this node has no peers yet";
+    if (this.#events!.isGuest === true) return NO_PEERS_YET;
     if (greeting.nodeId === this.hello.greeting.nodeId) return "another node has this node's name";
     const link = this.#links.get(greeting.nodeId);
     if (link?.isUp !== true || isSameProcess({ instance, key }, link)) return undefined;
@@ -294,7 +296,9 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
     // Who has asked a question has no more to say.
     if (isUngreeted && peer !== undefined) return;
     if (peer === undefined) {
-      this.#complain("refused a connection to the peer port", { remote: connection.remote, reason });
+      const fields = { remote: connection.remote, reason };
+      if (reason === NO_PEERS_YET) this.#logger.debug("a peer has dialled too early", fields);
+      else this.#complain("refused a connection to the peer port", fields);
       return;
     }
     this.#logger.debug("a peer's connection to this node ended", { peer, reason });

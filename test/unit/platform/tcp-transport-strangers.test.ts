@@ -76,6 +76,18 @@ describe("the TCP transport, and a peer that is not what it should be", () => {
     assert.deepEqual(a.log, []);
   });
 
+  it("does not warn of a member that dials a node which is still joining", async (t) => {
+    const world = new TcpWorld(t);
+    const [a, b] = [await world.start("a"), await world.start("b")];
+    Object.assign(b, { isGuest: true });
+    a.connectTo([B, b.address]);
+    await until(() => world.log.matching("has no peers yet").length > 0, "turned away");
+    assert.deepEqual(
+      world.log.lines.filter(({ level }) => level === "warn"),
+      [],
+    );
+  });
+
   it("says once that something else listens at an address", async (t) => {
     const world = new TcpWorld(t);
     const a = await world.start("a");
