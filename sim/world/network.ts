@@ -39,7 +39,7 @@ export interface Weather {
 
 export type Undo = () => void;
 
-/** The first byte of a frame that carries a message of Raft (node/peer-frames.ts). */
+/** The first byte of a frame that carries a message of Raft (node/protocol/peer-frames.ts). */
 const RAFT_FRAME = 1;
 /** Of one between replicas of an eventual keyspace. */
 const SYNC_FRAME = 7;

@@ -13,7 +13,7 @@
  *   formed, rebuilt        goes on, as formed       goes on: it was done, and the option was only left there
  *   damaged                refused                  rebuilt, once a cluster knows this node, whose name is given
  *
- * A rebuild is: the cluster's consent (node/rebuild.ts), then a fresh identity of that cluster, then the data
+ * A rebuild is: the cluster's consent (node/cluster/rebuild.ts), then a fresh identity of that cluster, then the data
  * removed. Killed anywhere after the consent, the next start finds a fresh directory that goes back to its cluster,
  * with the option or without.
  */
