@@ -328,6 +328,9 @@ export class TransactionQueue implements TurnWork {
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
+      // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.
+      const { transaction } = member;
+      if (transaction.isPlain && transaction.isLong) member.keys = transaction.namedKeys();
     }
     if (members[0].conflicts === 1) release();
     else this.#host.commits.afterPause(release);

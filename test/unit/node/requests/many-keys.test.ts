@@ -8,6 +8,7 @@ import { Args, makeArgs } from "../../../../src/commands/types.js";
 import { PathList } from "../../../../src/document/path-list.js";
 import { slotsTakenBy } from "../../../../src/node/requests/command-slots.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
+import { SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { SLOT_COUNT } from "../../../../src/sharding/slots.js";
 import { countCalls } from "../../../support/turns.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
@@ -42,6 +43,30 @@ test("MSETNX writes nothing when its last key exists, also through a node withou
   assert.equal(await ask(cluster, sim, ["DBSIZE"]), 1);
   assert.equal(await ask(cluster, sim, ["MSETNX", ...pairs]), 1);
   assert.equal(await ask(cluster, sim, ["DBSIZE"]), 2_501);
+});
+
+test("MSETNX fetches all keys together when the one that it has found is deleted meanwhile", async (t) => {
+  const cluster = await startedCluster({ partitions: PARTITIONS, replicas: 1 });
+  const [sim, other] = cluster.nodes;
+  assert.equal(await ask(cluster, sim, ["SET", KEYS[0], "1"]), "OK");
+  const read = Reflect.get(SnapshotReads.prototype, "read");
+  let fetches = 0;
+  t.mock.method(
+    SnapshotReads.prototype,
+    "read",
+    async function (this: SnapshotReads, ...asked: Parameters<typeof read>) {
+      fetches += 1;
+      // It is about to confirm what it has found.
+      const [keys] = asked;
+      if (keys.length === 1 && keys[0] === KEYS[0])
+        await new Promise((done) => {
+          cluster.submissions.submit(other, ["DEL", KEYS[0]], newContext(), done);
+        });
+      return await read.apply(this, asked);
+    },
+  );
+  assert.equal(await ask(cluster, sim, ["MSETNX", ...PAIRS.slice(0, 5_000)]), 1);
+  assert(fetches < 10, `${fetches} fetches`);
 });
 
 test("MGET follows its paths as it finds their keys, and makes no object for a path", async (t) => {
