@@ -12,7 +12,7 @@ import { SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { SLOT_COUNT } from "../../../../src/sharding/slots.js";
 import { countCalls } from "../../../support/turns.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
-import { ask, mostInOneTurn, pass, pipeline, startedCluster } from "../scenario.js";
+import { ask, mostInOneTurn, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 4;
 const KEYS = Array.from({ length: 10_000 }, (_, i) => `key:${i}`);
@@ -83,6 +83,18 @@ test("MGET follows its paths as it finds their keys, and makes no object for a p
     made.map((calls) => calls.callCount()),
     [0, 0],
   );
+});
+
+test("reads that are put off take no block for small values that they do not have", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, partitions: PARTITIONS });
+  const [sim] = cluster.nodes;
+  const value = "v".repeat(100_000);
+  assert.equal(await ask(cluster, sim, ["SET", KEYS[0], value]), "OK");
+  const allocations = t.mock.method(Buffer, "allocUnsafeSlow");
+  const clients = KEYS.slice(1, 101).map((key) => pipeline(cluster, 0, [["MGET", KEYS[0], key]]));
+  await until(cluster, "all are answered", () => clients.every((replies) => replies.length === 1));
+  const blocks = allocations.mock.calls.filter(({ arguments: [sizeBytes] }) => sizeBytes === 4_096);
+  assert(blocks.length < 10, `${blocks.length} blocks`);
 });
 
 test("JSON.MGET finds the fields of small and of large documents in the order of its keys", async () => {
