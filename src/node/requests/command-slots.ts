@@ -19,7 +19,7 @@ export function slotsOf(spec: CommandSpec, args: Args): Slots {
   return first === last ? slotOfArg(args, first) : slotsOfKeys(spec, args);
 }
 
-/** Of more keys than there are slots, all: hardly any would be left out, and whoever waits in vain loses only time. */
+/** Of more keys than there are slots, all: to hash each takes long, and whoever waits in vain loses only time. */
 function slotsOfKeys(spec: CommandSpec, args: Args): ReadonlySet<number> {
   const { keys } = spec;
   const count = (lastKeyArgument(keys, args) - firstKeyArgument(keys, args)) / keys.step;
