@@ -155,6 +155,7 @@ class Unpacker {
     return at;
   }
 
+  /** Of 4 bytes at most. */
   #unsigned(sizeBytes: number): number {
     const at = this.#take(sizeBytes);
     let value = 0;
@@ -162,13 +163,12 @@ class Unpacker {
     return value;
   }
 
-  #signed(sizeBytes: number): number {
-    const isNegative = this.#bytes[this.at] >= 0x80;
-    if (!isNegative) return this.#unsigned(sizeBytes);
-    const at = this.#take(sizeBytes);
-    let value = 0;
-    for (let i = 0; i < sizeBytes; i += 1) value = value * 256 + (this.#bytes[at + i] ^ 0xff);
-    return -value - 1;
+  /** One of 8 bytes is read in two halves, which are exact: so it is rounded only once. */
+  #integer(sizeBytes: number, isSigned: boolean): number {
+    if (sizeBytes === 8) return this.#integer(4, isSigned) * 2 ** 32 + this.#unsigned(4);
+    const value = this.#unsigned(sizeBytes);
+    const spareBits = 32 - 8 * sizeBytes;
+    return isSigned ? (value << spareBits) >> spareBits : value;
   }
 
   #float(sizeBytes: 4 | 8): number {
@@ -218,8 +218,7 @@ class Unpacker {
     if (kind === 0xc2 || kind === 0xc3) return stack.pushBoolean(kind === 0xc3);
     if (kind >= 0xc4 && kind <= 0xc6) return this.#string(this.#unsigned(sizeBytes));
     if (kind === 0xca || kind === 0xcb) return stack.pushNumber(this.#float(kind === 0xca ? 4 : 8));
-    if (kind >= 0xcc && kind <= 0xcf) return stack.pushNumber(this.#unsigned(sizeBytes));
-    if (kind >= 0xd0 && kind <= 0xd3) return stack.pushNumber(this.#signed(sizeBytes));
+    if (kind >= 0xcc && kind <= 0xd3) return stack.pushNumber(this.#integer(sizeBytes, kind >= 0xd0));
     if (kind >= 0xd9 && kind <= 0xdb) return this.#string(this.#unsigned(2 ** (kind - 0xd9)));
     if (kind === 0xdc || kind === 0xdd) return this.#array(this.#unsigned(kind === 0xdc ? 2 : 4));
     if (kind === 0xde || kind === 0xdf) return this.#map(this.#unsigned(kind === 0xde ? 2 : 4));

@@ -221,6 +221,13 @@ describe("Lua", () => {
     }
   });
 
+  it("unpacks the nearest number to an integer of 64 bits", () => {
+    const same = "local n = -2^53 - 2 return cmsgpack.unpack(cmsgpack.pack(n)) == n";
+    assert.equal(run(same), 1);
+    const nearest = String.raw`return cmsgpack.unpack('\207\64\0\0\0\0\0\2\1') == 2^62 + 1024`;
+    assert.equal(run(nearest), 1);
+  });
+
   it("stops a script in the middle of a long cmsgpack.unpack", (t) => {
     let nowMs = 0;
     t.mock.method(performance, "now", () => nowMs);
