@@ -47,7 +47,6 @@ function encodeString(stack: LuaStack, output: OutputBytes, position: number): v
     const escaped = ESCAPED[bytes[at]];
     if (escaped === undefined) continue;
     stack.countBytes(escaped.length - 1);
-    stack.countWork();
     output.copy(bytes, from, at);
     output.latin1(escaped);
     from = at + 1;
@@ -204,6 +203,7 @@ class Decoder {
   }
 
   run(): void {
+    this.#stack.countWork(this.#text.length);
     this.#value(0);
     if (this.#peek() !== "") this.#expected("the end");
   }

@@ -22,6 +22,8 @@ const MADE_BYTES_MAX = 256 * 1024 * 1024;
 /** Of a value, beside its text. */
 const VALUE_BYTES = 128;
 const VALUES_A_LOOK = 1024;
+/** So much text is as much work as a value. */
+const BYTES_A_VALUE = 1024;
 
 /** What `lua_gc` is asked for. */
 const GC = { collect: 2, kilobytes: 3 } as const;
@@ -30,6 +32,7 @@ const GARBAGE_BYTES_MAX = 32 * 1024 * 1024;
 
 /** What has been made of Lua's values for one script. */
 export interface Made {
+  /** Since the last look at the clock; long texts count as several. */
   values: number;
   sizeBytes: number;
 }
@@ -136,21 +139,23 @@ export class LuaStack {
   /** A value is made in JavaScript. Throws when a script has made too much. */
   count(textBytes = 0): void {
     this.countBytes(VALUE_BYTES + textBytes);
-    this.countWork();
   }
 
-  /** Of a value that has been counted. */
+  /** Text is made in JavaScript. Throws as `count` and `countWork` do. */
   countBytes(sizeBytes: number): void {
     this.made.sizeBytes += sizeBytes;
     if (this.made.sizeBytes > MADE_BYTES_MAX) {
       throw new MadeTooMuch(`it made replies or texts of more than ${MADE_BYTES_MAX / 1024 / 1024} MiB`);
     }
+    this.countWork(sizeBytes);
   }
 
   /** A value is looked at, or made in Lua. Throws when the script's time is over. */
-  countWork(): void {
-    this.made.values += 1;
-    if (this.made.values % VALUES_A_LOOK === 0) this.onWork();
+  countWork(textBytes = 0): void {
+    this.made.values += 1 + Math.floor(textBytes / BYTES_A_VALUE);
+    if (this.made.values < VALUES_A_LOOK) return;
+    this.made.values = 0;
+    this.onWork();
   }
 
   // --- Reading ---

@@ -221,6 +221,19 @@ describe("Lua", () => {
     }
   });
 
+  it("looks at the clock for each long text that cjson and cmsgpack go through", (t) => {
+    const looks = t.mock.method(performance, "now", () => 0).mock;
+    const fromNow = (): Reply => {
+      looks.resetCalls();
+      return null;
+    };
+    const texts = "local s = (' '):rep(1024):rep(1024) .. 1 local all = {s, s, s, s, s, s, s, s, s, s}";
+    for (const call of ["for i = 1, 10 do cjson.decode(s) end", "cjson.encode(all)", "cmsgpack.pack(all)"]) {
+      run(`${texts} redis.call('x') ${call}`, fromNow);
+      assert.ok(looks.callCount() >= 10, `${call}: ${looks.callCount()} looks`);
+    }
+  });
+
   it("unpacks the nearest number to an integer of 64 bits", () => {
     const same = "local n = -2^53 - 2 return cmsgpack.unpack(cmsgpack.pack(n)) == n";
     assert.equal(run(same), 1);
