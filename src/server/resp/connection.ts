@@ -192,6 +192,7 @@ export class Connection implements RequestHandler, ReplyQueue, Client, Leaver {
   }
 
   #submit(spec: CommandSpec, args: Args): void {
+    if (spec.access === "read" && this.#socket instanceof GoneSocket) return;
     const measure = this.#measureOf(spec);
     const keptArgs = this.#host.slowLog.keep(measure, args);
     const pending = this.#enqueue(measure, keptArgs);

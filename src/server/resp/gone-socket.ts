@@ -1,6 +1,7 @@
 /**
  * Stands in for the socket of a client that has gone while its commands were held back. Redis carries out what it has read, so
- * the connection goes on to their end, and their replies go nowhere.
+ * the connection goes on to their end, and their replies go nowhere. Reads are left out: a full socket buffer no longer slows them
+ * down, and thousands of large ones would keep the node busy for nobody.
  */
 import type { Bytes } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
