@@ -5,7 +5,7 @@
  */
 import { MinikeyError } from "../core/errors.js";
 
-export const DEFAULT_PORT = 6380;
+const DEFAULT_PORT = 6380;
 
 export interface Address {
   readonly host: string;

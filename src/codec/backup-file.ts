@@ -22,7 +22,7 @@ import { crc32c } from "../core/crc32c.js";
 import { MinikeyError } from "../core/errors.js";
 
 /** What this version writes, and the newest that it reads. */
-export const BACKUP_FORMAT = 1;
+const BACKUP_FORMAT = 1;
 const MAGIC = "MINIKEYB";
 export const HEAD_BYTES = 16;
 export const BLOCK_HEAD_BYTES = 22;

@@ -39,7 +39,7 @@ export function answered(results: readonly (Resolved | undefined)[], paths: Aske
 }
 
 /** Adds the path that argument i is; throws `BAD_REQUEST`, which says what is wrong with it. */
-export function addPathArg(paths: PathList, args: Args, i: number, what: string): void {
+function addPathArg(paths: PathList, args: Args, i: number, what: string): void {
   if (!paths.addPlain(args.bytes, args.start(i), args.end(i)))
     paths.add(pathCandidates(textArg(args, i, what)));
 }

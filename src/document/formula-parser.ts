@@ -22,9 +22,9 @@ import { utf8Length } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { Jsep, type JsepConfiguration } from "./jsep-class.js";
 
-export const FORMULA_BYTES_MAX = 4096;
+const FORMULA_BYTES_MAX = 4096;
 /** Parentheses, calls, signs and powers inside one another. */
-export const FORMULA_NESTING_MAX = 100;
+const FORMULA_NESTING_MAX = 100;
 
 /** Where an expression stands: `text[start, end)`. Only what jsep calls a token has it. */
 export interface Placed {

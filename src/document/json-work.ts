@@ -21,7 +21,7 @@ const BYTES_MAX = 64 * 1024 * 1024;
 const WALKS_MAX = 32;
 
 /** No document is larger: `--max-value-size` is at most that. */
-export const DOCUMENT_BYTES_MAX = 64 * 1024 * 1024;
+const DOCUMENT_BYTES_MAX = 64 * 1024 * 1024;
 
 export class DocumentWork {
   readonly #bytesMax: number;

@@ -48,7 +48,7 @@ export function exists(record: EventualRecord, nowMs: number): boolean {
 }
 
 /** Some of what was added counts, be it 0. */
-export function hasCounting(record: EventualRecord, nowMs: number): boolean {
+function hasCounting(record: EventualRecord, nowMs: number): boolean {
   for (const slot of record.slots) if (counts(slot, record, nowMs)) return true;
   return false;
 }

@@ -67,7 +67,7 @@ export function partitionInfos(source: StatusSource): PartitionInfo[] {
 }
 
 /** Of the eventual keyspaces that this node holds replicas of. */
-export function replicationInfos({ map, eventual }: StatusSource): ReplicationInfo[] {
+function replicationInfos({ map, eventual }: StatusSource): ReplicationInfo[] {
   const nodeOf = (replica: ReplicaId) =>
     map.members.find(({ number }) => number === memberNumberOf(replica))?.id;
   return map.keyspaces.flatMap((keyspace) => {

@@ -78,7 +78,7 @@ export interface PreparedDirectory {
 }
 
 /** Of a node that nobody has named. */
-export const FIRST_ID: NodeId = nodeId("n1");
+const FIRST_ID: NodeId = nodeId("n1");
 
 /**
  * Resolves with what to start with. Rejects with `MinikeyError`: `WRONG_CLUSTER`, `DATA_CORRUPT`, `DATA_NEWER`,

@@ -24,7 +24,7 @@ import { utf8ToBytes } from "../core/bytes.js";
 import type { KeyspaceId, NodeId } from "../core/ids.js";
 import { sha1 } from "../core/sha1.js";
 
-export const VIRTUAL_NODES = 128;
+const VIRTUAL_NODES = 128;
 
 /** How much more than the mean a node may hold. */
 const LOAD_FACTOR = 1.15;

@@ -199,7 +199,7 @@ const scoredOf = ({ bytes, keyStart, keyEnd }: Walk): Scored => ({
   score: readScore(bytes, keyStart),
 });
 
-export function scoredAt(set: SortedSet, position: number): Scored {
+function scoredAt(set: SortedSet, position: number): Scored {
   const walk = set.order.walk(position);
   assert(walk.advance(), "there is a member at %", position);
   return scoredOf(walk);

@@ -17,7 +17,7 @@ import { isWord } from "../spec.js";
 import type { Args } from "../types.js";
 import { spanArg } from "./open.js";
 
-export const invalidId = (): MinikeyError =>
+const invalidId = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "Invalid stream ID specified as stream command argument");
 
 /** Argument i as an id; without a sequence it is the first of its millisecond. */

@@ -46,7 +46,7 @@ export class OwnZone {
 }
 
 /** The same map when that is what it says. */
-export function withZone(map: ClusterMap, id: NodeId, zone: string | undefined): ClusterMap {
+function withZone(map: ClusterMap, id: NodeId, zone: string | undefined): ClusterMap {
   const member = memberNamed(map, id);
   if (member === undefined || member.zone === zone) return map;
   const { zone: _, ...rest } = member;

@@ -26,7 +26,7 @@ export interface LearntSecrets {
   readonly replacedIds: readonly string[];
 }
 
-export const NOTHING_LEARNT: LearntSecrets = { secrets: [], replacedIds: [] };
+const NOTHING_LEARNT: LearntSecrets = { secrets: [], replacedIds: [] };
 
 export interface PeerSecurityOptions {
   /** As this node is told them at its start: the newest first, at least one. */

@@ -29,7 +29,7 @@ export async function readSecrets({ clusterSecret, clusterSecretFile }: SecretCo
   return clusterSecretFile === undefined ? [] : await readSecretFile(clusterSecretFile);
 }
 
-export async function readSecretFile(path: string): Promise<Buffer[]> {
+async function readSecretFile(path: string): Promise<Buffer[]> {
   let text: string | undefined;
   try {
     await requirePrivate(path);

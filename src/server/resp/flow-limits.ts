@@ -2,7 +2,7 @@
 import { CONNECTION_WEIGHT_MAX } from "../../commands/weight.js";
 
 /** Commands that wait for their replies. */
-export const PENDING_MAX = 1024;
+const PENDING_MAX = 1024;
 /** Answers that were written in one turn: those that come from memory would else go on as long as the client sends. */
 export const ANSWERS_PAUSE = 2048;
 /** Replies that the client has not taken. */

@@ -25,14 +25,14 @@ import type { Client } from "./local/services.js";
 import type { Confirmation, PushEncoder } from "./push-encoder.js";
 import type { Protocol } from "./resp-writer.js";
 
-export const NAMES_AT_ONCE_MAX = 1_024;
+const NAMES_AT_ONCE_MAX = 1_024;
 /** Of a client that is gone. Few, as thousands may go in one turn. */
 const NAMES_DROPPED_AT_ONCE_MAX = 8;
 
 /** Messages that were not taken: never more, but for a single one, and not as many for so long. */
-export const UNTAKEN_BYTES_MAX = 32 * 1024 * 1024;
-export const UNTAKEN_BYTES_LONG_MAX = 8 * 1024 * 1024;
-export const UNTAKEN_SECONDS_MAX = 60;
+const UNTAKEN_BYTES_MAX = 32 * 1024 * 1024;
+const UNTAKEN_BYTES_LONG_MAX = 8 * 1024 * 1024;
+const UNTAKEN_SECONDS_MAX = 60;
 
 export interface SubscriptionsHost {
   readonly pubsub: PubSubControl;

@@ -21,9 +21,9 @@ import { assert } from "../../core/assert.js";
 import type { Bytes } from "../../core/bytes.js";
 
 export const NODE_4 = 0;
-export const NODE_16 = 1;
-export const NODE_48 = 2;
-export const NODE_256 = 3;
+const NODE_16 = 1;
+const NODE_48 = 2;
+const NODE_256 = 3;
 
 /** By type. */
 export const CAPACITY = [4, 16, 48, 256] as const;
@@ -31,7 +31,7 @@ export const CAPACITY = [4, 16, 48, 256] as const;
 export const SHRINK_AT = [-1, 3, 12, 37] as const;
 
 export const EPOCH_WORD = 0;
-export const HEAD_WORD = 1;
+const HEAD_WORD = 1;
 export const END_WORD = 2;
 const PREFIX_WORD = 3;
 const BODY_WORD = 5;
