@@ -12,7 +12,7 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { ClusterAnswer } from "../../src/server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../src/server/http/routes/cluster-answer.js";
 import type { ClusterNode } from "../../test/support/cluster.js";
 import { GrowingCluster, joining } from "../../test/support/growing-cluster.js";
 import { Requests } from "../../test/support/http-requests.js";

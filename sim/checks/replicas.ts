@@ -5,7 +5,7 @@ import { readConfiguration } from "../../src/codec/raft-entry.js";
 import type { Configuration } from "../../src/codec/raft-types.js";
 import type { Key } from "../../src/core/bytes.js";
 import { type GroupId, keyspaceOf, partitionOf } from "../../src/core/ids.js";
-import type { Keyspace } from "../../src/node/cluster/cluster-map.js";
+import type { Keyspace } from "../../src/node/cluster/map/cluster-map.js";
 import { expiryKey } from "../../src/node/partition/expiry-table.js";
 import { SPLIT_STATE_FORMAT } from "../../src/node/partition/partition-machine.js";
 import { readRecord } from "../../src/node/partition/record.js";

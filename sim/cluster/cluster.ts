@@ -10,11 +10,11 @@ import {
   type ReplicaId,
   replicaOf,
 } from "../../src/core/ids.js";
-import { greetingOf } from "../../src/node/cluster/bootstrap.js";
-import type { ClusterMap, Keyspace } from "../../src/node/cluster/cluster-map.js";
+import { greetingOf } from "../../src/node/cluster/formation/bootstrap.js";
 import type { Identity } from "../../src/node/cluster/identity.js";
-import { isPlacementSettled } from "../../src/node/cluster/placement-planner.js";
-import { isPublic } from "../../src/node/cluster/split-map.js";
+import type { ClusterMap, Keyspace } from "../../src/node/cluster/map/cluster-map.js";
+import { isPublic } from "../../src/node/cluster/map/split-map.js";
+import { isPlacementSettled } from "../../src/node/cluster/moves/placement-planner.js";
 import { MinikeyNode } from "../../src/node/node.js";
 import type { NodeOptions } from "../../src/node/node-options.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";

@@ -12,9 +12,9 @@ import {
   partitionId,
   partitionOf,
 } from "../../src/core/ids.js";
-import type { ClusterMap, Keyspace } from "../../src/node/cluster/cluster-map.js";
-import { holdersIn } from "../../src/node/cluster/moved-partitions.js";
-import { isPublic } from "../../src/node/cluster/split-map.js";
+import type { ClusterMap, Keyspace } from "../../src/node/cluster/map/cluster-map.js";
+import { holdersIn } from "../../src/node/cluster/map/moved-partitions.js";
+import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import type { ReadLevel, WriteLevel } from "../../src/node/protocol/database.js";
 import { partitionOfSlot } from "../../src/sharding/partitions.js";
 import { placeReplicas } from "../../src/sharding/ring.js";

@@ -12,7 +12,7 @@
 
 import { MinikeyError } from "../../src/core/errors.js";
 import type { NodeId } from "../../src/core/ids.js";
-import { greetingOf } from "../../src/node/cluster/bootstrap.js";
+import { greetingOf } from "../../src/node/cluster/formation/bootstrap.js";
 import type { Disk } from "../../src/ports/disk.js";
 import type { Logger } from "../../src/ports/logger.js";
 import type { Random } from "../../src/ports/random.js";

@@ -1,7 +1,7 @@
 /** What eventual keyspaces withstand, and others can only wait out: no majority anywhere, and absence for long. */
 
 import { partitionOf } from "../../src/core/ids.js";
-import { withPlacement } from "../../src/node/cluster/moved-partitions.js";
+import { withPlacement } from "../../src/node/cluster/map/moved-partitions.js";
 import type { Fault } from "./fault.js";
 
 const AWAY_MS = 3_000;

@@ -1,6 +1,6 @@
 /** Members that are drained and taken back, so that replicas move while everything else goes on, and goes wrong. */
 import type { NodeId } from "../../src/core/ids.js";
-import type { ClusterMap, Member } from "../../src/node/cluster/cluster-map.js";
+import type { ClusterMap, Member } from "../../src/node/cluster/map/cluster-map.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Fault } from "./fault.js";
 

@@ -37,7 +37,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "heavy-run-not-applied",
     mistake: "A transaction that is carried out in steps is answered without its writes.",
-    file: "src/node/requests/transaction-stage.ts",
+    file: "src/node/requests/transactions/transaction-stage.ts",
     text: "    step.keys = view.touchedKeys;\n    this.apply(step, view);\n",
     replacement: "    step.keys = view.touchedKeys;\n",
     attack: SORTED_SETS,
@@ -207,7 +207,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "copy-sends-first-part-only",
     mistake: "A step of a split sends each new partition one message, also where a collection takes several.",
-    file: "src/node/cluster/partition-copy.ts",
+    file: "src/node/cluster/splits/partition-copy.ts",
     text: "          taken.set(target, reply);\n        }\n",
     replacement: "          taken.set(target, reply);\n          break;\n        }\n",
     attack: HUGE,

@@ -254,7 +254,7 @@ const MOVING: readonly Mutant[] = [
     name: "eventual-id-again",
     mistake:
       "A node that gets a partition anew is the replica that it was, and numbers its writes as that did.",
-    file: "src/node/cluster/moved-partitions.ts",
+    file: "src/node/cluster/map/moved-partitions.ts",
     text: "[node]: (moved.again[node] ?? 0) + 1",
     replacement: "[node]: moved.again[node] ?? 0",
     attack: MOVES,

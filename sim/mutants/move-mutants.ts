@@ -30,7 +30,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     name: "learner-counts-as-voter",
     mistake:
       "Those that leave let go as soon as all that are to hold the partition are members, if only as learners.",
-    file: "src/node/cluster/replica-moves.ts",
+    file: "src/node/cluster/moves/replica-moves.ts",
     text: `        now.votersOutgoing.length + now.learners.length === 0 &&
         now.voters.length === voters.length &&
         voters.every((voter) => now.voters.includes(voter)),
@@ -51,7 +51,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: "replica-id-used-again",
     mistake: "A node that gets a partition back is in its group who it was before it deleted its replica.",
-    file: "src/node/cluster/cluster-map.ts",
+    file: "src/node/cluster/map/cluster-map.ts",
     text: "member.incarnation + (moved?.[partition]?.again[member.id] ?? 0)",
     replacement: "member.incarnation + 0 * (moved?.[partition]?.again[member.id] ?? 0)",
     attack: MOVES,
@@ -59,7 +59,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: "replica-deleted-while-it-counts",
     mistake: "A node deletes its replica as soon as the map has others for it.",
-    file: "src/node/cluster/replica-moves.ts",
+    file: "src/node/cluster/moves/replica-moves.ts",
     text: "return isSettled ? {",
     replacement: "return isSettled || leaving.length > 0 ? {",
     attack: MOVES,
@@ -67,7 +67,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: "places-kept-for-other-replicas",
     mistake: "Where the ring has a keyspace is not worked out anew when its number of replicas changes.",
-    file: "src/node/cluster/placement-planner.ts",
+    file: "src/node/cluster/moves/placement-planner.ts",
     text: "if (known?.key === key) return known.places;",
     replacement: "if (known?.places.length === partitions && this.#ring?.key === names) return known.places;",
     attack: { scenario: "reshaped", options: { storage: "model" }, seedsMax: 20 },

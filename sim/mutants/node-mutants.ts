@@ -20,7 +20,7 @@ const SESSIONS: readonly Mutant[] = [
   {
     name: "session-lost-on-leader-change",
     mistake: "When a new leader is found, what is under way is sent to it in a new session.",
-    file: "src/node/requests/partition-writer.ts",
+    file: "src/node/requests/writes/partition-writer.ts",
     text: `    this.#isPressed = false;
     this.#resend();
   }`,
@@ -49,7 +49,7 @@ const SESSIONS: readonly Mutant[] = [
   {
     name: "stopping-node-sends-on",
     mistake: "A node that stops answers what waits, and forgets to take it out of the line.",
-    file: "src/node/requests/partition-writer.ts",
+    file: "src/node/requests/writes/partition-writer.ts",
     text: `    // A flush may be due yet: what was refused must not be sent by it.
     this.#cut = [];
     this.#cutBytes = 0;
@@ -63,7 +63,7 @@ const WRITES: readonly Mutant[] = [
   {
     name: "timeout-is-refusal",
     mistake: "A write that was not confirmed in time is told as not applied.",
-    file: "src/node/requests/partition-writer.ts",
+    file: "src/node/requests/writes/partition-writer.ts",
     text: "const reply = batch.uncertain > 0 ? unconfirmed() : refusal;",
     replacement: "const reply = refusal;",
     attack: ANY,
@@ -71,7 +71,7 @@ const WRITES: readonly Mutant[] = [
   {
     name: "one-refusal-for-all",
     mistake: "One leader that has not taken a write is believed for those that it was sent to before.",
-    file: "src/node/requests/partition-writer.ts",
+    file: "src/node/requests/writes/partition-writer.ts",
     text: "    if (batch.uncertain > 0) batch.uncertain -= 1;\n",
     replacement: "    batch.data = copyBytes(batch.data);\n    batch.uncertain = 0;\n",
     attack: { scenario: "far", options: { nodes: 5 }, seedsMax: 200 },
@@ -108,7 +108,7 @@ const EXPIRY: readonly Mutant[] = [
     name: "expiry-decided-by-replica",
     mistake:
       "A read takes a key for gone when its own node's clock says so, without having it removed for all.",
-    file: "src/node/requests/partition-reader.ts",
+    file: "src/node/requests/reads/partition-reader.ts",
     text: "if (hasMetDueKey && this",
     replacement: "if (batch.isPurged && hasMetDueKey && this",
     attack: ANY,
@@ -140,7 +140,7 @@ const EXPIRY: readonly Mutant[] = [
   {
     name: "query-by-own-clock",
     mistake: "QUERY takes a key for gone when its own node's clock says so, and others still show it.",
-    file: "src/node/requests/local-reads.ts",
+    file: "src/node/requests/reads/local-reads.ts",
     text: "if (view.isDue(entry)) return NOT_HERE;",
     replacement: "if (view.isDue(entry)) return undefined;",
     attack: { scenario: "clocks", seedsMax: 200 },
@@ -159,7 +159,7 @@ const OTHERS: readonly Mutant[] = [
   {
     name: "back-as-the-same-replica",
     mistake: "A node that has lost its disk comes back as the replica that it was, and may vote again.",
-    file: "src/node/cluster/cluster-map.ts",
+    file: "src/node/cluster/map/cluster-map.ts",
     text: "return { ...member, incarnation: member.incarnation + 1, disk, lostDisks };",
     replacement: "return { ...member, disk, lostDisks };",
     attack: { scenario: "disks", seedsMax: 200 },
@@ -176,7 +176,7 @@ const OTHERS: readonly Mutant[] = [
     name: "level-all-without-learners",
     mistake:
       "A write to all replicas waits for the voters, and not for a replica that is being filled again.",
-    file: "src/node/requests/all-replica-acks.ts",
+    file: "src/node/requests/writes/all-replica-acks.ts",
     text: "const replicas = [...voters, ...votersOutgoing, ...(group.isFull ? [] : learners)];",
     replacement: "const replicas = [...voters, ...votersOutgoing];",
     attack: LEVELS,
@@ -195,7 +195,7 @@ const PLACES: readonly Mutant[] = [
     name: "write-overtakes-read",
     mistake:
       "A read behind a write is carried out when it can be, also after the next write of its connection.",
-    file: "src/node/requests/partition-reader.ts",
+    file: "src/node/requests/reads/partition-reader.ts",
     text: "    if (this.#entered !== undefined) this.#readBefore(this.#entered.first + i);\n",
     replacement: "    if (this.#entered !== undefined && i < 0) this.#readBefore(i);\n",
     attack: PIPELINES,
@@ -204,7 +204,7 @@ const PLACES: readonly Mutant[] = [
     name: "read-overtakes-write",
     mistake:
       "A read is carried out as soon as a ReadIndex allows, also before the writes of its own connection.",
-    file: "src/node/requests/partition-reader.ts",
+    file: "src/node/requests/reads/partition-reader.ts",
     text: "if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;",
     replacement: "if (batch.sinks[i] === undefined) continue;",
     attack: PIPELINES,
@@ -213,7 +213,7 @@ const PLACES: readonly Mutant[] = [
     name: "read-joins-what-was-sent",
     mistake:
       "A read takes its place behind a write that has left already: it misses what others were told since.",
-    file: "src/node/requests/read-batch.ts",
+    file: "src/node/requests/reads/read-batch.ts",
     text: "this.isJoined.push(behind > writes.sent);",
     replacement: "this.isJoined.push(behind > 0);",
     attack: PIPELINES,
@@ -233,7 +233,7 @@ const PLACES: readonly Mutant[] = [
   {
     name: "repeat-sees-the-future",
     mistake: "When writes are sent again, the reads among them give up their places and are asked for anew.",
-    file: "src/node/requests/partition-reader.ts",
+    file: "src/node/requests/reads/partition-reader.ts",
     text: "  onLeaderFound(): void {\n",
     replacement: `  onLeaderFound(): void {
     for (const batch of this.#asked) batch.next = batch.places.length;
@@ -270,7 +270,7 @@ const MEMBERS: readonly Mutant[] = [
   {
     name: "member-number-given-again",
     mistake: "A new member gets the number after the highest that there is, though one above it has left.",
-    file: "src/node/cluster/members.ts",
+    file: "src/node/cluster/map/members.ts",
     text: "return nextMember ?? Math.max(",
     replacement: "return nextMember === 0 ? 0 : Math.max(",
     attack: { scenario: "moves", options: { faults: ["leave"] }, seedsMax: 100 },
@@ -278,7 +278,7 @@ const MEMBERS: readonly Mutant[] = [
   {
     name: "joined-again-as-the-same-replica",
     mistake: "A member that has lost its disk joins again as who it was.",
-    file: "src/node/cluster/admission.ts",
+    file: "src/node/cluster/formation/admission.ts",
     text: "return this.#place({ ...member, incarnation: next });",
     replacement: "return this.#place(member);",
     attack: NEWCOMERS,
@@ -286,7 +286,7 @@ const MEMBERS: readonly Mutant[] = [
   {
     name: "newcomer-passes-for-the-member",
     mistake: "A node that waits to join is taken for the member whose name it comes with.",
-    file: "src/node/cluster/join.ts",
+    file: "src/node/cluster/formation/join.ts",
     text: "    isGuest: true,\n",
     replacement: "",
     attack: NEWCOMERS,

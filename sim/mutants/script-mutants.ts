@@ -35,7 +35,7 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "read-only-script-unconfirmed",
     mistake:
       "A script that writes nothing is answered from this node's replicas, however far they are behind.",
-    file: "src/node/requests/transaction-round.ts",
+    file: "src/node/requests/transactions/transaction-round.ts",
     text: "return keys.every(isCurrent) ?",
     replacement: "return keys.every(isCurrent) || keys.length > 0 ?",
     attack: QUEUES,
@@ -51,7 +51,7 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
   {
     name: "round-blind-to-earlier-scripts",
     mistake: "A script of a round sees a key as it was read, not as the script before it has left it.",
-    file: "src/commands/draft.ts",
+    file: "src/commands/transactions/draft.ts",
     text: "return this.#written.has(key) ? this.#written.get(key)",
     replacement: "return this.#written.has(key) && !this.#read.has(key) ? this.#written.get(key)",
     attack: QUEUES,

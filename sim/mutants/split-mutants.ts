@@ -24,7 +24,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
   {
     name: "split-forgets-locks",
     mistake: "A partition says its last word while transactions hold its keys.",
-    file: "src/node/cluster/partition-copy.ts",
+    file: "src/node/cluster/splits/partition-copy.ts",
     text: "if (!machine.transactions.hasPrepared) return await",
     replacement: "return await",
     attack: attack("transactions", "bundles"),
@@ -32,7 +32,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
   {
     name: "split-forgets-sessions",
     mistake: "The new partitions do not know what clients were answered by the old ones.",
-    file: "src/node/cluster/partition-copy.ts",
+    file: "src/node/cluster/splits/partition-copy.ts",
     text: "taken = await this.#ask(SPLIT_SESSIONS, target, taken, part);",
     replacement: "void part;",
     attack: attack("repeats"),
@@ -40,7 +40,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
   {
     name: "split-forgets-late-answers",
     mistake: "The new partitions do not know what clients were answered after the copy was nearly complete.",
-    file: "src/node/cluster/partition-copy.ts",
+    file: "src/node/cluster/splits/partition-copy.ts",
     text: "await this.#sendSessions(target, taken.get(target) ?? 0, hasToldAnswers);",
     replacement: "hasToldAnswers ? (taken.get(target) ?? 0) : await this.#sendSessions(target, 0, false);",
     attack: attack("repeats"),

@@ -21,7 +21,7 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-shown-when-confirmed",
     mistake: "A commit that its leaders have confirmed is taken to be in the replicas of this node, too.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: "this.#requests.unappliedCommits.add(id, groups, onShown);",
     replacement: "onShown();",
     attack: LAGGING,
@@ -29,7 +29,7 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "one-entry-shown-when-answered",
     mistake: "The same, of a transaction in one partition.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: "this.#afterRevision(group, answer, onOver, onShown);",
     replacement: "onShown();\n    this.#afterRevision(group, answer, onOver, onShown);",
     attack: LAGGING,
@@ -53,7 +53,7 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "new-replica-read-at-once",
     mistake: "A replica that has just come answers stale reads, without what its node wrote before.",
-    file: "src/node/requests/written-elsewhere.ts",
+    file: "src/node/requests/writes/written-elsewhere.ts",
     text: "return this.#groups.has(group);",
     replacement: "return this.#groups.has(group) && false;",
     attack: MOVING,

@@ -46,7 +46,7 @@ const SEVERAL_COMMANDS: readonly Mutant[] = [
   {
     name: "watch-without-check",
     mistake: "EXEC sends the versions of watched keys, and nobody compares them.",
-    file: "src/commands/transact.ts",
+    file: "src/commands/transactions/transact.ts",
     text: "(view.get(key)?.version ?? 0) === version",
     replacement: "(view.get(key)?.version ?? 0) >= 0 * version",
     attack: TRANSFERS,
@@ -54,7 +54,7 @@ const SEVERAL_COMMANDS: readonly Mutant[] = [
   {
     name: "staged-without-versions",
     mistake: "What a transaction has read is not compared again when it is committed.",
-    file: "src/node/requests/transaction-parts.ts",
+    file: "src/node/requests/transactions/transaction-parts.ts",
     text: "ANY_VERSION : draft.versionOf(key)",
     replacement: "ANY_VERSION : ANY_VERSION",
     attack: TRANSFERS,
@@ -63,7 +63,7 @@ const SEVERAL_COMMANDS: readonly Mutant[] = [
     name: "staged-reads-past-own-writes",
     mistake:
       "A command in a transaction sees keys as they were before it, not as the one before has left them.",
-    file: "src/commands/staged-view.ts",
+    file: "src/commands/transactions/staged-view.ts",
     text: "if (known !== undefined || this.#entries.has(key)) return known;",
     replacement: "if (known !== undefined && known.version !== NO_VERSION) return known;",
     attack: TRANSFERS,
@@ -74,7 +74,7 @@ const TRANSACTIONS: readonly Mutant[] = [
   {
     name: "commit-before-all-prepared",
     mistake: "A transaction is committed when the first partition has voted yes.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: 'if (votes.every((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);',
     replacement: 'if (votes.some((vote) => vote === "PREPARED")) return await this.#carryOut(attempt);',
     attack: MANY,
@@ -82,7 +82,7 @@ const TRANSACTIONS: readonly Mutant[] = [
   {
     name: "moved-without-expiry",
     mistake: "A value that is renamed or copied into another partition loses its expiry on the way.",
-    file: "src/commands/draft.ts",
+    file: "src/commands/transactions/draft.ts",
     text: "this.#write(to, { ...entry, version: NO_VERSION });",
     replacement: "this.#write(to, { ...entry, expiresAtMs: 0, version: NO_VERSION });",
     attack: MANY,
@@ -116,7 +116,7 @@ const TRANSACTIONS: readonly Mutant[] = [
     name: "read-past-locks",
     mistake:
       "A read shows a locked key as it was before the transaction, which may be carried out elsewhere.",
-    file: "src/node/requests/partition-reader.ts",
+    file: "src/node/requests/reads/partition-reader.ts",
     text: "if (batch.isBlocked(i, this.#args, machine.transactions)) return false;",
     replacement: "if (machine.transactions.blocks(spec, this.#args) && batch.isPurged) return false;",
     attack: MANY,
@@ -169,7 +169,7 @@ const CONNECTIONS: readonly Mutant[] = [
     name: "shared-refusal-is-done",
     mistake:
       "Commands that share a transaction take it for done when it was refused for the sake of one of them.",
-    file: "src/node/requests/shared-transactions.ts",
+    file: "src/node/requests/transactions/shared-transactions.ts",
     text: "          each.resolve(outcome);",
     replacement: '          each.resolve("committed");',
     attack: MANY,
@@ -181,7 +181,7 @@ const RECOVERY: readonly Mutant[] = [
     name: "silence-is-no",
     mistake:
       "Who finishes an abandoned transaction takes a partition that does not answer for one that votes no.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: "    if (votes.includes(undefined)) return false;\n",
     replacement: "",
     attack: FAR,
@@ -189,7 +189,7 @@ const RECOVERY: readonly Mutant[] = [
   {
     name: "silence-is-refusal",
     mistake: "A coordinator that cannot find out how the partitions voted says that nothing was done.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: `    if (!votes.includes("ABORTED")) throw unknownOutcome();\n`,
     replacement: "",
     attack: FAR,
@@ -197,7 +197,7 @@ const RECOVERY: readonly Mutant[] = [
   {
     name: "forgotten-before-all-know",
     mistake: "A commit is forgotten when all participants were told, also when not all have confirmed it.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: "if (isTold) {\n        this.#forgetSoon(id, parts);",
     replacement: "this.#forgetSoon(id, parts);\n      if (isTold) {",
     attack: FAR,
@@ -206,7 +206,7 @@ const RECOVERY: readonly Mutant[] = [
     name: "finished-before-all-know",
     mistake:
       "Who finishes an abandoned transaction forgets its commit when all were told, also when not all have confirmed it.",
-    file: "src/node/requests/transaction-commits.ts",
+    file: "src/node/requests/transactions/transaction-commits.ts",
     text: "    if (!isTold || !isCommitted) return isTold;\n",
     replacement: "    if (!isCommitted) return isTold;\n",
     attack: BLACKOUT,
@@ -241,7 +241,7 @@ const ONE_MOMENT: readonly Mutant[] = [
   {
     name: "own-reads-past-locks",
     mistake: "What is read on this node's own replicas is shown although a transaction holds it.",
-    file: "src/node/requests/local-reads.ts",
+    file: "src/node/requests/reads/local-reads.ts",
     text: "  if (place.hasLocks && place.replica.machine.transactions.holderOf(key) !== undefined) return NOT_HERE;\n",
     replacement: "",
     attack: MANY,
@@ -249,7 +249,7 @@ const ONE_MOMENT: readonly Mutant[] = [
   {
     name: "absent-is-absent",
     mistake: "A key that is not there now is taken for one that was not there at the moment of the read.",
-    file: "src/node/requests/local-reads.ts",
+    file: "src/node/requests/reads/local-reads.ts",
     text: "if (entry === undefined) return view.isAbsentSince(key, floor) ? undefined : NOT_HERE;",
     replacement: "if (entry === undefined) return undefined;",
     attack: SHORT,
@@ -258,7 +258,7 @@ const ONE_MOMENT: readonly Mutant[] = [
     name: "reads-side-by-side",
     mistake:
       "What replicas here hold is shown together, also when a part of it has changed since the read came.",
-    file: "src/node/requests/local-reads.ts",
+    file: "src/node/requests/reads/local-reads.ts",
     text: "return entry.version <= floor ? entry : NOT_HERE;",
     replacement: "return entry;",
     attack: MANY,
@@ -267,7 +267,7 @@ const ONE_MOMENT: readonly Mutant[] = [
     name: "unchanged-since-the-answer",
     mistake:
       "A partition's values are taken for unchanged since its own answer, not since before the question.",
-    file: "src/node/requests/snapshot-reads.ts",
+    file: "src/node/requests/reads/snapshot-reads.ts",
     text: "const changed = this.#parts.filter((part) => part !== held && part.changedAt > part.floor);",
     replacement:
       "const changed = this.#parts.filter((part) => part !== held && part.changedAt > part.revision);",

@@ -1,6 +1,6 @@
 /** Keyspaces that get more replicas or fewer, while everything else goes on: in the end each partition has just so many. */
 import assert from "node:assert/strict";
-import { isPublic } from "../../src/node/cluster/split-map.js";
+import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import type { SimLoad, SimWorkload } from "./workload.js";
 
 const REPLICAS_MAX = 5;

@@ -1,6 +1,6 @@
 /** Keyspaces that get more partitions, while everything else goes on: who was promised that gets it. */
 import assert from "node:assert/strict";
-import { isPublic } from "../../src/node/cluster/split-map.js";
+import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import type { MinikeyNode } from "../../src/node/node.js";
 import type { SimLoad, SimWorkload } from "./workload.js";
 

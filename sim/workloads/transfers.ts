@@ -5,8 +5,14 @@
  * The commands are those that a connection makes of WATCH and EXEC (`server/resp/local/transaction-commands.ts`).
  */
 
-import { areLong, Bundle, isSameKey, type KeyVersion, keyVersionOf } from "../../src/commands/bundle.js";
 import { COMMANDS } from "../../src/commands/table.js";
+import {
+  areLong,
+  Bundle,
+  isSameKey,
+  type KeyVersion,
+  keyVersionOf,
+} from "../../src/commands/transactions/bundle.js";
 import { makeArgs } from "../../src/commands/types.js";
 import { History, type Model } from "../checks/linearizability.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";

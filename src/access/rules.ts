@@ -3,7 +3,7 @@
  * Latin-1, as keys are. Source of the language and the errors: Redis 7.0, `acl.c` (`ACLSetUser`, `ACLSetSelector`);
  * `db=`, `alldbs` and `resetdbs` are Valkey 9.1's, which also keeps command rules as they were given.
  */
-import { PATTERN_BYTES_MAX } from "../commands/glob.js";
+import { PATTERN_BYTES_MAX } from "../commands/glob/glob.js";
 import { type Key, keyToText } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { CATEGORIES, type CommandCatalog } from "./command-catalog.js";

@@ -2,7 +2,7 @@
  * A set of rights that are given together: a user has one of its own, and more in parentheses. A command is allowed when
  * one of them allows all of it. Immutable. Source: Redis 7.0, `acl.c`; databases are limited as in Valkey 9.1.
  */
-import { Glob } from "../commands/glob.js";
+import { Glob } from "../commands/glob/glob.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import type { Key } from "../core/bytes.js";
 import { type ChannelUse, channelUsesOf } from "./channel-uses.js";

@@ -1,5 +1,5 @@
 /** A user: a name, passwords, and rights. Immutable; `rules.ts` makes one from another. */
-import { Glob } from "../commands/glob.js";
+import { Glob } from "../commands/glob/glob.js";
 import type { CommandCatalog } from "./command-catalog.js";
 import { ALL_COMMANDS, type KeyPattern, Selector } from "./selector.js";
 

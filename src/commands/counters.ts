@@ -4,7 +4,7 @@ import { MinikeyError } from "../core/errors.js";
 import { addInt64, type Int64, negateInt64, parseInt64 } from "../core/int64.js";
 import { notAFloat, notAnInteger } from "./errors.js";
 import { refusedEventually, WOULD_LOSE } from "./eventual.js";
-import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "./long-double.js";
+import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "./numbers/long-double.js";
 import type { Reply } from "./reply.js";
 import { bytesReply, command, integerArg, ONE_KEY, stringEntry } from "./spec.js";
 import type { Args, CommandSpec, KeyValueView } from "./types.js";

@@ -4,16 +4,16 @@ import type { Key } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { PathList } from "../document/path-list.js";
 import type { Limits } from "./check.js";
-import { Draft } from "./draft.js";
-import { fanOut } from "./fan-out.js";
-import { KeyListings, type ListingSource } from "./key-listings.js";
+import { fanOut } from "./listing/fan-out.js";
+import { ScanCursors } from "./listing/scan-cursor.js";
 import { planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
-import { ScanCursors } from "./scan-cursor.js";
 import { type Scripts, SlowScript } from "./script-runner.js";
-import { StagedView } from "./staged-view.js";
 import { COMMANDS } from "./table.js";
+import { Draft } from "./transactions/draft.js";
+import { KeyListings, type ListingSource } from "./transactions/key-listings.js";
+import { StagedView } from "./transactions/staged-view.js";
 import type { Args, Collections, CommandSpec, KeyValueView } from "./types.js";
 
 /** Slower scripts are taken for writes. Not those that only meet a stall of their node. */

@@ -7,7 +7,7 @@ import { MinikeyError } from "../core/errors.js";
 import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
 import { COMMANDS } from "./table.js";
-import { bundleOf, readWatched } from "./transact.js";
+import { bundleOf, readWatched } from "./transactions/transact.js";
 import { Args, type CommandSpec, type WeighedView } from "./types.js";
 
 /** Of one entry of a log. A heavier write is alone in its entry, and is carried out in steps if it has any. */

@@ -1,10 +1,10 @@
 /**
- * The dashboard: what a browser shows at `/`. The page arrives with the node's state in it (src/server/http/front-page-html.ts);
+ * The dashboard: what a browser shows at `/`. The page arrives with the node's state in it (src/server/http/pages/front-page-html.ts);
  * this takes its place.
  */
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
-import type { ClusterAnswer } from "../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../server/http/routes/cluster-answer.js";
 import { KeyspacesPage } from "./admin/keyspaces-page.js";
 import { SlowPage } from "./admin/slow-page.js";
 import { UsersPage } from "./admin/users-page.js";

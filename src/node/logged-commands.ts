@@ -1,7 +1,7 @@
 /** Commands by the numbers that they have in logs: those of the table, and the nodes' own. */
 import { COMMANDS } from "../commands/table.js";
 import type { CommandSpec } from "../commands/types.js";
-import { MAP_CHANGE } from "./cluster/cluster-map.js";
+import { MAP_CHANGE } from "./cluster/map/cluster-map.js";
 import { NODE_COMMANDS, type NodeCommandSpec } from "./partition/node-commands.js";
 import { RESTORE_PUT } from "./partition/restore-command.js";
 import { SPLIT_COMMANDS } from "./partition/split-commands.js";

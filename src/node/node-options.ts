@@ -8,10 +8,10 @@ import type { Random } from "../ports/random.js";
 import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import type { RecoveryReport, WriteAheadLog } from "../storage/log/types.js";
-import { type ClusterMap, foundingMap } from "./cluster/cluster-map.js";
 import type { Silences } from "./cluster/cluster-view.js";
 import type { KnownMembers } from "./cluster/known-members.js";
-import type { WeighingRules } from "./cluster/weights.js";
+import { type ClusterMap, foundingMap } from "./cluster/map/cluster-map.js";
+import type { WeighingRules } from "./cluster/moves/weights.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import type { HomeRules } from "./replication/homes.js";
 

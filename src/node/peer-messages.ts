@@ -7,13 +7,13 @@ import { type GroupId, memberNumberOf, type NodeId } from "../core/ids.js";
 import type { Logger } from "../ports/logger.js";
 import type { Greeting, TransportEvents } from "../ports/transport.js";
 import type { Backups } from "./backup/backups.js";
-import { Bootstrap } from "./cluster/bootstrap.js";
 import { parseNote } from "./cluster/cluster-view.js";
+import { Bootstrap } from "./cluster/formation/bootstrap.js";
+import { Readmission } from "./cluster/formation/readmission.js";
+import { isRemoved } from "./cluster/map/members.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
-import { isRemoved } from "./cluster/members.js";
 import type { Membership } from "./cluster/membership.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
-import { Readmission } from "./cluster/readmission.js";
 import { EventualNode } from "./eventual/eventual-node.js";
 import type { Latches } from "./latches/latches.js";
 import type { LoadedScripts } from "./loaded-scripts.js";
@@ -22,8 +22,8 @@ import type { PubSub } from "./pubsub/pubsub.js";
 import { Checkpoints } from "./replication/checkpoints.js";
 import { Groups } from "./replication/groups.js";
 import { Reports } from "./reports.js";
-import type { AbandonedTransactions } from "./requests/abandoned-transactions.js";
 import { Requests } from "./requests/requests.js";
+import type { AbandonedTransactions } from "./requests/transactions/abandoned-transactions.js";
 import type { Waits } from "./waiting/waits.js";
 
 /** The parts of the node that peers speak to. */

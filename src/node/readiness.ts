@@ -14,9 +14,9 @@ import {
   partitionId,
   type ReplicaId,
 } from "../core/ids.js";
-import { type Keyspace, type Member, memberReplica, partitionReplica } from "./cluster/cluster-map.js";
-import { holdersIn } from "./cluster/moved-partitions.js";
-import { isPublic } from "./cluster/split-map.js";
+import { type Keyspace, type Member, memberReplica, partitionReplica } from "./cluster/map/cluster-map.js";
+import { holdersIn } from "./cluster/map/moved-partitions.js";
+import { isPublic } from "./cluster/map/split-map.js";
 import type { StatusSource } from "./status.js";
 
 export interface ReadinessSource extends StatusSource {

@@ -9,7 +9,7 @@ import type { Logger } from "../ports/logger.js";
 import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
-import { fillNews, type OwnReplicas } from "./cluster/filled-replicas.js";
+import { fillNews, type OwnReplicas } from "./cluster/map/filled-replicas.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import { OwnSizes } from "./cluster/own-sizes.js";
 import type { NotificationSetting } from "./notifications/notification-setting.js";

@@ -14,11 +14,11 @@ import {
 import type { Random } from "../ports/random.js";
 import type { GroupStore } from "../ports/storage-engine.js";
 import { slotRangeOf } from "../sharding/partitions.js";
-import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "./cluster/cluster-map.js";
 import type { ClusterView } from "./cluster/cluster-view.js";
 import { keyspaceInfo } from "./cluster/keyspaces.js";
-import { partitionsOf } from "./cluster/members.js";
-import { isPublic, splitsIn } from "./cluster/split-map.js";
+import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "./cluster/map/cluster-map.js";
+import { partitionsOf } from "./cluster/map/members.js";
+import { isPublic, splitsIn } from "./cluster/map/split-map.js";
 import { type EventualSource, eventualReplicaInfo, replicationInfo } from "./eventual/status.js";
 import { averageTimeToLive } from "./partition/expiry-estimate.js";
 import { sampleKeys } from "./partition/key-sample.js";

@@ -1,5 +1,5 @@
 /** The arguments of `redis.call`, taken from Lua's stack. */
-import { formatDouble } from "../commands/double-text.js";
+import { formatDouble } from "../commands/numbers/double-text.js";
 import { Args } from "../commands/types.js";
 import { allocOwnBytes, type Bytes, copyInto, EMPTY_BYTES, writeKey } from "../core/bytes.js";
 import { type LuaStack, TYPES } from "./state.js";

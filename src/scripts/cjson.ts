@@ -1,6 +1,6 @@
 /** `cjson`, as Redis's scripts have it: JSON of bytes, whatever their encoding. Source: lua-cjson 2.1. */
 import type { Span } from "../collections/node.js";
-import { parseDouble } from "../commands/double-text.js";
+import { parseDouble } from "../commands/numbers/double-text.js";
 import { allocUnsafeBytes, type Bytes, latin1ToBytes } from "../core/bytes.js";
 import { INTEGER_MAX, type JsonSettings } from "./cjson-settings.js";
 import { formatNumber } from "./format-number.js";

@@ -1,7 +1,7 @@
 /** Replies as Lua's values, and back. Source: Redis 7.2, `script_lua.c`. */
 
 import { isUtf8 } from "node:buffer";
-import { formatDouble } from "../commands/double-text.js";
+import { formatDouble } from "../commands/numbers/double-text.js";
 import {
   DoubleReply,
   LongList,

@@ -1,8 +1,6 @@
 /** One try of a script on a view, and the commands that it asks for. Source: Redis 7.2, `script.c`. */
 
 import { type Span, spanOf } from "../collections/node.js";
-import { admitted, askedBy } from "../commands/admitted.js";
-import type { BundledCommand } from "../commands/bundle.js";
 import { type AdmissionRules, hasArity } from "../commands/check.js";
 import { spanArg } from "../commands/collections/open.js";
 import type { Derivation } from "../commands/derived/derivation.js";
@@ -12,9 +10,11 @@ import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
-import { GivenUp } from "../commands/staged-view.js";
 import { COMMANDS, specOf } from "../commands/table.js";
-import { outsideTransactions, runInTransaction } from "../commands/transact.js";
+import { admitted, askedBy } from "../commands/transactions/admitted.js";
+import type { BundledCommand } from "../commands/transactions/bundle.js";
+import { GivenUp } from "../commands/transactions/staged-view.js";
+import { outsideTransactions, runInTransaction } from "../commands/transactions/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";

@@ -2,7 +2,7 @@
 
 import type { Reply } from "../commands/reply.js";
 import { type Publication, type ScriptRun, type Scripts, SlowScript } from "../commands/script-runner.js";
-import { StagedView } from "../commands/staged-view.js";
+import { StagedView } from "../commands/transactions/staged-view.js";
 import type { Args, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";

@@ -13,7 +13,7 @@
  *   formed, rebuilt        goes on, as formed       goes on: it was done, and the option was only left there
  *   damaged                refused                  rebuilt, once a cluster knows this node, whose name is given
  *
- * A rebuild is: the cluster's consent (node/cluster/rebuild.ts), then a fresh identity of that cluster, then the data
+ * A rebuild is: the cluster's consent (node/cluster/formation/rebuild.ts), then a fresh identity of that cluster, then the data
  * removed. Killed anywhere after the consent, the next start finds a fresh directory that goes back to its cluster,
  * with the option or without.
  */
@@ -22,9 +22,10 @@ import { join as joinPath } from "node:path";
 import { MinikeyError } from "../core/errors.js";
 import { type NodeId, nodeId } from "../core/ids.js";
 import { shorten } from "../core/text.js";
-import { isFoundedBy } from "../node/cluster/bootstrap-steps.js";
+import { isFoundedBy } from "../node/cluster/formation/bootstrap-steps.js";
+import { askForMembers, joinCluster } from "../node/cluster/formation/join.js";
+import { Rebuild } from "../node/cluster/formation/rebuild.js";
 import { type Identity, readIdentity, writeIdentity } from "../node/cluster/identity.js";
-import { askForMembers, joinCluster } from "../node/cluster/join.js";
 import {
   foundersOf,
   type KnownMember,
@@ -32,7 +33,6 @@ import {
   readKnownMembers,
   writeKnownMembers,
 } from "../node/cluster/known-members.js";
-import { Rebuild } from "../node/cluster/rebuild.js";
 import { openDisk } from "../platform/disk.js";
 import type { Clock } from "../ports/clock.js";
 import type { Disk } from "../ports/disk.js";

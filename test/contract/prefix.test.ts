@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fanOut } from "../../src/commands/fan-out.js";
+import { fanOut } from "../../src/commands/listing/fan-out.js";
+import { ScanCursors } from "../../src/commands/listing/scan-cursor.js";
 import type { Reply } from "../../src/commands/reply.js";
 import { runCommand } from "../../src/commands/run.js";
-import { ScanCursors } from "../../src/commands/scan-cursor.js";
 import { COMMANDS } from "../../src/commands/table.js";
 import type { Args, CommandSpec } from "../../src/commands/types.js";
 import { EMPTY_BYTES } from "../../src/core/bytes.js";

@@ -6,16 +6,16 @@
 
 import { ByteWriter } from "../../src/codec/byte-writer.js";
 import { checkCommand, DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
-import { Draft } from "../../src/commands/draft.js";
 import { decodeCommand, encodeCommand } from "../../src/commands/encoding.js";
-import { fanOut } from "../../src/commands/fan-out.js";
+import { fanOut } from "../../src/commands/listing/fan-out.js";
+import { ScanCursors } from "../../src/commands/listing/scan-cursor.js";
 import { lookIn, lookupsOf, resolveAll } from "../../src/commands/look.js";
 import { commonPartition, planQuery, splitByPartition } from "../../src/commands/plan.js";
 import type { Reply } from "../../src/commands/reply.js";
 import { runCommand } from "../../src/commands/run.js";
-import { ScanCursors } from "../../src/commands/scan-cursor.js";
-import { StagedView } from "../../src/commands/staged-view.js";
 import { COMMANDS } from "../../src/commands/table.js";
+import { Draft } from "../../src/commands/transactions/draft.js";
+import { StagedView } from "../../src/commands/transactions/staged-view.js";
 import { Args, type CommandSpec } from "../../src/commands/types.js";
 import { allocOwnBytes, type Bytes, EMPTY_BYTES, type Key } from "../../src/core/bytes.js";
 import { MinikeyError } from "../../src/core/errors.js";
@@ -36,7 +36,7 @@ import type {
   RequestContext,
 } from "../../src/node/protocol/database.js";
 import { PubSub } from "../../src/node/pubsub/pubsub.js";
-import { carriedOutAs } from "../../src/node/requests/admission.js";
+import { carriedOutAs } from "../../src/node/requests/dispatch/admission.js";
 import { silentLogger } from "../../src/platform/logger.js";
 import { noTransport } from "../../src/platform/no-transport.js";
 import { systemRandom } from "../../src/platform/random.js";

@@ -3,7 +3,7 @@ import { isEmpty, type NodeBytes } from "../../src/collections/node.js";
 import { writePatch } from "../../src/collections/page-patch.js";
 import { buildRecord, itemsOfWhole } from "../../src/collections/record.js";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
-import type { StagedWrite } from "../../src/commands/draft.js";
+import type { StagedWrite } from "../../src/commands/transactions/draft.js";
 import type { Collections, Entry, KeyValueView, ValueType } from "../../src/commands/types.js";
 import type { Bytes, Key } from "../../src/core/bytes.js";
 import { isCollection } from "../../src/core/value-types.js";

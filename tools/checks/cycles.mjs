@@ -1,6 +1,6 @@
 /**
- * Proves that the folders of a layer do not import each other in a ring: each can be understood without those that
- * use it. Files beside the folders put them together, and belong to none.
+ * Proves that folders that stand side by side do not import each other in a ring: each can be understood without those
+ * that use it. Files beside the folders put them together, and belong to none.
  */
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
@@ -26,13 +26,15 @@ function findCycles(edges) {
 
 function addEdge(edges, from, to) {
   if (!edges.has(from)) edges.set(from, new Set());
-  if (from !== to) edges.get(from).add(to);
+  edges.get(from).add(to);
 }
 
-/** `src/layer/folder`, or undefined. */
-function folderOf(path) {
-  const parts = path.split("/");
-  return parts.length > 3 ? parts.slice(0, 3).join("/") : undefined;
+/** The two folders at which the paths of two files part. Undefined when one of the files stands beside the folders. */
+function siblingFolders(...paths) {
+  const [from, to] = paths.map((path) => posix.dirname(path).split("/"));
+  const depth = from.findIndex((name, i) => name !== to[i]);
+  if (depth === -1 || depth === to.length) return undefined;
+  return [from, to].map((names) => names.slice(0, depth + 1).join("/"));
 }
 
 /** One line a cycle. */
@@ -42,8 +44,8 @@ export function checkCycles(root) {
     if (!/\.tsx?$/.test(path)) continue;
     for (const { specifier } of importsOf(readFileSync(join(root, path), "utf8"))) {
       if (!specifier.startsWith(".")) continue;
-      const [from, to] = [folderOf(path), folderOf(posix.join(posix.dirname(path), specifier))];
-      if (from !== undefined && to !== undefined) addEdge(folders, from, to);
+      const siblings = siblingFolders(path, posix.join(posix.dirname(path), specifier));
+      if (siblings !== undefined) addEdge(folders, ...siblings);
     }
   }
   return findCycles(folders).map((cycle) => `folders import each other: ${cycle.join(" → ")}`);

@@ -41,7 +41,7 @@ const filesIn = (folder, names) => names.map((name) => `test/${folder}/${name}.t
 /** They mostly try more seeds, more faults or more clients of what other files try, too. */
 const LONG = [
   ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
-  ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/bootstrap-lives"]),
+  ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/formation/bootstrap-lives"]),
   ...filesIn("unit", ["scripts/engine", "node/sizes"]),
   ...filesIn("unit", [
     "client/thread",

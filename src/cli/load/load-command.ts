@@ -9,9 +9,9 @@ import { ExitError } from "../failure.js";
 import { onStopSignals } from "../stop-signals.js";
 import { BadLines } from "./bad-lines.js";
 import { type FormatName, RefusedFile } from "./formats/recognition.js";
-import { type Input, type InputWishes, openInput } from "./input/open-input.js";
 import { openSource, type Source } from "./input/source.js";
 import { LoadRun, readerByChunk } from "./load-run.js";
+import { type Input, type InputWishes, openInput } from "./open-input.js";
 import { PartCheck } from "./part-check.js";
 import { describeInput, type LoadResult, refusedResult, resultOf, summaryOf } from "./summary.js";
 

@@ -1,5 +1,5 @@
 /** What `minikey load` says in the end: a line for people, an object for programs. */
-import type { Input } from "./input/open-input.js";
+import type { Input } from "./open-input.js";
 
 export interface LoadCounts {
   readonly created: number;

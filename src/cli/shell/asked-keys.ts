@@ -1,6 +1,6 @@
 /** What a command of the shell is about, and whether it writes: from the command table and the path of a QUERY. */
 import type { Argument } from "../../client/wire.js";
-import { parseCompute } from "../../commands/compute-words.js";
+import { parseCompute } from "../../commands/compute/compute-words.js";
 import { keyArguments } from "../../commands/key-positions.js";
 import { COMMANDS } from "../../commands/table.js";
 import { Args, type CommandSpec } from "../../commands/types.js";

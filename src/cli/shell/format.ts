@@ -7,7 +7,7 @@
  */
 
 import { WireMap, type WireReply, WireSet } from "../../client/wire.js";
-import { formatDouble } from "../../commands/double-text.js";
+import { formatDouble } from "../../commands/numbers/double-text.js";
 import { DoubleReply, Status, VerbatimReply } from "../../commands/reply.js";
 import { MinikeyError } from "../../core/errors.js";
 import { quoteText } from "./words.js";

@@ -17,12 +17,12 @@ import {
   WRITE_LEVELS,
   type WriteLevel,
 } from "../../client/wire.js";
+import { OK } from "../../commands/reply.js";
 import {
   answerInRefusedBlock,
   answerTransactionCommand,
   type Sender,
-} from "../../commands/refused-transaction.js";
-import { OK } from "../../commands/reply.js";
+} from "../../commands/transactions/refused-transaction.js";
 import { makeArgs } from "../../commands/types.js";
 import { asBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";

@@ -6,8 +6,8 @@
 import { assert } from "../../core/assert.js";
 import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { formatDouble, parseDouble } from "../double-text.js";
 import { keyArguments } from "../key-positions.js";
+import { formatDouble, parseDouble } from "../numbers/double-text.js";
 import { DoubleReply, LongList, type Reply, Slice } from "../reply.js";
 import { TWO_KEYS } from "../spec.js";
 import { checkTimeout } from "../timeout-arg.js";

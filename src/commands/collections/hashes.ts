@@ -6,7 +6,12 @@ import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { addInt64, parseInt64 } from "../../core/int64.js";
 import { notAFloat, wrongArity } from "../errors.js";
-import { addLongDoubles, formatLongDouble, type LongDouble, parseLongDouble } from "../long-double.js";
+import {
+  addLongDoubles,
+  formatLongDouble,
+  type LongDouble,
+  parseLongDouble,
+} from "../numbers/long-double.js";
 import { ITEM_BYTES_MAX, ReadSize } from "../read-size.js";
 import { OK, type Reply, Slice } from "../reply.js";
 import { integerArg } from "../spec.js";

@@ -4,7 +4,7 @@ import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { listOf } from "../../core/lists.js";
 import { countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
-import { nextRandom } from "../random-key.js";
+import { nextRandom } from "../listing/random-key.js";
 import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 
 /** Walking over so many items costs no more than a search from the root. */

@@ -4,11 +4,11 @@ import { readScore, SCORE_BYTES, type SortedSet } from "../../collections/sorted
 import type { Tree } from "../../collections/tree.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { formatDouble } from "../double-text.js";
 import { syntaxError } from "../errors.js";
-import { Glob, patternArg } from "../glob.js";
+import { Glob, patternArg } from "../glob/glob.js";
+import { parseCursor } from "../listing/scan.js";
+import { formatDouble } from "../numbers/double-text.js";
 import { type Reply, Slice } from "../reply.js";
-import { parseCursor } from "../scan.js";
 import { isWord, numberArg } from "../spec.js";
 import type { Args } from "../types.js";
 

@@ -10,7 +10,7 @@ import { assert } from "../../core/assert.js";
 import { concatBytes, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { atOnce, repeat, type Work } from "../../core/work.js";
-import { parseDouble } from "../double-text.js";
+import { parseDouble } from "../numbers/double-text.js";
 import { DoubleReply, inForm, type Reply } from "../reply.js";
 import { numberArg } from "../spec.js";
 import type { Args } from "../types.js";

@@ -3,8 +3,8 @@
 import { Members } from "../../collections/members.js";
 import type { SortedSet } from "../../collections/sorted-set.js";
 import { MinikeyError } from "../../core/errors.js";
-import { parseDouble } from "../double-text.js";
 import { notAFloat, syntaxError, wrongArity } from "../errors.js";
+import { parseDouble } from "../numbers/double-text.js";
 import { DoubleReply, NO_LIST, type Reply } from "../reply.js";
 import { isWord, numberArg, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../stepwise.js";

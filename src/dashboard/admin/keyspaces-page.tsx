@@ -1,6 +1,6 @@
 /** The keyspaces: what there is, made, changed and dropped. */
 import { useCallback } from "preact/hooks";
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { runCommand, sendJson } from "../parts/api.js";
 import { type Question, useDialog } from "../parts/dialog.js";
 import { type Polled, usePolled } from "../parts/poll.js";

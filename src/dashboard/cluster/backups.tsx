@@ -1,5 +1,5 @@
 /** The backups that the cluster takes by itself. */
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { runCommand } from "../parts/api.js";
 import { type Question, useDialog } from "../parts/dialog.js";
 import { bytes, counted, duration } from "../parts/units.js";

@@ -1,5 +1,5 @@
 /** How the cluster does: in a sentence, then its nodes, its data and its traffic. */
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import type { Polled } from "../parts/poll.js";
 import { Backups } from "./backups.js";
 import { healthOf } from "./health.js";

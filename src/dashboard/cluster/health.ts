@@ -1,5 +1,5 @@
 /** What is wrong with the cluster, if anything, in sentences, each with what to do about it. */
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { bytes, counted, duration, listed } from "../parts/units.js";
 
 export interface Finding {

@@ -1,5 +1,5 @@
 /** The nodes, and how one comes and goes. */
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { runCommand } from "../parts/api.js";
 import { useDialog } from "../parts/dialog.js";
 import { counted } from "../parts/units.js";

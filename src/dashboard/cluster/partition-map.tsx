@@ -1,5 +1,5 @@
 /** Which node holds what: a row a node, a square a partition. Squares change their colour as leaders and copies move. */
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { partitionsOf } from "./health.js";
 
 type Partition = ClusterAnswer["partitions"][number];

@@ -1,6 +1,6 @@
 /** Commands as in a shell: with names completed, their help beside them, and what was typed before. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { explain, type Reply, tryCommand } from "../parts/api.js";
 import { begin } from "../parts/task.js";
 import { type CommandHelp, helpFor, loadCommands } from "./commands.js";

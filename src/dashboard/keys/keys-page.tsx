@@ -1,6 +1,6 @@
 /** All keys of a keyspace: as folders, by a search, and one of them to be changed. */
 import { useMemo, useState } from "preact/hooks";
-import type { ClusterAnswer } from "../../server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
 import { useDialog } from "../parts/dialog.js";
 import { goTo } from "../parts/route.js";
 import { COLLECTION_KINDS } from "./collections/collection-kinds.js";

@@ -1,5 +1,5 @@
 /** Keys as the pages read, list, write and delete them. */
-import type { ListAnswer, PutAnswer } from "../../server/http/schemas.js";
+import type { ListAnswer, PutAnswer } from "../../server/http/schemas/schemas.js";
 import { getJson, inPieces, JSON_HEADERS, runCommand, runCommands, send } from "../parts/api.js";
 import { isText, type KeyName } from "./key-name.js";
 

@@ -2,7 +2,7 @@
  * What the pages ask of the node that has served them. Addresses are relative to the page, for a proxy may serve it below
  * another path. The browser itself sends the login.
  */
-import type { ErrorAnswer } from "../../server/http/schemas.js";
+import type { ErrorAnswer } from "../../server/http/schemas/schemas.js";
 
 const home = (): URL => new URL(".", document.baseURI);
 const TIMEOUT_MS = 15_000;

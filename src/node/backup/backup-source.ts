@@ -3,7 +3,7 @@ import type { BackupManifest } from "../../codec/backup-file.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
-import { type Keyspace, numberOf } from "../cluster/cluster-map.js";
+import { type Keyspace, numberOf } from "../cluster/map/cluster-map.js";
 import { classesIn } from "../notifications/notification-setting.js";
 import type { CallAnswer } from "./calls.js";
 import { MergedRecords } from "./eventual-capture.js";

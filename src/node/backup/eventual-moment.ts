@@ -4,9 +4,9 @@
  */
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
-import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
-import { holdersIn } from "../cluster/moved-partitions.js";
-import { splitsIn } from "../cluster/split-map.js";
+import type { ClusterMap, Keyspace } from "../cluster/map/cluster-map.js";
+import { holdersIn } from "../cluster/map/moved-partitions.js";
+import { splitsIn } from "../cluster/map/split-map.js";
 import type { Calls } from "./calls.js";
 import type { Opened } from "./questions.js";
 

@@ -15,8 +15,8 @@ import { type GroupId, groupOf, META_GROUP, type NodeId, partitionId } from "../
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
-import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
-import { isPublic } from "../cluster/split-map.js";
+import type { ClusterMap, Keyspace } from "../cluster/map/cluster-map.js";
+import { isPublic } from "../cluster/map/split-map.js";
 import type { TransactionId } from "../partition/transactions.js";
 import type { Calls } from "./calls.js";
 import { openEventual, requireSettled } from "./eventual-moment.js";

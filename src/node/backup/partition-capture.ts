@@ -13,7 +13,7 @@ import { ByteWriter } from "../../codec/byte-writer.js";
 import { type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE, writePatch } from "../../collections/page-patch.js";
 import type { PageReader } from "../../collections/tree.js";
-import type { StagedWrite } from "../../commands/draft.js";
+import type { StagedWrite } from "../../commands/transactions/draft.js";
 import type { Entry } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";

@@ -1,5 +1,5 @@
 /**
- * Fills keyspaces from a backup, and shows them when all is there (cluster/restore-map.ts). Whatever ends it before leaves
+ * Fills keyspaces from a backup, and shows them when all is there (cluster/map/restore-map.ts). Whatever ends it before leaves
  * the cluster as it was.
  *
  * Steps are retried each by itself, so a partition may apply them in any order. It ignores a part of a collection that comes
@@ -24,10 +24,10 @@ import type { Random } from "../../ports/random.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
-import type { ClusterMap, Keyspace } from "../cluster/cluster-map.js";
-import { disksGone } from "../cluster/members.js";
-import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/restore-map.js";
-import { isPublic } from "../cluster/split-map.js";
+import type { ClusterMap, Keyspace } from "../cluster/map/cluster-map.js";
+import { disksGone } from "../cluster/map/members.js";
+import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/map/restore-map.js";
+import { isPublic } from "../cluster/map/split-map.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
 import { type NodeCommandSpec } from "../partition/node-commands.js";
 import { RESTORE_PUT } from "../partition/restore-command.js";

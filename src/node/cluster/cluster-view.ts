@@ -8,8 +8,8 @@ import type { Clock } from "../../ports/clock.js";
 import type { Groups } from "../replication/groups.js";
 import type { HomeNews } from "../replication/homes.js";
 import { LOG_VERSION } from "../replication/log-versions.js";
-import { FilledReplicas, type FillNews } from "./filled-replicas.js";
 import { ListeningTime } from "./listening-time.js";
+import { FilledReplicas, type FillNews } from "./map/filled-replicas.js";
 import { Sizes } from "./sizes.js";
 
 /** How a leader sees one of its groups. */

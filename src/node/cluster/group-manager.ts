@@ -25,10 +25,10 @@ import { InnerPageRoom } from "../partition/inner-pages.js";
 import { configurationOf, type OpcodeLookup, PartitionMachine } from "../partition/partition-machine.js";
 import { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
-import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "./cluster-map.js";
-import { heirsOn, isLeftBehind } from "./eventual-splits.js";
-import { firstNodesOf, holdersIn } from "./moved-partitions.js";
-import { splitsIn } from "./split-map.js";
+import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "./map/cluster-map.js";
+import { heirsOn, isLeftBehind } from "./map/eventual-splits.js";
+import { firstNodesOf, holdersIn } from "./map/moved-partitions.js";
+import { splitsIn } from "./map/split-map.js";
 
 const NOBODY: Configuration = { voters: [], votersOutgoing: [], learners: [] };
 

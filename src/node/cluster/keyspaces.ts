@@ -5,15 +5,15 @@ import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from
 import type { Database, KeyspaceInfo } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
 import { EVENTUAL_SPLITS, KEYSPACE_NUMBERS, type LogVersions, SPLITS } from "../replication/log-versions.js";
-import { type Keyspace, numberOf } from "./cluster-map.js";
-import { EventualSplitDriver, type EventualSplitDriverHost } from "./eventual-split-driver.js";
+import { type Keyspace, numberOf } from "./map/cluster-map.js";
+import { addKeyspace, addOnDemand, type MakingRules, withReplicas } from "./map/new-keyspace.js";
+import { isPublic, splitsIn, withCalledOff, withSplit } from "./map/split-map.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { requireMoves } from "./member-changes.js";
-import { addKeyspace, addOnDemand, type MakingRules, withReplicas } from "./new-keyspace.js";
 import type { Router } from "./router.js";
-import { SplitDriver, type SplitDriverHost } from "./split-driver.js";
-import { isPublic, splitsIn, withCalledOff, withSplit } from "./split-map.js";
-import type { SplitRoom } from "./split-room.js";
+import { EventualSplitDriver, type EventualSplitDriverHost } from "./splits/eventual-split-driver.js";
+import { SplitDriver, type SplitDriverHost } from "./splits/split-driver.js";
+import type { SplitRoom } from "./splits/split-room.js";
 
 export interface KeyspacesParts extends SplitDriverHost, EventualSplitDriverHost {
   readonly groups: SplitDriverHost["groups"];

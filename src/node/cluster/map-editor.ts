@@ -2,7 +2,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import { notJoined } from "../protocol/refusal.js";
 import type { Groups } from "../replication/groups.js";
-import { type ClusterMap, MAP_KEY, parseMap } from "./cluster-map.js";
+import { type ClusterMap, MAP_KEY, parseMap } from "./map/cluster-map.js";
 import { type DocumentEntry, MetadataDocument, type MetadataRequests } from "./metadata-document.js";
 
 export class MapEditor {

@@ -20,6 +20,8 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
 import type { Groups } from "../replication/groups.js";
+import type { GroupListener, GroupManager } from "./group-manager.js";
+import type { KnownMember } from "./known-members.js";
 import {
   type ClusterMap,
   type Keyspace,
@@ -30,13 +32,11 @@ import {
   newMember,
   partitionReplica,
   readMap,
-} from "./cluster-map.js";
-import type { GroupListener, GroupManager } from "./group-manager.js";
-import type { KnownMember } from "./known-members.js";
+} from "./map/cluster-map.js";
+import { hasLeft } from "./map/members.js";
+import { holdersIn } from "./map/moved-partitions.js";
 import { MapEditor } from "./map-editor.js";
-import { hasLeft } from "./members.js";
 import type { MetadataRequests } from "./metadata-document.js";
-import { holdersIn } from "./moved-partitions.js";
 import type { PeerRegistry } from "./peer-registry.js";
 import type { Router } from "./router.js";
 

@@ -6,11 +6,11 @@ import type { FormatsInfo } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
 import type { Groups } from "../replication/groups.js";
 import { type LogVersions, MOVES } from "../replication/log-versions.js";
-import { type ClusterMap, type Keyspace, memberReplica } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
+import { type ClusterMap, type Keyspace, memberReplica } from "./map/cluster-map.js";
+import { memberNamed, withDraining, withoutMember } from "./map/members.js";
+import { holdersIn } from "./map/moved-partitions.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { memberNamed, withDraining, withoutMember } from "./members.js";
-import { holdersIn } from "./moved-partitions.js";
 import { finishUpgrade, formatsInfo, holdFormats, upgradeFirst } from "./upgrade.js";
 
 export interface MemberChangesParts {

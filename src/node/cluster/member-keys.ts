@@ -12,7 +12,7 @@ import type { Logger } from "../../ports/logger.js";
 import type { MemberKey, PeerTrust } from "../../ports/peer-trust.js";
 import type { SecretStatus } from "../protocol/database.js";
 import { SECRETS } from "../replication/log-versions.js";
-import type { ClusterMap, Member } from "./cluster-map.js";
+import type { ClusterMap, Member } from "./map/cluster-map.js";
 import type { MapReconciler } from "./map-reconciler.js";
 
 const AGAIN_MS = 1_000;

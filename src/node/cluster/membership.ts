@@ -1,13 +1,13 @@
 /** Who belongs to the cluster, as far as this node has a say in it: it lets others in, and sees whether it still belongs. */
 import type { NodeId } from "../../core/ids.js";
 import type { Greeting } from "../../ports/transport.js";
-import { Admission, type AdmissionParts } from "./admission.js";
+import { Admission, type AdmissionParts } from "./formation/admission.js";
+import { Standing, type StandingParts } from "./formation/standing.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { MemberChanges, type MemberChangesParts } from "./member-changes.js";
 import { OwnZone, type OwnZoneParts } from "./own-zone.js";
-import { Recovery, type RecoveryParts } from "./recovery.js";
-import { SplitRoom, type SplitRoomParts } from "./split-room.js";
-import { Standing, type StandingParts } from "./standing.js";
+import { Recovery, type RecoveryParts } from "./recovery/recovery.js";
+import { SplitRoom, type SplitRoomParts } from "./splits/split-room.js";
 
 export type MembershipParts = AdmissionParts &
   MemberChangesParts &

@@ -9,8 +9,8 @@
  */
 import { type GroupId, type KeyspaceId, keyspaceOf, type NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
-import type { ClusterMap } from "./cluster-map.js";
 import type { ClusterView } from "./cluster-view.js";
+import type { ClusterMap } from "./map/cluster-map.js";
 import { groupIn } from "./router.js";
 
 /** Several elections that fail. A partition that has no leader by then lacks more than time. */

@@ -6,9 +6,9 @@ import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { type LogVersions, MOVES } from "../replication/log-versions.js";
-import type { ClusterMap } from "./cluster-map.js";
+import type { ClusterMap } from "./map/cluster-map.js";
+import { memberNamed } from "./map/members.js";
 import type { MapReconciler } from "./map-reconciler.js";
-import { memberNamed } from "./members.js";
 
 export interface OwnZoneParts {
   readonly self: NodeId;

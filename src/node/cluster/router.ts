@@ -7,8 +7,8 @@ import { partitionTable } from "../../sharding/partitions.js";
 import type { BatchLevel } from "../partition/batch.js";
 import type { RequestContext } from "../protocol/database.js";
 import { type EventualLevels, eventualLevels, isStaleLevel, type ReadGuarantee } from "../protocol/levels.js";
-import { type ClusterMap, type Keyspace, numberOf } from "./cluster-map.js";
-import { isPublic } from "./split-map.js";
+import { type ClusterMap, type Keyspace, numberOf } from "./map/cluster-map.js";
+import { isPublic } from "./map/split-map.js";
 
 /** A command on its way: where, and with which guarantees. */
 export interface Route {

@@ -9,7 +9,7 @@ import { pause } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import type { FormatsInfo } from "../protocol/database.js";
 import { LOG_VERSION, type LogVersions } from "../replication/log-versions.js";
-import type { ClusterMap } from "./cluster-map.js";
+import type { ClusterMap } from "./map/cluster-map.js";
 import type { MapReconciler } from "./map-reconciler.js";
 
 export interface UpgradeParts {

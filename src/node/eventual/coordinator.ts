@@ -8,11 +8,11 @@
  * is about: it makes no promise, and no object beside the one that its answer is told to.
  */
 
-import { type FanOut, fanOut } from "../../commands/fan-out.js";
+import { type FanOut, fanOut } from "../../commands/listing/fan-out.js";
+import type { ScanCursors } from "../../commands/listing/scan-cursor.js";
 import { commonPartition, keyIndexes, planQuery } from "../../commands/plan.js";
 import type { Reply } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
-import type { ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs, type QueryPlan } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
@@ -27,13 +27,12 @@ import type { ReplySink, RequestContext } from "../protocol/database.js";
 import { type EventualLevel, type EventualLevels, noLevelForScans, noSuchLevel } from "../protocol/levels.js";
 import { answer } from "../protocol/pending.js";
 import { asReply, nodeStopping } from "../protocol/refusal.js";
-import { checkKeysInside } from "../requests/admission.js";
+import { checkKeysInside } from "../requests/dispatch/admission.js";
+import type { PlacedCommand } from "../requests/dispatch/placed-command.js";
 import { type Done, gatherAll, sumOf } from "../requests/gather.js";
-
-import { type EntryHere, groupOfKey, lookThrough, NOT_HERE } from "../requests/local-reads.js";
 import { MOVED } from "../requests/moved-commands.js";
-import type { PlacedCommand } from "../requests/placed-command.js";
-import { LocalRead, ReadTurn } from "../requests/read-turn.js";
+import { type EntryHere, groupOfKey, lookThrough, NOT_HERE } from "../requests/reads/local-reads.js";
+import { LocalRead, ReadTurn } from "../requests/reads/read-turn.js";
 import { runFanOut } from "./fan-out-runner.js";
 import { ForwardedCommand } from "./forwarded.js";
 import { ForwardedWrites } from "./forwarded-writes.js";

@@ -1,6 +1,6 @@
 /** What a node does for eventual keyspaces: its replicas, and what runs between them. */
 
-import { ScanCursors } from "../../commands/scan-cursor.js";
+import { ScanCursors } from "../../commands/listing/scan-cursor.js";
 import {
   type GroupId,
   groupOf,
@@ -13,11 +13,11 @@ import {
 import type { Logger } from "../../ports/logger.js";
 import { overlappingPartitions } from "../../sharding/partitions.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
-import type { ClusterMap } from "../cluster/cluster-map.js";
-import { copyingIn } from "../cluster/eventual-splits.js";
-import { countedIn } from "../cluster/moved-partitions.js";
+import type { ClusterMap } from "../cluster/map/cluster-map.js";
+import { copyingIn } from "../cluster/map/eventual-splits.js";
+import { countedIn } from "../cluster/map/moved-partitions.js";
+import { splitsIn } from "../cluster/map/split-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
-import { splitsIn } from "../cluster/split-map.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { PeerFrame } from "../protocol/peer-frames.js";
 import type { StorageLag } from "../replication/checkpoints.js";

@@ -1,9 +1,9 @@
 /**
- * Carries out a command that concerns every partition (commands/fan-out.ts), part by part. Parts on this node's own
+ * Carries out a command that concerns every partition (commands/listing/fan-out.ts), part by part. Parts on this node's own
  * replicas are answered at once, and there may be any number of them: in between, everything else gets its turn.
  */
 
-import type { FanOut, Question } from "../../commands/fan-out.js";
+import type { FanOut, Question } from "../../commands/listing/fan-out.js";
 import type { Reply } from "../../commands/reply.js";
 import type { Clock } from "../../ports/clock.js";
 import { TurnSlices } from "../../storage/turn-slices.js";

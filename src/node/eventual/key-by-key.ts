@@ -12,9 +12,9 @@ import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import { groupIn } from "../cluster/router.js";
 import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
+import type { PlacedCommand } from "../requests/dispatch/placed-command.js";
 import { type Done, gatherAll, inOrder, sumOf } from "../requests/gather.js";
-import { groupOfKey } from "../requests/local-reads.js";
-import type { PlacedCommand } from "../requests/placed-command.js";
+import { groupOfKey } from "../requests/reads/local-reads.js";
 import type { EventualHost } from "./parts.js";
 
 /** A read with places takes one turn. Larger ones wait, and are spread over turns (values-read.ts). */

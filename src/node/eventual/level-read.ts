@@ -31,7 +31,7 @@ import {
 import { encodeEventualFrame } from "../protocol/peer-frames.js";
 import { nodeStopping } from "../protocol/refusal.js";
 
-import { groupOfKey } from "../requests/local-reads.js";
+import { groupOfKey } from "../requests/reads/local-reads.js";
 import { answerTooLarge, storedRecords } from "./answer-size.js";
 import type { ForwardedWrites } from "./forwarded-writes.js";
 import { BUSY, DONE, encodeFetch, encodeRepair, FETCHED, MOVED, readOutcome, TOO_LARGE } from "./frames.js";

@@ -13,8 +13,8 @@ import {
   replicaOf,
 } from "../../core/ids.js";
 import { Membership } from "../../eventual/membership.js";
-import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "../cluster/cluster-map.js";
-import { countedIn, holdersIn } from "../cluster/moved-partitions.js";
+import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "../cluster/map/cluster-map.js";
+import { countedIn, holdersIn } from "../cluster/map/moved-partitions.js";
 
 export class Memberships {
   readonly #map: () => ClusterMap;

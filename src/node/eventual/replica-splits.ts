@@ -17,10 +17,10 @@ import {
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { partitionOfSlot } from "../../sharding/partitions.js";
-import type { ClusterMap } from "../cluster/cluster-map.js";
-import { CopyPace } from "../cluster/copy-pace.js";
-import { heirsOn } from "../cluster/eventual-splits.js";
-import type { KeyspaceSplit } from "../cluster/split-map.js";
+import type { ClusterMap } from "../cluster/map/cluster-map.js";
+import { heirsOn } from "../cluster/map/eventual-splits.js";
+import type { KeyspaceSplit } from "../cluster/map/split-map.js";
+import { CopyPace } from "../cluster/splits/copy-pace.js";
 import type { EventualReplica } from "./replica.js";
 import { ReplicaCopy } from "./replica-copy.js";
 

@@ -1,5 +1,5 @@
 /** All replicas of eventual partitions on a node: wakes those with something to do, once a turn, and keeps them small. */
-import { ENDKEY } from "../../commands/internal.js";
+import { ENDKEY } from "../../commands/listing/internal.js";
 import { makeArgs } from "../../commands/types.js";
 import { HybridClock } from "../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../core/ids.js";

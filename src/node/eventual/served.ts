@@ -19,7 +19,7 @@ import { slotOfBytes } from "../../sharding/slots.js";
 import type { Route } from "../cluster/router.js";
 import type { EventualLevel } from "../protocol/levels.js";
 import { encodeEventualFrame } from "../protocol/peer-frames.js";
-import { checkKeysInside } from "../requests/admission.js";
+import { checkKeysInside } from "../requests/dispatch/admission.js";
 import type { Done } from "../requests/gather.js";
 
 import { ANSWER_BYTES_MAX, answerTooLarge, storedRecords } from "./answer-size.js";

@@ -230,7 +230,7 @@ export class EventualView implements KeyValueView {
   }
 
   clear(): never {
-    assert(false, "the keys of an eventual partition are deleted one by one (commands/fan-out.ts)");
+    assert(false, "the keys of an eventual partition are deleted one by one (commands/listing/fan-out.ts)");
   }
 
   /** The clock's next stamp is later than whatever there is, and all of that is plain: none of it need be looked up. */

@@ -7,9 +7,9 @@ import { EventLog } from "../../commands/events/event-log.js";
 import type { EventRecorder } from "../../commands/types.js";
 import { type Key, latin1ToBytes } from "../../core/bytes.js";
 import type { KeyspaceId } from "../../core/ids.js";
-import { numberOf } from "../cluster/cluster-map.js";
+import { numberOf } from "../cluster/map/cluster-map.js";
+import { isPublic, replacedBy } from "../cluster/map/split-map.js";
 import type { Router } from "../cluster/router.js";
-import { isPublic, replacedBy } from "../cluster/split-map.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { PubSubControl } from "../protocol/pubsub-control.js";
 

@@ -6,10 +6,10 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
 import { checkPassedOn } from "../../commands/check.js";
-import { ANY_VERSION, type StagedWrite } from "../../commands/draft.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
+import { ANY_VERSION, type StagedWrite } from "../../commands/transactions/draft.js";
 import {
   Args,
   type CommandSpec,

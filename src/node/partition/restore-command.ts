@@ -1,5 +1,5 @@
 /**
- * `RESTORE.PUT revision records`: keys out of a backup, for a partition that nobody uses yet (cluster/restore-map.ts), with
+ * `RESTORE.PUT revision records`: keys out of a backup, for a partition that nobody uses yet (cluster/map/restore-map.ts), with
  * the versions that they had. `revision`: later than all versions that the keyspace has ever given, so that none is given
  * twice; without records it goes to the empty partitions that are replaced, too. Harmless when it comes twice. Never in a log
  * while a node of the cluster does not know it (`LogVersions`).

@@ -11,7 +11,7 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
 import type { PagePatch } from "../../collections/page-patch.js";
-import type { StagedWrite } from "../../commands/draft.js";
+import type { StagedWrite } from "../../commands/transactions/draft.js";
 import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { isCollection, typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";

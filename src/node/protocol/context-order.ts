@@ -2,7 +2,7 @@
  * Keeps the commands of one context in the order in which they were sent, without waiting for their answers.
  *
  * Commands on one partition need no waiting: its log keeps writes in order, and reads are carried out at their place
- * among them (requests/write-places.ts). So do commands that go key by key, as `DEL`: they are one in each partition. Of
+ * among them (requests/writes/write-places.ts). So do commands that go key by key, as `DEL`: they are one in each partition. Of
  * other commands over several partitions, some wait where the two do not commute:
  *
  * | starts while these are under way | read | write | slots read | slots write | wide read | wide write | alone |

@@ -2,7 +2,7 @@
  * Patterns by their literal prefix. A channel is matched only against those whose prefix it has, so a pattern for each
  * of many users (`user:17:*`) costs a message nothing. Those that begin with a wildcard are all tried.
  */
-import { Glob } from "../../commands/glob.js";
+import { Glob } from "../../commands/glob/glob.js";
 import type { Key } from "../../core/bytes.js";
 
 /** Longer prefixes are cut: a message costs one lookup for each length of prefix. */

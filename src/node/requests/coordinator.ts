@@ -6,11 +6,11 @@
  * nowhere.
  */
 
-import { type FanOut, type FanOutStep, fanOut } from "../../commands/fan-out.js";
+import { type FanOut, type FanOutStep, fanOut } from "../../commands/listing/fan-out.js";
+import { cursorOffset, ScanCursors } from "../../commands/listing/scan-cursor.js";
 import { planQuery, type Share, splitByPartition } from "../../commands/plan.js";
 import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import { LongList, type Reply, Slice } from "../../commands/reply.js";
-import { cursorOffset, ScanCursors } from "../../commands/scan-cursor.js";
 import { COMMANDS } from "../../commands/table.js";
 import {
   type Args,
@@ -34,19 +34,18 @@ import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
 import { TransactionPlace } from "../protocol/transaction-place.js";
 import { type LogVersions } from "../replication/log-versions.js";
+import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
+import { MOVED } from "./moved-commands.js";
+import type { PathSink } from "./reads/read-turn.js";
+import { type Entries, SnapshotReads } from "./reads/snapshot-reads.js";
+import type { Requests } from "./requests.js";
 import {
   type AskedTransaction,
   CommandTransaction,
   type CommandTransactionHost,
-} from "./command-transaction.js";
-import type { KeyLister } from "./fetched-listings.js";
-import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
-
-import { MOVED } from "./moved-commands.js";
-import type { PathSink } from "./read-turn.js";
-import type { Requests } from "./requests.js";
-import { type Entries, SnapshotReads } from "./snapshot-reads.js";
-import { TransactionRunner, type TransactionRunnerParts } from "./transaction-runner.js";
+} from "./transactions/command-transaction.js";
+import type { KeyLister } from "./transactions/fetched-listings.js";
+import { TransactionRunner, type TransactionRunnerParts } from "./transactions/transaction-runner.js";
 
 export interface CoordinatorParts extends TransactionRunnerParts {
   readonly notifications: EventSink;

@@ -10,7 +10,7 @@ import type { Route } from "../cluster/router.js";
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { RequestContext } from "../protocol/database.js";
 import type { EndingKeys } from "./ending-keys.js";
-import type { PartitionReader } from "./partition-reader.js";
+import type { PartitionReader } from "./reads/partition-reader.js";
 import type { Rounds } from "./rounds.js";
 
 export interface EarlierCommandsParts {

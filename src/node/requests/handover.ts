@@ -2,8 +2,8 @@
 import { type GroupId, type KeyspaceId, keyspaceOf, META_GROUP } from "../../core/ids.js";
 import { refusalError } from "../protocol/refusal.js";
 import type { MovedCommand } from "./moved-commands.js";
-import type { PartitionReader } from "./partition-reader.js";
-import type { PartitionWriter } from "./partition-writer.js";
+import type { PartitionReader } from "./reads/partition-reader.js";
+import type { PartitionWriter } from "./writes/partition-writer.js";
 
 export class Handover {
   readonly #writers: Map<GroupId, PartitionWriter>;

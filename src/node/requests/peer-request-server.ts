@@ -24,8 +24,8 @@ import {
 import { type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
 import { MOVED } from "./moved-commands.js";
 import { checkPeerBatch, decodePeerReads } from "./peer-commands.js";
-import { Proposals, type ProposalsHost } from "./proposals.js";
-import { ANSWERED_BYTES_MAX } from "./reply-budget.js";
+import { ANSWERED_BYTES_MAX } from "./reads/reply-budget.js";
+import { Proposals, type ProposalsHost } from "./writes/proposals.js";
 
 /** Sessions of other nodes remembered at most; a forgotten one is learnt again with its next batch. */
 const ORIGINS_MAX = 4096;

@@ -1,7 +1,7 @@
 /** Finds out that all replicas of a keyspace have on disk what was committed so far, as `WAIT` asks. */
 import { OK } from "../../commands/reply.js";
 import { makeArgs } from "../../commands/types.js";
-import type { Keyspace } from "../cluster/cluster-map.js";
+import type { Keyspace } from "../cluster/map/cluster-map.js";
 import { groupIn } from "../cluster/router.js";
 import { TXN_ABORT } from "../partition/node-commands.js";
 import { gatherAll } from "./gather.js";

@@ -9,8 +9,8 @@
  */
 import { type GroupId, keyspaceOf } from "../../core/ids.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import { ABANDONED_AFTER_MS } from "./abandoned-transactions.js";
 import { type Lulls, STARVING_MS } from "./lulls.js";
+import { ABANDONED_AFTER_MS } from "./transactions/abandoned-transactions.js";
 
 export interface RequestClockHost {
   readonly lulls: Pick<Lulls, "onLockMet">;

@@ -8,7 +8,7 @@ import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { PeerRequestServerHost } from "./peer-request-server.js";
-import type { ProposalsHost } from "./proposals.js";
+import type { ProposalsHost } from "./writes/proposals.js";
 
 export interface RequestsHost
   extends ProposalsHost,

@@ -17,7 +17,7 @@ import type { ClusterAccess } from "../access/cluster-access.js";
 import { executeArgs, type ReplyTerms } from "../execute.js";
 import type { RequestMeter } from "../metrics/request-meter.js";
 import { toStamp } from "../metrics/request-meter.js";
-import type { HeldBytes } from "./body.js";
+import type { HeldBytes } from "./bodies/body.js";
 import type { BrowserGuard } from "./browser-guard.js";
 import type { Logins } from "./login.js";
 import { parseQuery, pathAfterSlash, percentDecode } from "./text.js";

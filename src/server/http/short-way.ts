@@ -8,7 +8,7 @@ import type { Logger } from "../../ports/logger.js";
 import type { Entrance } from "./entrance.js";
 import { answerFailure } from "./errors.js";
 import { type Answer, Exchange, type Handler } from "./exchange.js";
-import { KeyRoutes } from "./key-routes.js";
+import { KeyRoutes } from "./routes/key-routes.js";
 import type { HttpServices } from "./services.js";
 
 /** One that the router takes as it is; of the percent-encoded characters only those of ASCII. */

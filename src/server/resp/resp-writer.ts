@@ -3,7 +3,7 @@
  * Source: the Redis serialization protocol specification, and for what RESP2 makes of RESP3's types Redis 7.0,
  * `networking.c`.
  */
-import { formatDouble } from "../../commands/double-text.js";
+import { formatDouble } from "../../commands/numbers/double-text.js";
 import {
   DoubleReply,
   type ListForm,

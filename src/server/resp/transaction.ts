@@ -3,13 +3,13 @@
  * was refused on the way, so that EXEC does nothing. Source: Redis 7.0, `multi.c` and `processCommand` in `server.c`.
  */
 
-import type { KeyVersion } from "../../commands/bundle.js";
 import { hasArity } from "../../commands/check.js";
 import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
 import { unknownSubcommand, unsupported, wrongArity } from "../../commands/errors.js";
 import { type Reply, Status } from "../../commands/reply.js";
 import { isWord } from "../../commands/spec.js";
-import { outsideTransactions } from "../../commands/transact.js";
+import type { KeyVersion } from "../../commands/transactions/bundle.js";
+import { outsideTransactions } from "../../commands/transactions/transact.js";
 import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
 import { copyBytes, type Key, pooledCopy } from "../../core/bytes.js";
 import { ERROR_CLASSES, MinikeyError } from "../../core/errors.js";

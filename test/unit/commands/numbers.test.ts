@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { addLongDoubles, formatLongDouble, parseLongDouble } from "../../../src/commands/long-double.js";
+import {
+  addLongDoubles,
+  formatLongDouble,
+  parseLongDouble,
+} from "../../../src/commands/numbers/long-double.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import {
   addInt64,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { nodeId } from "../../../src/core/ids.js";
 import { healthOf } from "../../../src/dashboard/cluster/health.js";
-import type { ClusterAnswer } from "../../../src/server/http/cluster-answer.js";
+import type { ClusterAnswer } from "../../../src/server/http/routes/cluster-answer.js";
 
 type Member = ClusterAnswer["members"][number];
 type Partition = ClusterAnswer["partitions"][number];

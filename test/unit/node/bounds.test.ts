@@ -6,7 +6,7 @@ import { makeArgs } from "../../../src/commands/types.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { gatherAll, sumOf } from "../../../src/node/requests/gather.js";
 
-import { PartitionWriter, type WriterHost } from "../../../src/node/requests/partition-writer.js";
+import { PartitionWriter, type WriterHost } from "../../../src/node/requests/writes/partition-writer.js";
 import { apply, GROUP, newMachine } from "./partition/partition-fixture.js";
 
 const SET_OPCODE = 1;

@@ -8,7 +8,7 @@ import { COMMANDS } from "../../../src/commands/table.js";
 import type { Args } from "../../../src/commands/types.js";
 import { makeBatch } from "../../../src/node/partition/batch.js";
 import { ONCE } from "../../../src/node/partition/node-commands.js";
-import { admit } from "../../../src/node/requests/admission.js";
+import { admit } from "../../../src/node/requests/dispatch/admission.js";
 import { checkPeerBatch } from "../../../src/node/requests/peer-commands.js";
 import { argsOf, plain } from "../../support/commands.js";
 import { MemoryView } from "../../support/memory-view.js";

@@ -21,7 +21,7 @@ import { type Bytes, latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { groupId } from "../../../src/core/ids.js";
 import type { AppliedBatch, PartitionMachine } from "../../../src/node/partition/partition-machine.js";
-import { admit } from "../../../src/node/requests/admission.js";
+import { admit } from "../../../src/node/requests/dispatch/admission.js";
 import { systemClock } from "../../../src/platform/clock.js";
 import { openLmdbEngine } from "../../../src/platform/lmdb/engine.js";
 import type { GroupStore, StorageEngine } from "../../../src/ports/storage-engine.js";

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { SimCluster, type SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import { META_GROUP } from "../../../src/core/ids.js";
-import type { ClusterMap } from "../../../src/node/cluster/cluster-map.js";
-import { memberNamed, withoutItsData } from "../../../src/node/cluster/members.js";
+import type { ClusterMap } from "../../../src/node/cluster/map/cluster-map.js";
+import { memberNamed, withoutItsData } from "../../../src/node/cluster/map/members.js";
 import { SnapshotReceiver } from "../../../src/node/replication/snapshot-receiver.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { keyspaceOf } from "../../../src/core/ids.js";
-import { isPublic } from "../../../src/node/cluster/split-map.js";
+import { isPublic } from "../../../src/node/cluster/map/split-map.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "./scenario.js";
 
 const SILENT_MS = 6_000;

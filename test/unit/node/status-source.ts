@@ -1,7 +1,7 @@
 /** What a node with one replica group, a follower of n2, knows of its cluster of three. */
 import { type GroupId, META_GROUP, nodeId } from "../../../src/core/ids.js";
-import { type ClusterMap, foundingMap } from "../../../src/node/cluster/cluster-map.js";
 import { ClusterView } from "../../../src/node/cluster/cluster-view.js";
+import { type ClusterMap, foundingMap } from "../../../src/node/cluster/map/cluster-map.js";
 import type { StatusSource } from "../../../src/node/status.js";
 import { LEADER, type LoneReplica, writeEntry } from "./replication/lone-replica.js";
 

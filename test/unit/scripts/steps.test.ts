@@ -1,11 +1,11 @@
 /** Scripts that pause, on a clock that goes on with each look at it. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { Draft } from "../../../src/commands/draft.js";
 import type { Reply } from "../../../src/commands/reply.js";
 import { Slice } from "../../../src/commands/reply.js";
 import { SlowScript } from "../../../src/commands/script-runner.js";
-import { StagedView } from "../../../src/commands/staged-view.js";
+import { Draft } from "../../../src/commands/transactions/draft.js";
+import { StagedView } from "../../../src/commands/transactions/staged-view.js";
 import { makeArgs } from "../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { listOf } from "../../../src/core/lists.js";

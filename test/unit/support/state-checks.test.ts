@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { RefusedWrites } from "../../../sim/checks/refused-writes.js";
 import { TransactionSafety } from "../../../sim/checks/transaction-safety.js";
 import { spanOf } from "../../../src/collections/node.js";
-import type { StagedWrite } from "../../../src/commands/draft.js";
+import type { StagedWrite } from "../../../src/commands/transactions/draft.js";
 import { utf8ToBytes } from "../../../src/core/bytes.js";
 import { groupId, nodeId } from "../../../src/core/ids.js";
 import { Transactions } from "../../../src/node/partition/transactions.js";

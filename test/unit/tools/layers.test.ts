@@ -33,17 +33,20 @@ describe("the check of the layers", () => {
     accepts(t, "src/core/x.ts", text);
   });
 
-  it("refuses folders of a layer that import each other", (t) => {
-    const fixture = new Fixture(t);
-    const file = (text: string) => `/** One of two. */\n${text}\n`;
-    fixture.write("src/core/one/a.ts", file('import type { B } from "../two/b.js";\nexport type A = B;'));
-    fixture.write("src/core/two/b.ts", file("export type B = 1;"));
-    assert.deepEqual(fixture.check("layers"), []);
-    fixture.write("src/core/two/c.ts", file('export type { A } from "../one/a.js";'));
-    assert.deepEqual(fixture.check("layers"), [
-      "folders import each other: src/core/one → src/core/two → src/core/one",
-    ]);
-  });
+  for (const parent of ["src/core", "src/core/deep"]) {
+    it(`refuses folders of ${parent} that import each other`, (t) => {
+      const fixture = new Fixture(t);
+      const write = (name: string, text: string) =>
+        fixture.write(`${parent}/${name}`, `/** One of two. */\n${text}\n`);
+      write("one/a.ts", 'import type { B } from "../two/b.js";\nexport type A = B;');
+      write("two/b.ts", "export type B = 1;");
+      assert.deepEqual(fixture.check("layers"), []);
+      write("two/c.ts", 'export type { A } from "../one/a.js";');
+      assert.deepEqual(fixture.check("layers"), [
+        `folders import each other: ${parent}/one → ${parent}/two → ${parent}/one`,
+      ]);
+    });
+  }
 
   it("refuses an import from the tests", (t) => {
     refuses(t, "src/platform/x.ts", 'import "../../test/support/a.js";', "which is outside src");

@@ -11,7 +11,7 @@
  */
 import type { NewItem } from "../../../collections/items.js";
 import { type Span, spanOf } from "../../../collections/node.js";
-import { parseDouble } from "../../../commands/double-text.js";
+import { parseDouble } from "../../../commands/numbers/double-text.js";
 import { type Bytes, latin1ToBytes } from "../../../core/bytes.js";
 import type { Int64 } from "../../../core/int64.js";
 import type { CollectionType } from "../../../core/value-types.js";

@@ -2,7 +2,7 @@
 import { accessOf } from "../../../access/key-uses.js";
 import { hasArity } from "../../../commands/check.js";
 import { syntaxError } from "../../../commands/errors.js";
-import { Glob, patternArg } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob/glob.js";
 import { keyIndexes } from "../../../commands/plan.js";
 import { NOT_A_KEY } from "../../../commands/pubsub.js";
 import { MapReply, type Reply, SetReply, Slice, Status } from "../../../commands/reply.js";

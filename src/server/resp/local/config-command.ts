@@ -3,7 +3,7 @@
  * line, so `SET` takes what is so already, and refuses the rest with the reason. Source: Redis 7.0, `config.c`.
  */
 import { syntaxError } from "../../../commands/errors.js";
-import { Glob, patternArg } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob/glob.js";
 import { MapReply, OK, type Reply } from "../../../commands/reply.js";
 import { isWord } from "../../../commands/spec.js";
 import type { Args } from "../../../commands/types.js";

@@ -8,7 +8,7 @@ import { hostAndPort } from "../../../core/address.js";
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { parseInt64 } from "../../../core/int64.js";
-import { KEYSPACES_MAX } from "../../../node/cluster/keyspace-room.js";
+import { KEYSPACES_MAX } from "../../../node/cluster/map/keyspace-room.js";
 import { selectedKeyspace, selectNumber } from "../../../node/protocol/select-number.js";
 import type { Session } from "../session.js";
 import { isInSubscribedMode } from "../subscribed-mode.js";

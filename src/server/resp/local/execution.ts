@@ -1,7 +1,5 @@
 /** What one `EXEC` carries out: a bundle for the data, and how each of its commands is answered when that has been. */
 import { DeniedError } from "../../../access/denied.js";
-import { admitted, askedBy } from "../../../commands/admitted.js";
-import { Bundle, type BundledCommand } from "../../../commands/bundle.js";
 import type { AdmissionRules } from "../../../commands/check.js";
 import type { Derivation } from "../../../commands/derived/derivation.js";
 import { deriverOf } from "../../../commands/derived/table.js";
@@ -10,6 +8,8 @@ import { checkPublish } from "../../../commands/pubsub.js";
 import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
 import type { Publication } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
+import { admitted, askedBy } from "../../../commands/transactions/admitted.js";
+import { Bundle, type BundledCommand } from "../../../commands/transactions/bundle.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";

@@ -4,7 +4,7 @@ import { MapReply, OK, type Reply } from "../../../commands/reply.js";
 import { isWord } from "../../../commands/spec.js";
 import type { Args } from "../../../commands/types.js";
 import { nodeId } from "../../../core/ids.js";
-import { MEMBERS_MAX } from "../../../node/cluster/members.js";
+import { MEMBERS_MAX } from "../../../node/cluster/map/members.js";
 import type { FormatsInfo, MemberInfo, RecoveryPlan } from "../../../node/protocol/database.js";
 import { ADMIN, container, MAY_DIFFER } from "./subcommands.js";
 

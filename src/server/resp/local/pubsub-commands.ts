@@ -1,5 +1,5 @@
 /** Publish and subscribe. Source: Redis 7.0, `pubsub.c`. */
-import { Glob, patternArg } from "../../../commands/glob.js";
+import { Glob, patternArg } from "../../../commands/glob/glob.js";
 import { checkPublish } from "../../../commands/pubsub.js";
 import { LongList, type Reply, Slice } from "../../../commands/reply.js";
 import type { Publication } from "../../../commands/script-runner.js";

@@ -3,8 +3,8 @@
  * Source: Redis 7.0, `replication.c`, `rdb.c`, `aof.c`, `db.c`, `lolwut.c`.
  */
 import { syntaxError } from "../../../commands/errors.js";
+import { checkFlush } from "../../../commands/listing/scan.js";
 import { OK, type Reply, Status, VerbatimReply } from "../../../commands/reply.js";
-import { checkFlush } from "../../../commands/scan.js";
 import { integerArg, isWord } from "../../../commands/spec.js";
 import { hostAndPort } from "../../../core/address.js";
 import { MinikeyError } from "../../../core/errors.js";

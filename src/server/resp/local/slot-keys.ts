@@ -1,7 +1,7 @@
 /** The keys of one slot. No index has them: the slot's partition is scanned, a page at a time. */
 
+import { cursorOffset } from "../../../commands/listing/scan-cursor.js";
 import { type Reply, Slice } from "../../../commands/reply.js";
-import { cursorOffset } from "../../../commands/scan-cursor.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { partitionOfSlot } from "../../../sharding/partitions.js";

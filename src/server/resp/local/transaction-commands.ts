@@ -1,6 +1,6 @@
 /**
  * MULTI, EXEC, DISCARD, WATCH, UNWATCH: the connection keeps what waits (`transaction.ts`), the data carries it out as one
- * command (`commands/transact.ts`). Source: Redis 7.0, `multi.c`.
+ * command (`commands/transactions/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
  * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG`, or a watched key was not there.
@@ -9,6 +9,8 @@
  * absent all the time: what the client has read of it since WATCH then holds, and in the transaction it must still be absent.
  */
 
+import { malformedAnswer } from "../../../commands/errors.js";
+import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
 import {
   areLong,
   isSameKey,
@@ -16,9 +18,7 @@ import {
   keyVersionOf,
   TURN_WORK,
   workOf,
-} from "../../../commands/bundle.js";
-import { malformedAnswer } from "../../../commands/errors.js";
-import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
+} from "../../../commands/transactions/bundle.js";
 import { type Args, makeArgs } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
-import { hasLeftError } from "../../../../src/node/cluster/standing.js";
+import { hasLeftError } from "../../../../src/node/cluster/formation/standing.js";
 
 const { values } = parseArgs({
   options: {

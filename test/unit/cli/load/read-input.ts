@@ -1,9 +1,9 @@
 /** Reads a file as `minikey load` does, without a cluster: what it is taken for, its records, and its bad lines. */
 import { Readable } from "node:stream";
-import type { InputWishes } from "../../../../src/cli/load/input/open-input.js";
-import { openInput } from "../../../../src/cli/load/input/open-input.js";
 import { openSource } from "../../../../src/cli/load/input/source.js";
 import { readerByChunk } from "../../../../src/cli/load/load-run.js";
+import type { InputWishes } from "../../../../src/cli/load/open-input.js";
+import { openInput } from "../../../../src/cli/load/open-input.js";
 import { describeInput } from "../../../../src/cli/load/summary.js";
 import { RECORD_JSON } from "../../../../src/codec/record-batch.js";
 import { itemsToJson } from "../../../../src/commands/collections/items-json.js";

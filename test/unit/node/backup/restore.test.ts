@@ -11,7 +11,7 @@ import { allocBytes, allocOwnBytes, type Bytes } from "../../../../src/core/byte
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { nodeId } from "../../../../src/core/ids.js";
 import { Restore } from "../../../../src/node/backup/restore.js";
-import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
+import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/cluster-map.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import type { Clock } from "../../../../src/ports/clock.js";

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId } from "../../../../src/core/ids.js";
-import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
 import { Keyspaces, type KeyspacesParts } from "../../../../src/node/cluster/keyspaces.js";
-import { addKeyspace } from "../../../../src/node/cluster/new-keyspace.js";
+import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/cluster-map.js";
+import { addKeyspace } from "../../../../src/node/cluster/map/new-keyspace.js";
+import { splitsIn } from "../../../../src/node/cluster/map/split-map.js";
 import { Router } from "../../../../src/node/cluster/router.js";
-import { splitsIn } from "../../../../src/node/cluster/split-map.js";
 import { SPLITS } from "../../../../src/node/replication/log-versions.js";
 
 test("a node that can split strong keyspaces alone holds up the split of an eventual one", async () => {

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { type NodeId, nodeId } from "../../../../src/core/ids.js";
-import { type ClusterMap, foundingMap, memberReplica } from "../../../../src/node/cluster/cluster-map.js";
-import { FilledReplicas } from "../../../../src/node/cluster/filled-replicas.js";
+import { type ClusterMap, foundingMap, memberReplica } from "../../../../src/node/cluster/map/cluster-map.js";
+import { FilledReplicas } from "../../../../src/node/cluster/map/filled-replicas.js";
+import { withMember, withoutMember } from "../../../../src/node/cluster/map/members.js";
 import { MemberChanges, type MemberChangesParts } from "../../../../src/node/cluster/member-changes.js";
-import { withMember, withoutMember } from "../../../../src/node/cluster/members.js";
 
 const [N1, N2, N3] = ["n1", "n2", "n3"].map(nodeId);
 const RULES = { isForced: true, isActive: () => true, isFilled: () => true, votersOf: () => [N1, N2] };

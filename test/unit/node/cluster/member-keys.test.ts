@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { nodeId } from "../../../../src/core/ids.js";
-import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/cluster-map.js";
+import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/cluster-map.js";
 import { withProofs } from "../../../../src/node/cluster/member-keys.js";
 
 const IDS = ["n1", "n2", "n3"].map(nodeId);

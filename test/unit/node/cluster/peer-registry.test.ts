@@ -5,7 +5,7 @@ import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MapDisk } from "../../../../sim/disk/map-disk.js";
 import { SeededRandom } from "../../../../sim/world/random.js";
 import { term } from "../../../../src/core/ids.js";
-import { newClusterId } from "../../../../src/node/cluster/bootstrap-steps.js";
+import { newClusterId } from "../../../../src/node/cluster/formation/bootstrap-steps.js";
 import { readIdentity, writeIdentity } from "../../../../src/node/cluster/identity.js";
 import { ask, startedCluster, until } from "../scenario.js";
 

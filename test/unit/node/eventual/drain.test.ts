@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
-import { holdersIn } from "../../../../src/node/cluster/moved-partitions.js";
+import { holdersIn } from "../../../../src/node/cluster/map/moved-partitions.js";
 import { ask, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 

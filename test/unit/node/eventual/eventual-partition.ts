@@ -18,8 +18,8 @@ import { asBytes, type Bytes, concatBytes, type Key } from "../../../../src/core
 import { memberNumberOf, type NodeId, nodeId, type ReplicaId } from "../../../../src/core/ids.js";
 import { BatchWriter } from "../../../../src/eventual/batch.js";
 import { isTombstone, numberOf, originOf, stampOf } from "../../../../src/eventual/record.js";
-import { type ClusterMap, partitionReplica } from "../../../../src/node/cluster/cluster-map.js";
-import { firstNodesOf, holdersIn } from "../../../../src/node/cluster/moved-partitions.js";
+import { type ClusterMap, partitionReplica } from "../../../../src/node/cluster/map/cluster-map.js";
+import { firstNodesOf, holdersIn } from "../../../../src/node/cluster/map/moved-partitions.js";
 import { EventualLinks, LINK_LIMITS, type LinkLimits } from "../../../../src/node/eventual/links.js";
 import { membershipOf } from "../../../../src/node/eventual/memberships.js";
 import type { EventualReplica } from "../../../../src/node/eventual/replica.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type NodeId, nodeId, replicaOf } from "../../../../src/core/ids.js";
-import type { ClusterMap } from "../../../../src/node/cluster/cluster-map.js";
+import type { ClusterMap } from "../../../../src/node/cluster/map/cluster-map.js";
 import { membershipOf } from "../../../../src/node/eventual/memberships.js";
 import {
   arriving,

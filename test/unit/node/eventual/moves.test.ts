@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { World } from "../../../../sim/world/world.js";
 import { keyspaceOf } from "../../../../src/core/ids.js";
-import { countedIn } from "../../../../src/node/cluster/moved-partitions.js";
+import { countedIn } from "../../../../src/node/cluster/map/moved-partitions.js";
 import { EventualPartition, type PartitionNode } from "./eventual-partition.js";
 import { runLives } from "./partition-life.js";
 import { GROUP, leaving } from "./partition-map.js";

@@ -1,14 +1,14 @@
 /** The cluster map of one eventual partition's nodes: changed by whoever is first, and followed by each in its own time. */
 import assert from "node:assert/strict";
 import { groupOf, keyspaceId, type NodeId, partitionId, replicaOf } from "../../../../src/core/ids.js";
-import type { ClusterMap } from "../../../../src/node/cluster/cluster-map.js";
-import { memberNamed, withoutItsData } from "../../../../src/node/cluster/members.js";
+import type { ClusterMap } from "../../../../src/node/cluster/map/cluster-map.js";
+import { memberNamed, withoutItsData } from "../../../../src/node/cluster/map/members.js";
 import {
   withArrived,
   withDeleted,
   withLeft,
   withPlacement,
-} from "../../../../src/node/cluster/moved-partitions.js";
+} from "../../../../src/node/cluster/map/moved-partitions.js";
 
 export const GROUP = groupOf(keyspaceId(0), partitionId(0));
 

@@ -5,8 +5,8 @@
 
 import { type ClientLevels, newContext, plain } from "../../../../sim/cluster/client.js";
 import { SimProcess, World } from "../../../../sim/world/world.js";
+import { ScanCursors } from "../../../../src/commands/listing/scan-cursor.js";
 import type { Reply } from "../../../../src/commands/reply.js";
-import { ScanCursors } from "../../../../src/commands/scan-cursor.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, concatBytes } from "../../../../src/core/bytes.js";
 import { keyspaceId, type NodeId, nodeId, replicaOf } from "../../../../src/core/ids.js";
@@ -16,7 +16,7 @@ import type { EventualHost } from "../../../../src/node/eventual/parts.js";
 import type { CommandKind } from "../../../../src/node/protocol/context-order.js";
 import { eventualLevels } from "../../../../src/node/protocol/levels.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
-import { partitionFor } from "../../../../src/node/requests/admission.js";
+import { partitionFor } from "../../../../src/node/requests/dispatch/admission.js";
 
 import type { Transport } from "../../../../src/ports/transport.js";
 import { slotOfKey } from "../../../../src/sharding/slots.js";

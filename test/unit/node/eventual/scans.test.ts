@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { World } from "../../../../sim/world/world.js";
-import { fanOut } from "../../../../src/commands/fan-out.js";
+import { fanOut } from "../../../../src/commands/listing/fan-out.js";
+import { ScanCursors } from "../../../../src/commands/listing/scan-cursor.js";
 import type { Reply } from "../../../../src/commands/reply.js";
 import { runCommand } from "../../../../src/commands/run.js";
-import { ScanCursors } from "../../../../src/commands/scan-cursor.js";
 import { keyReply } from "../../../../src/commands/spec.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { TOMBSTONES_MAX } from "../../../../src/commands/tombstone-budget.js";

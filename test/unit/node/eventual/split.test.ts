@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import type { KeyspaceId } from "../../../../src/core/ids.js";
-import { isPublic } from "../../../../src/node/cluster/split-map.js";
+import { isPublic } from "../../../../src/node/cluster/map/split-map.js";
 import { ask, outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { spanOf } from "../../../../src/collections/node.js";
-import { Bundle } from "../../../../src/commands/bundle.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import { EVENT_RULES } from "../../../../src/commands/events/event-rules.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { Bundle } from "../../../../src/commands/transactions/bundle.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { recordsOf } from "../../../support/records.js";

@@ -9,7 +9,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { type Args, makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, logIndex, replicaId, term } from "../../../../src/core/ids.js";
-import { MAP_CHANGE } from "../../../../src/node/cluster/cluster-map.js";
+import { MAP_CHANGE } from "../../../../src/node/cluster/map/cluster-map.js";
 import { type BatchLevel, makeBatch, stampBatch, tagBatch } from "../../../../src/node/partition/batch.js";
 import {
   NODE_COMMANDS,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { Glob } from "../../../../src/commands/glob.js";
+import { Glob } from "../../../../src/commands/glob/glob.js";
 import { PatternIndex } from "../../../../src/node/pubsub/pattern-index.js";
 
 function matched(index: PatternIndex<string>, channel: string): string[] {

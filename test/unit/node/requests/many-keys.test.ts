@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
-import { Draft } from "../../../../src/commands/draft.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { Draft } from "../../../../src/commands/transactions/draft.js";
 import { Args, makeArgs } from "../../../../src/commands/types.js";
 import { PathList } from "../../../../src/document/path-list.js";
-import { slotsTakenBy } from "../../../../src/node/requests/command-slots.js";
+import { slotsTakenBy } from "../../../../src/node/requests/dispatch/command-slots.js";
+import { SnapshotReads } from "../../../../src/node/requests/reads/snapshot-reads.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
-import { SnapshotReads } from "../../../../src/node/requests/snapshot-reads.js";
 import { SLOT_COUNT } from "../../../../src/sharding/slots.js";
 import { countCalls } from "../../../support/turns.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { EndingKeys } from "../../../../src/node/requests/ending-keys.js";
 import { UnappliedCommits } from "../../../../src/node/requests/unapplied-commits.js";
 import { GROUP } from "../partition/partition-fixture.js";
-import { confirmReads, followerWith, ScriptedHost, TIMEOUT_MS } from "./reader-fixture.js";
+import { confirmReads, followerWith, ScriptedHost, TIMEOUT_MS } from "./reads/reader-fixture.js";
 
 test("a commit that the replica does not know of is waited for until a ReadIndex, its deadline, or the replica's end", async () => {
   for (const end of ["confirmed", "late", "gone"]) {

@@ -7,7 +7,7 @@ import { type FastifyInstance, fastify, type RouteOptions } from "fastify";
 import { ERROR_CLASSES, type ErrorCode, MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId, nodeId } from "../../../../src/core/ids.js";
 import type { PartitionInfo } from "../../../../src/node/protocol/database.js";
-import { registerOpenApi } from "../../../../src/server/http/openapi.js";
+import { registerOpenApi } from "../../../../src/server/http/pages/openapi.js";
 import { type Answer, startHarness } from "./harness.js";
 
 const JSON_BODY = { "content-type": "application/json" };

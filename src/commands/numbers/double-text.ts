@@ -1,0 +1,64 @@
+/** Doubles as Redis reads and writes them. Source: Redis 7.2, `object.c` (`getDoubleFromObject`), `util.c` (`d2string`). */
+import type { Bytes } from "../../core/bytes.js";
+import { parseInt64 } from "../../core/int64.js";
+import { parseLongDouble } from "./long-double.js";
+
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
+const INFINITE = /^([+-]?)inf(?:inity)?$/i;
+const HAS_DIGIT = /^[^eE]*[1-9]/;
+
+/** Undefined for what is no number, and for what is too large or too small for one. */
+export function parseDouble(bytes: Bytes, start: number, end: number): number | undefined {
+  // Most scores are counts or times.
+  const whole = parseInt64(bytes, start, end);
+  if (whole !== undefined) return Number(whole);
+  const text = bytes.latin1Slice(start, end);
+  const infinite = INFINITE.exec(text);
+  if (infinite !== null) return infinite[1] === "-" ? -Infinity : Infinity;
+  if (!DECIMAL.test(text)) return parseHexadecimal(bytes, start, end);
+  const value = Number(text);
+  const isLost = !Number.isFinite(value) || (value === 0 && HAS_DIGIT.test(text));
+  return isLost ? undefined : value;
+}
+
+function parseHexadecimal(bytes: Bytes, start: number, end: number): number | undefined {
+  const parsed = parseLongDouble(bytes, start, end);
+  if (parsed === undefined) return undefined;
+  const value = Number(parsed.significand) * 2 ** parsed.exponent;
+  const isLost = !Number.isFinite(value) || (value === 0 && parsed.significand !== 0n);
+  if (isLost) return undefined;
+  return parsed.negative ? -value : value;
+}
+
+/** Numbers of more digits before the point are written with an exponent. */
+const ZEROS_MAX = 7;
+const DIGITS_MAX = 18;
+
+/** Whole numbers up to here are written with all their digits. */
+const WHOLE_MAX = 2 ** 62;
+
+/** A whole number in full; of others the shortest text that reads as the same number. */
+export function formatDouble(value: number): string {
+  if (Number.isNaN(value)) return "nan";
+  if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
+  if (Number.isSafeInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
+  if (Number.isInteger(value) && Math.abs(value) <= WHOLE_MAX) return String(BigInt(value));
+  const [mantissa, power] = Math.abs(value).toExponential().split("e");
+  const sign = value < 0 ? "-" : "";
+  return sign + layOut(mantissa.replace(".", ""), Number(power));
+}
+
+/** `digits`, of which one lies before the point, times ten to `power`: as `fpconv_dtoa` writes it. */
+function layOut(digits: string, power: number): string {
+  const zeros = power - digits.length + 1;
+  const size = Math.abs(power);
+  if (zeros >= 0 && size < digits.length + ZEROS_MAX) return digits + "0".repeat(zeros);
+  if (zeros < 0 && (zeros > -ZEROS_MAX || size < 4)) {
+    const whole = digits.length + zeros;
+    return whole > 0
+      ? `${digits.slice(0, whole)}.${digits.slice(whole)}`
+      : `0.${"0".repeat(-whole)}${digits}`;
+  }
+  const rest = digits.slice(1, DIGITS_MAX);
+  return `${digits[0]}${rest === "" ? "" : `.${rest}`}e${power < 0 ? "-" : "+"}${size}`;
+}

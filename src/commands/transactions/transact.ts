@@ -1,0 +1,307 @@
+/**
+ * Commands that are carried out as one: what `EXEC` sends to the data, and what `WATCH` asks of it. The nodes' own.
+ *
+ * | command | arguments | reply |
+ * | --- | --- | --- |
+ * | `TRANSACT` | bundle key [key …] | the commands' replies, errors among them; nil when a watched key has changed |
+ * | `TRANSACT.HERE` | the same | the same; carried out by the node that was asked, as scripts are |
+ * | `TRANSACT.LONG` | the same | the same; carried out by that node in slices, over several turns |
+ * | `KEYVERSION` | key | its version; [absent since, now] for a key that is not there: revisions of its partition |
+ *
+ * The keys are all that the bundle (bundle.ts) is about, each once: they say where it is carried out, and what must not be
+ * locked.
+ */
+import { ByteReader } from "../../codec/byte-reader.js";
+import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import type { Work } from "../../core/work.js";
+import { checkPassedOn } from "../check.js";
+import { decodeCommandFrom } from "../encoding.js";
+import { refusedEventually } from "../eventual.js";
+import { listsKeys } from "../listing/scan.js";
+import { lookupsOf, resolveAll } from "../look.js";
+import { lookAmong } from "../look-all.js";
+import { ReadTooLarge } from "../read-size.js";
+import type { Reply } from "../reply.js";
+import { replyBytesOf } from "../reply-encoding.js";
+import { runCommand, runInSteps } from "../run.js";
+import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
+import { command, ONE_KEY } from "../spec.js";
+import {
+  Args,
+  type CommandSpec,
+  type KeyValueView,
+  type LastingView,
+  type Slices,
+  type Steps,
+} from "../types.js";
+import { type BundledCommand, planLookups, workOf } from "./bundle.js";
+import { StagedView } from "./staged-view.js";
+
+const WITHOUT_VERSIONS: ReadonlySet<string> = new Set(["KV.COMPUTE", "KV.LOAD", "KV.SIZE"]);
+
+/** Why such a command has no place among others that are carried out as one; undefined when it has. */
+export function outsideTransactions(spec: CommandSpec): string | undefined {
+  const { name, routing, group } = spec;
+  if (listsKeys(spec)) return undefined;
+  if (group === "transactions") return "transactions are not nested";
+  if (routing === "all" || routing === "all-sum")
+    return "it is about all keys of the keyspace, not certain ones";
+  if (name === "ONCE") return "EXEC cannot be repeated";
+  if (name.startsWith("KV.") && !WITHOUT_VERSIONS.has(name)) {
+    return "it is about versions, which keys get when EXEC is over";
+  }
+  return undefined;
+}
+
+// --- Carried out ---
+
+/** Of all replies together: they are remembered until the origin has them. */
+const REPLY_BYTES_MAX = 64 * 1024 * 1024;
+/** Of each item in a list, beside its value. */
+const REPLY_ITEM_BYTES = 64;
+/** What is run again when something was not at hand, and the least that a turn does: as `workOf` counts. */
+const SLICE_WORK = 128;
+
+/** Finds a command by the number that it has in the log. */
+type OpcodeLookup = (opcode: number) => CommandSpec | undefined;
+
+export const bundleOf = (args: Args): ByteReader =>
+  new ByteReader(args.bytes, "transaction", "PROTOCOL", args.start(1), args.end(1));
+
+/** A command among others, on a view that all of them have. */
+export function runInTransaction(spec: CommandSpec, view: KeyValueView, args: Args): Reply {
+  if (listsKeys(spec) && view instanceof StagedView) return view.list(spec, args);
+  if (spec.query === undefined) return runCommand(spec, view, args);
+  try {
+    const { plan, list, paths } = planLookups(spec, args);
+    const looked = lookAmong(lookupsOf(paths), (key) => view.get(key));
+    return plan.answer(resolveAll(paths, looked), list);
+  } catch (error) {
+    if (error instanceof MinikeyError) return error;
+    throw error;
+  }
+}
+
+/** The versions of the keys that are watched: they come first. */
+export const readWatched = (reader: ByteReader): (readonly [Key, number])[] =>
+  reader.list(() => [reader.latin1(), reader.varint()] as const);
+
+const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, number])[]): boolean =>
+  watched.every(([key, version]) => (view.get(key)?.version ?? 0) === version);
+
+function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
+  const commands = commandsToRun(view, args, lookup);
+  if (commands === undefined) return null;
+  const replies = runEach(view, commands, REPLY_BYTES_MAX);
+  return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
+}
+
+/** Undefined when a watched key has changed. */
+function commandsToRun(view: StagedView, args: Args, lookup: OpcodeLookup): BundledCommand[] | undefined {
+  const reader = bundleOf(args);
+  if (!areUnchanged(view, readWatched(reader))) return undefined;
+  const commands: BundledCommand[] = [];
+  while (reader.remaining > 0) {
+    // Each has arguments of its own: what it writes refers to their bytes, and its reply may.
+    const own = new Args(EMPTY_BYTES);
+    const spec = lookup(decodeCommandFrom(reader, own));
+    if (spec === undefined) return view.giveUp(reader.error("unknown command"));
+    commands.push({ spec, args: own });
+  }
+  return commands;
+}
+
+/** As `runAll`. */
+function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
+  const reader = bundleOf(args);
+  const watched = readWatched(reader);
+  const compare = (view: KeyValueView): Reply => (areUnchanged(view, watched) ? [] : null);
+  if ((yield { run: compare, work: watched.length, findsKeys: false }) === null) return null;
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  while (reader.remaining > 0) {
+    const commands: BundledCommand[] = [];
+    let work = 0;
+    while (reader.remaining > 0 && work < SLICE_WORK) {
+      const next = readCommand(reader, new Args(EMPTY_BYTES), lookup);
+      commands.push(next);
+      work += workOf(next);
+    }
+    const roomBytes = REPLY_BYTES_MAX - replyBytes;
+    const findsKeys = commands.some(({ spec }) => spec.isStaged);
+    const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
+    const steps = findsKeys ? (view: KeyValueView) => eachInSteps(view, commands, roomBytes) : undefined;
+    const own = yield { run, steps, work, findsKeys };
+    if (!Array.isArray(own)) throw own;
+    replyBytes += sizeOf(own);
+    replies.push(...own);
+  }
+  return replies;
+}
+
+const sizeOf = (reply: Reply): number =>
+  reply instanceof ReadTooLarge ? Number.POSITIVE_INFINITY : replyBytesOf(reply, REPLY_ITEM_BYTES);
+
+/** An error in place of all replies when these take more than `roomBytes`. */
+function runEach(
+  view: KeyValueView,
+  commands: readonly BundledCommand[],
+  roomBytes: number,
+): Reply[] | MinikeyError {
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  for (const { spec, args } of commands) {
+    const reply = runInTransaction(spec, view, args);
+    replyBytes += sizeOf(reply);
+    if (replyBytes > roomBytes) return tooLongReplies();
+    replies.push(reply);
+  }
+  return replies;
+}
+
+/** The events are held back with the writes: `expired` of a key that these overwrite comes first. */
+function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): Reply {
+  const staged = new StagedView(view, view);
+  const held = view.events?.fork();
+  const run = () => runAll(staged, args, lookup);
+  const reply = staged.run(held === undefined ? run : () => held.recordAttempt(staged, run));
+  staged.apply();
+  if (held !== undefined) view.events?.append(held);
+  return reply;
+}
+
+/** As `runInPartition`. */
+function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
+  const staged = new StagedView(view, view);
+  staged.events = view.events?.fork();
+  const reply = yield* staged.running(allInSteps(staged, args, lookup));
+  if (reply instanceof MinikeyError) return () => reply;
+  staged.passPagesOn();
+  return ({ events }) => {
+    staged.apply();
+    if (staged.events !== undefined) events?.append(staged.events);
+    return reply;
+  };
+}
+
+/** As `runAll`. */
+function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work<Reply> {
+  const commands = commandsToRun(staged, args, lookup);
+  if (commands === undefined) return null;
+  const replies = yield* eachInSteps(staged, commands, REPLY_BYTES_MAX);
+  return replies instanceof MinikeyError ? staged.giveUp(replies) : replies;
+}
+
+/** As `runEach`. */
+function* eachInSteps(
+  view: KeyValueView,
+  commands: readonly BundledCommand[],
+  roomBytes: number,
+): Work<Reply[] | MinikeyError> {
+  const replies: Reply[] = [];
+  let replyBytes = 0;
+  for (const { spec, args } of commands) {
+    const reply = yield* stepsOf(spec, view, args);
+    replyBytes += sizeOf(reply);
+    if (replyBytes > roomBytes) return tooLongReplies();
+    replies.push(reply);
+    yield;
+  }
+  return replies;
+}
+
+/** As `runInTransaction`. */
+function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {
+  if (spec === SCRIPT_RUN) return yield* scriptSteps(view, args);
+  return spec.steps === undefined ? runInTransaction(spec, view, args) : yield* runInSteps(spec, view, args);
+}
+
+const tooLongReplies = (): MinikeyError =>
+  new MinikeyError(
+    "VALUE_TOO_LARGE",
+    `nothing is carried out: the replies would take more than ${REPLY_BYTES_MAX / 1024 / 1024} MiB`,
+  );
+
+/** Each is valid during its visit. Throws `MinikeyError` for what `runAll` could not carry out. */
+export function visitBundle(
+  args: Args,
+  lookup: OpcodeLookup,
+  visit: (command: BundledCommand) => void,
+): void {
+  const reader = bundleOf(args);
+  readWatched(reader);
+  const own = new Args(EMPTY_BYTES);
+  while (reader.remaining > 0) visit(readCommand(reader, own, lookup));
+}
+
+/** The next one, into `args`. Throws `MinikeyError` when it could not be carried out. */
+function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): BundledCommand {
+  const spec = lookup(decodeCommandFrom(reader, args));
+  if (spec === undefined || !hasPlace(spec)) throw reader.error("a command that has no place in it");
+  checkPassedOn(spec, args);
+  return { spec, args };
+}
+
+/** `KV.GET` for the commands that are derived from it, and make nothing of its version. */
+function hasPlace(spec: CommandSpec): boolean {
+  if (listsKeys(spec) || spec.name === "KV.GET") return true;
+  return (spec.run ?? spec.query) !== undefined && outsideTransactions(spec) === undefined;
+}
+
+function runVersion(view: KeyValueView, args: Args): Reply {
+  const key = args.key(1);
+  const entry = view.get(key);
+  return entry === undefined ? (view.absenceOf?.(key) ?? [0, 0]) : entry.version;
+}
+
+// --- Table ---
+
+const transaction = (name: string, opcode: number, lookup: OpcodeLookup): CommandSpec =>
+  command({
+    name,
+    opcode,
+    arity: -2,
+    keys: { first: 2, last: -1, step: 1 },
+    routing: "transaction",
+    access: "write",
+    eventual: refusedEventually(
+      "MULTI",
+      "replicas merge what it writes key by key, and others may see a part of it",
+    ),
+    needs: "transactions",
+    group: "transactions",
+    summary: "Carry commands out as one",
+    internal: true,
+    check: (args) => visitBundle(args, lookup, () => {}),
+    run: (view, args) =>
+      view instanceof StagedView ? runAll(view, args, lookup) : runInPartition(view, args, lookup),
+  });
+
+const stagedTransaction = (name: string, lookup: OpcodeLookup): CommandSpec => ({
+  ...transaction(name, 0, lookup),
+  isStaged: true,
+  slices: (args) => inSlices(args, lookup),
+});
+
+/** `lookup`: in the table that these are a part of. */
+export const transactCommands = (lookup: OpcodeLookup): readonly CommandSpec[] => [
+  { ...transaction("TRANSACT", 223, lookup), steps: (view, args) => inSteps(view, args, lookup) },
+  stagedTransaction("TRANSACT.HERE", lookup),
+  // Each slice is checked as it is cut.
+  { ...stagedTransaction("TRANSACT.LONG", lookup), isLong: true, check: undefined },
+  command({
+    name: "KEYVERSION",
+    opcode: 224,
+    arity: 2,
+    keys: ONE_KEY,
+    routing: "single",
+    access: "read",
+    eventual: refusedEventually("WATCH", "another replica may change the key at the same moment"),
+    needs: "transactions",
+    group: "transactions",
+    summary: "Tell whether a key has changed",
+    internal: true,
+    run: runVersion,
+  }),
+];

@@ -1,0 +1,53 @@
+/** How fast replicas have been copied since the present moves began, and so how long the rest will take. */
+import type { Clock } from "../../../ports/clock.js";
+import type { CopyInfo } from "../../protocol/database.js";
+
+/** What a move takes beside its data, in the time of so many bytes. */
+const MOVE_BYTES = 256 * 1024;
+/** With nothing under way for so long, the next moves are others. */
+const OVER_AFTER_MS = 5_000;
+/** Before that, the pace says nothing. */
+const KNOWN_AFTER_MS = 2_000;
+
+const nameOf = ({ keyspace, partition, to }: CopyInfo): string => `${keyspace} ${partition} ${to}`;
+const restOf = ({ bytes, copiedBytes }: CopyInfo): number => bytes - copiedBytes + MOVE_BYTES;
+
+export class MovePace {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  #underWay = new Map<string, CopyInfo>();
+  #beganMs = 0;
+  #busyAtMs = Number.NEGATIVE_INFINITY;
+  /** Of those that have ended. */
+  #endedBytes = 0;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  /** From time to time. */
+  look(copies: readonly CopyInfo[]): void {
+    const nowMs = this.#clock.monotonicMs();
+    const underWay = new Map(copies.map((copy) => [nameOf(copy), copy]));
+    for (const [name, { bytes }] of this.#underWay)
+      if (!underWay.has(name)) this.#endedBytes += bytes + MOVE_BYTES;
+    if (this.#underWay.size === 0 && nowMs - this.#busyAtMs > OVER_AFTER_MS) {
+      this.#beganMs = nowMs;
+      this.#endedBytes = 0;
+    }
+    this.#underWay = underWay;
+    if (copies.length > 0) this.#busyAtMs = nowMs;
+  }
+
+  /** Undefined while it cannot be told. */
+  secondsFor(copies: readonly CopyInfo[]): number | undefined {
+    const spentMs = this.#clock.monotonicMs() - this.#beganMs;
+    const doneBytes = [...this.#underWay.values()].reduce(
+      (sum, one) => sum + one.copiedBytes,
+      this.#endedBytes,
+    );
+    const isHeldUp = copies.some(({ state }) => state === "no-room");
+    if (isHeldUp || spentMs < KNOWN_AFTER_MS || doneBytes === 0) return undefined;
+    const restBytes = copies.reduce((sum, copy) => sum + restOf(copy), 0);
+    return Math.ceil((restBytes / doneBytes) * (spentMs / 1_000));
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * Where a client's command begins: checked (command-gate.ts), put in the order of its context, and, when its turn has
+ * come, handed to whoever carries it out (command-starter.ts).
+ *
+ * Each command is answered exactly once, here or by whoever it was handed to. Every command of every client comes
+ * through here: for one that can start at once in a single partition, nothing is allocated but its `PlacedCommand`.
+ */
+
+import type { AdmissionRules } from "../../../commands/check.js";
+import { COMMANDS } from "../../../commands/table.js";
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { Clock } from "../../../ports/clock.js";
+import type { Keyspaces } from "../../cluster/keyspaces.js";
+import type { Keyspace } from "../../cluster/map/cluster-map.js";
+import type { MapReconciler } from "../../cluster/map-reconciler.js";
+import type { Router } from "../../cluster/router.js";
+import { ContextOrder } from "../../protocol/context-order.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import { isStaleLevel } from "../../protocol/levels.js";
+import { releasing } from "../../protocol/pending.js";
+import { settleNumber } from "../../protocol/select-number.js";
+import { NO_SLOTS } from "../../protocol/taken-slots.js";
+import type { Homes } from "../../replication/homes.js";
+import type { Coordinator } from "../coordinator.js";
+import type { Requests } from "../requests.js";
+import { carriedOutAs, partitionFor } from "./admission.js";
+import { CommandGate, type CommandGateParts } from "./command-gate.js";
+import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
+import { slotsOf } from "./command-slots.js";
+import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
+import type { PlacedCommand } from "./placed-command.js";
+import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
+import { ScriptCompany } from "./script-company.js";
+import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
+import { WaitingCommand } from "./waiting-command.js";
+
+export interface DispatchParts extends CommandGateParts {
+  readonly rules: Required<AdmissionRules>;
+  readonly clock: Clock;
+  readonly keyspaces: Keyspaces;
+  readonly router: Router;
+  readonly reconciler: MapReconciler;
+  readonly requests: Requests;
+  readonly coordinator: Coordinator;
+  readonly homes: Pick<Homes, "count">;
+  /** For the commands of eventual keyspaces. */
+  readonly eventual: CommandGateParts["eventual"] &
+    CommandKindsParts["eventual"] &
+    CommandStarterParts["eventual"];
+}
+
+export class CommandDispatch {
+  readonly #parts: DispatchParts;
+  readonly #router: Router;
+  readonly #gate: CommandGate;
+  readonly #kinds: CommandKinds;
+  readonly #company: ScriptCompany;
+  readonly #starter: CommandStarter;
+  readonly #takeovers: ReplacedKeyspaces;
+  readonly #unused: UnusedNumbers;
+
+  constructor(parts: DispatchParts) {
+    this.#parts = parts;
+    this.#router = parts.router;
+    this.#gate = new CommandGate(parts);
+    this.#kinds = new CommandKinds(parts);
+    this.#company = new ScriptCompany(parts);
+    this.#takeovers = new ReplacedKeyspaces(parts);
+    this.#starter = new CommandStarter({ ...parts, takeovers: this.#takeovers, kinds: this.#kinds });
+    this.#unused = new UnusedNumbers({
+      clock: parts.clock,
+      rules: parts.rules,
+      scripts: parts.requests.scripts,
+      keyspaceByNumber: (number) => this.#router.keyspaceByNumber(number),
+      catchUp: async () => await parts.reconciler.editor.catchUp(),
+      create: async (number) => await parts.keyspaces.createOnDemand(number),
+    });
+    this.#router.onFollowed(() => {
+      this.#takeovers.onMap();
+      this.#unused.onMap();
+    });
+  }
+
+  /** Commands that wait for partitions to take over from others. */
+  get pending(): number {
+    return this.#takeovers.pending;
+  }
+
+  /** The node stops, and its requests are closed next. */
+  close(): void {
+    this.#takeovers.close();
+  }
+
+  /** As `Database.submit`. No closure is made here: V8 would make room for it at each call. */
+  submit(args: Args, context: RequestContext, sink: ReplySink): void {
+    const asked = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
+    if (asked === undefined) {
+      sink.onReply(new MinikeyError("UNKNOWN_COMMAND", `unknown command '${args.text(0)}'`));
+      return;
+    }
+    const route = this.#router.route(context);
+    if (route === undefined) {
+      this.#submitWithoutRoute(asked, args, context, sink);
+      return;
+    }
+    const admitted = this.#gate.admit(asked, args, route, context);
+    if (admitted instanceof MinikeyError) {
+      sink.onReply(admitted);
+      return;
+    }
+    this.#parts.homes.count(route.keyspace.id);
+    const spec = carriedOutAs(asked, args, admitted);
+    const partition = this.#kinds.partitionOf(spec, admitted, route);
+    const order = (context.order ??= new ContextOrder());
+    const kind = this.#kinds.kindOf(spec, admitted, partition, route, order);
+    const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
+    const needsSlots = kind === "query" ? order.hasSlotsWrites : order.hasTakenSlots;
+    if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);
+    else this.#defer(command, order);
+  }
+
+  #defer(command: PlacedCommand, order: ContextOrder): void {
+    if (!order.hasWaiting) this.#parts.requests.onDeferred();
+    order.defer(new WaitingCommand(command, this.#starter, this.#company));
+  }
+
+  /** For a number that no keyspace had when it was selected; otherwise the keyspace is gone. */
+  #submitWithoutRoute(asked: CommandSpec, args: Args, context: RequestContext, sink: ReplySink): void {
+    const { unusedNumber: number } = context;
+    if (number === undefined || this.#parts.reconciler.map.epoch === 0) {
+      sink.onReply(this.#gate.noRoute(context));
+      return;
+    }
+    const keyspace = this.#router.keyspaceByNumber(number);
+    if (keyspace !== undefined) {
+      settleNumber(context, number, keyspace);
+      this.submit(args, context, sink);
+      return;
+    }
+    const admitted = this.#gate.admit(asked, args, undefined, context);
+    if (admitted instanceof MinikeyError) {
+      sink.onReply(admitted);
+      return;
+    }
+    const spec = carriedOutAs(asked, args, admitted);
+    const order = (context.order ??= new ContextOrder());
+    const levels = { ...context };
+    const kind = kindOf(spec, -1, false);
+    const inOrder = releasing(sink, () => {
+      if (spec.access === "write") this.#noteWrite(order, number);
+      order.finish(kind);
+    });
+    const command: CommandWithoutKeyspace = {
+      spec,
+      args: copyArgs(admitted),
+      isStale: spec.access === "read" && isStaleLevel(context.readLevel),
+      answer: (reply) => inOrder.onReply(reply),
+      start: (made) => {
+        settleNumber(context, number, made);
+        this.#startIn(made, command, levels, inOrder);
+      },
+    };
+    const start = () => this.#submitInOrder(number, command);
+    if (order.tryStart(kind)) start();
+    else order.defer({ kind, sizeBytes: command.args.bytes.length, start });
+  }
+
+  /** A write that waits for a keyspace is carried out in a context of its own, which the client's order does not see. */
+  #noteWrite(order: ContextOrder, number: number): void {
+    const keyspace = this.#router.keyspaceByNumber(number);
+    if (keyspace !== undefined) this.#parts.requests.earlier.noteWideWrite(order, keyspace.id);
+  }
+
+  /** Its turn has come, and perhaps a keyspace too. */
+  #submitInOrder(number: number, command: CommandWithoutKeyspace): void {
+    const keyspace = this.#router.keyspaceByNumber(number);
+    if (keyspace === undefined) this.#unused.submit(number, command);
+    else command.start(keyspace);
+  }
+
+  /** `levels`: as they were when the command was sent. No read is stale: it may stand behind the write that made the keyspace. */
+  #startIn(
+    keyspace: Keyspace,
+    { spec, args, isStale }: CommandWithoutKeyspace,
+    { readLevel, writeLevel }: RequestContext,
+    sink: ReplySink,
+  ): void {
+    const context: RequestContext = {
+      keyspace: keyspace.id,
+      readLevel: isStale ? "default" : readLevel,
+      writeLevel,
+    };
+    const route = this.#router.route(context);
+    // It has its form already: a time to live counts from when it was sent.
+    const { valueBytesMax } = this.#parts.rules;
+    const admitted = route && this.#gate.admit(spec, args, route, context, { valueBytesMax });
+    if (route === undefined || admitted === undefined) sink.onReply(this.#gate.noRoute(context));
+    else if (admitted instanceof MinikeyError) sink.onReply(admitted);
+    else {
+      const partition = partitionFor(spec, admitted, route);
+      this.#starter.start({ spec, args: admitted, partition, kind: "wide-read", route, context, sink });
+    }
+  }
+}

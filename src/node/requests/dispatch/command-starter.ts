@@ -1,0 +1,202 @@
+/**
+ * Hands a command whose turn has come to whoever carries it out: one partition, the coordinator when it concerns several,
+ * or the replicas of an eventual keyspace. From then on these answer it.
+ *
+ * Every command comes through `start`. It makes no closure, for which V8 would make room at each call: what needs one has
+ * a function of its own.
+ */
+
+import type { Reply } from "../../../commands/reply.js";
+import { copyArgs } from "../../../commands/types.js";
+import { pooledCopy } from "../../../core/bytes.js";
+import { groupIn, type Router } from "../../cluster/router.js";
+import { ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
+import { answer } from "../../protocol/pending.js";
+import { asReply, refusalError } from "../../protocol/refusal.js";
+import type { Coordinator } from "../coordinator.js";
+import type { Requests } from "../requests.js";
+import { checkKeysInside, partitionFor } from "./admission.js";
+import type { CommandKinds } from "./command-kinds.js";
+import { slotsTakenBy } from "./command-slots.js";
+import { OrderedTransaction } from "./ordered-transaction.js";
+import { keepCommand, type PlacedCommand } from "./placed-command.js";
+import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
+
+export interface CommandStarterParts {
+  readonly router: Pick<Router, "current">;
+  readonly requests: Requests;
+  readonly coordinator: Coordinator;
+  readonly takeovers: ReplacedKeyspaces;
+  readonly kinds: CommandKinds;
+  /** Carries out the commands of eventual keyspaces. */
+  readonly eventual: { start(command: PlacedCommand): void };
+}
+
+export class CommandStarter {
+  readonly #parts: CommandStarterParts;
+  readonly #requests: Requests;
+  readonly #coordinator: Coordinator;
+  readonly #takeovers: ReplacedKeyspaces;
+
+  constructor(parts: CommandStarterParts) {
+    this.#parts = parts;
+    this.#requests = parts.requests;
+    this.#coordinator = parts.coordinator;
+    this.#takeovers = parts.takeovers;
+  }
+
+  start(command: PlacedCommand): void {
+    const { kind, route } = command;
+    if (route.eventual !== undefined) this.#parts.eventual.start(command);
+    else if (kind === "slots-read" || kind === "query") this.#startSlotsRead(command, kind);
+    else if (kind === "slots-write") this.#startSlotsWrite(command);
+    else if (kind === "script") this.#startScript(command);
+    else if (this.#takeovers.isUnderWay(route)) this.#startAfterTakeover(command);
+    else this.#startPlain(command);
+  }
+
+  #startPlain(command: PlacedCommand): void {
+    const { spec, args, partition, kind, route, context, sink } = command;
+    if (spec.routing === "query") this.#coordinator.query(spec, args, route, sink, context);
+    else if (partition === -1) this.#startWide(command);
+    else if (spec.access === "write") {
+      this.#requests.write(groupIn(route.keyspace, partition), spec.opcode, args, route.level, sink, context);
+    } else if (kind === "read") {
+      this.#requests.read(groupIn(route.keyspace, partition), spec, args, route.guarantee, sink, context);
+    } else this.#startWithoutPlace(command);
+  }
+
+  /** A command that was kept, by the map of now. */
+  startLater(kept: PlacedCommand): void {
+    const command = this.#placeAnew(kept);
+    if (command === undefined) return;
+    if (command.kind !== kept.kind) command.context.order?.change(kept.kind, command.kind);
+    this.start(command);
+  }
+
+  /** Undefined when that has answered it. */
+  #placeAnew(command: PlacedCommand): PlacedCommand | undefined {
+    const { spec, args, kind, route, context, sink } = command;
+    const now = this.#parts.router.current(route);
+    if (now === route) return command;
+    try {
+      checkKeysInside(spec, args, now.partitionOf);
+    } catch (error) {
+      answer(sink, context, kind, asReply(error));
+      return undefined;
+    }
+    const partition = partitionFor(spec, args, now);
+    return { ...command, partition, kind: this.#parts.kinds.kindNow(spec, partition, kind, now), route: now };
+  }
+
+  #startAfterTakeover(command: PlacedCommand): void {
+    const { context, route } = command;
+    const kept = keepCommand(command);
+    const keptBytes = kept.args.bytesUsed;
+    context.order?.keep(keptBytes);
+    this.#takeovers.whenOver(route, () => {
+      context.order?.letGo(keptBytes);
+      const placed = this.#placeAnew(kept);
+      // After yet another split it may need others of its connection to wait, and these have begun.
+      if (placed?.kind === kept.kind) this.#startPlain(placed);
+      else if (placed !== undefined) answer(kept.sink, context, kept.kind, refusalError("unreachable"));
+    });
+  }
+
+  /** In several partitions, or in all. */
+  #startWide({ spec, args, kind, route, context, sink }: PlacedCommand): void {
+    const { order } = context;
+    const kept = copyArgs(args);
+    const keptBytes = kept.bytesUsed;
+    order?.keep(keptBytes);
+    const letGo = () => order?.letGo(keptBytes);
+    if (kind === "write") {
+      // The parts have places, and are counted one by one.
+      this.#coordinator.sumInPlaces(spec, kept, route, context, (reply) => {
+        letGo();
+        sink.onReply(reply);
+      });
+      return;
+    }
+    const onReply = (reply: Reply) => {
+      letGo();
+      if (spec.access === "write" && order !== undefined)
+        this.#requests.earlier.noteWideWrite(order, this.#parts.router.current(route).keyspace.id);
+      answer(sink, context, kind, reply);
+    };
+    const run = (isSeen: boolean) => {
+      if (isSeen) this.#coordinator.run(spec, kept, route, onReply);
+      else onReply(refusalError("unreachable"));
+    };
+    if (spec.access === "write" || order === undefined) run(true);
+    else this.#requests.earlier.afterWritesAndTransactions(order, route, run);
+  }
+
+  /** A read in one partition that others of its context wait for. */
+  #startWithoutPlace({ spec, args, partition, kind, route, context, sink }: PlacedCommand): void {
+    const onReply = (reply: Reply) => answer(sink, context, kind, reply);
+    const group = groupIn(route.keyspace, partition);
+    this.#requests.read(group, spec, args, route.guarantee, { onReply, owner: context }, undefined);
+  }
+
+  /** It comes after the writes before it. What follows need not wait, unless it is about the same slots. */
+  #startSlotsRead(command: PlacedCommand, kind: SlotsKind): void {
+    const { spec, args, partition, route, context, sink } = command;
+    const order = (context.order ??= new ContextOrder());
+    const slots = slotsTakenBy(spec, args);
+    order.takeSlots(kind, slots);
+    const kept = copyArgs(args, pooledCopy);
+    const keptBytes = kept.bytesUsed;
+    order.keep(keptBytes);
+    const onReply = (reply: Reply) => {
+      order.letGo(keptBytes);
+      sink.onReply(reply);
+      order.finishSlots(kind, slots);
+    };
+    const read = (isSeen: boolean) => {
+      const now = this.#parts.router.current(route);
+      const place = now === route ? partition : partitionFor(spec, kept, now);
+      if (!isSeen) onReply(refusalError("unreachable"));
+      else if (spec.routing === "query") this.#coordinator.query(spec, kept, now, { onReply }, undefined);
+      else if (place === -1) this.#coordinator.run(spec, kept, now, onReply);
+      else {
+        const group = groupIn(now.keyspace, place);
+        this.#requests.read(group, spec, kept, now.guarantee, { onReply, owner: context }, undefined);
+      }
+    };
+    this.#takeovers.whenOver(route, () => {
+      this.#requests.earlier.afterWrites(order, this.#parts.router.current(route), read);
+    });
+  }
+
+  /**
+   * It comes after all that was written before it, and for those who read the same partitions after what they read. What
+   * follows need not wait, unless it is about the same slots: then until the transaction is committed.
+   */
+  #startSlotsWrite(command: PlacedCommand): void {
+    const { spec, args, route, context } = command;
+    const order = (context.order ??= new ContextOrder());
+    const slots = slotsTakenBy(spec, args);
+    order.takeSlots("slots-write", slots);
+    const transaction = new OrderedTransaction(command, order, this.#requests.earlier, slots);
+    this.#takeovers.whenOver(route, () => {
+      const { keyspace, partitionOf } = this.#parts.router.current(route);
+      const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
+      this.#requests.earlier.afterCommands(context, order, groups, () =>
+        this.#coordinator.transact(transaction),
+      );
+    });
+  }
+
+  /** A command that was kept, and counts as a script (script-company.ts). */
+  startAsScript(command: PlacedCommand): void {
+    this.#startScript(command);
+  }
+
+  /** All that came before it is answered, but for other scripts. */
+  #startScript(command: PlacedCommand): void {
+    const order = (command.context.order ??= new ContextOrder());
+    const transaction = new OrderedTransaction(command, order, this.#requests.earlier);
+    this.#takeovers.whenOver(command.route, () => this.#coordinator.transact(transaction));
+  }
+}

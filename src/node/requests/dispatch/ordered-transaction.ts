@@ -1,0 +1,67 @@
+/** A transaction in the order of its connection: it has its place there, and those behind it go on once it is committed. */
+import type { Reply } from "../../../commands/reply.js";
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { pooledCopy } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { Route } from "../../cluster/router.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import { refusalError } from "../../protocol/refusal.js";
+import type { TransactionPlace } from "../../protocol/transaction-place.js";
+import type { EarlierCommands } from "../earlier-commands.js";
+import type { AskedTransaction } from "../transactions/command-transaction.js";
+import type { PlacedCommand } from "./placed-command.js";
+
+export class OrderedTransaction implements AskedTransaction {
+  readonly spec: CommandSpec;
+  readonly args: Args;
+  readonly route: Route;
+  readonly place: TransactionPlace;
+  readonly context: RequestContext;
+  readonly #order: ContextOrder;
+  readonly #earlier: EarlierCommands;
+  readonly #slots: ReadonlySet<number> | undefined;
+  readonly #sink: ReplySink;
+  #isWaitedFor = true;
+
+  /** `slots`: that it has taken; undefined for one that counts as a script. */
+  constructor(
+    { spec, args, route, context, sink }: PlacedCommand,
+    order: ContextOrder,
+    earlier: EarlierCommands,
+    slots?: ReadonlySet<number>,
+  ) {
+    this.spec = spec;
+    this.args = copyArgs(args, pooledCopy);
+    this.route = route;
+    this.place = order.newTransactionPlace();
+    this.context = context;
+    this.#order = order;
+    this.#earlier = earlier;
+    this.#slots = slots;
+    this.#sink = sink;
+    order.keep(this.args.bytesUsed);
+  }
+
+  onCommitted(): void {
+    this.#letOthersGoOn();
+  }
+
+  onReply(reply: Reply): void {
+    this.#order.letGo(this.args.bytesUsed);
+    // Whatever has become of the commit that it shared, a read has changed nothing.
+    const isUnknownRead =
+      this.spec.access === "read" && reply instanceof MinikeyError && reply.outcome === "unknown";
+    this.#sink.onReply(isUnknownRead ? refusalError("unreachable") : reply);
+    this.#letOthersGoOn();
+  }
+
+  #letOthersGoOn(): void {
+    if (!this.#isWaitedFor) return;
+    this.#isWaitedFor = false;
+    this.#earlier.noteTransaction(this.#order);
+    this.place.end();
+    if (this.#slots === undefined) this.#order.finish("script");
+    else this.#order.finishSlots("slots-write", this.#slots);
+  }
+}

@@ -1,0 +1,25 @@
+/** A client's command that has been admitted, and where it goes by the map of that moment. */
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { pooledCopy } from "../../../core/bytes.js";
+import type { Route } from "../../cluster/router.js";
+import type { CommandKind } from "../../protocol/context-order.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+
+export interface PlacedCommand {
+  readonly spec: CommandSpec;
+  /** Valid during the call that the command comes with, unless it was kept. */
+  readonly args: Args;
+  /** That of all its keys, −1 when there are several or none. */
+  readonly partition: number;
+  /** How it counts in the order of its context. */
+  readonly kind: CommandKind;
+  readonly route: Route;
+  readonly context: RequestContext;
+  readonly sink: ReplySink;
+}
+
+/** The same command with arguments of its own, for later. */
+export const keepCommand = (command: PlacedCommand): PlacedCommand => ({
+  ...command,
+  args: copyArgs(command.args, pooledCopy),
+});

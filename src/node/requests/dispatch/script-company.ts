@@ -1,0 +1,156 @@
+/**
+ * Which commands may be carried out as scripts are, and share a commit with the transactions around them (docs/adr/0032).
+ * Such a command must answer there what it answers alone, and must not drag the others down.
+ */
+import { hasPages } from "../../../collections/record.js";
+import { keyIndexes } from "../../../commands/plan.js";
+import { COMMANDS } from "../../../commands/table.js";
+import type { BundledCommand } from "../../../commands/transactions/bundle.js";
+import { outsideTransactions, visitBundle } from "../../../commands/transactions/transact.js";
+import type { Args, CommandSpec, Entry } from "../../../commands/types.js";
+import type { Key } from "../../../core/bytes.js";
+import type { GroupId } from "../../../core/ids.js";
+import { isCollection } from "../../../core/value-types.js";
+import type { Clock } from "../../../ports/clock.js";
+import type { Route, Router } from "../../cluster/router.js";
+import { ContendedKeys } from "../../latches/contended-keys.js";
+import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
+import { groupOfKey } from "../reads/local-reads.js";
+import type { Requests } from "../requests.js";
+import type { TransactionRunner } from "../transactions/transaction-runner.js";
+import type { PlacedCommand } from "./placed-command.js";
+
+export interface ScriptCompanyParts {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly router: Pick<Router, "current">;
+  readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
+  readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits"> };
+  readonly versions: Pick<LogVersions, "mayClientsUse">;
+}
+
+interface Step {
+  readonly spec: CommandSpec;
+  readonly keys: readonly Key[];
+}
+
+/** Of the arguments, and of each value that is known here: a draft copies what it reads, and writes values whole. */
+const SIZE_BYTES_MAX = 32 * 1024;
+const KEYS_MAX = 16;
+/** A key that rounds have lost on stays out for so long at least, in all keyspaces. */
+const KEPT_OUT_MS = 10_000;
+const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream"]);
+/** Of commands on several keys: `MSET`, `RENAME`, `LMOVE`. Those of sets make unions. */
+const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]);
+
+export class ScriptCompany {
+  readonly #parts: ScriptCompanyParts;
+  readonly #keptOut: ContendedKeys;
+
+  constructor(parts: ScriptCompanyParts) {
+    this.#parts = parts;
+    this.#keptOut = new ContendedKeys(parts.clock, KEPT_OUT_MS);
+  }
+
+  /** `beside`: another that it would go with. */
+  admits(command: PlacedCommand, beside: PlacedCommand | undefined): boolean {
+    const { spec, args, kind, route: asked } = command;
+    const { router, versions } = this.#parts;
+    const route = router.current(asked);
+    const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
+    if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
+    const keys = keysOf(spec, args);
+    if (keys.length > KEYS_MAX) return false;
+    // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
+    const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
+    if (!steps.every((step) => isSimple(step.spec))) return false;
+    this.#keepOutContended(keys, route);
+    const contended = keys.filter((key) => this.#keptOut.hasAny([key]));
+    if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
+    if (keys.some((key) => !contended.includes(key) && this.#isHeldByOthers(key, route))) return false;
+    return keys.every((key) => this.#isEasy(specsAt(key, steps), key, route));
+  }
+
+  /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
+  wouldOvertake({ spec, args, route: asked, context }: PlacedCommand): boolean {
+    const { requests, router } = this.#parts;
+    const hasGivenUp = (group: GroupId) => requests.placesIn(group)?.writes.hasGivenUp === true;
+    const written = context.order?.lastWrites;
+    if (written === undefined || spec.access === "read") return false;
+    const route = router.current(asked);
+    const groups = keysOf(spec, args).map((key) => groupOfKey(key, route));
+    return groups.some((group) => written.has(group) && hasGivenUp(group));
+  }
+
+  /** A round is run again when others have written one of its keys. With a key that they write all the time, each would be. */
+  #keepOutContended(keys: readonly Key[], route: Route): void {
+    const contended = this.#parts.coordinator.transactions.contendedIn(route);
+    if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
+  }
+
+  #isHeldByOthers(key: Key, route: Route): boolean {
+    const { requests, coordinator } = this.#parts;
+    const isHeld = requests.replica(groupOfKey(key, route))?.machine.transactions.refusesWrites(key) === true;
+    return isHeld && !coordinator.transactions.commits.isUnderWay(key);
+  }
+
+  /** As far as this node knows. `specs`: what would else be carried out on the key in its partition. */
+  #isEasy(specs: readonly CommandSpec[], key: Key, route: Route): boolean {
+    const { requests } = this.#parts;
+    const group = groupOfKey(key, route);
+    if (!requests.isServed(group)) return false;
+    const machine = requests.replica(group)?.machine;
+    if (machine === undefined) return !specs.some(mayGoThroughCollection);
+    const entry = machine.view.peek(key);
+    return entry === undefined || isCheap(specs, entry);
+  }
+}
+
+const keysOf = (spec: CommandSpec, args: Args): Key[] => keyIndexes(spec, args).map((i) => args.key(i));
+
+/** Whether a transaction takes turns with other nodes on these keys in any case. Kept apart, each would need a turn of its own. */
+function awaitsTurnOn(
+  keys: readonly Key[],
+  command: PlacedCommand,
+  beside: PlacedCommand | undefined,
+): boolean {
+  if (command.kind === "slots-write") return true;
+  if (beside?.kind !== "script" && beside?.kind !== "slots-write") return false;
+  const named = keysOf(beside.spec, beside.args);
+  return keys.every((key) => named.includes(key));
+}
+
+/** The commands of an `EXEC`; any other command itself. */
+function stepsOf(spec: CommandSpec, args: Args): Step[] {
+  const steps: Step[] = [];
+  const add = (step: BundledCommand) => steps.push({ spec: step.spec, keys: keysOf(step.spec, step.args) });
+  if (spec.name === "TRANSACT") visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
+  else add({ spec, args });
+  return steps;
+}
+
+const specsAt = (key: Key, steps: readonly Step[]): CommandSpec[] =>
+  steps.filter(({ keys }) => keys.includes(key)).map(({ spec }) => spec);
+
+/** About the keys that it names, and it writes little more than it brings or moves. */
+function isSimple(spec: CommandSpec): boolean {
+  const { routing, access, group, keysInside } = spec;
+  if (routing === "sum" || routing === "gather") return true;
+  if (keysInside !== undefined || outsideTransactions(spec) !== undefined) return false;
+  if (routing === "transaction") return access === "write" && MOVING_GROUPS.has(group) && !spec.waits;
+  if (routing !== "single") return false;
+  return access === "read" || (SIMPLE_GROUPS.has(group) && spec.name !== "SETRANGE") || isFast(spec);
+}
+
+/** A transaction reads a large collection page by page, wherever it stands. */
+function isCheap(specs: readonly CommandSpec[], entry: Entry): boolean {
+  if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
+  return !hasPages(entry) || specs.every(isFast);
+}
+
+/** Not `DEL`, which is summed: most keys that are deleted are small. */
+const mayGoThroughCollection = (spec: CommandSpec): boolean =>
+  spec.routing !== "sum" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
+
+/** Not `RENAMENX`, as Redis has it: on a draft it moves every page. */
+const isFast = ({ flags, routing }: CommandSpec): boolean =>
+  flags.includes("fast") && routing !== "transaction";

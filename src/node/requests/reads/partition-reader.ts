@@ -1,0 +1,596 @@
+/**
+ * Reads from one partition: gathered for a turn, confirmed together by one ReadIndex, carried out together; or, behind
+ * writes of their own connection, at their place among these (write-places.ts).
+ *
+ * A linearizable read is carried out on this node's own replica when it has one, and on the leader's otherwise.
+ * A read that meets a transaction's lock waits for its end. One that meets a key whose time has come, as far as this
+ * node knows, has it purged first: else another replica, which knows another time, could still show what was already
+ * gone. By the leader's it may not be time yet; then the read goes by the partition's time, which that of
+ * the purge is a part of, and shows the key.
+ *
+ * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
+ * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.
+ */
+
+import type { Reply } from "../../../commands/reply.js";
+import { type Args, Args as ArgsClass, type CommandSpec } from "../../../commands/types.js";
+import { EMPTY_BYTES } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { GroupId } from "../../../core/ids.js";
+import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
+import type { BatchPlaces, PartitionMachine } from "../../partition/partition-machine.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import type { ReadGuarantee } from "../../protocol/levels.js";
+import { answer } from "../../protocol/pending.js";
+import { type Refusal, refusalError, type Sending } from "../../protocol/refusal.js";
+import type { GroupReplica } from "../../replication/group-replica.js";
+import { MOVED, type MovedCommand } from "../moved-commands.js";
+import { RequestClock } from "../request-clock.js";
+import type { Awaited } from "../turn-work.js";
+import { type SentBatch, WritePlaces } from "../writes/write-places.js";
+import { ForwardedReads } from "./forwarded-reads.js";
+import { KeptReplies } from "./kept-replies.js";
+import { awaits, ReadBatch } from "./read-batch.js";
+import { ReadFollowers } from "./read-followers.js";
+import type { ReaderHost } from "./reader-host.js";
+
+const RETRY_MS = 10;
+/** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
+const PROMPT_TRIES_MAX = 32;
+/** A confirmation that takes longer is asked for again. */
+const ASK_AGAIN_MS = 400;
+/** Reads gathered and under way at most. */
+const OPEN_READS_MAX = 65_536;
+
+export class PartitionReader implements BatchPlaces {
+  readonly group: GroupId;
+  isAwake = false;
+  readonly #host: ReaderHost<PartitionReader>;
+  readonly clock: RequestClock;
+  /** Those of this node's clients, among which reads have places. */
+  readonly writes = new WritePlaces();
+  /** The batch that is applied now. */
+  #entered: SentBatch | undefined;
+  /** Reads that were put off have a later write of their connection, which may be in it. */
+  #mayOvertake = false;
+  /** Read at their place, where a transaction held their key: before any later write of this node is applied. */
+  #held: { readonly batch: ReadBatch; readonly i: number }[] = [];
+  /** The partition's, when reads were last tried for it. */
+  #releases = 0;
+  readonly #args = new ArgsClass(EMPTY_BYTES);
+  /** Of keys that are about to be read. */
+  readonly #spans: number[] = [];
+  #gathering: ReadBatch | undefined;
+  /** Asked for, or waiting to be. */
+  #asked: ReadBatch[] = [];
+  #open = 0;
+  readonly #kept: KeptReplies;
+  /** By owner, the latest request to another node whose answer it was given: that to an earlier one may show less. */
+  readonly #shownBy = new WeakMap<object, number>();
+  readonly #followers = new ReadFollowers();
+  /** Other partitions have taken over: nothing new is asked. */
+  #isLeaving = false;
+
+  constructor(group: GroupId, host: ReaderHost<PartitionReader>) {
+    this.group = group;
+    this.#host = host;
+    this.clock = new RequestClock(group, host);
+    this.#kept = new KeptReplies(host.replyBudget);
+  }
+
+  /** Reads not answered yet. */
+  get pending(): number {
+    return this.#open + this.#kept.count;
+  }
+
+  /** Not once a write has left since: what gathers is not carried out when that is applied. */
+  mayWaitFor(awaited: Awaited): boolean {
+    return this.#gathering?.mayWaitFor(awaited, this.writes.sent) === true;
+  }
+
+  submit(
+    spec: CommandSpec,
+    args: Args,
+    guarantee: ReadGuarantee,
+    sink: ReplySink,
+    context: RequestContext | undefined,
+  ): void {
+    if (this.#isLeaving) {
+      answer(sink, context, "read", MOVED);
+      return;
+    }
+    // A stale read needs no leader: what its connection was told of counts only once it is applied here.
+    const order = context?.order;
+    const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
+    if (guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp) {
+      const replica = this.#host.replica(this.group);
+      if (replica !== undefined && replica.machine.split.target === undefined) {
+        answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
+        return;
+      }
+    }
+    if (this.#open >= OPEN_READS_MAX) {
+      const error = new MinikeyError("OVERLOADED", "too many reads are waiting for this partition");
+      answer(sink, context, "read", error);
+      return;
+    }
+    this.#open += 1;
+    let batch = this.#gathering;
+    if (batch === undefined || batch.guarantee !== guarantee) {
+      this.flush();
+      batch = new ReadBatch(guarantee, this.clock.newDeadlineMs());
+      this.#gathering = batch;
+    }
+    batch.add(spec, args, sink, context, this.writes, behind);
+    this.#host.onRead(this, context);
+  }
+
+  /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */
+  afterReadsOf(context: RequestContext, run: () => void): void {
+    this.#followers.add(this.#batches, context, run);
+  }
+
+  get #batches(): readonly ReadBatch[] {
+    return this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering];
+  }
+
+  /** At the end of a turn. */
+  flush(): void {
+    const batch = this.#gathering;
+    if (batch === undefined) return;
+    this.#gathering = undefined;
+    this.#asked.push(batch);
+    if (!batch.goesWithWrites(this.group)) {
+      this.#ask(batch);
+      return;
+    }
+    batch.askedMs = this.#host.monotonicMs();
+    batch.isDue = batch.isJoined.includes(false);
+  }
+
+  // --- Places among the writes of this node ---
+
+  enter(session: number, sequence: number): boolean {
+    this.#entered = this.writes.enter(session, sequence);
+    if (this.#entered === undefined) return false;
+    this.#mayOvertake = this.#asked.some((batch) => batch.hasLateOvertaken(this.group));
+    return true;
+  }
+
+  beforeCommand(i: number): void {
+    if (this.#entered !== undefined) this.#readBefore(this.#entered.first + i);
+  }
+
+  leave(count: number, isWhole: boolean): void {
+    const entered = this.#entered;
+    this.#entered = undefined;
+    if (entered === undefined) return;
+    this.writes.onApplied(entered.first + (isWhole ? entered.count : count) - 1);
+    if (this.#open > 0) this.#readBehindWrites();
+    if (this.#asked.some((batch) => batch.open === 0)) {
+      this.#asked = this.#asked.filter((batch) => batch.open > 0);
+    }
+  }
+
+  /** A snapshot has replaced the state: what had its place before a write that is in it can't be read any more. */
+  onInstalled(replica: GroupReplica): void {
+    const { sessions } = replica.machine;
+    this.writes.onInstalled((id, sequence) => {
+      const session = sessions.origin(id);
+      if (session === undefined || sequence > session.lastSequence) return 0;
+      // The last batch of a closed session met a lock: its other commands went on in the next.
+      const isCut = session.closed && sequence === session.lastSequence;
+      return isCut ? (session.replies.get(sequence)?.length ?? 0) : Number.POSITIVE_INFINITY;
+    });
+    this.#refuseOvertaken();
+  }
+
+  /** Writes count as applied, and the reads before them were not carried out at their places. */
+  #refuseOvertaken(): void {
+    const batches = [...this.#asked];
+    for (const batch of batches) {
+      for (let i = 0; i < batch.sinks.length; i += 1) {
+        const isApplied = this.writes.applied > batch.places[i];
+        if (isApplied && batch.isOvertaken(i, this.group))
+          this.#answer(batch, i, refusalError("unreachable"));
+      }
+    }
+    // Only now: a batch that is done has those behind it tried again.
+    for (const batch of batches) this.#forgetIfDone(batch);
+  }
+
+  /** There is no replica here any more: what was sent and is committed counts as applied, wherever it is read. */
+  onReplicaRetired(): void {
+    this.writes.onReplicaRetired();
+    this.#refuseOvertaken();
+    this.sweep();
+  }
+
+  /** The replica has what this node wrote before it came. The stale reads that have waited for that go ahead of new ones. */
+  onCaughtUp(): void {
+    for (const batch of [...this.#asked]) {
+      if (batch.guarantee === "stale" && batch.isDue && batch.open > 0) this.#ask(batch);
+    }
+    if (this.#gathering?.guarantee === "stale") this.flush();
+  }
+
+  get #isCaughtUp(): boolean {
+    return !this.#host.writtenElsewhere.has(this.group);
+  }
+
+  /** All reads that came before that write of this node. */
+  #readBefore(write: number): void {
+    if (this.#held.length > 0) for (const { batch, i } of this.#held.splice(0)) this.#readNow(batch, i);
+    for (const batch of this.#asked) {
+      if (this.#mayOvertake) this.#readOvertaken(batch, write);
+      while (batch.next < batch.places.length && batch.places[batch.next] < write) {
+        const i = batch.next;
+        batch.next += 1;
+        this.#readNow(batch, i);
+      }
+    }
+  }
+
+  /** Reads put off that would see a later write of their own connection. */
+  #readOvertaken(batch: ReadBatch, write: number): void {
+    for (const i of [...batch.late]) {
+      if (batch.places[i] < write && batch.isOvertaken(i, this.group)) this.#readNow(batch, i);
+    }
+  }
+
+  /** Reads whose own writes are applied now, and which need nothing else. */
+  #readBehindWrites(): void {
+    const { applied } = this.writes;
+    for (const batch of this.#asked) {
+      for (let i = batch.next; i < batch.sinks.length; i += 1) {
+        const behind = batch.behind[i];
+        if (batch.sinks[i] === undefined || behind === 0 || behind > applied) continue;
+        if (batch.isConfirmed || batch.isJoined[i]) this.#readNow(batch, i);
+      }
+    }
+  }
+
+  /** At the time of the partition, which is that of the write beside it. */
+  #readNow(batch: ReadBatch, i: number): void {
+    const replica = this.#host.applyingReplica(this.group);
+    if (batch.sinks[i] === undefined || replica === undefined) return;
+    const { replyBudget } = this.#host;
+    if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, this.group)) {
+      this.#putOff(batch, i);
+      return;
+    }
+    batch.load(i, this.#args);
+    const spec = batch.specs[i];
+    if (replica.machine.transactions.blocks(spec, this.#args)) {
+      this.#held.push({ batch, i });
+      this.#askLater(batch, "locked");
+      return;
+    }
+    const reply = this.#read(batch, i, replica.machine, 0);
+    if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
+    else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
+    else this.#putOff(batch, i);
+  }
+
+  /**
+   * An entry is applied here. If it has ended a transaction, the reads that have met a lock are tried now: on a busy key the
+   * next one is prepared before they could ask again.
+   */
+  onApplied(replica: GroupReplica): void {
+    const { releases } = replica.machine.transactions;
+    if (releases === this.#releases) return;
+    this.#releases = releases;
+    const last = this.#asked.findLast(
+      (batch) => batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX,
+    );
+    // A purge may not be applied here before its own ReadIndex has come.
+    if (last !== undefined && !this.#asked.some(({ isPurged }) => isPurged)) this.#runUpTo(last, replica);
+  }
+
+  // --- Reads put off ---
+
+  #putOff(batch: ReadBatch, i: number): void {
+    if (batch.late.has(i)) return;
+    batch.late.add(i);
+    this.#host.replyBudget.putOff(batch.ownerOf(i), () => this.#readLate(batch, i));
+  }
+
+  #readLate(batch: ReadBatch, i: number): void {
+    if (!batch.late.delete(i)) return;
+    if (batch.sinks[i]?.isAbandoned === true) {
+      this.#answer(batch, i, null);
+      this.#forgetIfDone(batch);
+      return;
+    }
+    const replica = this.#host.replica(this.group);
+    const isHere = replica !== undefined && !replica.isInstalling;
+    if (isHere && this.#tryRead(batch, i, replica.machine, this.#host.nowMs())) {
+      this.#forgetIfDone(batch);
+      return;
+    }
+    // As any other read again, but for its place, which the batch may have passed.
+    if (i < batch.next) this.#held.push({ batch, i });
+    this.#askLater(batch, isHere ? "locked" : "unreachable");
+  }
+
+  // --- Reads by ReadIndex ---
+
+  /** What another node was asked may be lost, with a leader or a connection; answered late, it may show more than the next. */
+  onLeaderFound(): void {
+    const replica = this.#host.replica(this.group);
+    if (replica !== undefined && !replica.isInstalling) this.sweep();
+    else this.#askAgainFrom(0);
+  }
+
+  /** From time to time: deadlines, and confirmations that never came. */
+  sweep(): void {
+    const nowMs = this.#host.monotonicMs();
+    const isLost = this.#host.isLost(this.group);
+    for (const batch of [...this.#asked]) {
+      const isRefused = isLost && batch.guarantee !== "stale";
+      // Nothing is missing for what was put off: it neither fails nor is asked for again.
+      if (batch.late.size === batch.open) continue;
+      if (isRefused || this.clock.isOver(batch.deadlineMs)) this.#expire(batch, refusalError(batch.refusal));
+      else if (nowMs - batch.askedMs > ASK_AGAIN_MS) this.#ask(batch);
+    }
+  }
+
+  /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
+  onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
+    const batch = this.#asked.find((asked) => asked.forwarded?.isAsked(request) === true);
+    if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
+    if (replies === undefined) {
+      this.#askLater(batch, "unreachable");
+      return;
+    }
+    const { forwarded } = batch;
+    const ahead = batch.ownersAhead(this.#asked);
+    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
+    let [isHeldBack, isTooOld] = [false, false];
+    for (const [next, i] of reads.entries()) {
+      if (batch.sinks[i] === undefined) continue;
+      const owner = batch.ownerOf(i);
+      if (awaits(ahead.get(owner))) isHeldBack = true;
+      else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
+      else {
+        this.#shownBy.set(owner, request);
+        this.#answer(
+          batch,
+          i,
+          batch.isOvertaken(i, this.group) ? refusalError("unreachable") : replies[next],
+        );
+      }
+    }
+    if (forwarded.isInParts) this.#extendDeadlines(batch);
+    if (batch.open === 0) this.#forgetIfDone(batch);
+    else if (isTooOld) this.#askAgainFrom(this.#asked.indexOf(batch));
+    else if (forwarded.isInParts) this.#ask(batch);
+    else if (!isHeldBack) this.#askLater(batch, "unreachable");
+  }
+
+  /** All at once, in order: repeats one by one would each be behind a newer request, whose answer could not be taken either. */
+  #askAgainFrom(first: number): void {
+    for (const batch of this.#asked.slice(first)) {
+      batch.forwarded?.forgetRequests();
+      batch.isAwaited = false;
+      if (batch.open > 0) this.#ask(batch);
+    }
+  }
+
+  /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
+  #extendDeadlines(batch: ReadBatch): void {
+    const deadlineMs = this.clock.newDeadlineMs();
+    for (const each of this.#asked.slice(this.#asked.indexOf(batch))) each.deadlineMs = deadlineMs;
+  }
+
+  // --- When other partitions have taken over from this one (docs/adr/0024) ---
+
+  beginHandover(): void {
+    this.#isLeaving = true;
+  }
+
+  /**
+   * Whether each read has been carried out that has its place before a write which was: elsewhere it would show that.
+   * `firstLeft`: the first write that was not.
+   */
+  hasLeft(firstLeft: number): boolean {
+    return this.#asked.every((batch) => batch.hasLeftBefore(firstLeft, this.group));
+  }
+
+  /** What is not answered: it is this reader's no more. */
+  takeRest(): MovedCommand[] {
+    const rest = this.#batches.flatMap((batch) => batch.takeRest(this.#args));
+    this.#open -= rest.length;
+    this.#gathering = undefined;
+    this.#asked = [];
+    this.#held = [];
+    return rest;
+  }
+
+  /** All of that is answered: whoever waits for it goes on. */
+  end(): void {
+    this.#followers.end();
+    this.writes.end();
+  }
+
+  /** Everything unanswered is answered. */
+  close(refusal: MinikeyError): void {
+    this.#kept.answerAll();
+    if (this.#gathering !== undefined) this.#asked.push(this.#gathering);
+    this.#gathering = undefined;
+    for (const batch of [...this.#asked]) {
+      batch.late.clear();
+      batch.isAwaited = false;
+      this.#expire(batch, refusal);
+    }
+  }
+
+  #ask(batch: ReadBatch): void {
+    batch.isConfirmed = false;
+    batch.askedMs = this.#host.monotonicMs();
+    const replica = this.#host.replica(this.group);
+    if (replica === undefined || replica.isInstalling) {
+      const sending = this.#askOther(batch);
+      if (sending !== "sent" && batch.open > 0) this.#askLater(batch, sending);
+      return;
+    }
+    // What is read here from now on may show more than an answer that is on its way.
+    batch.forwarded = undefined;
+    if (batch.guarantee === "stale") {
+      if (this.#isCaughtUp) this.#run(batch, replica);
+      return;
+    }
+    replica.awaitReadable((confirmed) => {
+      if (batch.open === 0) return;
+      if (confirmed) this.#runUpTo(batch, replica);
+      else this.#askLater(batch, "unreachable");
+    });
+  }
+
+  /**
+   * What came before a batch is confirmed with it, and goes first: a read whose own confirmation was lost would show
+   * more than the later ones of its connection. So would a stale one that waits for a new replica.
+   */
+  #runUpTo(batch: ReadBatch, replica: GroupReplica): void {
+    if (this.#asked[0] !== batch) {
+      for (const earlier of this.#asked.slice(0, this.#asked.indexOf(batch))) {
+        if (earlier.isDue && (earlier.guarantee !== "stale" || !this.#isCaughtUp))
+          this.#run(earlier, replica);
+      }
+    }
+    this.#run(batch, replica);
+  }
+
+  #askOther(batch: ReadBatch): Sending {
+    batch.forwarded ??= new ForwardedReads();
+    const { forwarded } = batch;
+    // Megabytes are not fetched in vain, while short answers are worth a try.
+    const ahead = batch.ownersAhead(forwarded.isInParts ? this.#asked : []);
+    const open: number[] = [];
+    let isHeldBack = false;
+    for (let i = 0; i < batch.sinks.length; i += 1) {
+      if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, refusalError("unreachable"));
+      if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
+      if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
+      else open.push(i);
+    }
+    if (open.length === 0) {
+      this.#forgetIfDone(batch);
+      return isHeldBack ? "sent" : "unreachable";
+    }
+    const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
+    const request = this.#host.newRequest(this);
+    forwarded.onAsked(request, reads);
+    return this.#host.sendReads(this.group, request, batch.guarantee, batch.encode(reads, this.#args));
+  }
+
+  /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */
+  #isBehindOpenWrite(batch: ReadBatch, i: number): boolean {
+    return (
+      !this.writes.isSettled(batch.behind[i]) && (batch.contexts[i]?.order?.openWrite(this.group) ?? 0) > 0
+    );
+  }
+
+  #askLater(batch: ReadBatch, refusal: Refusal): void {
+    batch.isDue = true;
+    batch.refusal = refusal;
+    let retryMs = RETRY_MS;
+    if (refusal === "locked") {
+      // As a rule the transaction is over, and this replica has only to hear of it: asking tells.
+      retryMs = Math.min(2 ** batch.lockedTimes - 1, RETRY_MS);
+      batch.lockedTimes += 1;
+      this.clock.noteLock((batch.lockedSinceMs ??= this.clock.nowMs()));
+    }
+    batch.askedMs = this.#host.monotonicMs() - ASK_AGAIN_MS + retryMs;
+    this.#host.wakeReaderAfter(this, retryMs + 1);
+  }
+
+  #run(batch: ReadBatch, replica: GroupReplica): void {
+    const { machine } = replica;
+    const { replyBudget } = this.#host;
+    batch.isConfirmed = true;
+    batch.isDue = false;
+    // After a purge the partition's own time is as late as the leader's.
+    const nowMs = batch.isPurged ? machine.timeMs : this.#host.nowMs();
+    batch.isPurged = false;
+    let isBlocked = false;
+    for (let i = 0; i < batch.sinks.length; i += 1) {
+      if (i % PREFETCH_KEYS_MAX === 0) batch.prefetch(i, machine, this.#spans);
+      // One that is to see a write waits for that: it is carried out here soon.
+      if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;
+      if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
+      else if (!this.#tryRead(batch, i, machine, nowMs)) isBlocked = true;
+    }
+    if (isBlocked) this.#askLater(batch, batch.purging?.size ? "unreachable" : "locked");
+    else this.#forgetIfDone(batch);
+  }
+
+  /** Answers the read, or puts it off. False when a lock or a key whose time has come is in its way. */
+  #tryRead(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): boolean {
+    batch.load(i, this.#args);
+    const spec = batch.specs[i];
+    if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
+    // While a purge is under way it is not worked out in vain, at each try.
+    if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
+    const { dueKeysMet } = machine.view;
+    const reply = this.#read(batch, i, machine, nowMs);
+    const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
+    if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
+    if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
+    else this.#putOff(batch, i);
+    return true;
+  }
+
+  /** The command that is loaded. Only a collection can take much longer than its answer shows. */
+  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
+    const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
+    if (hasNoPlace) return refusalError("unreachable");
+    const spec = batch.specs[i];
+    if (spec.needs !== "collections") return machine.read(spec, this.#args, nowMs);
+    const startMs = this.#host.monotonicMs();
+    const reply = machine.read(spec, this.#args, nowMs);
+    this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
+    return reply;
+  }
+
+  /** Of the command that is loaded, the keys at `positions`. False when there are none. */
+  #purge(batch: ReadBatch, positions: readonly number[]): boolean {
+    const purging = (batch.purging ??= new Set());
+    for (const key of positions.map((position) => this.#args.key(position))) {
+      if (purging.has(key)) continue;
+      purging.add(key);
+      this.#host.purgeKey(this.group, key, (reply) => {
+        purging.delete(key);
+        if (reply instanceof MinikeyError) return;
+        batch.isPurged = true;
+        if (batch.open > 0 && purging.size === 0) this.#ask(batch);
+      });
+    }
+    return positions.length > 0;
+  }
+
+  #answer(batch: ReadBatch, i: number, reply: Reply, when: "now" | "later" = "now"): void {
+    const read = batch.take(i);
+    if (read === undefined) return;
+    this.#open -= 1;
+    if (when === "now") answer(read.sink, read.context, "read", reply);
+    else this.#kept.answerLater(read.sink, read.context, reply);
+    this.#followers.onAnswered(batch, i);
+  }
+
+  /** Answers whatever waits for more than its turn. */
+  #expire(batch: ReadBatch, error: MinikeyError): void {
+    for (let i = 0; i < batch.sinks.length; i += 1) {
+      if (!batch.late.has(i)) this.#answer(batch, i, error);
+    }
+    this.#forgetIfDone(batch);
+  }
+
+  #forgetIfDone(batch: ReadBatch): void {
+    if (batch.open > 0) return;
+    const at = this.#asked.indexOf(batch);
+    if (at < 0) return;
+    this.#asked.splice(at, 1);
+    if (batch.isAwaited) this.#askAgainFrom(at);
+  }
+}

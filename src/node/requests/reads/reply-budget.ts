@@ -1,0 +1,99 @@
+/**
+ * Shares the event loop among those who read large values: so many bytes are answered in one turn, and further reads
+ * wait for the next, where their owners take turns. An owner is a connection, or a request that has none.
+ *
+ * How long an answer is shows when it is read. So whoever has read one in vain is not tried again in that turn, while
+ * short answers to others are never put off.
+ *
+ * Reads that take long, as of a whole collection, are shared out in the same way, by their time.
+ */
+import { type Reply, Slice } from "../../../commands/reply.js";
+import { valueBytesOf } from "../../../commands/reply-encoding.js";
+
+/** A millisecond's work, as each byte is copied a few times on its way to the socket. */
+export const ANSWERED_BYTES_MAX = 1024 * 1024;
+/** With what was read in vain. */
+const READ_BYTES_MAX = 8 * 1024 * 1024;
+/** Shorter answers are not counted. */
+const LARGE_BYTES = 4 * 1024;
+
+const WORK_MS_MAX = 5;
+/** Quicker reads are not counted. */
+const SLOW_MS = 0.1;
+
+export class ReplyBudget {
+  /** Of answers that are read and wait for their turn (kept-replies.ts). */
+  keptBytes = 0;
+  readonly #atNextTurn: (run: () => void) => void;
+  /** Read in this turn, of large answers. */
+  #readBytes = 0;
+  /** Of the slow reads of this turn, and whose they were. */
+  #workMs = 0;
+  readonly #workers = new Set<object>();
+  #isTurnDue = false;
+  /** The reads put off of each owner, oldest first. The owner at the front is next. */
+  readonly #waiting = new Map<object, (() => void)[]>();
+
+  constructor(atNextTurn: (run: () => void) => void) {
+    this.#atNextTurn = atNextTurn;
+  }
+
+  /** Whether a read of this owner may be carried out in this turn. */
+  mayRead(owner: object): boolean {
+    if (this.#workMs >= WORK_MS_MAX && this.#workers.has(owner)) return false;
+    return this.#readBytes < READ_BYTES_MAX && (this.#waiting.size === 0 || !this.#waiting.has(owner));
+  }
+
+  /** A read of this owner has taken so long. */
+  noteWork(owner: object, tookMs: number): void {
+    if (tookMs < SLOW_MS) return;
+    this.#workMs += tookMs;
+    this.#workers.add(owner);
+    this.#awaitTurn();
+  }
+
+  /** Counts what was read. False: it is too much for this turn, and to be read again in a later one. */
+  mayAnswer(reply: Reply): boolean {
+    return this.mayTake(reply instanceof Slice ? reply.end - reply.start : valueBytesOf(reply));
+  }
+
+  /** The same, of an answer of that size. */
+  mayTake(sizeBytes: number): boolean {
+    if (sizeBytes < LARGE_BYTES) return true;
+    const isLeft = this.#readBytes < ANSWERED_BYTES_MAX;
+    this.#readBytes += sizeBytes;
+    this.#awaitTurn();
+    return isLeft;
+  }
+
+  /** Calls `read` in a later turn, behind what this owner has put off before. */
+  putOff(owner: object, read: () => void): void {
+    const reads = this.#waiting.get(owner);
+    if (reads === undefined) this.#waiting.set(owner, [read]);
+    else reads.push(read);
+    this.#awaitTurn();
+  }
+
+  #awaitTurn(): void {
+    if (this.#isTurnDue) return;
+    this.#isTurnDue = true;
+    this.#atNextTurn(() => this.#onTurn());
+  }
+
+  #onTurn(): void {
+    this.#isTurnDue = false;
+    this.#readBytes = 0;
+    this.#workMs = 0;
+    this.#workers.clear();
+    while (this.#readBytes < ANSWERED_BYTES_MAX && this.#workMs < WORK_MS_MAX) {
+      const [next] = this.#waiting;
+      if (next === undefined) return;
+      const [owner, reads] = next;
+      const read = reads.shift();
+      this.#waiting.delete(owner);
+      if (reads.length > 0) this.#waiting.set(owner, reads);
+      read?.();
+    }
+    this.#awaitTurn();
+  }
+}

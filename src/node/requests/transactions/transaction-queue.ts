@@ -1,0 +1,392 @@
+/**
+ * The transactions of a keyspace that read, in the order in which they came to this node. At the end of a turn all that wait for
+ * nobody go into rounds (transaction-round.ts). Were two on the same key tried side by side, one would have read what is no
+ * longer so.
+ *
+ * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
+ *   that wait for the same.
+ * - Beyond that it waits for a moment at most. For those that wait for it: else pipelines over shared keys fall apart into many
+ *   small rounds, each behind the other. And once for busy clients that are about to ask again (gathering.ts).
+ * - The longer a round takes, the more go into the next one.
+ * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
+ *   (latches.ts), and at last locks its keys, against those who write without reading.
+ */
+
+import type { Reply } from "../../../commands/reply.js";
+import { MinikeyError } from "../../../core/errors.js";
+import { ContendedKeys } from "../../latches/contended-keys.js";
+import type { Latch, Latches } from "../../latches/latches.js";
+import { asReply } from "../../protocol/refusal.js";
+import { Gathering } from "../gathering.js";
+import { lockedTimeoutMs } from "../request-clock.js";
+import type { TurnWork } from "../turn-work.js";
+import { connected, groupedBy } from "./connected.js";
+import { NO_PREFIXES } from "./guards.js";
+import {
+  addClaims,
+  type Claim,
+  claimedOf,
+  hasClaimIn,
+  keysOfAll,
+  type QueuedTransaction,
+  READ_MODES,
+  type ReadMode,
+  type Transaction,
+} from "./queued-transaction.js";
+import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
+
+export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
+  readonly latches: Pick<Latches, "acquire">;
+}
+
+interface Queued extends QueuedTransaction {
+  isRunning: boolean;
+  isAnswered: boolean;
+  /** It has had its wait for clients, or needed none. */
+  wasReady: boolean;
+  /** Times that others were faster. */
+  conflicts: number;
+  /** Of a round with it. Halved when one has failed, perhaps for the sake of somebody else. */
+  membersMax: number;
+  /** When it came, or when one that it waits for was committed last. */
+  sinceMs: number;
+  /** Its wait for company, of which it has one at most. */
+  gathering: "not begun" | "under way" | "over";
+  /** What it is told when its time is over. */
+  refusal: MinikeyError | undefined;
+}
+
+/** A latch that has just been granted to the chain of that transaction. */
+interface Grant {
+  readonly to: Queued;
+  readonly latch: Latch;
+}
+
+/** Begun in one turn. */
+const STARTED_MAX = 1024;
+/** A longer chain has a round of its own, which may take several turns. */
+const SHORT_CHAIN_MAX = 16;
+/** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
+const GATHERING_MS = 50;
+/** With transactions usually under way, from which on a round waits for those that are about to come. */
+const CONNECTIONS_MIN = 4;
+/** After so many conflicts. The first may have come of a replica that lags. */
+const LATCHED_FROM = 2;
+const LOCKED_FROM = 3;
+/** A chain that has waited for a lock in vain falls into so many: each try takes a request's time. */
+const PARTS_AFTER_LOCK = 16;
+/** The keys that all of a chain want are among the first. */
+const LATCHED_KEYS_MAX = 256;
+/** In times of a request, for which a transaction waits while nothing ahead of it moves. Abandoned locks go sooner. */
+const WAITED_TIMEOUTS = 4;
+
+export class TransactionQueue implements TurnWork {
+  isAwake = false;
+  readonly contended: ContendedKeys;
+  readonly #host: QueueHost & RoundHost;
+  /** In their order; those that run, too, and until the next turn those that are answered. */
+  #queued: Queued[] = [];
+  /** By how many rounds each is had. */
+  readonly #busy = new Map<Claim, number>();
+  /** Of those that were committed since the last turn. */
+  readonly #moved = new Set<Claim>();
+  readonly #clients: Gathering;
+
+  constructor(host: QueueHost) {
+    this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
+    this.contended = new ContendedKeys(host.clock);
+    this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
+  }
+
+  run(transaction: Transaction): void {
+    const { place } = transaction;
+    if (!place.mayBeTried(this)) {
+      this.#runInTurn(transaction);
+      return;
+    }
+    place.keepCompany(this);
+    this.#queued.push({
+      transaction,
+      sender: place.sender,
+      keys: transaction.namedKeys(),
+      listed: NO_PREFIXES,
+      mode: "local",
+      isHeavy: false,
+      isDear: false,
+      reply: null,
+      isRunning: false,
+      isAnswered: false,
+      wasReady: false,
+      conflicts: 0,
+      membersMax: STARTED_MAX,
+      sinceMs: this.#host.clock.monotonicMs(),
+      gathering: "not begun",
+      refusal: undefined,
+    });
+    this.#wake();
+  }
+
+  #runInTurn(transaction: Transaction): void {
+    transaction.place.change().then(
+      () => this.run(transaction),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
+  }
+
+  #wake(): void {
+    if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
+    else this.#moved.clear();
+  }
+
+  /** At the end of a turn. The replicas here first apply what they have heard in it, such as the end of the last round. */
+  flush(): void {
+    this.#host.clock.atTurnEnd(() => this.#beginRounds(undefined));
+  }
+
+  #beginRounds(grant: Grant | undefined): void {
+    const awaited = new Set<Claim>();
+    const ready = this.#takeReady(awaited);
+    if (this.#waitsForClients(ready, grant)) return;
+    // There is company enough.
+    if (ready.length === STARTED_MAX) awaited.clear();
+    const chains = connected(ready).map(alikeAtFirst);
+    const latched = grant && chains.find((chain) => chain.includes(grant.to));
+    if (latched === undefined) grant?.latch.release();
+    const local: Queued[] = [];
+    for (const chain of chains) {
+      const mode = modeOf(chain);
+      // Who had the latch before has written what the replicas here may not have yet.
+      if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
+      else if (this.#waitsForCompany(chain, awaited)) continue;
+      else if (this.#needsLatch(chain)) this.#awaitLatch(chain);
+      else if (mode === "local" && isShort(chain)) local.push(...chain);
+      else this.#runChain(chain, mode, undefined);
+    }
+    for (const members of groupedBy(local, kindOf)) {
+      const bundles = new TransactionRound(this.#host, members).runAtOnce((key) => this.#busy.has(key));
+      for (const bundle of bundles) this.#follow(bundle, undefined);
+      if (members.some(({ isRunning }) => !isRunning)) this.#wake();
+    }
+  }
+
+  /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
+  #waitsForClients(ready: readonly Queued[], grant: Grant | undefined): boolean {
+    const gathered = sendersOf(ready);
+    const mayWait =
+      grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
+    if (mayWait && this.#clients.mustWait(gathered, sendersOf(this.#queued))) return true;
+    if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(gathered);
+    for (const one of ready) one.wasReady = true;
+    return false;
+  }
+
+  /** Whether others wait for the chain, and for a round that is under way: when that is over, all go together. */
+  #waitsForCompany(chain: readonly Queued[], awaited: ReadonlySet<Claim>): boolean {
+    if (awaited.size === 0 || chain.some(({ gathering }) => gathering === "over")) return false;
+    if (!chain.some((one) => hasClaimIn(awaited, one))) return false;
+    const begun = chain.filter(({ gathering }) => gathering === "not begun");
+    if (begun.length === 0) return true;
+    for (const one of begun) one.gathering = "under way";
+    this.#host.clock.after(GATHERING_MS, () => {
+      for (const one of begun) one.gathering = "over";
+      this.#wake();
+    });
+    return true;
+  }
+
+  /** Those that wait for nobody; the claims of the others are added to `awaited`. Those whose time is over are answered. */
+  #takeReady(awaited: Set<Claim>): Queued[] {
+    const nowMs = this.#host.clock.monotonicMs();
+    const ready: Queued[] = [];
+    // A long run has a limit of its own: whoever waits for it, or for those who do, is not stuck.
+    const behindLong = new Set<Claim>();
+    for (const one of this.#queued) {
+      const isLongRun = one.transaction.isLong && (one.isRunning || one.isAnswered);
+      if (!isLongRun && (behindLong.size === 0 || !hasClaimIn(behindLong, one))) continue;
+      addClaims(behindLong, one);
+      addClaims(this.#moved, one);
+    }
+    this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
+    for (const queued of this.#queued) {
+      if (queued.isRunning || !this.#isInTime(queued, nowMs) || awaited.has(queued.sender)) continue;
+      if (ready.length === STARTED_MAX) {
+        this.#wake();
+        continue;
+      }
+      if (hasClaimIn(this.#busy, queued) || hasClaimIn(awaited, queued)) addClaims(awaited, queued);
+      else ready.push(queued);
+    }
+    this.#moved.clear();
+    return ready;
+  }
+
+  #isInTime(queued: Queued, nowMs: number): boolean {
+    const moved = this.#moved;
+    if (moved.has(queued.sender)) queued.sinceMs = nowMs;
+    else if (hasClaimIn(moved, queued)) {
+      queued.sinceMs = nowMs;
+      addClaims(moved, queued);
+    }
+    const { isPlain, place } = queued.transaction;
+    const { requestTimeoutMs } = this.#host.requests;
+    const isAlone = isPlain && !place.isAmongScripts;
+    const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
+    if (nowMs - queued.sinceMs <= limitMs) return true;
+    this.#answer(queued, queued.refusal ?? alwaysChanged());
+    this.#wake();
+    return false;
+  }
+
+  #isAwaited(running: QueuedTransaction): boolean {
+    const claims = new Set<Claim>();
+    addClaims(claims, running);
+    for (const one of this.#queued) {
+      if (one.isRunning || one.isAnswered || !hasClaimIn(claims, one)) continue;
+      if (!one.transaction.hasClientLeft) return true;
+      // Whoever waits for this one waits for both.
+      addClaims(claims, one);
+    }
+    return false;
+  }
+
+  #needsLatch(chain: readonly Queued[]): boolean {
+    return chain.some(({ transaction, keys }) => transaction.isKnownToAll && this.contended.hasAny(keys));
+  }
+
+  /** Whoever has come meanwhile goes into the same round. */
+  #awaitLatch(chain: readonly Queued[]): void {
+    const [first] = chain;
+    const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
+    const giveBack = this.#take(chain);
+    const onGranted = (latch: Latch): void => {
+      if (latch.hasWaited) this.contended.add(keys);
+      giveBack();
+      this.#beginRounds({ to: first, latch });
+    };
+    const { id } = first.transaction.route.keyspace;
+    this.#host.latches.acquire(
+      keys.map((key) => `${id} ${key}`),
+      onGranted,
+    );
+  }
+
+  #runChain(members: readonly Queued[], mode: ReadMode, latch: Latch | undefined): void {
+    this.#follow({ members, verdict: new TransactionRound(this.#host, members).runChain(mode) }, latch);
+  }
+
+  /** Nobody else has their claims until the function is called that it returns. */
+  #take(members: readonly Queued[]): () => void {
+    const claims = new Set<Claim>();
+    for (const member of members) addClaims(claims, member);
+    const count = (change: 1 | -1): void => {
+      for (const member of members) member.isRunning = change === 1;
+      for (const claim of claims) {
+        const rounds = (this.#busy.get(claim) ?? 0) + change;
+        if (rounds === 0) this.#busy.delete(claim);
+        else this.#busy.set(claim, rounds);
+      }
+    };
+    count(1);
+    return () => count(-1);
+  }
+
+  // --- What becomes of rounds ---
+
+  #follow({ members, verdict }: Bundle<Queued>, latch: Latch | undefined): void {
+    const giveBack = this.#take(members);
+    const release = () => {
+      latch?.release();
+      giveBack();
+      this.#wake();
+    };
+    verdict.then(
+      (end) => this.#onEnd(members, end, release),
+      (error: unknown) => this.#onError(members, asReply(error), release),
+    );
+  }
+
+  #onEnd(members: readonly Queued[], end: Verdict, release: () => void): void {
+    if (end === "conflict") {
+      this.#onConflict(members, release);
+      return;
+    }
+    const done = members.slice(0, end.done);
+    const keys = claimedOf(keysOfAll(done));
+    for (const member of done) this.#answer(member, end.unknown ?? member.reply);
+    this.#host.commits.whenEnded(keys, () => {
+      if (end.unknown === undefined) for (const member of done) addClaims(this.#moved, member);
+      release();
+    });
+  }
+
+  #onConflict(members: readonly Queued[], release: () => void): void {
+    for (const member of members) {
+      member.conflicts += 1;
+      // Its own run does not count as a wait.
+      const hasRunLong = member.isHeavy || member.transaction.isLong;
+      if (hasRunLong && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
+      const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
+      member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
+      if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
+      // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.
+      const { transaction } = member;
+      if (transaction.isPlain && transaction.isLong) member.keys = transaction.namedKeys();
+    }
+    if (members[0].conflicts === 1) release();
+    else this.#host.commits.afterPause(release);
+  }
+
+  /** Nothing was carried out. */
+  #onError(members: readonly Queued[], error: MinikeyError, release: () => void): void {
+    for (const member of members) member.refusal = error;
+    if (error.code === "CONFLICT") {
+      for (const member of members) member.membersMax = Math.ceil(members.length / PARTS_AFTER_LOCK);
+      this.#onConflict(members, release);
+      return;
+    }
+    for (const member of members) {
+      if (members.length === 1) this.#answer(member, error);
+      member.membersMax = Math.ceil(members.length / 2);
+      member.mode = "read";
+    }
+    release();
+  }
+
+  #answer(queued: Queued, reply: Reply): void {
+    queued.isAnswered = true;
+    queued.transaction.place.end();
+    queued.transaction.onReply(reply);
+  }
+}
+
+const isShort = (chain: readonly Queued[]): boolean =>
+  chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
+
+/** The same for those that can be in one round. */
+const kindOf = ({ transaction: { route } }: Queued): number =>
+  2 * route.keyspace.id + (route.level === "all" ? 1 : 0);
+
+function sendersOf(members: readonly Queued[]): number {
+  const senders = new Set<Claim>();
+  for (const { sender } of members) senders.add(sender);
+  return senders.size;
+}
+
+/** The surest that one of them needs. */
+const modeOf = (chain: readonly Queued[]): ReadMode =>
+  READ_MODES.findLast((mode) => chain.some((member) => member.mode === mode)) ?? "local";
+
+const roomOf = ({ transaction, membersMax }: Queued): number => (transaction.isLong ? 1 : membersMax);
+
+/** As many from the start of a chain as can be in one round. */
+function alikeAtFirst(chain: readonly Queued[]): readonly Queued[] {
+  if (chain.length === 1) return chain;
+  const kind = kindOf(chain[0]);
+  const end = chain.findIndex(
+    (queued, i) => i >= Math.min(roomOf(chain[0]), roomOf(queued)) || kindOf(queued) !== kind,
+  );
+  return end === -1 ? chain : chain.slice(0, end);
+}
+
+const alwaysChanged = (): MinikeyError =>
+  new MinikeyError("CONFLICT", "the keys were changed by others at the same time, again and again");

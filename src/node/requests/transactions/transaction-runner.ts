@@ -1,0 +1,168 @@
+/**
+ * Carries out what has keys in several partitions, and scripts. What reads goes into the queue (transaction-queue.ts). What only
+ * writes (`MSET`) rests on nothing, needs no place there, and shares a commit with others (shared-transactions.ts).
+ */
+import type { Reply } from "../../../commands/reply.js";
+import { TURN_WEIGHT_MAX } from "../../../commands/weight.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { NodeId } from "../../../core/ids.js";
+import { StepQueue } from "../../../core/step-queue.js";
+import type { Clock } from "../../../ports/clock.js";
+import type { Logger } from "../../../ports/logger.js";
+import type { Random } from "../../../ports/random.js";
+import { numberOf } from "../../cluster/map/cluster-map.js";
+import type { Route } from "../../cluster/router.js";
+import type { ContendedKeys } from "../../latches/contended-keys.js";
+import type { Latches } from "../../latches/latches.js";
+import { asReply, refusalError } from "../../protocol/refusal.js";
+import { lockedTimeoutMs, writesTimeoutMs } from "../request-clock.js";
+import type { Requests } from "../requests.js";
+import { STEPS_GRACE_MS, within } from "../within.js";
+import { type BlindWrites, blindWritesOf } from "./blind-writes.js";
+import type { KeyLister } from "./fetched-listings.js";
+import { GuardTurns } from "./guards.js";
+import { HeavyRuns } from "./heavy-runs.js";
+import type { Transaction } from "./queued-transaction.js";
+import { SharedTransactions } from "./shared-transactions.js";
+import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
+import { blindParts, blindPartsInTurns } from "./transaction-parts.js";
+import { type QueueHost, TransactionQueue } from "./transaction-queue.js";
+
+export interface TransactionRunnerParts {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly requests: Requests;
+  readonly latches: Latches;
+  /** As `NodeOptions` has it. */
+  readonly turnMs?: number | undefined;
+}
+
+/** Tries together with others, before it is tried alone. */
+const SHARED_TRIES_MAX = 3;
+const STARTING_POLL_MS = 10;
+
+export class TransactionRunner {
+  readonly commits: TransactionCommits;
+  readonly #requests: Requests;
+  readonly #clock: Clock;
+  readonly #steps: StepQueue;
+  readonly #shared: SharedTransactions;
+  readonly #queueHost: Omit<QueueHost, "guardTurns">;
+  /** By the keyspace's number. */
+  readonly #queues = new Map<number, TransactionQueue>();
+
+  constructor(parts: TransactionRunnerParts, lister: KeyLister) {
+    const { requests, clock, random, logger, self, latches, turnMs } = parts;
+    const commits = new TransactionCommits(requests, clock, random, self);
+    this.commits = commits;
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#steps = new StepQueue(clock);
+    const heavyRuns = new HeavyRuns(clock, turnMs);
+    this.#queueHost = { requests, clock, logger, latches, lister, commits, heavyRuns };
+    this.#shared = new SharedTransactions({
+      clock,
+      wake: (transactions) => requests.wakeReader(transactions),
+      commit: async (one) => await commits.commit(one),
+    });
+  }
+
+  /** Its time does not run during a lull, nor while a new keyspace elects its first leaders. */
+  run(transaction: Transaction): void {
+    const { keyspace } = transaction.route;
+    const waiting = this.#requests.lulls.waitingIn(keyspace.id);
+    if (waiting !== undefined) waiting.push(() => this.run(transaction));
+    else if (this.#requests.isAnyStarting(keyspace))
+      this.#clock.after(STARTING_POLL_MS, () => this.run(transaction));
+    else if (transaction.isPlain && transaction.isLong) this.#beginLong(transaction);
+    else this.#begin(transaction);
+  }
+
+  /** An `MSETNX` of many keys. Later transactions of its connection wait for it by their places. */
+  #beginLong(transaction: Transaction): void {
+    this.#steps.run(transaction.gatherKeys()).then(
+      () => this.#queueOf(transaction.route).run(transaction),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
+  }
+
+  #begin(transaction: Transaction): void {
+    const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
+    const { valueBytesMax } = this.#requests;
+    const writes = mayBeBlind
+      ? blindWritesOf(transaction, { nowMs: this.#requests.nowMs(), valueBytesMax })
+      : undefined;
+    if (writes === undefined) this.#queueOf(transaction.route).run(transaction);
+    else this.#runBlind(transaction, writes);
+  }
+
+  #runBlind(transaction: Transaction, writes: BlindWrites): void {
+    this.#writeInTurn(transaction, writes).then(
+      (reply) => transaction.onReply(reply),
+      (error: unknown) => transaction.onReply(asReply(error)),
+    );
+  }
+
+  async #writeInTurn(transaction: Transaction, blind: BlindWrites): Promise<Reply> {
+    // What comes before it on its connection has a time of its own.
+    while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
+    const timeMs = writesTimeoutMs(this.#requests.requestTimeoutMs, blind.writes.length);
+    const lockedUntilMs = this.#clock.monotonicMs() + lockedTimeoutMs(timeMs);
+    for (let leftMs = timeMs; ; ) {
+      const writing = this.#write(transaction, blind, Math.min(leftMs, timeMs)).catch(asReply);
+      const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, writing);
+      if (reply === undefined) throw unknownOutcome();
+      const isLocked = reply instanceof MinikeyError && reply.code === "CONFLICT";
+      leftMs = lockedUntilMs - this.#clock.monotonicMs();
+      if (!isLocked || leftMs <= 0) return reply;
+    }
+  }
+
+  contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {
+    return this.#queueOf(route).contended;
+  }
+
+  #queueOf({ keyspace }: Route): TransactionQueue {
+    const known = this.#queues.get(numberOf(keyspace));
+    if (known !== undefined) return known;
+    const host = this.#queueHost;
+    const queue = new TransactionQueue({ ...host, guardTurns: new GuardTurns(this.#clock, host.latches) });
+    this.#queues.set(numberOf(keyspace), queue);
+    return queue;
+  }
+
+  async #write(transaction: Transaction, { writes, reply }: BlindWrites, timeMs: number): Promise<Reply> {
+    if (writes.length === 0) return reply;
+    const keys = writes.map(({ key }) => key);
+    const isLong = writes.length > TURN_WEIGHT_MAX;
+    const { commits } = this;
+    const { route, place } = transaction;
+    const onCommitted = () => transaction.onCommitted();
+    const deadlineMs = this.#clock.monotonicMs() + timeMs;
+    let lockedSinceMs: number | undefined;
+    for (let failures = 0; ; ) {
+      const now = this.#requests.currentRoute(route);
+      const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
+      // Commands of this node on the same keys go together once these are free, and do not fight for them.
+      if (!commits.areFree(keys)) await commits.untilFree(keys, route, deadlineMs);
+      const mayShare = !isLong && failures < SHARED_TRIES_MAX;
+      const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
+      let company = companyNow();
+      for (; !place.mayBeTried(company); company = companyNow()) await place.change();
+      const one = { parts, level: route.level, deadlineMs, onCommitted, place };
+      const isShared = company !== undefined;
+      const outcome = isShared ? await this.#shared.join(one) : await commits.commit(one);
+      if (outcome === "committed") return reply;
+      if (outcome === "not tried") continue;
+      if (this.#clock.monotonicMs() > deadlineMs) {
+        throw outcome instanceof MinikeyError ? outcome : refusalError("locked");
+      }
+      failures += 1;
+      commits.noteLock(route, (lockedSinceMs ??= this.#clock.monotonicMs()));
+      // What was in the way of a shared transaction may not be in the way of this command.
+      if (!isShared || !commits.isReady(parts)) await commits.pause();
+    }
+  }
+}

@@ -1,0 +1,66 @@
+/** The writes to one partition that gather for its next batch (partition-writer.ts). */
+import { ByteWriter } from "../../../codec/byte-writer.js";
+import { encodeCommand } from "../../../commands/encoding.js";
+import type { Args } from "../../../commands/types.js";
+import { BATCH_WEIGHT_MAX } from "../../../commands/weight.js";
+import { type BatchLevel, makeBatch } from "../../partition/batch.js";
+import { type Batch, type Command, newBatch } from "./write-batch.js";
+
+const BATCH_BYTES_MAX = 1024 * 1024;
+
+export class BatchBuilder {
+  readonly #encoded = new ByteWriter(16 * 1024);
+  #commands: Command[] = [];
+  #weight = 0;
+  #level: BatchLevel = "majority";
+  #deadlineMs = 0;
+
+  get isEmpty(): boolean {
+    return this.#commands.length === 0;
+  }
+
+  get isFull(): boolean {
+    return this.sizeBytes >= BATCH_BYTES_MAX;
+  }
+
+  get sizeBytes(): number {
+    return this.#encoded.length;
+  }
+
+  /** Whether such a write can go with those that have gathered. */
+  takes(args: Args, weight: number, level: BatchLevel): boolean {
+    const hasRoom =
+      this.sizeBytes + args.bytesUsed <= BATCH_BYTES_MAX && this.#weight + weight <= BATCH_WEIGHT_MAX;
+    return hasRoom && level === this.#level;
+  }
+
+  /** Before the first write. */
+  begin(level: BatchLevel, deadlineMs: number): void {
+    this.#level = level;
+    this.#deadlineMs = deadlineMs;
+  }
+
+  add(opcode: number, args: Args, weight: number, command: Command): void {
+    encodeCommand(this.#encoded, opcode, args);
+    this.#commands.push(command);
+    this.#weight += weight;
+  }
+
+  /** All that have gathered. `last`: which of the writes to the partition the last of them is. */
+  cut(last: number): Batch {
+    const commands = this.#commands;
+    const data = makeBatch(this.#level, this.#encoded.bytes, 0, this.sizeBytes);
+    this.#encoded.clear();
+    this.#commands = [];
+    this.#weight = 0;
+    const count = commands.length;
+    return newBatch({
+      first: last - count + 1,
+      count,
+      data,
+      level: this.#level,
+      commands,
+      deadlineMs: this.#deadlineMs,
+    });
+  }
+}

@@ -1,0 +1,31 @@
+/**
+ * The replies that a writer has got since it last sent a batch. All replicas keep them, in memory and in checkpoints, until the
+ * session's next batch says that they have arrived (partition/sessions.ts). The last of a session would stay.
+ */
+import type { Reply } from "../../../commands/reply.js";
+import { valueBytesOf } from "../../../commands/reply-encoding.js";
+
+/** So few are not worth an entry of the log. */
+const KEPT_BYTES_MAX = 4 * 1024;
+const ITEM_BYTES = 8;
+/** The next write is waited for so long. */
+const QUIET_MS = 5_000;
+
+export class UnacknowledgedReplies {
+  readonly #ofBatches: (readonly Reply[])[] = [];
+
+  add(replies: readonly Reply[]): void {
+    this.#ofBatches.push(replies);
+  }
+
+  /** A batch leaves. */
+  clear(): void {
+    while (this.#ofBatches.length > 0) this.#ofBatches.pop();
+  }
+
+  /** Whether an empty batch is to leave, when none has for so long. True once at most for the same replies. */
+  needBatch(idleMs: number): boolean {
+    if (this.#ofBatches.length === 0 || idleMs < QUIET_MS) return false;
+    return valueBytesOf(this.#ofBatches.splice(0), ITEM_BYTES) > KEPT_BYTES_MAX;
+  }
+}

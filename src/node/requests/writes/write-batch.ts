@@ -1,0 +1,107 @@
+/** A batch of writes as its origin keeps it, from when it is cut until it is answered (partition-writer.ts). */
+import { ByteReader } from "../../../codec/byte-reader.js";
+import { decodeCommandFrom } from "../../../commands/encoding.js";
+import { Args } from "../../../commands/types.js";
+import { type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import { BATCH_HEADER_BYTES, type BatchLevel, makeBatch } from "../../partition/batch.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import type { Refusal } from "../../protocol/refusal.js";
+import { type MovedCommand, placeOfWrite } from "../moved-commands.js";
+
+/** No object literal: after a burst V8 would make all of these among the old objects, where they keep their sinks for long. */
+export class Command {
+  readonly sink: ReplySink;
+  readonly context: RequestContext | undefined;
+
+  constructor(sink: ReplySink, context: RequestContext | undefined) {
+    this.sink = sink;
+    this.context = context;
+  }
+}
+
+/** A command whose time is over, and whose sink waits for its reply all the same (overdue-writes.ts). */
+export interface OverdueWrite {
+  readonly sink: ReplySink;
+  /** Among the commands of its batch. */
+  readonly index: number;
+}
+
+export const NONE_OVERDUE: readonly OverdueWrite[] = [];
+
+export interface Batch {
+  /** Which of the writes to this partition its first command is, and how many it was made with. */
+  readonly first: number;
+  readonly count: number;
+  /** What it takes of the window's bytes. */
+  windowBytes: number;
+  session: number;
+  sequence: number;
+  data: Bytes;
+  readonly level: BatchLevel;
+  /** Empty when they have been answered already, or are overdue. */
+  commands: readonly Command[];
+  overdue: readonly OverdueWrite[];
+  /** By the partition's `RequestClock`, as `sentMs` is. */
+  readonly deadlineMs: number;
+  /** By the same clock, when its first command first met a lock. */
+  lockedSinceMs: number | undefined;
+  /** Times sent and not refused since: above 0, a leader may have proposed it. */
+  uncertain: number;
+  /** Why it was not taken the last time. */
+  refusal: Refusal;
+  /** The writer's epoch when it was sent last. */
+  sentEpoch: number;
+  sentMs: number;
+  isDone: boolean;
+}
+
+type Contents = Pick<Batch, "first" | "count" | "data" | "level" | "commands" | "deadlineMs">;
+
+/** Not numbered or sent yet. */
+export function newBatch(
+  { first, count, data, level, commands, deadlineMs }: Contents,
+  refusal: Refusal = "unreachable",
+): Batch {
+  return {
+    first,
+    count,
+    windowBytes: 0,
+    session: 0,
+    sequence: 0,
+    data,
+    level,
+    commands,
+    overdue: NONE_OVERDUE,
+    deadlineMs,
+    lockedSinceMs: undefined,
+    uncertain: 0,
+    refusal,
+    sentEpoch: 0,
+    sentMs: 0,
+    isDone: false,
+  };
+}
+
+/** A batch of what is left after the first `skipped` commands. */
+export function restOf(batch: Batch, skipped: number): Batch {
+  const args = new Args(EMPTY_BYTES);
+  const reader = new ByteReader(batch.data, "batch", "INTERNAL", BATCH_HEADER_BYTES);
+  for (let i = 0; i < skipped; i += 1) decodeCommandFrom(reader, args);
+  const data = makeBatch(batch.level, batch.data, reader.position, batch.data.length);
+  const rest = {
+    first: batch.first + skipped,
+    count: batch.count - skipped,
+    commands: batch.commands.slice(skipped),
+  };
+  return newBatch({ ...batch, ...rest, data }, batch.refusal);
+}
+
+/** Its commands, of which none was carried out, for other partitions. */
+export function movedWrites({ data, first, commands, level }: Batch): MovedCommand[] {
+  const reader = new ByteReader(data, "batch", "INTERNAL", BATCH_HEADER_BYTES);
+  return commands.map(({ sink, context }, i) => {
+    const args = new Args(EMPTY_BYTES);
+    const opcode = decodeCommandFrom(reader, args);
+    return { place: placeOfWrite(first + i), opcode, args, sink, context, level };
+  });
+}

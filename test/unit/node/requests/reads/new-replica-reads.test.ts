@@ -1,0 +1,69 @@
+/** A replica that has come to a node may lack what the node's clients have written meanwhile. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../../sim/cluster/client.js";
+import { ContextOrder } from "../../../../../src/node/protocol/context-order.js";
+import { GROUP } from "../../partition/partition-fixture.js";
+import { writeEntry } from "../../replication/lone-replica.js";
+import { bytesReply, codeOf, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
+
+test("it answers stale reads when it has caught up, those that have waited first", async () => {
+  const replica = await followerWith(["SET", "k", "v"]);
+  const host = new ScriptedHost(replica.group);
+  host.writtenElsewhere.add(GROUP);
+  const asked = host.get("key2", "stale");
+  host.reader.flush();
+  host.writtenElsewhere.sweep();
+  await confirmReads(replica, 2);
+  const gathered = host.get("key2", "stale");
+  assert.deepEqual([asked, gathered], [[], []]);
+  replica.append(1, { index: 1, term: 1 }, [writeEntry(2)], 2);
+  await replica.pass();
+  assert.deepEqual([asked, gathered, host.get("key2", "stale")], [["value2"], ["value2"], ["value2"]]);
+});
+
+test("a stale read that waits for it goes before a later linearizable one", async () => {
+  const replica = await followerWith(["SET", "k", "v"]);
+  const host = new ScriptedHost(replica.group);
+  host.writtenElsewhere.add(GROUP);
+  const answers = [host.get("k", "stale"), host.get("k")];
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assert.deepEqual(answers, [["v"], ["v"]]);
+});
+
+test("a read that a snapshot has overtaken is refused, also where it was held back behind another", async () => {
+  const replica = await followerWith(["SET", "k", "later"]);
+  const host = new ScriptedHost();
+  const { reader } = host;
+  const order = new ContextOrder();
+  const context = { ...newContext(), order };
+  const answers = [1, 2].map(() => {
+    const answer = host.get("k", "stale", context);
+    reader.flush();
+    return answer;
+  });
+  reader.onRemoteResult(2, [bytesReply("earlier")]);
+  // The write that `followerWith` has applied is this connection's, and came behind both reads.
+  reader.writes.given = 1;
+  order.noteWrite(GROUP, 1);
+  reader.writes.onSent(5, 1, 1, 1);
+  host.local = replica.group;
+  reader.onInstalled(replica.group);
+  assert.deepEqual(answers.map(codeOf), ["NO_QUORUM", "NO_QUORUM"]);
+});
+
+test("a read is refused whose later write is confirmed when the replica here retires", async () => {
+  const replica = await followerWith(["SET", "k", "earlier"]);
+  const host = new ScriptedHost(replica.group);
+  const { reader } = host;
+  const order = new ContextOrder();
+  const answers = host.get("k", "linearizable", { ...newContext(), order });
+  reader.flush();
+  reader.writes.given = 1;
+  order.noteWrite(GROUP, 1);
+  reader.writes.onSent(7, 1, 1, 1);
+  reader.writes.onConfirmed(1);
+  reader.onReplicaRetired();
+  assert.equal(codeOf(answers), "NO_QUORUM");
+});

@@ -1,0 +1,46 @@
+/** Transactions over several partitions whose keys others want, too. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { openTransactions } from "../../../../../sim/checks/replicas.js";
+import { newContext } from "../../../../../sim/cluster/client.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
+import { ask, keysApart, startedCluster, until } from "../../scenario.js";
+
+const WRITERS = 60;
+const TRANSACTIONS = 10;
+
+test("a transaction comes to its end though others change its keys all the time", async () => {
+  const cluster = await startedCluster({ seed: 7, distanceMs: 40 });
+  const [a, b] = keysApart(3, 2);
+  let written = 0;
+  let isOver = false;
+  for (let i = 0; i < WRITERS; i += 1) {
+    const sim = cluster.nodes[i % 3];
+    const write = (): void => {
+      if (isOver) return;
+      cluster.submissions.submit(sim, ["INCR", a], newContext(), (answer) => {
+        if (typeof answer === "number") written += 1;
+        write();
+      });
+    };
+    write();
+  }
+  const words = transactionWords(
+    [
+      ["INCR", a],
+      ["INCR", a],
+      ["INCR", b],
+    ],
+    NOTHING_WATCHED,
+  );
+  for (let i = 1; i <= TRANSACTIONS; i += 1) {
+    const reply = (await ask(cluster, cluster.nodes[i % 3], words)) as number[];
+    assert(Array.isArray(reply), String(reply));
+    assert.equal(reply[1], reply[0] + 1);
+    assert.equal(reply[2], i);
+  }
+  isOver = true;
+  await until(cluster, "all is answered", () => cluster.submissions.isQuiet);
+  assert.equal(await ask(cluster, cluster.nodes[0], ["GET", a]), String(written + 2 * TRANSACTIONS));
+  await until(cluster, "nothing is open", () => openTransactions(cluster).length === 0);
+});
