@@ -6,7 +6,7 @@
 import type { Link, LinkEvents } from "../../src/client/world.js";
 import { asBytes, type Bytes } from "../../src/core/bytes.js";
 import { crc32c } from "../../src/core/crc32c.js";
-import type { ClientSocket } from "../../src/server/resp/connection.js";
+import type { ClientSocket } from "../../src/server/resp/connection-host.js";
 import type { Connections } from "../../src/server/resp/connections.js";
 import type { SimNode } from "../cluster/cluster.js";
 import type { SeededRandom } from "../world/random.js";

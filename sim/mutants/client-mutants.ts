@@ -35,8 +35,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: "writer-given-back-early",
     mistake: "What is written to a socket has left, so that its memory can be used again.",
-    file: "src/server/resp/connection.ts",
-    text: "if (this.#socket.writableLength === 0) this.#host.writers.give(output);",
+    file: "src/server/resp/reply-stream.ts",
+    text: "if (socket.writableLength === 0) this.#host.writers.give(output);",
     replacement: "this.#host.writers.give(output);",
     attack: LIBRARY,
   },
@@ -44,7 +44,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: "reply-before-its-turn",
     mistake: "A reply that is there is sent, also before those of commands that came earlier.",
     file: "src/server/resp/connection.ts",
-    text: `    if (this.#pending.head !== undefined) {
+    text: `    if (this.pendingCount > 0) {
       this.#enqueue().onReply(reply);
       return;
     }
