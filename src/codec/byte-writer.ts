@@ -85,11 +85,16 @@ export class ByteWriter {
     this.raw(source, start, end);
   }
 
+  /** One byte a character, without a length. */
+  rawLatin1(text: string): void {
+    const at = this.reserve(text.length);
+    writeKey(this.#bytes, at, text);
+  }
+
   /** A varint length, then one byte a character. */
   latin1(text: string): void {
     this.varint(text.length);
-    const at = this.reserve(text.length);
-    writeKey(this.#bytes, at, text);
+    this.rawLatin1(text);
   }
 
   /** A varint length in bytes, then UTF-8. */

@@ -15,6 +15,7 @@ import {
   type ReplicaId,
 } from "../core/ids.js";
 import { pauseUntil } from "../core/pause.js";
+import { within } from "../core/within.js";
 import { Backups } from "./backup/backups.js";
 import { USERS_KEY } from "./backup/captures.js";
 import { ClusterView } from "./cluster/cluster-view.js";
@@ -72,7 +73,6 @@ import { Expiry } from "./requests/expiry.js";
 import { awaitAllReplicas } from "./requests/replication-barrier.js";
 import { Requests } from "./requests/requests.js";
 import { AbandonedTransactions } from "./requests/transactions/abandoned-transactions.js";
-import { within } from "./requests/within.js";
 import { expiryInfo, mapInfos, measure, sampleStored } from "./status.js";
 import { Ticker } from "./ticker.js";
 import { groupForWaiting } from "./waiting/group-for-waiting.js";

@@ -1,28 +1,29 @@
 /** `cjson`, as Redis's scripts have it: JSON of bytes, whatever their encoding. Source: lua-cjson 2.1. */
+
+import { ByteWriter } from "../codec/byte-writer.js";
 import type { Span } from "../collections/node.js";
 import { parseDouble } from "../commands/numbers/double-text.js";
 import { allocUnsafeBytes, type Bytes, latin1ToBytes } from "../core/bytes.js";
 import { INTEGER_MAX, type JsonSettings } from "./cjson-settings.js";
 import { formatNumber } from "./format-number.js";
-import { OutputBytes } from "./output-bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Whatever a script sets: each level takes of the node's own stack. */
 const DEPTH_MAX = 1000;
+/** Room for what is encoded, before it grows. */
+const FIRST_BYTES = 256;
 
 // --- Encoding ---
 
 const ESCAPES: Readonly<Record<string, string>> = {
-  ...{
-    '"': '\\"',
-    "\\": "\\\\",
-    "/": "\\/",
-    "\b": "\\b",
-    "\t": "\\t",
-    "\n": "\\n",
-    "\f": "\\f",
-    "\r": "\\r",
-  },
+  '"': '\\"',
+  "\\": "\\\\",
+  "/": "\\/",
+  "\b": "\\b",
+  "\t": "\\t",
+  "\n": "\\n",
+  "\f": "\\f",
+  "\r": "\\r",
 };
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -38,21 +39,21 @@ function escapeOf(byte: number): string | undefined {
 /** By the byte; undefined for one that stays as it is. */
 const ESCAPED = Array.from({ length: 256 }, (_, byte) => escapeOf(byte));
 
-function encodeString(stack: LuaStack, output: OutputBytes, position: number): void {
+function encodeString(stack: LuaStack, output: ByteWriter, position: number): void {
   const { bytes, start, end } = stack.stringAt(position);
   stack.countBytes(end - start);
-  output.byte(QUOTE);
+  output.u8(QUOTE);
   let from = start;
   for (let at = start; at < end; at += 1) {
     const escaped = ESCAPED[bytes[at]];
     if (escaped === undefined) continue;
     stack.countBytes(escaped.length - 1);
-    output.copy(bytes, from, at);
-    output.latin1(escaped);
+    output.raw(bytes, from, at);
+    output.rawLatin1(escaped);
     from = at + 1;
   }
-  output.copy(bytes, from, end);
-  output.byte(QUOTE);
+  output.raw(bytes, from, end);
+  output.u8(QUOTE);
 }
 
 function numberText(stack: LuaStack, value: number, settings: JsonSettings): string {
@@ -63,23 +64,21 @@ function numberText(stack: LuaStack, value: number, settings: JsonSettings): str
   return stack.fail("Cannot serialise number: must not be NaN or Inf");
 }
 
-function encode(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
+function encode(stack: LuaStack, settings: JsonSettings, output: ByteWriter, depth: number): void {
   stack.count();
   switch (stack.typeAt(-1)) {
     case TYPES.string:
       encodeString(stack, output, -1);
       return;
     case TYPES.number:
-      output.latin1(numberText(stack, stack.numberAt(-1), settings));
+      output.rawLatin1(numberText(stack, stack.numberAt(-1), settings));
       return;
     case TYPES.boolean:
-      output.latin1(stack.booleanAt(-1) ? "true" : "false");
+      output.rawLatin1(stack.booleanAt(-1) ? "true" : "false");
       return;
     case TYPES.nil:
-      output.latin1("null");
-      return;
     case TYPES.lightUserdata:
-      output.latin1("null");
+      output.rawLatin1("null");
       return;
     case TYPES.table:
       encodeTable(stack, settings, output, depth + 1);
@@ -89,7 +88,7 @@ function encode(stack: LuaStack, settings: JsonSettings, output: OutputBytes, de
   }
 }
 
-function encodeTable(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
+function encodeTable(stack: LuaStack, settings: JsonSettings, output: ByteWriter, depth: number): void {
   if (depth > Math.min(settings.encodeDepthMax, DEPTH_MAX)) {
     stack.fail(`Cannot serialise, excessive nesting (${depth})`);
   }
@@ -122,48 +121,48 @@ function arrayLength(stack: LuaStack, { convertsSparse, sparseRatio, sparseSafe 
 function encodeArray(
   stack: LuaStack,
   settings: JsonSettings,
-  output: OutputBytes,
+  output: ByteWriter,
   length: number,
   depth: number,
 ): void {
   for (let i = 1; i <= length; i += 1) {
-    output.latin1(i === 1 ? "[" : ",");
+    output.rawLatin1(i === 1 ? "[" : ",");
     stack.lua.lua_rawgeti(stack.state, -1, i);
     encode(stack, settings, output, depth);
     stack.pop();
   }
-  output.latin1("]");
+  output.rawLatin1("]");
 }
 
-function encodeObject(stack: LuaStack, settings: JsonSettings, output: OutputBytes, depth: number): void {
+function encodeObject(stack: LuaStack, settings: JsonSettings, output: ByteWriter, depth: number): void {
   let separator = "{";
   stack.pushNil();
   while (stack.lua.lua_next(stack.state, -2) !== 0) {
     const type = stack.typeAt(-2);
-    output.latin1(separator);
+    output.rawLatin1(separator);
     // Reading a number as a string would change the key.
-    if (type === TYPES.number) output.latin1(`"${numberText(stack, stack.numberAt(-2), settings)}"`);
+    if (type === TYPES.number) output.rawLatin1(`"${numberText(stack, stack.numberAt(-2), settings)}"`);
     else if (type === TYPES.string) encodeString(stack, output, -2);
     else stack.fail("Cannot serialise table: table key must be a number or string");
-    output.latin1(":");
+    output.rawLatin1(":");
     encode(stack, settings, output, depth);
     stack.pop();
     separator = ",";
   }
-  output.latin1(separator === "{" ? "{}" : "}");
+  output.rawLatin1(separator === "{" ? "{}" : "}");
 }
 
 export function encodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'encode' (expected 1 argument)");
-  const output = new OutputBytes();
+  const output = new ByteWriter(FIRST_BYTES, allocUnsafeBytes);
   encode(stack, settings, output, 0);
-  stack.pushBytes(output);
+  stack.pushBytes({ bytes: output.bytes, start: 0, end: output.length });
   return 1;
 }
 
 // --- Decoding ---
 
-const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
+const isSpace = (byte: number): boolean => byte === 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d;
 const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
 /** What follows a number in an array or an object. */
 const isBehindValue = (byte: number): boolean => byte === 0x2c || byte === 0x5d || byte === 0x7d;
@@ -176,7 +175,14 @@ const NUMBER =
 /** How the numbers begin that `decode_invalid_numbers` is about. */
 const INVALID_NUMBER = /\+|-?(?:0[x\d]|inf|nan)/iy;
 const UNESCAPED: Readonly<Record<string, number>> = {
-  ...{ '"': 0x22, "\\": 0x5c, "/": 0x2f, b: 0x08, t: 0x09, n: 0x0a, f: 0x0c, r: 0x0d },
+  '"': 0x22,
+  "\\": 0x5c,
+  "/": 0x2f,
+  b: 0x08,
+  t: 0x09,
+  n: 0x0a,
+  f: 0x0c,
+  r: 0x0d,
 };
 
 /** Of a match of `NUMBER`. Undefined for a hexadecimal one that no double holds. */
@@ -362,6 +368,11 @@ class Decoder {
 
 export function decodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'decode' (expected 1 argument)");
-  new Decoder(stack, settings, stack.latin1At(1)).run();
+  const text = stack.latin1At(1);
+  // As a string of C, it ends at a NUL.
+  const nulAt = text.indexOf("\0");
+  if (text.length >= 2 && (nulAt === 0 || nulAt === 1))
+    stack.fail("JSON parser does not support UTF-16 or UTF-32");
+  new Decoder(stack, settings, nulAt === -1 ? text : text.slice(0, nulAt)).run();
   return 1;
 }

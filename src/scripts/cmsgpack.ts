@@ -1,15 +1,18 @@
 /** `cmsgpack`: MessagePack. Source: its specification (2013), and lua-cmsgpack 0.4 for what Lua's values become. */
-import type { Bytes } from "../core/bytes.js";
-import { OutputBytes } from "./output-bytes.js";
+
+import { ByteWriter } from "../codec/byte-writer.js";
+import { allocUnsafeBytes, type Bytes } from "../core/bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Tables in tables; what is deeper is nil. */
 const DEPTH_MAX = 16;
+/** Room for what is encoded, before it grows. */
+const FIRST_BYTES = 256;
 
 /** A float on its way, and its bytes. */
 const FLOAT = new DataView(new ArrayBuffer(8));
 
-class Writer extends OutputBytes {
+class Writer extends ByteWriter {
   /** A kind, and an integer of `sizeBytes`. */
   head(kind: number, value = 0, sizeBytes = 0): void {
     const at = this.reserve(1 + sizeBytes);
@@ -24,8 +27,8 @@ class Writer extends OutputBytes {
     const isShort = Math.fround(value) === value;
     if (isShort) FLOAT.setFloat32(0, value);
     else FLOAT.setFloat64(0, value);
-    this.byte(isShort ? 0xca : 0xcb);
-    for (let i = 0; i < (isShort ? 4 : 8); i += 1) this.byte(FLOAT.getUint8(i));
+    this.u8(isShort ? 0xca : 0xcb);
+    for (let i = 0; i < (isShort ? 4 : 8); i += 1) this.u8(FLOAT.getUint8(i));
   }
 }
 
@@ -57,7 +60,7 @@ function packString(writer: Writer, stack: LuaStack): void {
   else if (length < 2 ** 8) writer.head(0xd9, length, 1);
   else if (length < 2 ** 16) writer.head(0xda, length, 2);
   else writer.head(0xdb, length, 4);
-  writer.copy(bytes, start, end);
+  writer.raw(bytes, start, end);
 }
 
 function packValue(writer: Writer, stack: LuaStack, depth: number): void {
@@ -115,13 +118,13 @@ function packCount(writer: Writer, count: number, few: number, many: number): vo
 export function pack(stack: LuaStack): number {
   const { top } = stack;
   if (top === 0) stack.fail("bad argument #0 to 'pack' (MessagePack pack needs input.)");
-  const writer = new Writer();
+  const writer = new Writer(FIRST_BYTES, allocUnsafeBytes);
   for (let i = 1; i <= top; i += 1) {
     stack.lua.lua_pushvalue(stack.state, i);
     packValue(writer, stack, 0);
     stack.pop();
   }
-  stack.pushBytes(writer);
+  stack.pushBytes({ bytes: writer.bytes, start: 0, end: writer.length });
   return 1;
 }
 

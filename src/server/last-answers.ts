@@ -4,7 +4,7 @@
  * connection just broke would send them again to another node, as ioredis does, and they would be carried out twice.
  */
 import { MinikeyError } from "../core/errors.js";
-import { within } from "../node/requests/within.js";
+import { within } from "../core/within.js";
 import type { Clock } from "../ports/clock.js";
 
 /** A request's time, and then some for its client to read the answer. */

@@ -1,7 +1,7 @@
 /** All keyspaces, as `KEYSPACE LIST` and `GET /keyspaces` tell them. */
 import { MinikeyError } from "../core/errors.js";
+import { within } from "../core/within.js";
 import type { Database, KeyspaceInfo } from "../node/protocol/database.js";
-import { within } from "../node/requests/within.js";
 import type { Clock } from "../ports/clock.js";
 
 /** Clients list keyspaces as they connect, also to a node that is cut off: this is well within their patience. */

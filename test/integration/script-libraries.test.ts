@@ -57,6 +57,10 @@ c.encode_number_precision(2) return {c.encode(1/3),cjson.encode(1/3),c.new().enc
 local t={} for name,v in pairs(c) do t[#t+1]=name..type(v)..type(cjson[name]) end table.sort(t) return t
 return c.decode('["a\tb","c\nd\1"]')
 return pcall(c.decode,'"a\0b"') and 1 or 0
+return c.decode('[1,2]\0 and more')
+return c.decode('[\0001]')
+return c.decode('[1,\v2]')
+return c.decode('[1]\f')
 return c.encode(c.decode('[0,7,10,007,123456789012345,12345678901234567890,{"a":12},1e2,3 ,-4,2.50]'))
 c.decode_invalid_numbers(false) return pcall(c.decode,'[007]') and 1 or 0
 local t={} for i=0,255 do t[#t+1]=string.char(i) end return redis.sha1hex(c.encode({[table.concat(t,'x')]=t}))

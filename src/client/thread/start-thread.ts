@@ -10,8 +10,8 @@
  */
 import { MessageChannel, Worker } from "node:worker_threads";
 import { MinikeyError } from "../../core/errors.js";
+import { within } from "../../core/within.js";
 import { nodeStopping } from "../../node/protocol/refusal.js";
-import { within } from "../../node/requests/within.js";
 import { guardExit, newGate } from "../../platform/lmdb/gate.js";
 import { PortStream } from "../../platform/port-stream.js";
 import { threadFile } from "../../platform/thread-file.js";

@@ -23,8 +23,8 @@ import {
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { type Bytes, type Key, keyFromText } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { within } from "../../core/within.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
-import { within } from "../../node/requests/within.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { DenialLog } from "./denial-log.js";

@@ -38,6 +38,7 @@ import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { listOf } from "../../../core/lists.js";
+import { within } from "../../../core/within.js";
 import type { PathCandidates } from "../../../document/path-candidates.js";
 import type { PathList } from "../../../document/path-list.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -47,9 +48,8 @@ import type { ReplySink } from "../../protocol/database.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import { STARVING_MS } from "../lulls.js";
 import { MOVED } from "../moved-commands.js";
-import { lockedTimeoutMs } from "../request-clock.js";
+import { lockedTimeoutMs, STEPS_GRACE_MS } from "../request-clock.js";
 import type { Requests } from "../requests.js";
-import { STEPS_GRACE_MS, within } from "../within.js";
 import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
 import type { PathSink } from "./read-turn.js";
 

@@ -12,6 +12,7 @@ import { type Args, type Entry, makeArgs, type ValueType } from "../../../comman
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId, NodeId } from "../../../core/ids.js";
+import { within } from "../../../core/within.js";
 import type { CancelTimer, Clock } from "../../../ports/clock.js";
 import type { Random } from "../../../ports/random.js";
 import type { Route } from "../../cluster/router.js";
@@ -36,7 +37,6 @@ import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "../reads/snapshot-reads.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
-import { within } from "../within.js";
 import type { Prefixes } from "./guards.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
 

@@ -9,11 +9,11 @@ import { StagedView, type StagingTerms } from "../../../commands/transactions/st
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";
+import { within } from "../../../core/within.js";
 import { atOnce, inOneStep, type Work } from "../../../core/work.js";
 import type { Clock } from "../../../ports/clock.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import type { Requests } from "../requests.js";
-import { within } from "../within.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
 import type { HeavyRunHost, HeavyRuns } from "./heavy-runs.js";
