@@ -30,7 +30,7 @@ import type { Waits } from "./waiting/waits.js";
 export interface PeerMessagesParts {
   readonly logger: Logger;
   readonly bootstrap: Bootstrap;
-  readonly peerRegistry: PeerRegistry;
+  readonly peers: PeerRegistry;
   readonly reconciler: MapReconciler;
   readonly readmission: Readmission;
   readonly groups: Groups;
@@ -57,13 +57,13 @@ export class PeerMessages implements TransportEvents {
   }
 
   onFrame(from: NodeId, bytes: Bytes): void {
-    const { peerRegistry, eventual, requests, logger, membership, isStopped } = this.#parts;
+    const { peers, eventual, requests, logger, membership, isStopped } = this.#parts;
     if (isStopped() || membership.isGivenUp(from)) return;
     this.#parts.abandoned.onHeard(from);
     try {
       const frame = decodeFrame(bytes);
       if (frame.type === "note") this.#onNote(from, frame.text);
-      else if (!peerRegistry.isOwn(from)) return;
+      else if (!peers.isOwn(from)) return;
       else if (frame.type === "raft") this.#onMessage(from, frame.group, frame.message);
       else if (frame.type === "heartbeats") this.#onHeartbeats(from, frame.body);
       else if (frame.type === "request" || frame.type === "sync") eventual.onFrame(from, frame);
@@ -81,8 +81,8 @@ export class PeerMessages implements TransportEvents {
   }
 
   onGreeting(greeting: Greeting): void {
-    const { peerRegistry, bootstrap } = this.#parts;
-    if (peerRegistry.onGreeting(greeting)) bootstrap.onGreeting(greeting);
+    const { peers, bootstrap } = this.#parts;
+    if (peers.onGreeting(greeting)) bootstrap.onGreeting(greeting);
     else bootstrap.onDown(greeting.nodeId);
   }
 
@@ -106,9 +106,9 @@ export class PeerMessages implements TransportEvents {
   }
 
   #onLost(peer: NodeId): void {
-    const { reports, peerRegistry, eventual, bootstrap, reconciler, groups } = this.#parts;
+    const { reports, peers, eventual, bootstrap, reconciler, groups } = this.#parts;
     reports.onDown(peer);
-    peerRegistry.onDown(peer);
+    peers.onDown(peer);
     eventual.onDown(peer);
     bootstrap.onDown(peer);
     const member = reconciler.map.members.find(({ id }) => id === peer);
@@ -127,18 +127,18 @@ export class PeerMessages implements TransportEvents {
   }
 
   #onMessage(from: NodeId, id: GroupId, message: Message): void {
-    const { groups, reconciler, readmission, peerRegistry } = this.#parts;
+    const { groups, reconciler, readmission, peers } = this.#parts;
     const group = groups.get(id);
     // A message to an earlier replica of this node is not for this one.
     if (group === undefined || message.to !== group.replica) return;
     const number = memberNumberOf(message.from);
     if (reconciler.member(number) === undefined) {
-      reconciler.onUnknownMember(from, number, peerRegistry.addressOf(from));
+      reconciler.onUnknownMember(from, number, peers.addressOf(from));
     }
     const sender = reconciler.member(number);
     // Nobody speaks for others.
     if (sender?.id !== from) return;
-    if (peerRegistry.incarnationOf(from) < sender.incarnation) readmission.onReplaced(sender);
+    if (peers.incarnationOf(from) < sender.incarnation) readmission.onReplaced(sender);
     else if (!this.#mustDrop(message)) {
       if (message.type === "read-index") groups.reserve.onAsked(from);
       else groups.reserve.onMessage(group, message);
@@ -155,14 +155,14 @@ export class PeerMessages implements TransportEvents {
   }
 
   #onNote(from: NodeId, text: string): void {
-    const { peerRegistry, bootstrap, readmission, reconciler, reports } = this.#parts;
+    const { peers, bootstrap, readmission, reconciler, reports } = this.#parts;
     const note = parseNote(text);
     if (note === undefined) return;
     if (note.kind === "rejoined") bootstrap.onRejoined(from, note);
     else if (note.kind === "rejoin-refused") bootstrap.onRefused(from, note);
     else if (note.kind === "rejoin") {
-      if (peerRegistry.isReturning(from)) readmission.onRejoin(from, note);
-    } else if (!peerRegistry.isOwn(from)) return;
+      if (peers.isReturning(from)) readmission.onRejoin(from, note);
+    } else if (!peers.isOwn(from)) return;
     else if (note.kind === "replaced") reconciler.onReplaced(note.incarnation);
     // Members that were given up may come back together, and lead what others lead now.
     else if (!isRemoved(reconciler.map, from)) {

@@ -13,7 +13,7 @@ import type { MapReconciler } from "./map-reconciler.js";
 export interface OwnZoneParts {
   readonly self: NodeId;
   /** Undefined for none. */
-  readonly zone: string | undefined;
+  readonly zone?: string | undefined;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
   readonly versions: Pick<LogVersions, "canAllApply">;
