@@ -1,6 +1,4 @@
-/**
- * Carries reads and writes to the partitions, wherever they are led.
- */
+/** Carries reads and writes to the partitions, wherever they are led. */
 
 import { keyArguments } from "../../commands/key-positions.js";
 import type { Reply } from "../../commands/reply.js";
@@ -8,7 +6,6 @@ import type { Scripts } from "../../commands/script-runner.js";
 import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
 import { NewPartitions } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
@@ -20,18 +17,18 @@ import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from "../protocol/peer-frames.js";
 import { answer } from "../protocol/pending.js";
-import { nodeStopping, refusalError, type Sending } from "../protocol/refusal.js";
+import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
 import { LeaderlessGroups } from "./leaderless-groups.js";
 import { Lulls } from "./lulls.js";
-import { MOVED } from "./moved-commands.js";
+import { OpenPartitions } from "./open-partitions.js";
 import { PeerRequestServer } from "./peer-request-server.js";
 import { AskedRequests } from "./reads/asked-requests.js";
 import { LocalReads } from "./reads/local-reads.js";
-import { PartitionReader } from "./reads/partition-reader.js";
+import type { PartitionReader } from "./reads/partition-reader.js";
 import type { ReaderHost } from "./reads/reader-host.js";
 import { ReaderWakeups } from "./reads/reader-wakeups.js";
 import { ReplyBudget } from "./reads/reply-budget.js";
@@ -40,7 +37,7 @@ import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
 import { UnappliedCommits } from "./unapplied-commits.js";
 import { AllReplicaAcks } from "./writes/all-replica-acks.js";
-import { PartitionWriter, type WriterHost } from "./writes/partition-writer.js";
+import type { PartitionWriter, WriterHost } from "./writes/partition-writer.js";
 import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
 import { WrittenElsewhere } from "./writes/written-elsewhere.js";
@@ -60,7 +57,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly unappliedCommits = new UnappliedCommits(this);
   readonly writtenElsewhere = new WrittenElsewhere(
     (group) => this.replica(group),
-    (group) => this.#readers.get(group)?.onCaughtUp(),
+    (group) => this.#open.readers.get(group)?.onCaughtUp(),
   );
   /** Keys that were removed at this node's wish, as their time had come. */
   expiredKeys = 0;
@@ -70,14 +67,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly paused: PausedWrites;
   readonly earlier: EarlierCommands;
   readonly lulls: Lulls;
-  isClosed = false;
   readonly #host: RequestsHost;
-  readonly #writers = new Map<GroupId, PartitionWriter>();
-  /** For what ends transactions: it must not wait behind writes that wait for these transactions. */
-  readonly #ownWriters = new Map<GroupId, PartitionWriter>();
-  /** For what waits for all replicas, and must hold up no other writes (replication-barrier.ts). */
-  readonly #barrierWriters = new Map<GroupId, PartitionWriter>();
-  readonly #readers = new Map<GroupId, PartitionReader>();
+  readonly #open: OpenPartitions;
   readonly #writerOfSession = new Map<number, PartitionWriter>();
   readonly #asked: AskedRequests<PartitionReader>;
   readonly #allReplicaAcks: AllReplicaAcks;
@@ -95,19 +86,24 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
-    this.handover = new Handover(this.#writers, this.#readers);
+    this.#open = new OpenPartitions(host, this);
+    this.handover = new Handover(this.#open.writers, this.#open.readers);
     this.#lost = new LeaderlessGroups(host.clock);
     this.#new = new NewPartitions(host);
     this.#rounds = new Rounds(host);
     this.#wakeups = new ReaderWakeups(host.clock);
     this.lulls = new Lulls(host);
     this.earlier = new EarlierCommands({
-      ...{ clock: host.clock, requestTimeoutMs: host.requestTimeoutMs },
-      ...{ readers: this.#readers, rounds: this.#rounds, endingKeys: this.endingKeys },
+      clock: host.clock,
+      requestTimeoutMs: host.requestTimeoutMs,
+      readers: this.#open.readers,
+      rounds: this.#rounds,
+      endingKeys: this.endingKeys,
     });
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
-      ...{ transport: host.transport, versions: host.versions },
+      transport: host.transport,
+      versions: host.versions,
       proposals: this.#proposals,
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),
@@ -133,8 +129,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     sink: ReplySink,
     context: RequestContext | undefined,
   ): void {
-    const writer = this.#writers.get(group) ?? this.#newWriter(group);
-    if (writer === undefined) answer(sink, context, "write", this.#refusalOf(group));
+    const writer = this.#open.writerOf(group);
+    if (writer === undefined) answer(sink, context, "write", this.#open.refusalOf(group));
     else {
       this.#countInRound("write", context?.order);
       writer.submit(opcode, args, level, sink, context);
@@ -144,15 +140,15 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** A command of the node itself, which ignores locks. In order with others of its kind, not with `write`. */
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: BatchLevel, sink: ReplySink): void {
     assert(command.ignoresLocks, "% may meet a lock", command.name);
-    const writer = this.#ownWriters.get(group) ?? this.#newOwnWriter(group, this.#ownWriters);
-    if (writer === undefined) sink.onReply(this.#ownRefusalOf(group));
+    const writer = this.#open.ownWriterOf(group);
+    if (writer === undefined) sink.onReply(this.#open.ownRefusalOf(group));
     else writer.submit(command.opcode, args, level, sink, undefined);
   }
 
   /** As `writeOwn` at level `all`, in no order with other writes. */
   writeBarrier(group: GroupId, command: NodeCommandSpec, args: Args, sink: ReplySink): void {
-    const writer = this.#barrierWriters.get(group) ?? this.#newOwnWriter(group, this.#barrierWriters);
-    if (writer === undefined) sink.onReply(this.#ownRefusalOf(group));
+    const writer = this.#open.barrierWriterOf(group);
+    if (writer === undefined) sink.onReply(this.#open.ownRefusalOf(group));
     else writer.submit(command.opcode, args, "all", sink, undefined);
   }
 
@@ -164,8 +160,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     sink: ReplySink,
     context: RequestContext | undefined,
   ): void {
-    const reader = this.#readers.get(group) ?? this.#newReader(group);
-    if (reader === undefined) answer(sink, context, "read", this.#refusalOf(group));
+    const reader = this.#open.readerOf(group);
+    if (reader === undefined) answer(sink, context, "read", this.#open.refusalOf(group));
     else {
       // A stale read looks past locks, and is not to miss a transaction that was sent before it.
       const mayMiss = guarantee === "stale" && this.#isEnding(spec, args);
@@ -189,18 +185,18 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** Reads that have places among what the group applies. */
   placesIn(group: GroupId): (BatchPlaces & Pick<PartitionReader, "writes">) | undefined {
-    return this.#readers.get(group);
+    return this.#open.readers.get(group);
   }
 
   /** A snapshot has replaced the state of the group's replica here. */
   onInstalled(group: GroupReplica): void {
-    this.#readers.get(group.id)?.onInstalled(group);
+    this.#open.readers.get(group.id)?.onInstalled(group);
   }
 
   /** What this node sends to the group is not applied here any more. */
   onReplicaRetired(group: GroupId): void {
-    if (this.#writers.has(group) || this.#ownWriters.has(group)) this.writtenElsewhere.add(group);
-    this.#readers.get(group)?.onReplicaRetired();
+    if (this.#open.writers.has(group) || this.#open.ownWriters.has(group)) this.writtenElsewhere.add(group);
+    this.#open.readers.get(group)?.onReplicaRetired();
   }
 
   hasReplica(group: GroupId): boolean {
@@ -213,7 +209,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** As the group's `RequestClock` says. */
   hasLastingLock(group: GroupId): boolean {
-    return this.#readers.get(group)?.clock.hasLastingLock === true;
+    return this.#open.readers.get(group)?.clock.hasLastingLock === true;
   }
 
   /** Whether reads of the group are carried out here, and so can have places. */
@@ -225,7 +221,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Keyspaces may have been made, or dropped: then whoever waits for their groups is told. */
   onNewMap(): void {
     this.#new.followMap();
-    for (const group of this.#openGroups()) {
+    for (const group of this.#open.groups()) {
       if (!this.#host.exists(group)) this.#closeGroup(group);
     }
   }
@@ -233,28 +229,18 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Partitions may have lost what they have answered: what is under way to them is given up. */
   startAnew(): void {
     const lost = refusalError("unreachable");
-    for (const writer of this.#allWriters()) writer.startAnew(lost);
+    for (const writer of this.#open.allWriters()) writer.startAnew(lost);
     // What was sent and has not been applied here may never be.
-    for (const reader of this.#readers.values()) reader.onReplicaRetired();
+    for (const reader of this.#open.readers.values()) reader.onReplicaRetired();
   }
 
   #closeGroup(group: GroupId): void {
-    // What clients asked of a replaced partition may yet go on elsewhere.
-    const isMoving = this.#host.isReplaced(group) && !this.isClosed;
-    const own = [this.#ownWriters, this.#barrierWriters];
-    const kinds = isMoving ? own : [this.#writers, ...own, this.#readers];
-    const open = kinds.map((kind) => kind.get(group));
-    const reader = isMoving ? undefined : this.#readers.get(group);
-    // Commands that wait for those answered here start now: they must find nothing to wait in.
-    for (const kind of kinds) kind.delete(group);
-    if (!isMoving) {
+    if (!this.#open.isMoving(group)) {
       this.#allReplicaAcks.forget(group);
       this.#lost.forget(group);
     }
     this.writtenElsewhere.forget(group);
-    for (const each of open) each?.close(this.#ownRefusalOf(group));
-    // Some may wait there for commands that have gone on in other partitions.
-    reader?.end();
+    this.#open.close(group);
   }
 
   // --- The turn ---
@@ -262,14 +248,14 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Commands on partitions not answered yet. */
   get pending(): number {
     let pending = this.#pendingOf(true);
-    for (const writer of this.#ownWriters.values()) pending += writer.pending;
+    for (const writer of this.#open.ownWriters.values()) pending += writer.pending;
     return pending + (this.localReads?.pending ?? 0);
   }
 
   readonly #pendingOf = (withReads: boolean): number => {
     let pending = 0;
-    for (const writer of this.#writers.values()) pending += writer.pending;
-    if (withReads) for (const reader of this.#readers.values()) pending += reader.pending;
+    for (const writer of this.#open.writers.values()) pending += writer.pending;
+    if (withReads) for (const reader of this.#open.readers.values()) pending += reader.pending;
     return pending;
   };
 
@@ -280,8 +266,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   sweep(): void {
     this.#noteLost();
     this.#rounds.flushReaders();
-    for (const writer of this.#allWriters()) writer.sweep();
-    for (const reader of this.#readers.values()) reader.sweep();
+    for (const writer of this.#open.allWriters()) writer.sweep();
+    for (const reader of this.#open.readers.values()) reader.sweep();
     this.localReads?.sweep();
     this.writtenElsewhere.sweep();
     this.unappliedCommits.sweep();
@@ -290,15 +276,15 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** The group has a leader that it had not, or one can be reached again. */
   onLeaderFound(group: GroupId): void {
-    this.#writers.get(group)?.onLeaderFound();
-    this.#ownWriters.get(group)?.onLeaderFound();
-    this.#barrierWriters.get(group)?.onLeaderFound();
-    this.#readers.get(group)?.onLeaderFound();
+    this.#open.writers.get(group)?.onLeaderFound();
+    this.#open.ownWriters.get(group)?.onLeaderFound();
+    this.#open.barrierWriters.get(group)?.onLeaderFound();
+    this.#open.readers.get(group)?.onLeaderFound();
   }
 
   /** A peer can be reached again: with it perhaps a leader, or the majority that one needs. */
   onPeerUp(peer: NodeId): void {
-    for (const group of this.#openGroups()) {
+    for (const group of this.#open.groups()) {
       const leader = this.#host.leaderOf(group);
       if (leader === peer || leader === this.#host.self) this.onLeaderFound(group);
     }
@@ -306,23 +292,27 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** The node stops: everything unanswered is answered, and everything asked from now on refused. */
   close(): void {
-    this.isClosed = true;
-    for (const group of this.#openGroups()) this.#closeGroup(group);
+    this.#open.isClosed = true;
+    for (const group of this.#open.groups()) this.#closeGroup(group);
     this.localReads?.close();
+  }
+
+  get isClosed(): boolean {
+    return this.#open.isClosed;
   }
 
   /** True when nothing asked of this node is under way. */
   get isIdle(): boolean {
     if (this.pending > 0) return false;
-    for (const writer of this.#allWriters()) if (!writer.isIdle) return false;
+    for (const writer of this.#open.allWriters()) if (!writer.isIdle) return false;
     return true;
   }
 
   // --- What a group reports ---
 
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void {
-    this.#readers.get(group.id)?.onApplied(group);
-    this.#writers.get(group.id)?.onApplied();
+    this.#open.readers.get(group.id)?.onApplied(group);
+    this.#open.writers.get(group.id)?.onApplied();
     this.#rounds.onApplied();
     this.unappliedCommits.onApplied(group);
     const hasReplies = batch.status === "applied" || batch.status === "blocked";
@@ -353,7 +343,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
         this.#served.onRead(from, frame);
         break;
       case "read-result":
-        if (isStillLocked(frame.replies)) this.#readers.get(frame.group)?.clock.noteLastingLock();
+        if (isStillLocked(frame.replies)) this.#open.readers.get(frame.group)?.clock.noteLastingLock();
         else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
         break;
       case "lull":
@@ -452,7 +442,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   }
 
   wakeWriter(writer: PartitionWriter): void {
-    this.#rounds.wakeWriter(writer, this.#ownWriters.get(writer.group) === writer);
+    this.#rounds.wakeWriter(writer, this.#open.ownWriters.get(writer.group) === writer);
   }
 
   isHeld(group: GroupId, batch: Bytes): boolean {
@@ -504,7 +494,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   /** Also of groups that nothing was asked of: the first request is to be refused as soon as the next. */
   #noteLost(): void {
     for (const { id } of this.#host.replicas()) this.#noteLeader(id);
-    for (const id of this.#openGroups()) this.#noteLeader(id);
+    for (const id of this.#open.groups()) this.#noteLeader(id);
   }
 
   #noteLeader(group: GroupId): void {
@@ -519,52 +509,6 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     if (replica?.isLeader === true) return this.#proposals.reachesMajority(replica);
     const leader = this.#host.leaderOf(group);
     return leader !== undefined && this.#host.transport.isUp(leader);
-  }
-
-  /** Groups of which something was asked. */
-  #openGroups(): ReadonlySet<GroupId> {
-    return new Set([...[...this.#allWriters()].map(({ group }) => group), ...this.#readers.keys()]);
-  }
-
-  *#allWriters(): IterableIterator<PartitionWriter> {
-    yield* this.#writers.values();
-    yield* this.#ownWriters.values();
-    yield* this.#barrierWriters.values();
-  }
-
-  /** Undefined when nothing may be asked of the group. */
-  #newWriter(group: GroupId): PartitionWriter | undefined {
-    const reader = this.#readers.get(group) ?? this.#newReader(group);
-    if (reader === undefined) return undefined;
-    const writer = new PartitionWriter(group, this, reader.writes, reader.clock);
-    this.#writers.set(group, writer);
-    return writer;
-  }
-
-  #newOwnWriter(group: GroupId, writers: Map<GroupId, PartitionWriter>): PartitionWriter | undefined {
-    if (this.isClosed || !this.#host.exists(group)) return undefined;
-    const writer = new PartitionWriter(group, this);
-    writers.set(group, writer);
-    return writer;
-  }
-
-  #newReader(group: GroupId): PartitionReader | undefined {
-    if (this.isClosed || !this.#host.exists(group) || this.#host.isReplaced(group)) return undefined;
-    const reader = new PartitionReader(group, this);
-    this.#readers.set(group, reader);
-    return reader;
-  }
-
-  #refusalOf(group: GroupId): MinikeyError {
-    return this.#host.isReplaced(group) && !this.isClosed ? MOVED : this.#ownRefusalOf(group);
-  }
-
-  /** Of what this node asks for itself, and of what was under way. */
-  #ownRefusalOf(group: GroupId): MinikeyError {
-    if (this.isClosed) return nodeStopping();
-    return this.#host.isReplaced(group)
-      ? refusalError("unreachable")
-      : new MinikeyError("KEYSPACE_NOT_FOUND", "no such keyspace: it was dropped");
   }
 
   #deliver(group: GroupId, batch: AppliedBatch): void {

@@ -2,7 +2,7 @@
  * Reads from one partition: gathered for a turn, confirmed together by one ReadIndex, carried out together; or, behind
  * writes of their own connection, at their place among these (write-places.ts).
  *
- * A linearizable read is carried out on this node's own replica when it has one, and on the leader's otherwise.
+ * A linearizable read is carried out on this node's own replica when it has one, and on the leader's otherwise (remote-reads.ts).
  * A read that meets a transaction's lock waits for its end. One that meets a key whose time has come, as far as this
  * node knows, has it purged first: else another replica, which knows another time, could still show what was already
  * gone. By the leader's it may not be time yet; then the read goes by the partition's time, which that of
@@ -13,7 +13,7 @@
  */
 
 import type { Reply } from "../../../commands/reply.js";
-import { type Args, Args as ArgsClass, type CommandSpec } from "../../../commands/types.js";
+import { Args, type CommandSpec } from "../../../commands/types.js";
 import { EMPTY_BYTES } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
@@ -22,17 +22,17 @@ import type { BatchPlaces, PartitionMachine } from "../../partition/partition-ma
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
-import { type Refusal, refusalError, type Sending } from "../../protocol/refusal.js";
+import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import { MOVED, type MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import type { Awaited } from "../turn-work.js";
 import { type SentBatch, WritePlaces } from "../writes/write-places.js";
-import { ForwardedReads } from "./forwarded-reads.js";
 import { KeptReplies } from "./kept-replies.js";
-import { awaits, ReadBatch } from "./read-batch.js";
+import { ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReaderHost } from "./reader-host.js";
+import { RemoteReads } from "./remote-reads.js";
 
 const RETRY_MS = 10;
 /** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
@@ -57,7 +57,7 @@ export class PartitionReader implements BatchPlaces {
   #held: { readonly batch: ReadBatch; readonly i: number }[] = [];
   /** The partition's, when reads were last tried for it. */
   #releases = 0;
-  readonly #args = new ArgsClass(EMPTY_BYTES);
+  readonly #args = new Args(EMPTY_BYTES);
   /** Of keys that are about to be read. */
   readonly #spans: number[] = [];
   #gathering: ReadBatch | undefined;
@@ -65,8 +65,7 @@ export class PartitionReader implements BatchPlaces {
   #asked: ReadBatch[] = [];
   #open = 0;
   readonly #kept: KeptReplies;
-  /** By owner, the latest request to another node whose answer it was given: that to an earlier one may show less. */
-  readonly #shownBy = new WeakMap<object, number>();
+  readonly #remote: RemoteReads;
   readonly #followers = new ReadFollowers();
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
@@ -76,6 +75,19 @@ export class PartitionReader implements BatchPlaces {
     this.#host = host;
     this.clock = new RequestClock(group, host);
     this.#kept = new KeptReplies(host.replyBudget);
+    this.#remote = new RemoteReads({
+      group,
+      clock: this.clock,
+      writes: this.writes,
+      asked: () => this.#asked,
+      newRequest: () => host.newRequest(this),
+      send: (request, guarantee, commands) => host.sendReads(group, request, guarantee, commands),
+      answer: (batch, i, reply) => this.#answer(batch, i, reply),
+      forgetIfDone: (batch) => this.#forgetIfDone(batch),
+      ask: (batch) => this.#ask(batch),
+      askLater: (batch) => this.#askLater(batch, "unreachable"),
+      askAgainFrom: (first) => this.#askAgainFrom(first),
+    });
   }
 
   /** Reads not answered yet. */
@@ -337,35 +349,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
   onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
-    const batch = this.#asked.find((asked) => asked.forwarded?.isAsked(request) === true);
-    if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
-    if (replies === undefined) {
-      this.#askLater(batch, "unreachable");
-      return;
-    }
-    const { forwarded } = batch;
-    const ahead = batch.ownersAhead(this.#asked);
-    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
-    let [isHeldBack, isTooOld] = [false, false];
-    for (const [next, i] of reads.entries()) {
-      if (batch.sinks[i] === undefined) continue;
-      const owner = batch.ownerOf(i);
-      if (awaits(ahead.get(owner))) isHeldBack = true;
-      else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
-      else {
-        this.#shownBy.set(owner, request);
-        this.#answer(
-          batch,
-          i,
-          batch.isOvertaken(i, this.group) ? refusalError("unreachable") : replies[next],
-        );
-      }
-    }
-    if (forwarded.isInParts) this.#extendDeadlines(batch);
-    if (batch.open === 0) this.#forgetIfDone(batch);
-    else if (isTooOld) this.#askAgainFrom(this.#asked.indexOf(batch));
-    else if (forwarded.isInParts) this.#ask(batch);
-    else if (!isHeldBack) this.#askLater(batch, "unreachable");
+    this.#remote.onResult(request, replies);
   }
 
   /** All at once, in order: repeats one by one would each be behind a newer request, whose answer could not be taken either. */
@@ -375,12 +359,6 @@ export class PartitionReader implements BatchPlaces {
       batch.isAwaited = false;
       if (batch.open > 0) this.#ask(batch);
     }
-  }
-
-  /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
-  #extendDeadlines(batch: ReadBatch): void {
-    const deadlineMs = this.clock.newDeadlineMs();
-    for (const each of this.#asked.slice(this.#asked.indexOf(batch))) each.deadlineMs = deadlineMs;
   }
 
   // --- When other partitions have taken over from this one (docs/adr/0024) ---
@@ -430,7 +408,7 @@ export class PartitionReader implements BatchPlaces {
     batch.askedMs = this.#host.monotonicMs();
     const replica = this.#host.replica(this.group);
     if (replica === undefined || replica.isInstalling) {
-      const sending = this.#askOther(batch);
+      const sending = this.#remote.ask(batch);
       if (sending !== "sent" && batch.open > 0) this.#askLater(batch, sending);
       return;
     }
@@ -459,36 +437,6 @@ export class PartitionReader implements BatchPlaces {
       }
     }
     this.#run(batch, replica);
-  }
-
-  #askOther(batch: ReadBatch): Sending {
-    batch.forwarded ??= new ForwardedReads();
-    const { forwarded } = batch;
-    // Megabytes are not fetched in vain, while short answers are worth a try.
-    const ahead = batch.ownersAhead(forwarded.isInParts ? this.#asked : []);
-    const open: number[] = [];
-    let isHeldBack = false;
-    for (let i = 0; i < batch.sinks.length; i += 1) {
-      if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, refusalError("unreachable"));
-      if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
-      if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
-      else open.push(i);
-    }
-    if (open.length === 0) {
-      this.#forgetIfDone(batch);
-      return isHeldBack ? "sent" : "unreachable";
-    }
-    const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
-    const request = this.#host.newRequest(this);
-    forwarded.onAsked(request, reads);
-    return this.#host.sendReads(this.group, request, batch.guarantee, batch.encode(reads, this.#args));
-  }
-
-  /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */
-  #isBehindOpenWrite(batch: ReadBatch, i: number): boolean {
-    return (
-      !this.writes.isSettled(batch.behind[i]) && (batch.contexts[i]?.order?.openWrite(this.group) ?? 0) > 0
-    );
   }
 
   #askLater(batch: ReadBatch, refusal: Refusal): void {

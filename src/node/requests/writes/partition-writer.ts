@@ -26,6 +26,7 @@ import type { GroupReplica } from "../../replication/group-replica.js";
 import { MOVED, type MovedCommand } from "../moved-commands.js";
 import { RequestClock, type RequestClockHost } from "../request-clock.js";
 import { BatchBuilder } from "./batch-builder.js";
+import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
 import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
@@ -62,11 +63,6 @@ const WINDOW = 64;
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** An answer that is so late is not waited for, even if nothing seems to have gone wrong. */
 const RESEND_AFTER_MS = 2_000;
-/** The pause after meeting a lock that the replica here does not show: as a rule the transaction is over. */
-const UNSEEN_PAUSE_MS = 1;
-/** Else, unless the lock is seen to go before; twice as long each time that it is still there. */
-const BLOCKED_PAUSE_MS = 5;
-const BLOCKED_PAUSE_MS_MAX = 80;
 /** As the epoch of a sending: the batch is to be sent again. */
 const NEVER_SENT = -1;
 /** A session not used for so long is not used again, so that the partitions may forget it. */
@@ -85,6 +81,7 @@ export class PartitionWriter {
   readonly #hasPlaces: boolean;
   readonly #weights: WriteWeights;
   readonly #requestClock: RequestClock;
+  readonly #lockPause = new LockPause();
   readonly #building = new BatchBuilder();
   readonly #unacknowledged = new UnacknowledgedReplies();
   /** Cut, waiting for a place in the window. */
@@ -103,12 +100,6 @@ export class PartitionWriter {
   /** The last batch of the session whose replies were forgotten: it may have met a lock, and so closed the session. */
   #doubted: number | undefined;
   #lastUsedMs = 0;
-  #notBeforeMs = 0;
-  #blockedInARow = 0;
-  /** The replica here shows the lock that is in the way. */
-  #isLockSeen = false;
-  /** It has been seen to go, since a write last met one. */
-  #hasLockGone = false;
   /** Counts the times that what was sent before may have been lost: a new leader, a new connection to it. */
   #epoch = 0;
   /** The leader has refused a batch for want of room, and has taken none since: one is tried, not all again. */
@@ -177,7 +168,7 @@ export class PartitionWriter {
     if (this.#inFlight.length >= WINDOW || this.#isLeaving) return;
     this.#cutBatch();
     const nowMs = this.#host.monotonicMs();
-    if (nowMs < this.#notBeforeMs) return;
+    if (this.#lockPause.lastsAt(nowMs)) return;
     // A session that is used up ends before the next begins.
     if (this.#lastSequence >= SEQUENCE_MAX && this.#inFlight.length > 0) return;
     let count = 0;
@@ -203,13 +194,9 @@ export class PartitionWriter {
 
   /** The replica here has come further: what waits for a lock goes on as soon as that is seen to be gone. */
   onApplied(): void {
-    if (this.#blockedInARow === 0 || this.#cut.length === 0) return;
-    const wasSeen = this.#isLockSeen;
-    this.#isLockSeen = this.#host.isHeld(this.group, this.#cut[0].data);
-    if (!wasSeen || this.#isLockSeen) return;
-    this.#hasLockGone = true;
-    this.#notBeforeMs = 0;
-    this.#host.wakeWriter(this);
+    if (!this.#lockPause.isBlocked || this.#cut.length === 0) return;
+    const isHeld = this.#host.isHeld(this.group, this.#cut[0].data);
+    if (this.#lockPause.endsWith(isHeld)) this.#host.wakeWriter(this);
   }
 
   /** From time to time: deadlines, and answers that never came. */
@@ -279,7 +266,7 @@ export class PartitionWriter {
     if (result.status === "blocked") {
       this.#goOnAfter(batch, result.replies.length);
     } else {
-      this.#blockedInARow = 0;
+      this.#lockPause.onProgress();
       this.#unacknowledged.add(result.replies);
       this.#shiftDone();
     }
@@ -359,8 +346,7 @@ export class PartitionWriter {
   startAnew(refusal: MinikeyError): void {
     this.close(refusal);
     this.#session = 0;
-    this.#notBeforeMs = 0;
-    this.#blockedInARow = 0;
+    this.#lockPause.clear();
     this.#isPressed = false;
   }
 
@@ -405,7 +391,7 @@ export class PartitionWriter {
 
   /** Sends again, in order, what was refused or may have been lost. */
   #resend(): void {
-    if (this.#host.monotonicMs() < this.#notBeforeMs) return;
+    if (this.#lockPause.lastsAt(this.#host.monotonicMs())) return;
     const nowMs = this.#requestClock.nowMs();
     for (const batch of this.#lingering) this.#sendAgain(batch, nowMs);
     for (const batch of this.#inFlight) {
@@ -492,22 +478,10 @@ export class PartitionWriter {
     this.#requestClock.noteLock(rest.lockedSinceMs);
     this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
     this.#goOnAnew([rest, ...later]);
-    const pauseMs = this.#onLockMet(rest, answered > 0 ? 0 : this.#blockedInARow);
-    this.#notBeforeMs = this.#host.monotonicMs() + pauseMs;
+    if (answered > 0) this.#lockPause.onProgress();
+    const pauseMs = this.#lockPause.begin(this.#host.isHeld(this.group, rest.data), this.#host.monotonicMs());
     this.#host.wakeWriterAfter(this, pauseMs);
     for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError("locked"));
-  }
-
-  /** Returns the pause. `before`: times in a row that the batch's first command has met a lock. */
-  #onLockMet({ data }: Batch, before: number): number {
-    const isOvertaken = before > 0 && this.#hasLockGone;
-    this.#hasLockGone = false;
-    this.#blockedInARow = isOvertaken ? 1 : before + 1;
-    this.#isLockSeen = this.#host.isHeld(this.group, data);
-    // The next transaction was faster, and would be again when its end is seen here. Sent now, the write comes right behind that.
-    if (isOvertaken) return 0;
-    if (before === 0 && !this.#isLockSeen) return UNSEEN_PAUSE_MS;
-    return Math.min(BLOCKED_PAUSE_MS * 2 ** before, BLOCKED_PAUSE_MS_MAX);
   }
 
   /**
@@ -551,7 +525,7 @@ export class PartitionWriter {
   /** One without a number waits for the lock that others met, or for those before it. */
   #refusalOf(batch: Batch): Refusal {
     if (batch.sequence !== 0 || this.#host.isLost(this.group)) return batch.refusal;
-    if (this.#blockedInARow > 0) return "locked";
+    if (this.#lockPause.isBlocked) return "locked";
     return this.#inFlight.length > 0 ? this.#inFlight[0].refusal : batch.refusal;
   }
 

@@ -1,0 +1,111 @@
+/**
+ * Reads from a partition that has no replica here: another node carries them out. Its answers may come late, in parts, or out of
+ * order, and a connection's reads must still never show less than those before them.
+ */
+import type { Reply } from "../../../commands/reply.js";
+import { Args } from "../../../commands/types.js";
+import { type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import type { GroupId } from "../../../core/ids.js";
+import type { ReadGuarantee } from "../../protocol/levels.js";
+import { refusalError, type Sending } from "../../protocol/refusal.js";
+import type { RequestClock } from "../request-clock.js";
+import type { WritePlaces } from "../writes/write-places.js";
+import { ForwardedReads } from "./forwarded-reads.js";
+import { awaits, type ReadBatch } from "./read-batch.js";
+
+/** What this needs of the partition's reader. */
+export interface AskingReader {
+  readonly group: GroupId;
+  readonly clock: Pick<RequestClock, "newDeadlineMs">;
+  readonly writes: Pick<WritePlaces, "isSettled">;
+  /** The batches that are not answered yet, oldest first. */
+  asked(): readonly ReadBatch[];
+  newRequest(): number;
+  send(request: number, guarantee: ReadGuarantee, commands: Bytes): Sending;
+  answer(batch: ReadBatch, i: number, reply: Reply): void;
+  forgetIfDone(batch: ReadBatch): void;
+  /** Wherever the partition can be read by now. */
+  ask(batch: ReadBatch): void;
+  askLater(batch: ReadBatch): void;
+  /** That batch of `asked`, and all behind it. */
+  askAgainFrom(first: number): void;
+}
+
+export class RemoteReads {
+  readonly #reader: AskingReader;
+  readonly #args = new Args(EMPTY_BYTES);
+  /** By owner, the latest request whose answer it was given: that to an earlier one may show less. */
+  readonly #shownBy = new WeakMap<object, number>();
+
+  constructor(reader: AskingReader) {
+    this.#reader = reader;
+  }
+
+  /** For those of its reads that need not wait. */
+  ask(batch: ReadBatch): Sending {
+    batch.forwarded ??= new ForwardedReads();
+    const { forwarded } = batch;
+    // Megabytes are not fetched in vain, while short answers are worth a try.
+    const ahead = batch.ownersAhead(forwarded.isInParts ? this.#reader.asked() : []);
+    const open: number[] = [];
+    let isHeldBack = false;
+    for (let i = 0; i < batch.sinks.length; i += 1) {
+      if (batch.isOvertaken(i, this.#reader.group))
+        this.#reader.answer(batch, i, refusalError("unreachable"));
+      if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
+      if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
+      else open.push(i);
+    }
+    if (open.length === 0) {
+      this.#reader.forgetIfDone(batch);
+      return isHeldBack ? "sent" : "unreachable";
+    }
+    const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
+    const request = this.#reader.newRequest();
+    forwarded.onAsked(request, reads);
+    return this.#reader.send(request, batch.guarantee, batch.encode(reads, this.#args));
+  }
+
+  /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
+  onResult(request: number, replies: readonly Reply[] | undefined): void {
+    const batch = this.#reader.asked().find((each) => each.forwarded?.isAsked(request) === true);
+    if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
+    if (replies === undefined) {
+      this.#reader.askLater(batch);
+      return;
+    }
+    const { forwarded } = batch;
+    const ahead = batch.ownersAhead(this.#reader.asked());
+    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
+    let [isHeldBack, isTooOld] = [false, false];
+    for (const [next, i] of reads.entries()) {
+      if (batch.sinks[i] === undefined) continue;
+      const owner = batch.ownerOf(i);
+      if (awaits(ahead.get(owner))) isHeldBack = true;
+      else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
+      else {
+        this.#shownBy.set(owner, request);
+        const isOvertaken = batch.isOvertaken(i, this.#reader.group);
+        this.#reader.answer(batch, i, isOvertaken ? refusalError("unreachable") : replies[next]);
+      }
+    }
+    if (forwarded.isInParts) this.#extendDeadlines(batch);
+    if (batch.open === 0) this.#reader.forgetIfDone(batch);
+    else if (isTooOld) this.#reader.askAgainFrom(this.#reader.asked().indexOf(batch));
+    else if (forwarded.isInParts) this.#reader.ask(batch);
+    else if (!isHeldBack) this.#reader.askLater(batch);
+  }
+
+  /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */
+  #isBehindOpenWrite(batch: ReadBatch, i: number): boolean {
+    const { writes, group } = this.#reader;
+    return !writes.isSettled(batch.behind[i]) && (batch.contexts[i]?.order?.openWrite(group) ?? 0) > 0;
+  }
+
+  /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
+  #extendDeadlines(batch: ReadBatch): void {
+    const deadlineMs = this.#reader.clock.newDeadlineMs();
+    const asked = this.#reader.asked();
+    for (const each of asked.slice(asked.indexOf(batch))) each.deadlineMs = deadlineMs;
+  }
+}
