@@ -33,6 +33,7 @@ import { ReadWindows } from "./read-windows.js";
 import { RecordReads } from "./record-reads.js";
 import { RetryQueue } from "./retry-queue.js";
 import { ServedRequests } from "./served.js";
+import { isSliced } from "./sliced-write.js";
 import { WideCommands } from "./wide-commands.js";
 
 export class EventualCoordinator {
@@ -66,7 +67,7 @@ export class EventualCoordinator {
     this.#records = new RecordReads(parts);
     this.#wide = new WideCommands(parts, this.#partitions, this.#records, cursors);
     this.#served = new ServedRequests(host, this.#requests, (group, spec, args, level, deadlineMs, done) =>
-      this.#partitions.writeHere(group, spec, args, level, deadlineMs, done),
+      this.#partitions.writeHere(group, spec, args, { level, deadlineMs, waitsForRoom: false }, done),
     );
   }
 
@@ -98,6 +99,8 @@ export class EventualCoordinator {
   isDirectInAll(spec: CommandSpec, args: Args, route: Route): boolean {
     return hasPlaces(this.#host, { spec, args, route }, (group) => this.isDirect(spec, group, route));
   }
+
+  readonly isSliced = isSliced;
 
   /** Whether a write to the partition would overtake some that were passed on. */
   hasWritesLeft(group: GroupId): boolean {
@@ -182,9 +185,8 @@ export class EventualCoordinator {
     context: RequestContext,
     sink: ReplySink,
   ): void {
-    const replica = level === "one" ? this.#host.replica(group) : undefined;
-    const isHere = replica?.isComplete === true && !this.#retryQueue.isWaiting(group);
-    if (!isHere || this.#open.isFull) {
+    const replica = level === "one" ? this.#partitions.takerOf(group) : undefined;
+    if (replica === undefined || this.#open.isFull) {
       this.#partitions.write(spec, args, group, level, keeping(args, kind, context, sink));
       return;
     }
@@ -211,7 +213,9 @@ export class EventualCoordinator {
       return;
     }
     const kept = copyArgs(args);
-    this.#wide.start(spec, kept, route, keeping(kept, kind, context, sink));
+    const done = keeping(kept, kind, context, sink);
+    if (kind === "alone" && isSliced(spec, kept)) this.#wide.startInSlices(spec, kept, route, done);
+    else this.#wide.start(spec, kept, route, done);
   }
 
   /** From time to time. */

@@ -74,15 +74,15 @@ function gatherParts(
   done: Done,
 ): (i: number, reply: Reply) => void {
   const finish = gatherAll(shares.length, (replies) => {
-    if (spec.routing === "sum") done(sumOf(replies, spec.access));
-    else done(spec.routing === "gather" ? inOrder(shares, replies) : eachDone(replies));
+    done(spec.routing === "gather" ? inOrder(shares, replies) : replyOfParts(spec, replies));
   });
   const retain = spec.access === "read" ? newReadRetainer() : retainReply;
   return (i, reply) => finish(i, retain(reply));
 }
 
-/** Of a command that each partition has carried out for its keys. */
-function eachDone(replies: readonly Reply[]): Reply {
+/** Of a command that was carried out in parts, and answers a count or `OK`. */
+export function replyOfParts({ routing, access }: CommandSpec, replies: readonly Reply[]): Reply {
+  if (routing === "sum") return sumOf(replies, access);
   const errors = replies.filter((reply) => reply instanceof MinikeyError);
   if (errors.length === 0) return replies.find((reply) => reply !== OK) ?? OK;
   const [error] = errors;

@@ -1,7 +1,7 @@
 /**
  * A write on this node's replica that is answered when so many replicas have it on disk. It is refused before anything
  * is written while too few can be reached; what is written cannot be taken back, and then a level that is not met
- * leaves the outcome unknown.
+ * leaves the outcome unknown. While the disk here is behind, it waits.
  */
 
 import type { Reply } from "../../commands/reply.js";
@@ -23,18 +23,28 @@ export interface LevelWriteParts {
   readonly runAnew: (spec: CommandSpec, args: Args) => void;
 }
 
+export interface WriteTerms {
+  readonly level: EventualLevel;
+  /** On the monotonic clock. */
+  readonly deadlineMs: number;
+  /** False for a write of another node: refused at once, that can ask a replica whose disk keeps up. */
+  readonly waitsForRoom: boolean;
+}
+
 export class LevelWrite {
   readonly #parts: LevelWriteParts;
   readonly #group: GroupId;
   readonly #level: EventualLevel;
   readonly #deadlineMs: number;
+  readonly #waitsForRoom: boolean;
   readonly #done: Done;
 
-  constructor(parts: LevelWriteParts, group: GroupId, level: EventualLevel, deadlineMs: number, done: Done) {
+  constructor(parts: LevelWriteParts, group: GroupId, terms: WriteTerms, done: Done) {
     this.#parts = parts;
     this.#group = group;
-    this.#level = level;
-    this.#deadlineMs = deadlineMs;
+    this.#level = terms.level;
+    this.#deadlineMs = terms.deadlineMs;
+    this.#waitsForRoom = terms.waitsForRoom;
     this.#done = done;
   }
 
@@ -57,11 +67,17 @@ export class LevelWrite {
       return;
     }
     const replica = host.replica(this.#group);
-    if (replica?.isComplete === true && this.#reachable() >= this.#needed()) {
-      this.#write(replica, spec, args);
-    } else {
+    if (replica?.isComplete !== true || this.#reachable() < this.#needed()) {
       this.#wait(spec, isKept ? args : copyArgs(args));
+    } else if (replica.hasRoom || !this.#waitForRoom(spec, isKept ? args : copyArgs(args))) {
+      this.#write(replica, spec, args);
     }
+  }
+
+  /** False when it may not wait any longer. */
+  #waitForRoom(spec: CommandSpec, args: Args): boolean {
+    const again = () => this.#try(spec, args, true);
+    return this.#waitsForRoom && this.#parts.retryQueue.waitForRoom(this.#group, this.#deadlineMs, again);
   }
 
   #wait(spec: CommandSpec, args: Args): void {

@@ -21,9 +21,9 @@ import { type CommandParts, levelsOf, newDeadlineMs, tooManyWait } from "./comma
 import { ForwardedCommand } from "./forwarded.js";
 import { encodeRun, readKind, readRun } from "./frames.js";
 import { askByPartition } from "./key-by-key.js";
-import { LevelWrite } from "./level-write.js";
+import { LevelWrite, type WriteTerms } from "./level-write.js";
 import { OnceMemory } from "./once-memory.js";
-import type { EventualHost } from "./parts.js";
+import type { CommandReplica, EventualHost } from "./parts.js";
 
 export class PartitionCommands {
   readonly #parts: CommandParts;
@@ -48,36 +48,34 @@ export class PartitionCommands {
 
   write(spec: CommandSpec, args: Args, group: GroupId, level: EventualLevel, done: Done): void {
     if (this.#host.replica(group)?.isComplete === true) {
-      this.writeHere(group, spec, args, level, newDeadlineMs(this.#host), done);
+      const terms = { level, deadlineMs: newDeadlineMs(this.#host), waitsForRoom: true };
+      this.writeHere(group, spec, args, terms, done);
     } else {
       this.forward(spec, args, group, level, done);
     }
   }
 
-  writeHere(
-    group: GroupId,
-    spec: CommandSpec,
-    args: Args,
-    level: EventualLevel,
-    deadlineMs: number,
-    done: Done,
-  ): void {
-    if (this.#parts.open.isFull) {
+  writeHere(group: GroupId, spec: CommandSpec, args: Args, terms: WriteTerms, done: Done): void {
+    const { host, open, retryQueue } = this.#parts;
+    if (open.isFull) {
       done(tooManyWait());
       return;
     }
-    const onDone = this.#parts.open.track(done);
-    const replica = this.#host.replica(group);
-    if (level === "one" && replica?.isComplete === true && !this.#parts.retryQueue.isWaiting(group)) {
+    const onDone = open.track(done);
+    const replica = terms.level === "one" ? this.takerOf(group) : undefined;
+    if (replica !== undefined) {
       replica.write(spec, args, onDone);
       return;
     }
-    const parts = {
-      host: this.#host,
-      retryQueue: this.#parts.retryQueue,
-      runAnew: (one: CommandSpec, kept: Args) => this.runAnew(one, kept, group, level, onDone),
-    };
-    new LevelWrite(parts, group, level, deadlineMs, onDone).start(spec, args);
+    const runAnew = (one: CommandSpec, kept: Args) => this.runAnew(one, kept, group, terms.level, onDone);
+    new LevelWrite({ host, retryQueue, runAnew }, group, terms, onDone).start(spec, args);
+  }
+
+  /** This node's replica, if it takes a write now, and none waits that this would overtake. */
+  takerOf(group: GroupId): CommandReplica | undefined {
+    const replica = this.#host.replica(group);
+    const isReady = replica?.isComplete === true && replica.hasRoom;
+    return isReady && !this.#parts.retryQueue.isWaiting(group) ? replica : undefined;
   }
 
   /** `ONCE session number command …` */
@@ -110,7 +108,8 @@ export class PartitionCommands {
       done: onDone,
       runHere: (run) => {
         const { args: kept } = readRun(readKind(run).reader);
-        if (spec.access === "write") this.writeHere(group, spec, kept, level, deadlineMs, onDone);
+        const terms = { level, deadlineMs, waitsForRoom: true };
+        if (spec.access === "write") this.writeHere(group, spec, kept, terms, onDone);
         else onDone(this.#readHere(group, spec, kept));
       },
       runAnew: (run) => this.runAnew(spec, readRun(readKind(run).reader).args, group, level, onDone),

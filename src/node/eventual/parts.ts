@@ -26,6 +26,8 @@ export interface CommandReplica {
   readonly isPaused: boolean;
   /** It has yet to take over from a replica of another partition. */
   readonly isFilling: boolean;
+  /** Its disk keeps up: else it refuses writes. */
+  readonly hasRoom: boolean;
   readonly state: {
     /** The record of a key as it is stored, tombstones too; valid until the next write. */
     stored(key: Key): StoredValue | undefined;

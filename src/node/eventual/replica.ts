@@ -388,13 +388,17 @@ export class EventualReplica implements CommandReplica {
     return this.#isPaused || this.state.letGoIn !== undefined;
   }
 
+  get hasRoom(): boolean {
+    return !this.#isFull && this.#host.storageLag() === "none";
+  }
+
   get #isFull(): boolean {
     return this.#underwayBytes + this.#writeView.stagedBytes > UNDERWAY_BYTES_MAX;
   }
 
   #refusal(): MinikeyError | undefined {
     if (this.#isClosed) return nodeStopping();
-    if (!this.#isFull && this.#host.storageLag() === "none") return undefined;
+    if (this.hasRoom) return undefined;
     return new MinikeyError("OVERLOADED", "the replica of the key's partition has too much to do");
   }
 

@@ -17,6 +17,7 @@ import { runFanOut } from "./fan-out-runner.js";
 import type { PartitionCommands } from "./partition-commands.js";
 import type { EventualHost } from "./parts.js";
 import type { RecordReads } from "./record-reads.js";
+import { writeInSlices } from "./sliced-write.js";
 import { ValuesRead } from "./values-read.js";
 
 export class WideCommands {
@@ -61,6 +62,16 @@ export class WideCommands {
       case "local":
         assert(false, "% is not about several partitions", spec.name);
     }
+  }
+
+  /** Of a write that `isSliced`. `args` stay as they are until `done` is called. */
+  startInSlices(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+    const write = (slice: Args, onReply: Done): void => {
+      // The node may be about to close its replicas.
+      if (this.#parts.retryQueue.isClosed) onReply(nodeStopping());
+      else this.#partitions.split(spec, slice, this.#host.currentRoute(route), onReply);
+    };
+    writeInSlices(this.#host.clock, { spec, args, write }, this.#parts.open.track(done));
   }
 
   #readValues(spec: CommandSpec, args: Args, route: Route, done: Done): void {

@@ -14,6 +14,8 @@ export interface CommandKindsParts {
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
     /** The same for a command in several partitions. */
     isDirectInAll(spec: CommandSpec, args: Args, route: Route): boolean;
+    /** Whether a command in several partitions takes many turns, in which no other of its context may run. */
+    isSliced(spec: CommandSpec, args: Args): boolean;
     /** Whether a write to the partition would overtake some that were passed on. */
     hasWritesLeft(group: GroupId): boolean;
   };
@@ -65,6 +67,7 @@ export class CommandKinds {
   }
 
   #kindOfWideEventual(spec: CommandSpec, args: Args, route: Route, order: ContextOrder): CommandKind {
+    if (this.#parts.eventual.isSliced(spec, args)) return "alone";
     const isWrite = spec.access === "write";
     // A read that has nothing to wait for is quicker as a whole.
     const wantsPlaces = isWrite || order.hasOpenWrites || order.hasOpenReads || order.hasWaiting;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
 import { outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
@@ -57,6 +58,49 @@ test("so does one that names a key twice", async () => {
   send("SET a 1", "MGET a b a");
   assert.equal(context.order?.hasWaiting, true);
   assert.deepEqual(await answered(), ["OK", ["1", null, "1"]]);
+});
+
+const MANY = Array.from({ length: 5_000 }, (_, i) => `k${i}`);
+const pairsOf = (value: string): string => MANY.map((key) => `${key} ${value}`).join(" ");
+
+for (const writeLevel of ["one", "quorum"] as const) {
+  test(`writes of very many keys keep their order at level ${writeLevel}`, async () => {
+    const { send, answered } = await started({ writeLevel });
+    send("SET k4999 before", `MSET ${pairsOf("1")} k0 last`, "MGET k0 k1 k4999");
+    send(`DEL ${MANY.join(" ")} k0 missing`, "SET k4999 behind", "MGET k0 k4999", "DBSIZE");
+    const expected = ["OK", "OK", ["last", "1", "1"], MANY.length, "OK", [null, "behind"], 1];
+    assert.deepEqual(await answered(), expected);
+  });
+}
+
+/** An `MSET` of many keys, of which another connection has seen the first and not the last. */
+async function amidMany(levels?: ClientLevels) {
+  const writer = await started(levels);
+  const { cluster, sim, keyspace } = writer;
+  const other = newContext({ keyspace });
+  let seen: unknown = 0;
+  const look = () =>
+    cluster.submissions.submit(sim, ["EXISTS", "k0", "k4999"], other, (answer) => (seen = answer));
+  writer.send(`MSET ${pairsOf("1")}`);
+  await until(cluster, "a key is there", () => {
+    if (seen === 0) look();
+    return seen !== 0;
+  });
+  assert.equal(seen, 1);
+  return writer;
+}
+
+test("other connections have their turns amid a write of very many keys", async () => {
+  const { answered } = await amidMany();
+  assert.deepEqual(await answered(), ["OK"]);
+});
+
+test("one that fails amid its keys does not claim that nothing was written", async () => {
+  const { cluster, answered } = await amidMany({ writeLevel: "quorum" });
+  for (const other of cluster.nodes.slice(1)) cluster.crash(other);
+  const [answer] = await answered();
+  assert(answer instanceof MinikeyError);
+  assert.equal(answer.code, "OUTCOME_UNKNOWN");
 });
 
 test("what waits for other replicas counts towards its connection's pause", async () => {

@@ -1,11 +1,12 @@
 /** A node whose disk saves more slowly than writes come: what it holds in memory stays bounded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newContext } from "../../../../sim/cluster/client.js";
+import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
+import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
 /** The model of the disk engine counts so much a write. */
@@ -57,9 +58,14 @@ const isOverloaded = (answer: unknown): boolean =>
   answer instanceof MinikeyError && answer.code === "OVERLOADED" && answer.outcome === "not-applied";
 
 /** Writes until a write is refused; returns how many were taken. */
-async function writeUntilRefused(cluster: SimCluster, sim: SimNode, key: string): Promise<number> {
+async function writeUntilRefused(
+  cluster: SimCluster,
+  sim: SimNode,
+  key: string,
+  levels?: ClientLevels,
+): Promise<number> {
   for (let i = 0; i < 10 * WRITES_MAX; i += 1) {
-    const answer = await ask(cluster, sim, ["SET", key, "value"]);
+    const answer = await ask(cluster, sim, ["SET", key, "value"], levels);
     if (isOverloaded(answer)) return i;
     assert.equal(answer, "OK");
   }
@@ -88,6 +94,26 @@ test("writes wait while the disk has too much to save, are refused in time, and 
   await until(cluster, "what waited is carried out", () => answer !== undefined, 1_000);
   assert.equal(answer, "OK");
   assert.match(lines.join("\n"), /the disk has caught up/);
+});
+
+test("so do writes to an eventual keyspace, in the order of their connection", async () => {
+  const { cluster, keyspace } = await eventualCluster(3, { unsavedBytesMax: WRITES_MAX * WRITE_BYTES });
+  const [first] = cluster.nodes;
+  const release = stallCheckpoints(first);
+  await writeUntilRefused(cluster, first, "key", { keyspace });
+  assert.equal(await ask(cluster, first, ["GET", "key"], { keyspace }), "value", "reads go on");
+
+  const context = newContext({ keyspace });
+  const answers: unknown[] = [];
+  const commands = ["SET key a", "APPEND key b", "GET key", "MSET a 1 b 1 c 1", "DEL b", "MGET a b key"];
+  commands.forEach((command, i) => {
+    cluster.submissions.submit(first, command.split(" "), context, (reply) => (answers[i] = reply));
+  });
+  await pass(cluster, 500);
+  assert.deepEqual(answers, [], "they wait");
+  release();
+  await until(cluster, "all are answered", () => Object.keys(answers).length === commands.length, 1_000);
+  assert.deepEqual(answers, ["OK", 2, "ab", "OK", 1, ["1", null, "ab"]]);
 });
 
 test("a replica whose disk is too slow is left behind within a bound, and brought up to date later", async () => {
