@@ -37,6 +37,8 @@ const NEWS_MAX = 128;
 const NEW_FOR_MS = 500;
 /** How often is looked for whoever may have been forgotten. */
 const REVIEW_MS = 1_000;
+/** The cluster's time wavers by less than this while nobody sets a clock. */
+const SET_BACK_MS = 1_000;
 
 export interface WaitsHost {
   readonly self: NodeId;
@@ -64,7 +66,10 @@ interface Place {
   readonly type: ValueType;
   readonly consumerGroup: string | undefined;
   readonly count: number;
-  readonly sinceMs: number;
+  /** By the cluster's time. */
+  sinceMs: number;
+  /** The same moment by the monotonic clock. */
+  readonly begunMs: number;
   /** The client's own: it selects nothing else while it waits. */
   readonly context: Selected;
   readonly onTurn: (key: Key) => void;
@@ -122,9 +127,11 @@ export class Waits implements WaitControl {
   wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
     const { type, consumerGroup, count = 1, keys } = waitedFor;
     if (keys.some((key) => this.#host.groupOf(context, key) === undefined)) return undefined;
+    this.#followClock();
     // Within a node the order holds whatever its clock does.
     this.#lastSinceMs = Math.max(this.#lastSinceMs, Math.floor(this.#host.nowMs()));
     const sinceMs = this.#lastSinceMs;
+    const begunMs = this.#host.clock.monotonicMs();
     const places = [...new Set(keys)].map((key): Place => {
       this.#lastNumber += 1;
       return {
@@ -134,6 +141,7 @@ export class Waits implements WaitControl {
         consumerGroup,
         count: Math.min(count, REPLY_ITEMS_MAX),
         sinceMs,
+        begunMs,
         context,
         onTurn,
         group: undefined,
@@ -162,6 +170,21 @@ export class Waits implements WaitControl {
         );
       },
     };
+  }
+
+  /**
+   * When the cluster's time has been set back, all places are dated anew. Otherwise this node's clients, later ones too, would
+   * stand behind those of other nodes until the time has caught up.
+   */
+  #followClock(): void {
+    const nowMs = this.#host.nowMs();
+    if (nowMs >= this.#lastSinceMs - SET_BACK_MS) return;
+    const offsetMs = nowMs - this.#host.clock.monotonicMs();
+    this.#lastSinceMs = Math.floor(nowMs);
+    for (const place of this.#places.values()) {
+      place.sinceMs = Math.max(0, Math.floor(place.begunMs + offsetMs));
+      if (place.group?.toldTo !== undefined) this.#introduce(place, place.group.toldTo);
+    }
   }
 
   /** Finds the partition of its key, and has its leader told. */
@@ -252,6 +275,7 @@ export class Waits implements WaitControl {
     const nowMs = this.#host.clock.monotonicMs();
     if (nowMs - this.#reviewedMs < REVIEW_MS) return;
     this.#reviewedMs = nowMs;
+    this.#followClock();
     this.#lines.run();
     this.#tellDigests();
   }

@@ -95,3 +95,22 @@ test("a client that began to wait before its database had a keyspace is told whe
   await outcomeOf(cluster, "it is dropped", other.send(["KEYSPACE", "DROP", "db7"]));
   assert.match(String(await outcomeOf(cluster, "it is answered", reply)), /no keyspace has the number 7/);
 });
+
+test("clients keep their order when all clocks were an hour ahead and are put right", async () => {
+  const { cluster, leader, followers, served, wait } = await started();
+  const putRight = cluster.wallClocks.setAhead(3_600_000);
+  await wait(followers[0], "BLPOP q 0");
+  await wait(leader, "BLPOP q 0");
+  putRight();
+  await pass(cluster, 4_000);
+  await wait(followers[0], "BLPOP q 0");
+  await wait(followers[1], "BLPOP q 0");
+  for (let i = 0; i < 4; i += 1) {
+    await ask(cluster, leader, ["RPUSH", "q", "x"]);
+    await until(cluster, "it is taken", () => served.length > i);
+  }
+  assert.deepEqual(
+    served.map(({ id }) => id),
+    [followers[0], leader, followers[0], followers[1]].map(({ id }) => id),
+  );
+});
