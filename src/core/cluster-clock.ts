@@ -16,6 +16,9 @@
  * clock is ahead of what was known is believed at once, that it has gone back only when nothing else has been heard for
  * two seconds: else this node would call its own right clock wrong, and what it writes then would lose against what is older.
  *
+ * A node that starts while another is away is told that one's clock by those that remember it: else the two that are left would
+ * have different medians.
+ *
  * Invariant: `#others` are the offsets of the clocks in `#heard` that are not stale, in their order.
  */
 import type { NodeId } from "./ids.js";
@@ -47,7 +50,12 @@ interface Heard {
   readonly atMs: number;
   /** Since when it has only looked to have gone back, and to what at most; undefined when it does not. */
   readonly behind: { readonly sinceMs: number; readonly offsetMs: number } | undefined;
+  /** Only other nodes have told of it. */
+  readonly isRelayed?: true;
 }
+
+/** A node, what its wall clock shows now, and how long ago it has said so itself; in milliseconds. */
+export type RelayedClock = readonly [node: NodeId, wallMs: number, ageMs: number];
 
 export class ClusterClock {
   readonly #host: ClusterClockHost;
@@ -74,6 +82,27 @@ export class ClusterClock {
     const atMs = this.#host.monotonicMs();
     this.#heard.set(node, heardOf(this.#heard.get(node), theirWallMs - atMs, atMs));
     this.#sort(atMs);
+  }
+
+  /** The other clocks, for a node that may not hear them. */
+  relay(): RelayedClock[] {
+    const nowMs = this.#host.monotonicMs();
+    return [...this.#heard].map(([node, { offsetMs, atMs }]) => [
+      node,
+      Math.max(0, Math.floor(nowMs + offsetMs)),
+      Math.ceil(nowMs - atMs),
+    ]);
+  }
+
+  /** Counts until the node is heard itself, and no longer than for those that have heard it. */
+  onRelayed([node, wallMs, ageMs]: RelayedClock): void {
+    const nowMs = this.#host.monotonicMs();
+    const offsetMs = wallMs - nowMs;
+    const known = this.#heard.get(node);
+    // Of several tellings the one that looks furthest ahead has come quickest.
+    if (known !== undefined && (known.isRelayed !== true || offsetMs <= known.offsetMs)) return;
+    this.#heard.set(node, { offsetMs, atMs: nowMs - ageMs, behind: undefined, isRelayed: true });
+    this.#sort(nowMs);
   }
 
   /** Milliseconds since 1970. May go back, as any wall clock may. */

@@ -72,7 +72,7 @@ export class NodeCore {
     this.peers = new PeerRegistry({ clock, logger, identity: this.identity, onFatal: parts.onFatal });
     this.view = new ClusterView(clock, options);
     this.versions = new LogVersions({ self, clock, transport, map, founders: () => foundersIn(map()) });
-    this.time = new ClusterTime({ clock, logger, versions: this.versions, nodes: () => map().members });
+    this.time = new ClusterTime({ self, clock, logger, versions: this.versions, nodes: () => map().members });
     this.groups = this.#makeGroups();
     this.eventual = this.#makeEventual();
     this.requests = this.#makeRequests();

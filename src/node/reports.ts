@@ -124,9 +124,10 @@ export class Reports {
     if (from !== self) {
       versions.onTold(from, report.logVersion, report.logVersionKnown, report.mapEpoch);
       this.#parts.notifications.onTold(from, report.notifyVersion ?? 0);
-      time.onTold(from, report.wallMs);
+      time.onTold(from, report.wallMs, report.clocks);
       groups.heartbeats.onTold(from, report.sharesHeartbeats === true);
     }
+    versions.onNews(report);
     this.#parts.homes.onTold(from, report);
     for (const group of view.onReport(from, report)) {
       // A replica here would have heard of it from its group.
@@ -135,7 +136,7 @@ export class Reports {
   }
 
   #report(): void {
-    const { self, clock, view, versions, groups, reconciler, transport, homes } = this.#parts;
+    const { self, clock, view, time, versions, groups, reconciler, transport, homes } = this.#parts;
     // Without a map it reaches nobody.
     if (reconciler.map.epoch > 0) this.#reportedMs = clock.monotonicMs();
     const state = {
@@ -145,7 +146,8 @@ export class Reports {
       mapEpoch: reconciler.map.epoch,
     };
     const filled = fillNews(reconciler.map, self, this.#parts.eventual);
-    const report = { ...view.report(groups, state), ...this.#sizes.news(), ...filled, ...homes.news() };
+    const news = { ...this.#sizes.news(), ...filled, ...homes.news(), ...time.news(), ...versions.news() };
+    const report = { ...view.report(groups, state), ...news };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(

@@ -5,9 +5,10 @@
  */
 import { type GroupId, groupId, type NodeId, type ReplicaId, replicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import type { ClockNews } from "../replication/cluster-time.js";
 import type { Groups } from "../replication/groups.js";
 import type { HomeNews } from "../replication/homes.js";
-import { LOG_VERSION } from "../replication/log-versions.js";
+import { LOG_VERSION, type VersionNews } from "../replication/log-versions.js";
 import { ListeningTime } from "./listening-time.js";
 import { FilledReplicas, type FillNews } from "./map/filled-replicas.js";
 import { Sizes } from "./sizes.js";
@@ -22,7 +23,7 @@ export interface LedGroup {
   readonly voters: readonly ReplicaId[];
 }
 
-export interface Report extends FillNews, HomeNews {
+export interface Report extends FillNews, HomeNews, ClockNews, VersionNews {
   readonly kind: "report";
   /** [group, term, commit, [replica, match, …]] for each group that the sender leads. */
   readonly led: readonly (readonly [number, number, number, readonly number[]])[];
@@ -284,6 +285,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     wallMs,
     logVersion = 0,
     logVersionKnown = 0,
+    logVersionUsable = 0,
     mapEpoch = 0,
     notifyVersion = 0,
     sizes = [],
@@ -292,6 +294,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     unfilled = [],
     asked = [],
     homeOf = [],
+    clocks = [],
   } = note as Partial<Record<keyof Report, unknown>>;
   const areLearners = isListOf(learners, (each) => isListOf(each, isNumber));
   return (
@@ -300,6 +303,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(wallMs) &&
     isTime(logVersion) &&
     isTime(logVersionKnown) &&
+    isTime(logVersionUsable) &&
     isTime(mapEpoch) &&
     isTime(notifyVersion) &&
     isListOf(sizes, isTime) &&
@@ -307,8 +311,15 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(incarnation) &&
     isListOf(unfilled, isTime) &&
     isListOf(asked, isTime) &&
-    isListOf(homeOf, isTime)
+    isListOf(homeOf, isTime) &&
+    isListOf(clocks, isRelayedClock)
   );
+}
+
+function isRelayedClock(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length !== 3) return false;
+  const [node, wallMs, ageMs] = value as readonly unknown[];
+  return typeof node === "string" && isTime(wallMs) && isTime(ageMs);
 }
 
 function isLedGroup(value: unknown): boolean {

@@ -2,7 +2,7 @@
  * The time that a node goes by, in place of its own clock: for expiry, in strong and eventual keyspaces, and for what
  * it tells clients. `ClusterClock` says how it comes of the clocks of all nodes.
  */
-import { ClusterClock } from "../../core/cluster-clock.js";
+import { ClusterClock, type RelayedClock } from "../../core/cluster-clock.js";
 import type { NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
@@ -10,8 +10,17 @@ import { type LogVersions, TIME_CORRECTIONS } from "./log-versions.js";
 
 /** A node tells its time as soon as it is connected. One that has not by then may still be starting. */
 const TOLD_WITHIN_MS = 1_000;
+/** After a node has connected, it is told the other clocks for so long: one that starts is busy, and reads its first reports late. */
+const RELAY_FOR_MS = 10_000;
+
+/** What a report says of clocks beside the sender's. */
+export interface ClockNews {
+  /** Left out unless a node has connected lately, and by version 0.1.0. */
+  readonly clocks?: readonly RelayedClock[];
+}
 
 export interface ClusterTimeHost {
+  readonly self: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly versions: Pick<LogVersions, "canAllApply">;
@@ -25,6 +34,7 @@ export class ClusterTime {
   /** Connected, and yet to tell their time; until when that is waited for. */
   readonly #awaited = new Map<NodeId, number>();
   #isSettled = false;
+  #relayUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: ClusterTimeHost) {
     const { clock, logger } = host;
@@ -67,16 +77,24 @@ export class ClusterTime {
   }
 
   onUp(peer: NodeId): void {
-    if (!this.#isSettled) this.#awaited.set(peer, this.#host.clock.monotonicMs() + TOLD_WITHIN_MS);
+    const nowMs = this.#host.clock.monotonicMs();
+    if (!this.#isSettled) this.#awaited.set(peer, nowMs + TOLD_WITHIN_MS);
+    this.#relayUntilMs = nowMs + RELAY_FOR_MS;
   }
 
   onDown(peer: NodeId): void {
     this.#awaited.delete(peer);
   }
 
-  /** Another node has said what its wall clock shows. */
-  onTold(peer: NodeId, wallMs: number): void {
+  /** For this node's next report. */
+  news(): ClockNews {
+    return this.#host.clock.monotonicMs() < this.#relayUntilMs ? { clocks: this.#clock.relay() } : {};
+  }
+
+  /** Another node has said what its wall clock shows, and perhaps those of others. */
+  onTold(peer: NodeId, wallMs: number, clocks: readonly RelayedClock[] = []): void {
     this.#awaited.delete(peer);
     this.#clock.onHeard(peer, wallMs);
+    for (const clock of clocks) if (clock[0] !== this.#host.self) this.#clock.onRelayed(clock);
   }
 }

@@ -49,6 +49,12 @@ export interface LogVersionsHost {
   founders(): number;
 }
 
+/** What a report says of the versions of all nodes. */
+export interface VersionNews {
+  /** The sender lets its clients use it. Left out while it does not, and by version 0.1.0. */
+  readonly logVersionUsable?: number;
+}
+
 interface Member {
   readonly id: NodeId;
   /** Who joins under the name of one that has left has another. */
@@ -74,6 +80,8 @@ export class LogVersions {
   readonly #host: LogVersionsHost;
   readonly #startedMs: number;
   readonly #told = new Map<NodeId, Told>();
+  /** The latest that some node, this one included, has let its clients use. */
+  #usable = 0;
 
   constructor(host: LogVersionsHost) {
     this.#host = host;
@@ -136,12 +144,23 @@ export class LogVersions {
     return version <= this.own && this.#host.map().members.every((node) => this.#canApply(node, version));
   }
 
-  /** The same for what clients ask, which does not wait until a node that joins has the map and says its version. */
+  /** The same for what clients ask, which need not wait for every node that has yet to say its version. */
   mayClientsUse(version: number): boolean {
     if (version > this.own) return false;
     return this.#host
       .map()
-      .members.every((node) => this.#canApply(node, version) || this.#isJoining(node, version));
+      .members.every((node) => this.#canApply(node, version) || this.#isTakenToKnow(node, version));
+  }
+
+  /** For this node's next report. */
+  news(): VersionNews {
+    const isUsable = this.#host.map().epoch > 0 && this.mayClientsUse(LOG_VERSION);
+    return isUsable ? { logVersionUsable: LOG_VERSION } : {};
+  }
+
+  /** Of any node's report, also of this one's. */
+  onNews({ logVersionUsable = 0 }: VersionNews): void {
+    this.#usable = Math.max(this.#usable, logVersionUsable);
   }
 
   #canApply(node: Member, version: number): boolean {
@@ -149,9 +168,10 @@ export class LogVersions {
     return told === undefined ? this.#isAway(node) : told >= version;
   }
 
-  /** It has said nothing yet, and has come in a way that only nodes of that version know. */
-  #isJoining(node: Member, version: number): boolean {
-    return this.#toldBy(node) === undefined && version <= OF_JOINED && node.number > this.#host.founders();
+  /** It has said nothing yet. But clients use that version already, or it has joined, which only nodes of that version can. */
+  #isTakenToKnow(node: Member, version: number): boolean {
+    if (this.#toldBy(node) !== undefined) return false;
+    return version <= this.#usable || (version <= OF_JOINED && node.number > this.#host.founders());
   }
 
   /**

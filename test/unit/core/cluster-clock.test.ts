@@ -221,3 +221,27 @@ test("a time that is none is not listened to", () => {
   node.clock.onHeard(nodeId("n2"), Number.NEGATIVE_INFINITY);
   assert.equal(node.offMs, 0);
 });
+
+test("a clock that another node relays counts, until it is as old there", () => {
+  const teller = new Node(0);
+  const told = new Node(-HOUR_MS);
+  teller.hear("n3", 0);
+  for (const node of [teller, told]) node.pass(STALE_AFTER_MS / 2);
+  told.hear("n1", 0);
+  assert.equal(told.offMs, -HOUR_MS);
+  for (const clock of teller.clock.relay()) told.clock.onRelayed(clock);
+  assert.equal(told.offMs, 0);
+  told.pass(STALE_AFTER_MS / 2);
+  assert.equal(told.offMs, -HOUR_MS);
+});
+
+test("of its tellings the quickest counts, and none against what the node itself has said", () => {
+  const node = new Node(-HOUR_MS);
+  const relay = (offMs: number) => node.clock.onRelayed([nodeId("n3"), node.trueMs + offMs, 0]);
+  node.hear("n1", 0);
+  for (const lateMs of [5_000, 2_000, 3_000]) relay(-lateMs);
+  assert.equal(node.offMs, -2_000);
+  node.hear("n3", -1_500);
+  relay(0);
+  assert.equal(node.offMs, -1_500);
+});

@@ -140,3 +140,25 @@ for (const offMs of [HOUR_MS, -HOUR_MS]) {
     }
   });
 }
+
+test("a node that starts with a clock that is behind, while another is away, sets no lock by it", async () => {
+  await loadLua();
+  const cluster = await startedCluster({ partitions: PARTITIONS, skewMs: 0 });
+  const [right, wrong, away] = cluster.nodes;
+  await pass(cluster, 1_000);
+  cluster.crash(away);
+  await pass(cluster, 5_000);
+  cluster.crash(wrong);
+  await pass(cluster, 1_000);
+  const started = cluster.start(wrong);
+  setClocks([wrong], -HOUR_MS);
+  await started;
+  const leaders = () => new Set(right.node?.status().partitions.flatMap(({ leader }) => leader ?? []));
+  await until(cluster, "both lead", () => wrong.node?.status().ready === true && leaders().size === 2);
+  const take = ["EVAL", "return redis.call('SET', KEYS[1], 'me', 'NX', 'PX', 30000)", "1"];
+  for (const lock of KEYS) {
+    assert.deepEqual(await replies(cluster, wrong, [[...take, lock]]), ["OK"]);
+    const leftMs = Number(await ask(cluster, right, ["PTTL", lock]));
+    assert(leftMs > 29_000 && leftMs <= 30_000, `a lock of 30 s has ${leftMs} ms left`);
+  }
+});

@@ -14,6 +14,7 @@ function wrongNode(nodes = [A, B, C]) {
   const { clock } = new SimProcess(world, HOUR_MS);
   const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
   const time = new ClusterTime({
+    self: A,
     clock,
     logger,
     versions: { canAllApply: () => true },

@@ -9,6 +9,7 @@ import {
   LogVersions,
   TIME_CORRECTIONS,
 } from "../../../../src/node/replication/log-versions.js";
+import { ask, pass, startedCluster, until } from "../scenario.js";
 
 const [SELF, PEER, AWAY] = ["n1", "n2", "n3"].map(nodeId);
 
@@ -66,6 +67,35 @@ test("a node that joins holds up no command before it has said its version", () 
   assert.equal(versions.canAllApply(COLLECTIONS), false, "replicas move to it once it has the map");
   versions.onTold(newcomer.id, BACKUPS);
   assert.equal(versions.mayClientsUse(COLLECTIONS), false, "what it says counts");
+});
+
+test("a node that has said nothing holds up no command that another lets its clients use", () => {
+  const { map, versions } = threeNodes();
+  versions.onTold(PEER, LOG_VERSION);
+  assert.deepEqual([versions.mayClientsUse(COLLECTIONS), versions.news()], [false, {}]);
+  versions.onNews({ logVersionUsable: COLLECTIONS });
+  assert.equal(versions.mayClientsUse(COLLECTIONS), true);
+  assert.deepEqual(versions.news(), { logVersionUsable: LOG_VERSION });
+  map.epoch = 0;
+  assert.deepEqual(versions.news(), {}, "it does not know yet who the members are");
+  versions.onTold(AWAY, undefined);
+  assert.equal(versions.mayClientsUse(COLLECTIONS), false, "what it says counts");
+});
+
+test("a node that starts while another is away takes collections once it is ready, and while that one comes back", async () => {
+  const cluster = await startedCluster();
+  const [, restarted, away] = cluster.nodes;
+  await pass(cluster, 1_000);
+  for (const sim of [away, restarted]) cluster.crash(sim);
+  await cluster.start(restarted);
+  await until(cluster, "it is ready", () => restarted.node?.status().ready === true);
+  assert.equal(await ask(cluster, restarted, ["RPUSH", "list", "first"]), 1);
+  await pass(cluster, 6_000);
+  const started = cluster.start(away);
+  for (let length = 2; away.node?.status().ready !== true; length += 1) {
+    assert.equal(await ask(cluster, restarted, ["RPUSH", "list", "next"]), length);
+  }
+  await started;
 });
 
 test("while an upgrade is held nothing new is written, also by nodes that have not heard of it", () => {
