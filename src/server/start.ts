@@ -124,7 +124,12 @@ export async function startServer(
     host === undefined
       ? undefined
       : programClients({
-          ...{ access, host: "", database: node, logger, clock, limits },
+          access,
+          host: "",
+          database: node,
+          logger,
+          clock,
+          limits,
           measures: { requests, slowLog, latency, resp: new ServerStats() },
         });
   const backups = new ScheduledBackups({ database: node, clock, logger });

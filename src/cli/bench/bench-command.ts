@@ -84,7 +84,12 @@ async function writePage(file: string, page: string): Promise<void> {
 }
 
 const flagsOf = ({ keyspace, connections, atOnce, writes, size, keys }: BenchFlags) => ({
-  ...{ keyspace, connections, atOnce, writesPercent: writes, valueBytes: size, keys },
+  keyspace,
+  connections,
+  atOnce,
+  writesPercent: writes,
+  valueBytes: size,
+  keys,
 });
 
 async function removeKeys(client: Client, keyOf: (i: number) => string, keys: number): Promise<void> {

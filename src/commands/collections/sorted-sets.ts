@@ -89,7 +89,11 @@ function checkAdd(args: Args): void {
 }
 
 const INCREMENT: AddOptions = {
-  ...{ onlyNew: false, onlyOld: false, onlyGreater: false, onlyLess: false, countsChanges: false },
+  onlyNew: false,
+  onlyOld: false,
+  onlyGreater: false,
+  onlyLess: false,
+  countsChanges: false,
   increments: true,
   first: 2,
 };

@@ -42,7 +42,9 @@ export function fromFile(draft: Draft, bytes: Stored["bytes"]): Draft {
 /** The draft goes on, from what somebody else has saved meanwhile. */
 export const rebase = (draft: Draft, { stored, readMs }: Draft): Draft => ({
   ...draft,
-  ...{ stored, readMs, before: beforeOf(stored, draft.kind) },
+  stored,
+  readMs,
+  before: beforeOf(stored, draft.kind),
 });
 
 const beforeOf = (stored: Stored | undefined, kind: ValueKind): string =>

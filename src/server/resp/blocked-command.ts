@@ -372,7 +372,10 @@ export function block(
   const { waits } = spec;
   assert(waits !== undefined, "% does not wait", spec.name);
   session.blocked = new BlockedCommand(host, {
-    ...{ spec, waits, args, context: session.context },
+    spec,
+    waits,
+    args,
+    context: session.context,
     answer(reply, begunMs) {
       session.blocked = undefined;
       if (reply === undefined) client.finish();

@@ -21,7 +21,10 @@ export function clusterAnswer(status: ClusterStatus, backups: BackupSchedule | u
       one.lastRepair === undefined ? null : { ...one.lastRepair, with: one.lastRepair.with ?? null },
   }));
   return {
-    ...{ ...status, keyspaces, partitions, replication },
+    ...status,
+    keyspaces,
+    partitions,
+    replication,
     ...(backups === undefined ? {} : { backups }),
     ...(moves === undefined ? {} : { moves: movesAnswer(moves, numberOf) }),
   };

@@ -122,11 +122,18 @@ const subscriberCounts =
 const ABOUT_CHANNELS = { flags: ["pubsub", "loading", "stale"], categories: ["@pubsub", "@slow"] };
 
 const listing = (kind: ChannelKind, help: string): Subcommand => ({
-  ...{ ...ABOUT_CHANNELS, arity: -2, countMax: 3, help, run: channels(kind) },
+  ...ABOUT_CHANNELS,
+  arity: -2,
+  countMax: 3,
+  help,
+  run: channels(kind),
 });
 
 const counting = (kind: ChannelKind, help: string): Subcommand => ({
-  ...{ ...ABOUT_CHANNELS, arity: -2, help, run: subscriberCounts(kind) },
+  ...ABOUT_CHANNELS,
+  arity: -2,
+  help,
+  run: subscriberCounts(kind),
 });
 
 export const pubsubCommand = container("PUBSUB", {

@@ -38,7 +38,12 @@ const doNothing = (): void => undefined;
 
 /** Of a single command, over HTTP or from the program that the node is in. */
 export const withoutConnection = (session: Session): Client => ({
-  ...{ session, inputBytes: 0, outputBytes: 0, push: doNothing, finish: doNothing, close: doNothing },
+  session,
+  inputBytes: 0,
+  outputBytes: 0,
+  push: doNothing,
+  finish: doNothing,
+  close: doNothing,
   awaitEarlier: () => Promise.resolve(),
   awaitTurn: () => Promise.resolve(),
 });
