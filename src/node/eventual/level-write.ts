@@ -62,22 +62,20 @@ export class LevelWrite {
 
   #try(spec: CommandSpec, args: Args, isKept: boolean): void {
     const { host, runAnew } = this.#parts;
-    if (host.successorsOf(this.#group).length > 0) {
-      runAnew(spec, isKept ? args : copyArgs(args));
-      return;
-    }
+    const kept = () => (isKept ? args : copyArgs(args));
     const replica = host.replica(this.#group);
-    if (replica?.isComplete !== true || this.#reachable() < this.#needed()) {
-      this.#wait(spec, isKept ? args : copyArgs(args));
-    } else if (replica.hasRoom || !this.#waitForRoom(spec, isKept ? args : copyArgs(args))) {
+    // First, as it is quickly seen: tens of thousands may be asking.
+    if (this.#waitsForRoom && replica?.hasRoom === false && this.#waitForDisk(spec, kept())) return;
+    if (host.successorsOf(this.#group).length > 0) runAnew(spec, kept());
+    else if (replica?.isComplete === true && this.#reachable() >= this.#needed())
       this.#write(replica, spec, args);
-    }
+    else this.#wait(spec, kept());
   }
 
-  /** False when it may not wait any longer. */
-  #waitForRoom(spec: CommandSpec, args: Args): boolean {
+  /** False when it may not: then the replica refuses it. */
+  #waitForDisk(spec: CommandSpec, args: Args): boolean {
     const again = () => this.#try(spec, args, true);
-    return this.#waitsForRoom && this.#parts.retryQueue.waitForRoom(this.#group, this.#deadlineMs, again);
+    return this.#parts.retryQueue.waitForDisk(this.#group, this.#deadlineMs, args.bytesUsed, again);
   }
 
   #wait(spec: CommandSpec, args: Args): void {

@@ -8,6 +8,8 @@ import type { EventualHost } from "./parts.js";
 
 const RETRY_WINDOW_MS = 1_000;
 const RETRY_MS = 20;
+/** Of all writes that wait for this node's disk. */
+const DISK_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 
 type RetryQueueHost = Pick<EventualHost, "clock" | "epoch" | "holdersOf" | "isMoving" | "predecessorsOf">;
 
@@ -21,6 +23,7 @@ export class RetryQueue {
   #waiting: { readonly group: GroupId; readonly retry: () => void }[] = [];
   /** Commands that wait for the group. */
   readonly #waitingFor = new Map<GroupId, number>();
+  #diskWaitingBytes = 0;
   #isClosed = false;
 
   constructor(host: RetryQueueHost) {
@@ -67,6 +70,14 @@ export class RetryQueue {
     return true;
   }
 
+  /** The same for a write of `sizeBytes` that the replica here has no room for. */
+  waitForDisk(group: GroupId, deadlineMs: number, sizeBytes: number, retry: () => void): boolean {
+    if (this.#diskWaitingBytes >= DISK_WAITING_BYTES_MAX || !this.waitForRoom(group, deadlineMs, retry))
+      return false;
+    this.#diskWaitingBytes += sizeBytes;
+    return true;
+  }
+
   /**
    * Waits for no replicas, only for those commands that wait already: `retry` is called after theirs. False when nobody
    * waits.
@@ -99,6 +110,7 @@ export class RetryQueue {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#waitingFor.clear();
+    this.#diskWaitingBytes = 0;
     for (const { retry } of waiting) retry();
   }
 }

@@ -116,6 +116,21 @@ test("so do writes to an eventual keyspace, in the order of their connection", a
   assert.deepEqual(answers, ["OK", 2, "ab", "OK", 1, ["1", null, "ab"]]);
 });
 
+test("of those no more than 64 MiB wait", async () => {
+  const { cluster, keyspace } = await eventualCluster(3, { unsavedBytesMax: WRITES_MAX * WRITE_BYTES });
+  const [first] = cluster.nodes;
+  stallCheckpoints(first);
+  await writeUntilRefused(cluster, first, "key", { keyspace });
+  const answers: unknown[] = [];
+  const large = "x".repeat(1024 * 1024 - 100);
+  for (let i = 0; i < 70; i += 1) {
+    const context = newContext({ keyspace });
+    cluster.submissions.submit(first, ["SET", "key", large], context, (answer) => answers.push(answer));
+  }
+  await pass(cluster, 500);
+  assert.deepEqual(answers.map(isOverloaded), [true, true, true, true, true]);
+});
+
 test("a replica whose disk is too slow is left behind within a bound, and brought up to date later", async () => {
   const cluster = await slowCluster();
   const [first, second] = cluster.nodes;
