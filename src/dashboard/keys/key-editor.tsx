@@ -88,7 +88,9 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
     // What was typed meanwhile stays, and is still unsaved.
     const afterSave = (latest: Draft): Draft => ({
       ...latest,
-      stored: { ...value, version }, before: text, readMs: performance.now(),
+      stored: { ...value, version },
+      before: text,
+      readMs: performance.now(),
       ttl: latest.ttl === ttl ? undefined : latest.ttl,
     });
     const rest = afterSave(unsaved.get(id) ?? draft);
