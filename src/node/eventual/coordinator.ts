@@ -121,11 +121,6 @@ export class EventualCoordinator {
     const { read, write } = levelsOf(route);
     if (spec.access === "read") {
       const replica = read === "one" ? this.#host.replica(group) : undefined;
-      if (replica?.isComplete === true && kind === "read" && this.#retryQueue.isWaiting(group)) {
-        // Its turn came late: a write of the context may be among those that wait.
-        this.#readAfterWaiting(spec, copyArgs(args), group, context, sink);
-        return;
-      }
       const isBehindWrite = (context.order?.lastWrite(group) ?? 0) > (replica?.merged ?? 0);
       if (replica?.isComplete === true && isBehindWrite) {
         this.#readWritten(replica, spec, args, group, kind, context, sink);
@@ -139,21 +134,6 @@ export class EventualCoordinator {
     } else {
       this.#startWrite(spec, args, group, write, kind, context, sink);
     }
-  }
-
-  /** They may have to wait again, and the replica may be another by then. */
-  #readAfterWaiting(
-    spec: CommandSpec,
-    args: Args,
-    group: GroupId,
-    context: RequestContext,
-    sink: ReplySink,
-  ): void {
-    if (this.#retryQueue.follow(group, () => this.#readAfterWaiting(spec, args, group, context, sink)))
-      return;
-    const replica = this.#host.successorsOf(group).length > 0 ? undefined : this.#host.replica(group);
-    if (replica?.isComplete === true) this.#readWritten(replica, spec, args, group, "read", context, sink);
-    else this.#partitions.runAnew(spec, args, group, "one", (reply) => answer(sink, context, "read", reply));
   }
 
   #readWritten(
@@ -187,7 +167,10 @@ export class EventualCoordinator {
   ): void {
     const replica = level === "one" ? this.#partitions.takerOf(group) : undefined;
     if (replica === undefined || this.#open.isFull) {
-      this.#partitions.write(spec, args, group, level, keeping(args, kind, context, sink));
+      // It gets no place now, and so no number that a later read could go by: that has to wait for its answer.
+      const kindNow = kind === "write" ? "wide-write" : kind;
+      if (kindNow !== kind) context.order?.change(kind, kindNow);
+      this.#partitions.write(spec, args, group, level, keeping(args, kindNow, context, sink));
       return;
     }
     this.#open.count += 1;

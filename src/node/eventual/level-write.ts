@@ -5,9 +5,10 @@
  */
 
 import type { Reply } from "../../commands/reply.js";
-import { type Args, type CommandSpec, copyArgs } from "../../commands/types.js";
+import { type Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
+import { listOf } from "../../core/lists.js";
 import { retainReply } from "../partition/retain-reply.js";
 import { type EventualLevel, replicasNeeded, tooFewCopies, tooFewReachable } from "../protocol/levels.js";
 import { nodeStopping } from "../protocol/refusal.js";
@@ -56,13 +57,13 @@ export class LevelWrite {
       return;
     }
     // In the order in which they came; what others wait for this one may not need.
-    const kept = copyArgs(args);
+    const kept = packArgs(args);
     retryQueue.follow(this.#group, () => this.#try(spec, kept, true));
   }
 
   #try(spec: CommandSpec, args: Args, isKept: boolean): void {
     const { host, runAnew } = this.#parts;
-    const kept = () => (isKept ? args : copyArgs(args));
+    const kept = () => (isKept ? args : packArgs(args));
     const replica = host.replica(this.#group);
     // First, as it is quickly seen: tens of thousands may be asking.
     if (this.#waitsForRoom && replica?.hasRoom === false && this.#waitForDisk(spec, kept())) return;
@@ -142,3 +143,7 @@ export class LevelWrite {
     }
   }
 }
+
+/** A copy without the bytes between the arguments: those of a partition's share lie all over the whole command. */
+const packArgs = (args: Args): Args =>
+  makeArgs(listOf(args.count, (i) => args.bytes.subarray(args.start(i), args.end(i))));

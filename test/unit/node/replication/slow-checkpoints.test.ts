@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { EventualReplica } from "../../../../src/node/eventual/replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
@@ -116,7 +117,45 @@ test("so do writes to an eventual keyspace, in the order of their connection", a
   assert.deepEqual(answers, ["OK", 2, "ab", "OK", 1, ["1", null, "ab"]]);
 });
 
-test("of those no more than 64 MiB wait", async () => {
+/** A connection to a node whose replicas of an eventual keyspace take no writes until `release` is called. */
+async function stalledEventual() {
+  const { cluster, keyspace } = await eventualCluster(3, { unsavedBytesMax: WRITES_MAX * WRITE_BYTES });
+  const [first] = cluster.nodes;
+  const release = stallCheckpoints(first);
+  await writeUntilRefused(cluster, first, "key", { keyspace });
+  const context = newContext({ keyspace });
+  const answers: unknown[] = [];
+  const send = (...words: string[]) =>
+    cluster.submissions.submit(first, words, context, (answer) => answers.push(answer));
+  return { cluster, release, send, answers };
+}
+
+test("a read shows its connection's write that has waited, and is on its way to the disk now", async (t) => {
+  const { cluster, release, send, answers } = await stalledEventual();
+  const write = t.mock.method(EventualReplica.prototype, "write");
+  send("SET", "key", "new");
+  release();
+  await until(cluster, "the replica has taken it", () => write.mock.callCount() > 0);
+  assert.equal(answers.length, 0);
+  send("GET", "key");
+  await until(cluster, "both are answered", () => answers.length === 2);
+  assert.deepEqual(answers, ["OK", "new"]);
+});
+
+test("a part of a write over partitions waits with its own arguments alone", async (t) => {
+  const { cluster, release, send, answers } = await stalledEventual();
+  const write = t.mock.method(EventualReplica.prototype, "write");
+  const value = "x".repeat(100_000);
+  send("MSET", "a", value, "b", value, "c", value);
+  release();
+  await until(cluster, "it is answered", () => answers.length === 1);
+  const valuesKept = write.mock.calls.map((call) =>
+    Math.floor(call.arguments[1].bytes.length / value.length),
+  );
+  assert.deepEqual(valuesKept, [1, 1, 1]);
+});
+
+test("no more than 64 MiB of writes to eventual keyspaces wait", async () => {
   const { cluster, keyspace } = await eventualCluster(3, { unsavedBytesMax: WRITES_MAX * WRITE_BYTES });
   const [first] = cluster.nodes;
   stallCheckpoints(first);
