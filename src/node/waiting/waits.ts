@@ -99,6 +99,8 @@ export class Waits implements WaitControl {
   readonly #informed = new Set<NodeId>();
   #lastNumber = 0;
   #lastSinceMs = 0;
+  /** The cluster's time less the monotonic clock: the most that it has been since it was last set back. */
+  #offsetMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   /** The partition of some place is to be found `later`. */
   #isUnsettled = false;
@@ -174,12 +176,14 @@ export class Waits implements WaitControl {
 
   /**
    * When the cluster's time has been set back, all places are dated anew. Otherwise this node's clients, later ones too, would
-   * stand behind those of other nodes until the time has caught up.
+   * stand behind those of other nodes until the time has caught up. Every node does so, however long ago its clients came.
    */
   #followClock(): void {
     const nowMs = this.#host.nowMs();
-    if (nowMs >= this.#lastSinceMs - SET_BACK_MS) return;
     const offsetMs = nowMs - this.#host.clock.monotonicMs();
+    const isSetBack = offsetMs < this.#offsetMs - SET_BACK_MS;
+    this.#offsetMs = isSetBack ? offsetMs : Math.max(this.#offsetMs, offsetMs);
+    if (!isSetBack) return;
     this.#lastSinceMs = Math.floor(nowMs);
     for (const place of this.#places.values()) {
       place.sinceMs = Math.max(0, Math.floor(place.begunMs + offsetMs));

@@ -114,3 +114,17 @@ test("clients keep their order when all clocks were an hour ahead and are put ri
     [followers[0], leader, followers[0], followers[1]].map(({ id }) => id),
   );
 });
+
+test("so does one that has waited for longer than the clocks are set back", async () => {
+  const { cluster, leader, followers, served, wait } = await started();
+  const putRight = cluster.wallClocks.setAhead(10_000);
+  await pass(cluster, 1_000);
+  await wait(followers[0], "BLPOP q 0");
+  await pass(cluster, 6_000);
+  await wait(followers[1], "BLPOP q 0");
+  putRight();
+  await pass(cluster, 5_000);
+  await ask(cluster, leader, ["RPUSH", "q", "x"]);
+  await until(cluster, "it is taken", () => served.length > 0);
+  assert.equal(served[0].id, followers[0].id);
+});
