@@ -51,7 +51,7 @@ export interface LogVersionsHost {
 
 /** What a report says of the versions of all nodes. */
 export interface VersionNews {
-  /** The sender lets its clients use it. Left out while it does not, and by version 0.1.0. */
+  /** The sender lets its clients use it. Left out while it does not or has heard no majority, and by version 0.1.0. */
   readonly logVersionUsable?: number;
 }
 
@@ -152,9 +152,11 @@ export class LogVersions {
       .members.every((node) => this.#canApply(node, version) || this.#isTakenToKnow(node, version));
   }
 
-  /** For this node's next report. */
+  /** For this node's next report. A node that has heard no majority says nothing: those that it misses may well be older. */
   news(): VersionNews {
-    const isUsable = this.#host.map().epoch > 0 && this.mayClientsUse(LOG_VERSION);
+    const { epoch, members } = this.#host.map();
+    const heard = members.filter((node) => this.#toldBy(node) !== undefined);
+    const isUsable = epoch > 0 && 2 * heard.length > members.length && this.mayClientsUse(LOG_VERSION);
     return isUsable ? { logVersionUsable: LOG_VERSION } : {};
   }
 

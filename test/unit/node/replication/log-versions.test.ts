@@ -82,6 +82,15 @@ test("a node that has said nothing holds up no command that another lets its cli
   assert.equal(versions.mayClientsUse(COLLECTIONS), false, "what it says counts");
 });
 
+test("a node that has been alone since its start does not take those that connect for upgraded", () => {
+  const { state, versions } = threeNodes();
+  state.up = [];
+  state.nowMs = 60_000;
+  versions.onNews(versions.news());
+  state.up = [PEER, AWAY];
+  assert.equal(versions.mayClientsUse(COLLECTIONS), false);
+});
+
 test("a node that starts while another is away takes collections once it is ready, and while that one comes back", async () => {
   const cluster = await startedCluster();
   const [, restarted, away] = cluster.nodes;
