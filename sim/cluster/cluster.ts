@@ -106,7 +106,7 @@ export interface SimNode extends NodeDisk {
 const LOG_BYTES_KEPT = [0, 4_096, 0, 4_096, 0, 4_096, 0, 16 * 1024 * 1024];
 /** Never reached here. In lives of even seeds it is 0 instead: what is written waits for others, as on busy nodes. */
 const CALM_WRITES_MAX = 500;
-const UNSAVED_BYTES_MAX = 64 * 1024 * 1024;
+export const UNSAVED_BYTES_MAX = 64 * 1024 * 1024;
 const SKEW_MS = 100;
 const RESTART_MS = 300;
 const VALUE_BYTES_MAX = 1 << 20;

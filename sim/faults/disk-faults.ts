@@ -1,5 +1,6 @@
 /** Disks that are slow, full, failing, damaged or gone. */
 import { BLOCK_BYTES, UNIT_MAGIC } from "../../src/storage/log/format.js";
+import { UNSAVED_BYTES_MAX } from "../cluster/cluster.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import type { SeededRandom } from "../world/random.js";
 import type { Fault, Strike } from "./fault.js";
@@ -16,6 +17,23 @@ const SLOW: Fault = {
       durable.slowUntilMs = 0;
     });
     return `the disk of ${sim.id} takes up to ${durable.slowMs.toFixed(0)} ms`;
+  },
+};
+
+const BEHIND: Fault = {
+  name: "disk-behind",
+  about: "a disk has more to save than its node may hold, so that writes wait",
+  isSpecial: true,
+  strike({ sim, heal }) {
+    const { diskEngine } = sim;
+    if (diskEngine === undefined) return `${sim.id} has nothing to save`;
+    const unsavedBytes = diskEngine.unsavedBytes.bind(diskEngine);
+    let leastBytes = UNSAVED_BYTES_MAX + 1;
+    diskEngine.unsavedBytes = () => Math.max(leastBytes, unsavedBytes());
+    heal(() => {
+      leastBytes = 0;
+    });
+    return `the disk of ${sim.id} is behind`;
   },
 };
 
@@ -100,7 +118,15 @@ const LOSE_DISK: Fault = {
   },
 };
 
-export const DISK_FAULTS: readonly Fault[] = [SLOW, FULL, FAILING_WRITE, FAILING_SYNC, FLIP_BITS, LOSE_DISK];
+export const DISK_FAULTS: readonly Fault[] = [
+  SLOW,
+  BEHIND,
+  FULL,
+  FAILING_WRITE,
+  FAILING_SYNC,
+  FLIP_BITS,
+  LOSE_DISK,
+];
 
 /**
  * Flips bits anywhere but in the log's last unit: no log can tell a torn write from damage there, until something

@@ -32,6 +32,23 @@ const REPLICAS: readonly Mutant[] = [
     attack: { scenario: "eventual-own-writes", seedsMax: 100 },
   },
   {
+    name: "eventual-waiting-write-has-place",
+    mistake:
+      "A write that waits for the disk has its place among the commands of its connection all the same.",
+    file: "src/node/eventual/coordinator.ts",
+    text: 'kind === "write" ? "wide-write" : kind;',
+    replacement: "kind;",
+    attack: { scenario: "eventual-behind", seedsMax: 100 },
+  },
+  {
+    name: "eventual-waiting-write-overtaken",
+    mistake: "A replica that has room again takes a new write before those that wait.",
+    file: "src/node/eventual/partition-commands.ts",
+    text: "return isReady && !this.#parts.retryQueue.isWaiting(group) ? replica : undefined;",
+    replacement: "return isReady ? replica : undefined;",
+    attack: { scenario: "eventual-behind", seedsMax: 100 },
+  },
+  {
     name: "eventual-numbers-again",
     mistake: "A replica numbers its writes from 1 on when it starts.",
     file: "src/node/eventual/view.ts",

@@ -389,5 +389,15 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       durationMs: 4_000,
     },
   },
+  "eventual-behind": {
+    about: "the same, while writes wait for disks that have too much to save",
+    options: {
+      workloads: ["eventual-own-writes"],
+      faults: ["disk-behind", "slow-disk", "stop"],
+      nodes: 3,
+      replicas: 3,
+      durationMs: 4_000,
+    },
+  },
   documents: { about: "documents and queries", options: { workloads: ["documents", "queries", "formulas"] } },
 };

@@ -94,7 +94,7 @@ export class ClusterClock {
     ]);
   }
 
-  /** Counts until the node is heard itself, and no longer than for those that have heard it. */
+  /** As if the node had been heard here that long ago; nothing is taken of one that has been. */
   onRelayed([node, wallMs, ageMs]: RelayedClock): void {
     const nowMs = this.#host.monotonicMs();
     const offsetMs = wallMs - nowMs;
