@@ -125,11 +125,9 @@ export class ClusterView {
     return silentMs < inactiveAfterMs ? "suspect" : "inactive";
   }
 
-  /** Those that are inactive. One that was never heard is given time from this node's start on. */
+  /** Those that are inactive. Also one that was never heard: it may have been down since long before this node's start. */
   away(members: readonly { readonly id: NodeId }[]): NodeId[] {
-    const hasListened = this.#listened.nowMs() >= INACTIVE_AFTER_MS;
-    const isAway = (id: NodeId) => this.stateOf(id) === "inactive" && (hasListened || this.#heardMs.has(id));
-    return members.map(({ id }) => id).filter(isAway);
+    return members.map(({ id }) => id).filter((id) => this.stateOf(id) === "inactive");
   }
 
   /** Those of `nodes` that are to lead nothing. None when too few others are left to gain anything by it. */

@@ -178,13 +178,14 @@ export class LogVersions {
 
   /**
    * The nodes that have said less than `version`: all of them, while the upgrade is held below it. Undefined for the moment
-   * until all that are connected have said it.
+   * until all that are connected have said it, unless clients use that version already.
    */
   olderThan(version: number): readonly NodeId[] | undefined {
     const older: NodeId[] = [];
     for (const node of this.#host.map().members) {
       const told = this.#toldBy(node);
-      if (told === undefined && this.#host.transport.isUp(node.id)) return undefined;
+      if (told === undefined && version > this.#usable && this.#host.transport.isUp(node.id))
+        return undefined;
       if (told !== undefined && told < version) older.push(node.id);
     }
     return older;
