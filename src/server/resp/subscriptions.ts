@@ -2,6 +2,9 @@
  * What one client listens to. Its commands count at once, so that those behind them are held against what the client will be then;
  * it is told, and gets messages, when their turn to be answered has come.
  *
+ * Some clients, such as redis-py, go on without waiting for the confirmation. So messages that come while other nodes hear of a
+ * subscription are held, and follow its confirmation. Not where a command of another kind is ahead of it, which may publish them.
+ *
  * Commands are carried out at once until they have had `NAMES_AT_ONCE_MAX` names together. The next one goes in steps, and
  * holds up those behind it. So neither one command nor a pipeline of them holds the node for long.
  *
@@ -9,7 +12,7 @@
  */
 import type { ChannelUse } from "../../access/channel-uses.js";
 import { type Args, copyArgs } from "../../commands/types.js";
-import type { Key } from "../../core/bytes.js";
+import type { Bytes, Key } from "../../core/bytes.js";
 import { ITEMS_A_QUEUED_STEP, type StepQueue } from "../../core/step-queue.js";
 import { atOnce, type Work } from "../../core/work.js";
 import type {
@@ -60,6 +63,12 @@ interface Added {
   readonly announced: Promise<void> | undefined;
 }
 
+/** A message that waits for the confirmation of that subscription, and for the messages before it. */
+interface HeldMessage {
+  readonly serial: number;
+  readonly bytes: Bytes;
+}
+
 export class Subscriptions implements Subscriber {
   readonly #host: SubscriptionsHost;
   readonly #client: Client;
@@ -70,8 +79,14 @@ export class Subscriptions implements Subscriber {
     shard: new Map(),
   };
   #lastSerial = 0;
-  /** The client has been told of the subscriptions up to this one, and gets no messages of later ones. */
+  /** The client has been told of the subscriptions up to this one. */
   #toldSerial = 0;
+  /** Messages of later ones are held, up to this one. Beyond it they are not for this client. */
+  #heldSerial = 0;
+  readonly #held: HeldMessage[] = [];
+  #heldBytes = 0;
+  /** Commands that were carried out at once, and are not answered yet. */
+  #untoldCount = 0;
   #namesAtOnceLeft = NAMES_AT_ONCE_MAX;
   /** The command whose names are being added in steps. */
   #adding: { readonly kind: TopicKind; readonly args: Args } | undefined;
@@ -112,6 +127,20 @@ export class Subscriptions implements Subscriber {
     return fits;
   }
 
+  /** Whether the command at hand has only those of this class ahead of it. */
+  get #isNext(): boolean {
+    return this.#client.pendingCount === this.#untoldCount;
+  }
+
+  #tellInTurn(tell: () => void, ready?: Promise<void>): InTurn {
+    this.#untoldCount += 1;
+    const run = (): undefined => {
+      this.#untoldCount -= 1;
+      tell();
+    };
+    return new InTurn(run, ready);
+  }
+
   // --- SUBSCRIBE ---
 
   /** Throws or rejects with `MinikeyError`, and then nothing has changed. */
@@ -119,16 +148,19 @@ export class Subscriptions implements Subscriber {
     if (!this.#takeAtOnce(args.count - 1)) return this.#subscribeInSteps(kind, copyArgs(args));
     const { protocol } = this.#client.session;
     const added = this.#add(kind, [...namesIn(args)]);
-    return new InTurn(() => this.#tellAdded(kind, added, protocol), added.announced);
+    if (this.#isNext) this.#heldSerial = added.serial;
+    return this.#tellInTurn(() => this.#tellAdded(kind, added, protocol), added.announced);
   }
 
   async #subscribeInSteps(kind: TopicKind, args: Args): Promise<undefined> {
     const { steps } = this.#host;
+    const isNext = this.#isNext;
     const turn = this.#client.awaitTurn();
     this.#adding = { kind, args };
     const added = await steps.run(this.#addAll(kind, args)).finally(() => {
       this.#adding = undefined;
     });
+    if (isNext) this.#heldSerial = this.#lastSerial;
     await added.at(-1)?.announced;
     await turn;
     await steps.run(this.#tellAll(kind, added));
@@ -166,9 +198,10 @@ export class Subscriptions implements Subscriber {
     }
   }
 
-  #tellAdded(kind: TopicKind, { confirmations, serial }: Added, protocol: Protocol): undefined {
+  #tellAdded(kind: TopicKind, { confirmations, serial }: Added, protocol: Protocol): void {
     this.#toldSerial = serial;
     this.#client.push(this.#host.pushes.confirmations(WORDS[kind][0], confirmations, protocol));
+    this.#releaseHeld();
   }
 
   // --- UNSUBSCRIBE ---
@@ -179,13 +212,13 @@ export class Subscriptions implements Subscriber {
     const isAll = args.count === 1;
     if (isAll && this.count(kind) === 0) {
       const nothing = [this.#confirmationOf(kind, undefined)];
-      return new InTurn(() => this.#tellRemoved(kind, nothing, protocol));
+      return this.#tellInTurn(() => this.#tellRemoved(kind, nothing, protocol));
     }
     const isAtOnce = this.#takeAtOnce(isAll ? this.count(kind) : args.count - 1);
     const names = isAll ? this.#names[kind].keys() : namesIn(isAtOnce ? args : copyArgs(args));
     if (!isAtOnce) return this.#unsubscribeInSteps(kind, names, protocol);
     const confirmations = this.#remove(kind, [...names]);
-    return new InTurn(() => this.#tellRemoved(kind, confirmations, protocol));
+    return this.#tellInTurn(() => this.#tellRemoved(kind, confirmations, protocol));
   }
 
   async #unsubscribeInSteps(kind: TopicKind, names: Iterable<Key>, protocol: Protocol): Promise<undefined> {
@@ -202,7 +235,7 @@ export class Subscriptions implements Subscriber {
     });
   }
 
-  #tellRemoved(kind: TopicKind, confirmations: readonly Confirmation[], protocol: Protocol): undefined {
+  #tellRemoved(kind: TopicKind, confirmations: readonly Confirmation[], protocol: Protocol): void {
     this.#client.push(this.#host.pushes.confirmations(WORDS[kind][1], confirmations, protocol));
   }
 
@@ -240,11 +273,12 @@ export class Subscriptions implements Subscriber {
   // --- Messages ---
 
   onMessage(message: PublishedMessage, pattern: Key | undefined): boolean {
-    if (this.#isClosed || this.#isUntold(message, pattern)) return false;
     const client = this.#client;
-    if (client.session.closing) return false;
+    if (this.#isClosed || client.session.closing) return false;
+    const serial = this.#untoldSerialOf(message, pattern);
+    if (serial > this.#heldSerial) return false;
     const bytes = this.#host.pushes.message(message, pattern, client.session.protocol);
-    const untakenBytes = client.outputBytes;
+    const untakenBytes = client.outputBytes + this.#heldBytes;
     if (untakenBytes > 0 && this.#isTooMuch(untakenBytes + bytes.length)) {
       this.#host.logger.warn("disconnected a subscriber that does not take its messages", {
         client: client.session.remoteAddress,
@@ -253,14 +287,28 @@ export class Subscriptions implements Subscriber {
       client.close();
       return false;
     }
-    client.push(bytes);
+    if (serial === 0 && this.#held.length === 0) client.push(bytes);
+    else {
+      this.#held.push({ serial, bytes });
+      this.#heldBytes += bytes.length;
+    }
     return true;
   }
 
-  #isUntold({ kind, channel }: PublishedMessage, pattern: Key | undefined): boolean {
-    if (this.#toldSerial === this.#lastSerial) return false;
+  /** Of the subscription that a message is for; 0 when the client has been told of it. */
+  #untoldSerialOf({ kind, channel }: PublishedMessage, pattern: Key | undefined): number {
+    if (this.#toldSerial === this.#lastSerial) return 0;
     const serial = pattern === undefined ? this.#names[kind].get(channel) : this.#names.pattern.get(pattern);
-    return serial === undefined || serial > this.#toldSerial;
+    if (serial === undefined) return Number.POSITIVE_INFINITY;
+    return serial > this.#toldSerial ? serial : 0;
+  }
+
+  #releaseHeld(): void {
+    const end = this.#held.findIndex(({ serial }) => serial > this.#toldSerial);
+    for (const { bytes } of this.#held.splice(0, end === -1 ? this.#held.length : end)) {
+      this.#heldBytes -= bytes.length;
+      this.#client.push(bytes);
+    }
   }
 
   #isTooMuch(untakenBytes: number): boolean {

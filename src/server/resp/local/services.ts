@@ -22,6 +22,8 @@ export interface Client {
   readonly session: Session;
   readonly inputBytes: number;
   readonly outputBytes: number;
+  /** Commands whose replies are not written yet. For a command's handler: those before it. */
+  readonly pendingCount: number;
   /** Sends what is no reply, between two of them. `bytes` may be sent to others, too, and never change. */
   push(bytes: Bytes): void;
   /** For a command's handler, before it returns its promise: resolves when the commands before it are answered. */
@@ -41,6 +43,7 @@ export const withoutConnection = (session: Session): Client => ({
   session,
   inputBytes: 0,
   outputBytes: 0,
+  pendingCount: 0,
   push: doNothing,
   finish: doNothing,
   close: doNothing,

@@ -47,6 +47,22 @@ const pipeline = (...lines: string[]): Buffer =>
 const message = (channel: string, body: string, type = "*"): string =>
   `${type}3\r\n$7\r\nmessage\r\n$${channel.length}\r\n${channel}\r\n$${body.length}\r\n${body}\r\n`;
 
+const confirmation = (channel: string, count: number): string =>
+  `*3\r\n$9\r\nsubscribe\r\n$${channel.length}\r\n${channel}\r\n:${count}\r\n`;
+
+/** As when another node has yet to hear of subscriptions. The list gets a function for each, which confirms it. */
+function delayAnnouncements({ database: { pubsub } }: Running): (() => void)[] {
+  const confirms: (() => void)[] = [];
+  const subscribe = pubsub.subscribe.bind(pubsub);
+  pubsub.subscribe = (...to) => {
+    assert.equal(subscribe(...to), undefined);
+    return new Promise((resolve) => {
+      confirms.push(resolve);
+    });
+  };
+  return confirms;
+}
+
 describe("PUBLISH", () => {
   it("leaves when the writes before it are answered, and holds up nothing behind it", async () => {
     const waiting: (() => void)[] = [];
@@ -163,26 +179,82 @@ describe("PUBLISH", () => {
 describe("a subscriber", () => {
   it("gets no message before it is told that it listens, nor after it is told that it does not", async () => {
     const running = await start();
-    const { pubsub } = running.database;
-    // As when another node has yet to hear of it.
-    let confirm: (() => void) | undefined;
-    const subscribe = pubsub.subscribe.bind(pubsub);
-    pubsub.subscribe = (...to) => {
-      assert.equal(subscribe(...to), undefined);
-      return new Promise((resolve) => {
-        confirm = resolve;
-      });
-    };
+    const confirms = delayAnnouncements(running);
     const publisher = await client(running);
     const subscriber = await client(running);
     subscriber.send(pipeline("SUBSCRIBE c", "GET a", "UNSUBSCRIBE", "GET a"));
-    await waitFor("it is asked for", () => confirm !== undefined);
+    await waitFor("it is asked for", () => confirms.length === 1);
     assert.equal(await text(publisher.call("PUBLISH", "c", "early")), ":0\r\n");
-    confirm?.();
+    confirms[0]();
     assert.match(await text(subscriber.reply()), /^\*3\r\n\$9\r\nsubscribe/);
     assert.match(await text(subscriber.reply()), /^-ERR Can't execute 'get'/);
     assert.match(await text(subscriber.reply()), /^\*3\r\n\$11\r\nunsubscribe/);
     assert.equal(await text(subscriber.reply()), "$-1\r\n");
+  });
+
+  it("gets what is published while other nodes hear of it, behind its confirmation and in order", async () => {
+    const running = await start();
+    const publisher = await client(running);
+    const subscriber = await client(running, "SUBSCRIBE", "old");
+    const confirms = delayAnnouncements(running);
+    subscriber.send(pipeline("SUBSCRIBE a", "UNSUBSCRIBE other", "SUBSCRIBE b"));
+    await waitFor("both are asked for", () => confirms.length === 2);
+    for (const [i, channel] of ["old", "a", "old", "b", "a"].entries()) {
+      assert.equal(await text(publisher.call("PUBLISH", channel, `${i}`)), ":1\r\n");
+    }
+    confirms[0]();
+    for (const frame of [message("old", "0"), confirmation("a", 2), message("a", "1"), message("old", "2")]) {
+      assert.equal(await text(subscriber.reply()), frame);
+    }
+    assert.match(await text(subscriber.reply()), /^\*3\r\n\$11\r\nunsubscribe/);
+    await publisher.call("PUBLISH", "old", "5");
+    confirms[1]();
+    for (const frame of [confirmation("b", 3), message("b", "3"), message("a", "4"), message("old", "5")]) {
+      assert.equal(await text(subscriber.reply()), frame);
+    }
+  });
+
+  it("gets that too when its SUBSCRIBE goes in steps", async () => {
+    const running = await start();
+    const publisher = await client(running);
+    const subscriber = await client(running);
+    subscriber.send(encodeRequest(["SUBSCRIBE", ...Array.from({ length: 1_024 }, () => "old")]));
+    for (let left = 1_024; left > 0; left -= 1) await subscriber.reply();
+    const confirms = delayAnnouncements(running);
+    subscriber.send(pipeline("SUBSCRIBE c"));
+    await waitFor("it is asked for", () => {
+      running.clock.advance(1);
+      return confirms.length === 1;
+    });
+    assert.equal(await text(publisher.call("PUBLISH", "c", "early")), ":1\r\n");
+    confirms[0]();
+    const timer = setInterval(() => running.clock.advance(1), 1);
+    open.push({ stop: () => clearInterval(timer) });
+    assert.equal(await text(subscriber.reply()), confirmation("c", 2));
+    assert.equal(await text(subscriber.reply()), message("c", "early"));
+  });
+
+  it("does not get what it has published before it subscribed", async () => {
+    const waiting: (() => void)[] = [];
+    const subscriber = await client(await start((reply) => waiting.push(reply)));
+    subscriber.send(pipeline("SET a 1", "PUBLISH c own", "SUBSCRIBE c", "PING"));
+    await waitFor("the write is under way", () => waiting.length === 1);
+    waiting[0]();
+    for (const frame of ["+OK\r\n", ":0\r\n", confirmation("c", 1), "*2\r\n$4\r\npong\r\n$0\r\n\r\n"]) {
+      assert.equal(await text(subscriber.reply()), frame);
+    }
+  });
+
+  it("is cut off when too much waits for its confirmation", async () => {
+    const running = await start();
+    const confirms = delayAnnouncements(running);
+    const [publisher, subscriber] = [await client(running), await client(running)];
+    subscriber.send(pipeline("SUBSCRIBE c"));
+    await waitFor("it is asked for", () => confirms.length === 1);
+    const body = "x".repeat(VALUE_LIMIT);
+    assert.equal(await text(publisher.call("PUBLISH", "c", body)), ":1\r\n");
+    assert.equal(await text(publisher.call("PUBLISH", "c", body)), ":0\r\n");
+    await subscriber.closed();
   });
 
   it("gets no message inside a long reply", async () => {
