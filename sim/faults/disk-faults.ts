@@ -20,20 +20,24 @@ const SLOW: Fault = {
   },
 };
 
+const BEHIND_MS_MAX = 200;
+
 const BEHIND: Fault = {
   name: "disk-behind",
-  about: "a disk has more to save than its node may hold, so that writes wait",
+  about: "a disk has more to save than its node may hold, again and again, so that writes wait",
   isSpecial: true,
-  strike({ sim, heal }) {
+  strike({ cluster: { world }, sim, random, lengthMs, heal }) {
     const { diskEngine } = sim;
     if (diskEngine === undefined) return `${sim.id} has nothing to save`;
     const unsavedBytes = diskEngine.unsavedBytes.bind(diskEngine);
-    let leastBytes = UNSAVED_BYTES_MAX + 1;
-    diskEngine.unsavedBytes = () => Math.max(leastBytes, unsavedBytes());
+    const periodMs = 20 + random.below(BEHIND_MS_MAX);
+    let untilMs = world.nowMs + lengthMs;
+    const isBehind = () => world.nowMs < untilMs && Math.floor(world.nowMs / periodMs) % 2 === 0;
+    diskEngine.unsavedBytes = () => Math.max(isBehind() ? UNSAVED_BYTES_MAX + 1 : 0, unsavedBytes());
     heal(() => {
-      leastBytes = 0;
+      untilMs = 0;
     });
-    return `the disk of ${sim.id} is behind`;
+    return `the disk of ${sim.id} is behind every ${2 * periodMs} ms`;
   },
 };
 

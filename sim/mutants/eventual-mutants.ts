@@ -38,7 +38,7 @@ const REPLICAS: readonly Mutant[] = [
     file: "src/node/eventual/coordinator.ts",
     text: 'kind === "write" ? "wide-write" : kind;',
     replacement: "kind;",
-    attack: { scenario: "eventual-behind", seedsMax: 100 },
+    attack: { scenario: "eventual-behind", seedsMax: 400 },
   },
   {
     name: "eventual-waiting-write-overtaken",
@@ -46,7 +46,7 @@ const REPLICAS: readonly Mutant[] = [
     file: "src/node/eventual/partition-commands.ts",
     text: "return isReady && !this.#parts.retryQueue.isWaiting(group) ? replica : undefined;",
     replacement: "return isReady ? replica : undefined;",
-    attack: { scenario: "eventual-behind", seedsMax: 100 },
+    attack: { scenario: "eventual-behind", seedsMax: 400 },
   },
   {
     name: "eventual-numbers-again",

@@ -392,8 +392,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "eventual-behind": {
     about: "the same, while writes wait for disks that have too much to save",
     options: {
-      workloads: ["eventual-own-writes"],
-      faults: ["disk-behind", "slow-disk", "stop"],
+      workloads: ["eventual-own-writes", "eventual-trickle"],
+      faults: ["disk-behind", "slow-disk"],
       nodes: 3,
       replicas: 3,
       durationMs: 4_000,

@@ -110,6 +110,12 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
     isSpecial: true,
     make: () => new OwnWrites("eventual-own-writes"),
   },
+  {
+    name: "eventual-trickle",
+    isEventual: true,
+    isSpecial: true,
+    make: () => new OwnWrites("eventual-trickle"),
+  },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
 ];

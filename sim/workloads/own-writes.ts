@@ -23,6 +23,8 @@ import { repeatConnected, type SimLoad, type SimWorkload } from "./workload.js";
 const CLIENTS = 3;
 const KEYS = 3;
 const BURST_MAX = 5;
+/** Between the commands of a burst that trickles: they meet those before them at every stage. */
+const GAP_MS_MAX = 40;
 /** Connections whose keys are all in one partition. */
 const TAGGED_SHARE = 0.25;
 const SHOWN_MAX = 12;
@@ -40,6 +42,8 @@ const isFailure = (answer: Answer): boolean =>
 /** What differs by the kind of keyspace. */
 interface Terms extends Operations {
   readonly database: number;
+  /** The commands of a burst are sent one by one, and still without waiting for answers. */
+  readonly trickles?: boolean;
   /** To be drawn from. */
   readonly readLevels: readonly string[];
   readonly writeLevels: readonly string[];
@@ -73,6 +77,20 @@ function eventualTerms(): Terms {
     isPromised: ({ wasNodeReady }) => wasNodeReady,
   };
 }
+
+/** Only commands at level `one` go on beside each other. */
+const trickleTerms = (): Terms => ({
+  ...eventualTerms(),
+  readLevels: ["one"],
+  writeLevels: ["one"],
+  trickles: true,
+});
+
+const TERMS = {
+  "own-writes": strongTerms,
+  "eventual-own-writes": eventualTerms,
+  "eventual-trickle": trickleTerms,
+} satisfies Record<string, (load: SimLoad) => Terms>;
 
 /** The keys of one connection, and what it knows of them. */
 class OwnValues {
@@ -113,9 +131,21 @@ class OwnValues {
     const { world } = this.#load;
     const sentMs = world.nowMs;
     const operations = Array.from({ length: 1 + world.random.below(BURST_MAX) }, () => this.#draw());
-    const answers = await Promise.all(operations.map(async (operation) => await this.#send(operation)));
+    const sent: Promise<Answer>[] = [];
+    for (const operation of operations) {
+      if (this.#terms.trickles === true) await this.#awaitGap();
+      sent.push(this.#send(operation));
+    }
+    const answers = await Promise.all(sent);
     this.isCertain &&= this.#terms.isPromised(this, sentMs);
     operations.forEach((operation, i) => this.#check(operation, answers[i]));
+  }
+
+  #awaitGap(): Promise<void> {
+    const { world } = this.#load;
+    return new Promise((resolve) => {
+      world.schedule(world.random.below(GAP_MS_MAX), resolve);
+    });
   }
 
   #draw(): Operation {
@@ -163,7 +193,7 @@ const isShown = (_line: string, i: number, all: readonly string[]): boolean =>
   i < 3 || i >= all.length - SHOWN_MAX;
 
 export class OwnWrites implements SimWorkload {
-  readonly name: "own-writes" | "eventual-own-writes";
+  readonly name: keyof typeof TERMS;
   readonly property = "order of a connection";
   #terms: Terms | undefined;
   #names = 0;
@@ -183,9 +213,14 @@ export class OwnWrites implements SimWorkload {
   }
 
   async #prepared(load: SimLoad, connection: RedisConnection): Promise<OwnValues> {
-    this.#terms ??= this.name === "own-writes" ? strongTerms(load) : eventualTerms();
+    this.#terms ??= TERMS[this.name](load);
     this.#names += 1;
-    const own = new OwnValues(load, this.#terms, connection, `w${this.#names}`);
+    const own = new OwnValues(
+      load,
+      this.#terms,
+      connection,
+      `${this.#terms.trickles === true ? "t" : "w"}${this.#names}`,
+    );
     await own.prepare();
     return own;
   }
@@ -197,7 +232,7 @@ export class OwnWrites implements SimWorkload {
     assert(await load.world.run(LAST_LIMIT_MS, () => failures !== undefined), "commands are not answered");
     assert.equal(await running, 0, "commands fail after the faults");
     // The checks that follow expect replicas that have all writes.
-    if (this.name === "eventual-own-writes") await awaitConvergence(load.cluster, load.world.nowMs);
+    if (this.name !== "own-writes") await awaitConvergence(load.cluster, load.world.nowMs);
   }
 
   async #sendLast(load: SimLoad): Promise<number> {
