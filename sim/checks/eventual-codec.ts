@@ -69,7 +69,7 @@ export function readMessage(body: Bytes): EventualMessage {
   return { records, vectors };
 }
 
-/** What a checkpoint would keep (node/eventual/state.ts). */
+/** What a checkpoint would keep (node/eventual/replicas/state.ts). */
 export function readStanding(state: Bytes): EventualStanding {
   const reader = new ByteReader(state, "state of an eventual partition");
   reader.u8();

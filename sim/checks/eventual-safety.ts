@@ -22,7 +22,7 @@ import type { Entry } from "../../src/codec/raft-types.js";
 import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
 import type { Dot, EventualRecord, SeenSlot, Stamped } from "../../src/eventual/types.js";
-import { TURNS_WAITED } from "../../src/node/eventual/log-pace.js";
+import { TURNS_WAITED } from "../../src/node/eventual/replicas/log-pace.js";
 import type { GroupStore, StoredValue } from "../../src/ports/storage-engine.js";
 import type { LogAppend, RecoveredGroup } from "../../src/storage/log/types.js";
 import type { Trace } from "../world/trace.js";

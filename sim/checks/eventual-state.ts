@@ -6,7 +6,7 @@
 import { laterStamp, NO_STAMP, type Stamp } from "../../src/core/hybrid-clock.js";
 import { Fingerprint, Fingerprints, LEAVES } from "../../src/eventual/fingerprints.js";
 import { checkRecord, expiresAtOf, isPlain, isTombstone, stampOf } from "../../src/eventual/record.js";
-import { type EventualState, isThere } from "../../src/node/eventual/state.js";
+import { type EventualState, isThere } from "../../src/node/eventual/replicas/state.js";
 import { expiryKey } from "../../src/node/partition/expiry-table.js";
 import type { GroupStore, TableName } from "../../src/ports/storage-engine.js";
 import { sameFingerprints } from "./eventual-codec.js";

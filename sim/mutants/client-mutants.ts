@@ -35,7 +35,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: "writer-given-back-early",
     mistake: "What is written to a socket has left, so that its memory can be used again.",
-    file: "src/server/resp/reply-stream.ts",
+    file: "src/server/resp/replies/reply-stream.ts",
     text: "if (socket.writableLength === 0) this.#host.writers.give(output);",
     replacement: "this.#host.writers.give(output);",
     attack: LIBRARY,

@@ -118,7 +118,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "stream-id-from-clock",
     mistake: "An entry's id is the time whenever that differs from the last id, also when it is earlier.",
-    file: "src/commands/collections/streams.ts",
+    file: "src/commands/collections/streams/streams.ts",
     text: "return nowMs > msOf(lastId) ?",
     replacement: "return nowMs !== Number(msOf(lastId)) ?",
     attack: STREAMS,
@@ -126,7 +126,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "group-stays-behind-batch",
     mistake: "A group moves on by the first entry of those that it delivers together.",
-    file: "src/commands/collections/stream-delivery.ts",
+    file: "src/commands/collections/streams/stream-delivery.ts",
     text: "    lastId = id;\n",
     replacement: "    if (lastId === group.lastId) lastId = id;\n",
     attack: STREAMS,

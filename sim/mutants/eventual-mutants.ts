@@ -13,7 +13,7 @@ const REPLICAS: readonly Mutant[] = [
     name: "eventual-told-before-disk",
     mistake:
       "What a replica writes and takes is merged, told and answered while it is on its way to the disk.",
-    file: "src/node/eventual/replica.ts",
+    file: "src/node/eventual/replicas/replica.ts",
     text: `      () => this.#onDurable(added.length),
     );
 `,
@@ -26,7 +26,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-quorum-read-overtaken",
     mistake: "A read that asks other replicas is taken to have its place at once, as one at level one has.",
-    file: "src/node/eventual/coordinator.ts",
+    file: "src/node/eventual/commands/coordinator.ts",
     text: 'if ((spec.access === "read" ? read : write) !== "one" || spec',
     replacement: 'if ((spec.access === "read" ? "one" : write) !== "one" || read === undefined || spec',
     attack: { scenario: "eventual-own-writes", seedsMax: 100 },
@@ -35,7 +35,7 @@ const REPLICAS: readonly Mutant[] = [
     name: "eventual-waiting-write-has-place",
     mistake:
       "A write that waits for the disk has its place among the commands of its connection all the same.",
-    file: "src/node/eventual/coordinator.ts",
+    file: "src/node/eventual/commands/coordinator.ts",
     text: 'kind === "write" ? "wide-write" : kind;',
     replacement: "kind;",
     attack: { scenario: "eventual-behind", seedsMax: 400 },
@@ -43,7 +43,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-waiting-write-overtaken",
     mistake: "A replica that has room again takes a new write before those that wait.",
-    file: "src/node/eventual/partition-commands.ts",
+    file: "src/node/eventual/commands/partition-commands.ts",
     text: "return isReady && !this.#parts.retryQueue.isWaiting(group) ? replica : undefined;",
     replacement: "return isReady ? replica : undefined;",
     attack: { scenario: "eventual-behind", seedsMax: 400 },
@@ -51,7 +51,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-numbers-again",
     mistake: "A replica numbers its writes from 1 on when it starts.",
-    file: "src/node/eventual/view.ts",
+    file: "src/node/eventual/replicas/view.ts",
     text: "new StagedBatch(state.vector.get(state.self), state.othersMerged)",
     replacement: "new StagedBatch(0, state.othersMerged)",
     attack: EVENTUAL,
@@ -59,7 +59,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-clock-alone",
     mistake: "A write is stamped by the clock, whatever the stamp of what it writes over.",
-    file: "src/node/eventual/view.ts",
+    file: "src/node/eventual/replicas/view.ts",
     text: "this.#stamps.next(this.nowMs, laterStamp(stamp, this.#state.floor))",
     replacement: "this.#stamps.next(this.nowMs, this.#state.floor)",
     attack: CLOCKS,
@@ -67,7 +67,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-no-floor",
     mistake: "A write is later than what is there, and not than a deletion that was there and is dropped.",
-    file: "src/node/eventual/view.ts",
+    file: "src/node/eventual/replicas/view.ts",
     text: "this.#stamps.next(this.nowMs, laterStamp(stamp, this.#state.floor))",
     replacement: "this.#stamps.next(this.nowMs, stamp)",
     attack: CLOCKS,
@@ -75,7 +75,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-empty-disk-answers",
     mistake: "A replica that has lost its disk answers, and counts, before it has anything.",
-    file: "src/node/eventual/state.ts",
+    file: "src/node/eventual/replicas/state.ts",
     text: "this.#isComplete = isFounder;",
     replacement: "this.#isComplete = isFounder || true;",
     // It is filled soon: of much that is read, little is read before.
@@ -84,7 +84,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-blind-beside-counters",
     mistake: "A value is written without a look at what is there, which may be a counter.",
-    file: "src/node/eventual/state.ts",
+    file: "src/node/eventual/replicas/state.ts",
     text: "return this.#composed === 0 && this.#latestPlain <= stamp;",
     replacement: "return this.#latestPlain <= stamp;",
     attack: EVENTUAL,
@@ -92,7 +92,7 @@ const REPLICAS: readonly Mutant[] = [
   {
     name: "eventual-deleted-is-listed",
     mistake: "Whoever lists keys forgets that deletions are records, too.",
-    file: "src/node/eventual/view.ts",
+    file: "src/node/eventual/replicas/view.ts",
     text: "if (isThereAt(record, this.nowMs)) yield key;",
     replacement: "if (record.end > 0) yield key;",
     attack: EVENTUAL,
@@ -167,7 +167,7 @@ const TELLING: readonly Mutant[] = [
   {
     name: "eventual-sent-is-had",
     mistake: "What has been sent to a replica counts for a level as if it had said that it has it.",
-    file: "src/node/eventual/partition-links.ts",
+    file: "src/node/eventual/links/partition-links.ts",
     text: "if (this.#counts(peer)) acked.push(peer.progress.acked);",
     replacement: "if (this.#counts(peer)) acked.push(peer.progress.sent);",
     attack: EVENTUAL,
@@ -194,7 +194,7 @@ const DELETIONS: readonly Mutant[] = [
   {
     name: "eventual-late-record-merged",
     mistake: "A record that comes late is merged, also when its write was here and is gone.",
-    file: "src/node/eventual/state.ts",
+    file: "src/node/eventual/replicas/state.ts",
     text: "if (numberOf(incoming) <= this.vector.get(originOf(incoming))) return;",
     replacement: "",
     attack: RACES,
@@ -203,7 +203,7 @@ const DELETIONS: readonly Mutant[] = [
     name: "eventual-dropped-beside-vector",
     mistake:
       "A round drops every deletion from before it, also one that only the repair of a read has brought.",
-    file: "src/node/eventual/state.ts",
+    file: "src/node/eventual/replicas/state.ts",
     text: "if (upTo > laterStamp(now, this.#floor) || !isSettled(record, noted)) return;",
     replacement: "if (upTo > laterStamp(now, this.#floor)) return;",
     attack: RACES,
@@ -238,7 +238,7 @@ const MOVING: readonly Mutant[] = [
   {
     name: "eventual-leaves-with-writes",
     mistake: "A replica leaves when the others are complete, though they lack what it took last.",
-    file: "src/node/eventual/departure.ts",
+    file: "src/node/eventual/links/departure.ts",
     text: "return standing?.members === membership.mark && standing.vector.covers(vector);",
     replacement: "return standing?.members === membership.mark && vector !== undefined;",
     attack: { ...MOVES, options: { faults: ["move", "late"], pauseMs: 10 } },
@@ -254,7 +254,7 @@ const MOVING: readonly Mutant[] = [
   {
     name: "eventual-dropped-beside-newcomers",
     mistake: "A round does not wait for replicas that are still being filled, and may have the value.",
-    file: "src/node/eventual/tombstone-rounds.ts",
+    file: "src/node/eventual/links/tombstone-rounds.ts",
     text: "this.#round.begin(state.vector, { origin: self, number: given }, members, others);",
     replacement: `const filled = others.filter((other) => this.#links.standingOf(other)?.isComplete === true);
     this.#round.begin(state.vector, { origin: self, number: given }, members, filled);`,

@@ -81,7 +81,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
   {
     name: "eventual-split-forgets-changes",
     mistake: "What a replica gets after it was copied is not copied again.",
-    file: "src/node/eventual/replica-copy.ts",
+    file: "src/node/eventual/replicas/replica-copy.ts",
     text: "if (this.#isAtEnd || key <= this.#copiedTo) this.#changed.add(key);",
     replacement: "if (!this.#isAtEnd && key <= this.#copiedTo) this.#changed.add(key);",
     attack: EVENTUAL,
@@ -89,7 +89,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
   {
     name: "eventual-split-numbers-again",
     mistake: "In a new partition a replica numbers its writes from 1 on.",
-    file: "src/node/eventual/view.ts",
+    file: "src/node/eventual/replicas/view.ts",
     text: "new StagedBatch(this.#state.vector.get(this.#state.self), this.#state.othersMerged)",
     replacement: "new StagedBatch(0, this.#state.othersMerged)",
     attack: EVENTUAL,
@@ -107,7 +107,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
     name: "eventual-old-replica-deleted-early",
     mistake:
       "A node deletes its old replicas when the new partitions are the keyspace, whether it has copied them or not.",
-    file: "src/node/eventual/replica-splits.ts",
+    file: "src/node/eventual/replicas/replica-splits.ts",
     text: "return split.isTakenOver && this.#isEach(split, (running) => running.copy.isOver);",
     replacement: "return split.isTakenOver;",
     attack: EVENTUAL,

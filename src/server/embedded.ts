@@ -18,7 +18,7 @@ import { Measures } from "./metrics/measures.js";
 import { type OpenNode, openNode } from "./open-node.js";
 import { type LocalOutcome, withoutConnection } from "./resp/local/services.js";
 import { LocalCommands } from "./resp/local-commands.js";
-import { PushEncoder } from "./resp/push-encoder.js";
+import { PushEncoder } from "./resp/replies/push-encoder.js";
 import { Session } from "./resp/session.js";
 import { VERSION } from "./version.js";
 

@@ -17,7 +17,7 @@ import { toArgs, type Word } from "../commands/words.js";
 import { type Bytes, EMPTY_BYTES, pooledCopy } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Database, RequestContext } from "../node/protocol/database.js";
-import { estimateReplyBytes } from "./resp/reply-size.js";
+import { estimateReplyBytes } from "./resp/replies/reply-size.js";
 
 /**
  * Carries out one command and resolves with a reply that the caller may keep: `Slice`s are copied before the

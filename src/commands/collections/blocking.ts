@@ -19,7 +19,7 @@ import {
   multiPop as multiPopOfSet,
   parseMultiPop as parseMultiPopOfSet,
   popFromFirst as popFromFirstSet,
-} from "./sorted-set-removal.js";
+} from "./sorted-sets/sorted-set-removal.js";
 
 /** Seconds, with a fraction; in milliseconds, rounded up. */
 function timeoutArg(args: Args, i: number): number {

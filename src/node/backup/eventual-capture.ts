@@ -14,7 +14,7 @@ import type { GroupStore } from "../../ports/storage-engine.js";
 import { ChunkReader } from "../../storage/snapshot-chunk.js";
 import { tableNumber } from "../../storage/tables.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
-import { entryOf } from "../eventual/view.js";
+import { entryOf } from "../eventual/replicas/view.js";
 import { HeldSnapshot } from "./held-snapshot.js";
 import { Pieces, type RecordsPiece } from "./pieces.js";
 

@@ -22,13 +22,13 @@ import type { EventSink } from "../protocol/event-sink.js";
 import type { PeerFrame } from "../protocol/peer-frames.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
-import { EventualCoordinator } from "./coordinator.js";
-import { EventualLinks, LINK_LIMITS } from "./links.js";
+import { EventualCoordinator } from "./commands/coordinator.js";
+import { EventualLinks, LINK_LIMITS } from "./links/links.js";
 import { Memberships } from "./memberships.js";
 import type { EventualHost } from "./parts.js";
-import type { EventualReplica } from "./replica.js";
-import { ReplicaSplits } from "./replica-splits.js";
-import { EventualReplicas } from "./replicas.js";
+import type { EventualReplica } from "./replicas/replica.js";
+import { ReplicaSplits } from "./replicas/replica-splits.js";
+import { EventualReplicas } from "./replicas/replicas.js";
 
 const HINTS_MAX = 100_000;
 

@@ -12,9 +12,9 @@ import {
 } from "../../core/ids.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
 import type { PartitionInfo, RepairInfo, ReplicationInfo } from "../protocol/database.js";
-import type { ComparisonCounts } from "./links.js";
-import type { PeerLag } from "./partition-links.js";
-import type { Repair } from "./partition-trees.js";
+import type { ComparisonCounts } from "./links/links.js";
+import type { PeerLag } from "./links/partition-links.js";
+import type { Repair } from "./links/partition-trees.js";
 
 /** A node's part in eventual keyspaces, as status reads it. */
 export interface EventualSource {

@@ -12,7 +12,7 @@
  *   5 read result   request u48, done u8, count varint, replies
  *   6 note          JSON in UTF-8: everything rare (group 0)
  *   7 sync          between the replicas of an eventual partition (eventual/sync-message.ts)
- *   8 request       commands of eventual keyspaces (node/eventual/frames.ts)
+ *   8 request       commands of eventual keyspaces (node/eventual/commands/frames.ts)
  *   9 heartbeats    of all quiet groups (heartbeats-frame.ts; group 0)
  *  10 backup        questions and answers of backups (node/backup/calls.ts; group 0)
  *  11 pubsub        who listens to which channel, and messages (node/pubsub/frames.ts; group 0)

@@ -12,11 +12,12 @@ import { type CommandMeasure, type RequestMeter } from "../metrics/request-meter
 import type { SlowLog } from "../metrics/slow-log.js";
 import type { BlockedHost } from "./blocked-command.js";
 import type { Connection } from "./connection.js";
-import type { InTurn } from "./in-turn.js";
-import type { Forwarded, LocalReply } from "./local/services.js";
-import { type ParserLimits } from "./parser.js";
-import type { ReplyCopies } from "./reply-copies.js";
-import type { WriterPool } from "./writer-pool.js";
+import type { Forwarded } from "./forwarded.js";
+import type { LocalReply } from "./local/services.js";
+import { type ParserLimits } from "./parsing/parser.js";
+import type { InTurn } from "./replies/in-turn.js";
+import type { ReplyCopies } from "./replies/reply-copies.js";
+import type { WriterPool } from "./replies/writer-pool.js";
 
 /** What a connection uses of its socket, which is one of `node:net` or does as they do. */
 export interface ClientSocket {

@@ -27,13 +27,14 @@ import {
 import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-command.js";
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
 import { KEPT_BYTES_PAUSE, OUTPUT_BYTES_PAUSE } from "./flow-limits.js";
+import { Forwarded } from "./forwarded.js";
 import { GoneSocket } from "./gone-socket.js";
-import { InTurn } from "./in-turn.js";
 import { CLOSE_LINGER_MS, Departure, type Leaver } from "./leaving.js";
-import { type Client, Forwarded } from "./local/services.js";
-import { type RequestHandler, RequestParser } from "./parser.js";
-import type { PendingReply } from "./pending-reply.js";
-import { type Recipient, ReplyStream } from "./reply-stream.js";
+import type { Client } from "./local/services.js";
+import { type RequestHandler, RequestParser } from "./parsing/parser.js";
+import { InTurn } from "./replies/in-turn.js";
+import type { PendingReply } from "./replies/pending-reply.js";
+import { type Recipient, ReplyStream } from "./replies/reply-stream.js";
 import type { Session } from "./session.js";
 import { refusalInSubscribedMode } from "./subscribed-mode.js";
 

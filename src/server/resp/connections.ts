@@ -25,18 +25,19 @@ import type { CommandMeasure, RequestMeter } from "../metrics/request-meter.js";
 import type { ServerStats } from "../metrics/server-stats.js";
 import type { SlowLog } from "../metrics/slow-log.js";
 import type { RemoteClients } from "../remote-clients.js";
-import { ByteBudget } from "./byte-budget.js";
 import { Connection } from "./connection.js";
 import type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
-import type { InTurn } from "./in-turn.js";
-import { type Forwarded, type LocalReply, type Settings, withoutConnection } from "./local/services.js";
+import type { Forwarded } from "./forwarded.js";
+import { type LocalReply, type Settings, withoutConnection } from "./local/services.js";
 import { LocalCommands } from "./local-commands.js";
-import { PushEncoder } from "./push-encoder.js";
+import { ByteBudget } from "./parsing/byte-budget.js";
 import { PutBack } from "./put-back.js";
-import { ReplyCopies } from "./reply-copies.js";
+import type { InTurn } from "./replies/in-turn.js";
+import { PushEncoder } from "./replies/push-encoder.js";
+import { ReplyCopies } from "./replies/reply-copies.js";
+import { WriterPool } from "./replies/writer-pool.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
-import { WriterPool } from "./writer-pool.js";
 
 export interface RespLimits {
   readonly valueBytesMax: number;

@@ -1,7 +1,7 @@
 /** Commands of routing `local`: who answers which. The table says what they take; `local/` holds what they do. */
 
-import { XGROUP } from "../../commands/collections/stream-groups.js";
-import { XINFO } from "../../commands/collections/stream-info.js";
+import { XGROUP } from "../../commands/collections/streams/stream-groups.js";
+import { XINFO } from "../../commands/collections/streams/stream-info.js";
 import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
 import { unsupported } from "../../commands/errors.js";
 import type { Reply } from "../../commands/reply.js";
@@ -10,8 +10,8 @@ import type { Args, CommandSpec } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { atOnce } from "../../core/work.js";
+import { Forwarded } from "./forwarded.js";
 import { InSteps } from "./in-steps.js";
-import { InTurn } from "./in-turn.js";
 import { aclCommand } from "./local/acl-command.js";
 import { askThis, derived } from "./local/ask.js";
 import { backupCommand } from "./local/backup-command.js";
@@ -28,19 +28,13 @@ import { nodeCommand } from "./local/node-command.js";
 import { PUBSUB_HANDLERS, pubsubCommand } from "./local/pubsub-commands.js";
 import { SCRIPT_HANDLERS, scriptCommand } from "./local/script-commands.js";
 import { SERVER_HANDLERS } from "./local/server-commands.js";
-import {
-  type Client,
-  Forwarded,
-  type LocalHandler,
-  type LocalOutcome,
-  type LocalReply,
-  type LocalServices,
-} from "./local/services.js";
+import type { Client, LocalHandler, LocalOutcome, LocalReply, LocalServices } from "./local/services.js";
 import type { Container } from "./local/subcommands.js";
 import { bigKeysCommand, hotKeysCommand } from "./local/top-keys.js";
 import { transactionHandlers } from "./local/transaction-commands.js";
 import { memoryCommand, objectCommand } from "./local/value-commands.js";
 import { WAIT_HANDLERS } from "./local/wait-command.js";
+import { InTurn } from "./replies/in-turn.js";
 import type { QueuedCommand } from "./transaction.js";
 
 const CONTAINERS: ReadonlyMap<string, Container> = new Map([

@@ -6,7 +6,7 @@ import { keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { BlockedCommand } from "./blocked-command.js";
 import { SUBCOMMANDS } from "./local-commands.js";
-import type { Protocol } from "./resp-writer.js";
+import type { Protocol } from "./replies/resp-writer.js";
 import type { Subscriptions } from "./subscriptions.js";
 import { ClientTransaction } from "./transaction.js";
 

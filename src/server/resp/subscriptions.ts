@@ -23,10 +23,10 @@ import type {
 } from "../../node/protocol/pubsub-control.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
-import { InTurn } from "./in-turn.js";
 import type { Client } from "./local/services.js";
-import type { Confirmation, PushEncoder } from "./push-encoder.js";
-import type { Protocol } from "./resp-writer.js";
+import { InTurn } from "./replies/in-turn.js";
+import type { Confirmation, PushEncoder } from "./replies/push-encoder.js";
+import type { Protocol } from "./replies/resp-writer.js";
 
 const NAMES_AT_ONCE_MAX = 1_024;
 /** Of a client that is gone. Few, as thousands may go in one turn. */

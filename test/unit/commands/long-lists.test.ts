@@ -4,14 +4,14 @@ import { test } from "node:test";
 import { spanOf } from "../../../src/collections/node.js";
 import { makeId } from "../../../src/collections/stream-id.js";
 import { fieldsValue } from "../../../src/collections/stream-layout.js";
-import { EntryReplies } from "../../../src/commands/collections/entry-replies.js";
+import { EntryReplies } from "../../../src/commands/collections/streams/entry-replies.js";
 import { LongList, PairsReply, Slice } from "../../../src/commands/reply.js";
 import { valueBytesOf } from "../../../src/commands/reply-encoding.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { retainReply } from "../../../src/node/partition/retain-reply.js";
-import { LongReply } from "../../../src/server/resp/long-reply.js";
-import { estimateReplyBytes } from "../../../src/server/resp/reply-size.js";
-import { RespWriter } from "../../../src/server/resp/resp-writer.js";
+import { LongReply } from "../../../src/server/resp/replies/long-reply.js";
+import { estimateReplyBytes } from "../../../src/server/resp/replies/reply-size.js";
+import { RespWriter } from "../../../src/server/resp/replies/resp-writer.js";
 
 /** Every tenth was deleted. */
 function manyEntries(): LongList {

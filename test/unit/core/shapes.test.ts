@@ -12,8 +12,8 @@ import type { Args } from "../../../src/commands/types.js";
 import { allocBytes, concatBytes, latin1ToBytes, readU48 } from "../../../src/core/bytes.js";
 import { logIndex, replicaId, term } from "../../../src/core/ids.js";
 import { systemClock } from "../../../src/platform/clock.js";
-import { ByteBudget } from "../../../src/server/resp/byte-budget.js";
-import { RequestParser } from "../../../src/server/resp/parser.js";
+import { ByteBudget } from "../../../src/server/resp/parsing/byte-budget.js";
+import { RequestParser } from "../../../src/server/resp/parsing/parser.js";
 
 setFlagsFromString("--allow-natives-syntax");
 const isSmall = runInThisContext("(value) => %IsSmi(value)") as (value: number) => boolean;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { World } from "../../../sim/world/world.js";
-import { FillPace } from "../../../src/node/eventual/fill-pace.js";
+import { FillPace } from "../../../src/node/eventual/links/fill-pace.js";
 import { SnapshotPace } from "../../../src/node/replication/snapshot-pace.js";
 import { SnapshotSender } from "../../../src/node/replication/snapshot-sender.js";
 import { EventualPartition, type PartitionNode } from "./eventual/eventual-partition.js";

@@ -22,7 +22,7 @@ import { copyReply, replyTooLong } from "../../execute.js";
 import { familyOf } from "../../metrics/family.js";
 import { unknownCommand } from "../../resp/bad-requests.js";
 import type { Connections } from "../../resp/connections.js";
-import { estimateReplyBytes } from "../../resp/reply-size.js";
+import { estimateReplyBytes } from "../../resp/replies/reply-size.js";
 import { readJsonRequest } from "../bodies/body-values.js";
 import { replyJson } from "../bodies/reply-json.js";
 import { slicedBody } from "../bodies/sliced-body.js";

@@ -10,10 +10,11 @@ import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
 import { cutForLog } from "../../access/denial-log.js";
 import { ScriptDenials } from "../../access/script-denials.js";
+import { Forwarded, type Outbox } from "../forwarded.js";
 import type { Session } from "../session.js";
 import { describeClient } from "./client-list.js";
 import { publishIn } from "./pubsub-commands.js";
-import { type Client, Forwarded, type LocalServices, type Outbox } from "./services.js";
+import type { Client, LocalServices } from "./services.js";
 
 const FIRST_KEY = 3;
 const NO_PLACES: readonly number[] = [];

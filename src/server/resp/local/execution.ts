@@ -11,6 +11,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { admitted, askedBy } from "../../../commands/transactions/admitted.js";
 import { Bundle, type BundledCommand } from "../../../commands/transactions/bundle.js";
 import { MinikeyError } from "../../../core/errors.js";
+import type { Outbox } from "../forwarded.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
 import { describeClient } from "./client-list.js";
@@ -18,7 +19,7 @@ import { Evaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
 import { publishIn } from "./pubsub-commands.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
-import type { Client, LocalServices, Outbox } from "./services.js";
+import type { Client, LocalServices } from "./services.js";
 
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;

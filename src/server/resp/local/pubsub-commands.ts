@@ -14,10 +14,11 @@ import type {
   TopicKind,
   TopicUse,
 } from "../../../node/protocol/pubsub-control.js";
+import type { Outbox } from "../forwarded.js";
 import { InSteps } from "../in-steps.js";
-import { InTurn } from "../in-turn.js";
+import { InTurn } from "../replies/in-turn.js";
 import { Subscriptions } from "../subscriptions.js";
-import type { Client, LocalHandler, LocalServices, Outbox } from "./services.js";
+import type { Client, LocalHandler, LocalServices } from "./services.js";
 import { container, type Subcommand } from "./subcommands.js";
 
 // --- PUBLISH ---

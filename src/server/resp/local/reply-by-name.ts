@@ -7,8 +7,8 @@ import { type Args, copyArgs } from "../../../commands/types.js";
 import { ITEMS_A_QUEUED_STEP } from "../../../core/step-queue.js";
 import { countUpTo, type Work } from "../../../core/work.js";
 import { InSteps } from "../in-steps.js";
-import { PART_ITEMS_MAX } from "../long-reply.js";
-import { estimateReplyBytes, FRAME_BYTES } from "../reply-size.js";
+import { PART_ITEMS_MAX } from "../replies/long-reply.js";
+import { estimateReplyBytes, FRAME_BYTES } from "../replies/reply-size.js";
 
 /** What the reply has for a name, which is in lower case. */
 type ItemsOf = (name: string) => readonly Reply[];

@@ -12,8 +12,9 @@ import type { RequestMeter } from "../../metrics/request-meter.js";
 import type { ServerStats } from "../../metrics/server-stats.js";
 import type { SlowLog } from "../../metrics/slow-log.js";
 import type { RemoteClients } from "../../remote-clients.js";
+import type { Forwarded } from "../forwarded.js";
 import type { InSteps } from "../in-steps.js";
-import type { InTurn } from "../in-turn.js";
+import type { InTurn } from "../replies/in-turn.js";
 import type { Session } from "../session.js";
 import type { SubscriptionsHost } from "../subscriptions.js";
 
@@ -84,18 +85,6 @@ export interface LocalServices {
 
 /** Undefined when the client gets no reply. A promise holds up the connection's later commands. */
 export type LocalReply = Reply | undefined | Promise<Reply | undefined>;
-
-/** Each sends a message that a script has published. */
-export type Outbox = (() => void)[];
-
-/** A command of the data that is carried out in place of the local one: later commands of the connection go on. */
-export abstract class Forwarded {
-  abstract readonly args: Args;
-  /** Makes the reply of what the data has answered. Without an `outbox`, messages leave at once. */
-  abstract finish(reply: Reply, outbox?: Outbox): Reply;
-  /** In the place of `finish`, when it is not carried out after all. */
-  abstract abandon(): void;
-}
 
 /** What the caller of a local command has to deal with. */
 export type LocalOutcome = LocalReply | InTurn | Forwarded;

@@ -27,12 +27,13 @@ import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import type { Clock } from "../../../ports/clock.js";
 import { PARTITIONS_MAX } from "../../../sharding/partitions.js";
-import { InTurn } from "../in-turn.js";
+import { Forwarded, type Outbox } from "../forwarded.js";
+import { InTurn } from "../replies/in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
 import { changesSettings, Execution, isForData, isInfo, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
-import { type Client, Forwarded, type LocalHandler, type LocalServices, type Outbox } from "./services.js";
+import type { Client, LocalHandler, LocalServices } from "./services.js";
 
 const multi: LocalHandler = (_services, client) => {
   client.session.transaction.begin();

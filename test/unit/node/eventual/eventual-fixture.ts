@@ -13,8 +13,8 @@ import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, type ReplicaId } from "../../../../src/core/ids.js";
 import { BatchWriter } from "../../../../src/eventual/batch.js";
 import type { VersionVector } from "../../../../src/eventual/version-vector.js";
-import { EventualReplica } from "../../../../src/node/eventual/replica.js";
-import { EventualReplicas } from "../../../../src/node/eventual/replicas.js";
+import { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
+import { EventualReplicas } from "../../../../src/node/eventual/replicas/replicas.js";
 import type { StorageLag } from "../../../../src/node/replication/checkpoints.js";
 
 export const GROUP = groupId(7);

@@ -11,7 +11,7 @@ import { makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, concatBytes } from "../../../../src/core/bytes.js";
 import { keyspaceId, type NodeId, nodeId, replicaOf } from "../../../../src/core/ids.js";
 import { groupIn, type Route } from "../../../../src/node/cluster/router.js";
-import { EventualCoordinator } from "../../../../src/node/eventual/coordinator.js";
+import { EventualCoordinator } from "../../../../src/node/eventual/commands/coordinator.js";
 import type { EventualHost } from "../../../../src/node/eventual/parts.js";
 import type { CommandKind } from "../../../../src/node/protocol/context-order.js";
 import { eventualLevels } from "../../../../src/node/protocol/levels.js";

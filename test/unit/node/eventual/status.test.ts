@@ -12,7 +12,7 @@ import {
   type ReplicaId,
   replicaOf,
 } from "../../../../src/core/ids.js";
-import type { PeerLag } from "../../../../src/node/eventual/partition-links.js";
+import type { PeerLag } from "../../../../src/node/eventual/links/partition-links.js";
 import {
   type EventualSource,
   eventualReplicaInfo,

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { EventualReplica } from "../../../../src/node/eventual/replica.js";
+import { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { Connection } from "../../../../src/server/resp/connection.js";
-import { RespWriter } from "../../../../src/server/resp/resp-writer.js";
+import { RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";

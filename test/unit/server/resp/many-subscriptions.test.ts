@@ -5,7 +5,7 @@ import { toArgs } from "../../../../src/commands/words.js";
 import { StepQueue } from "../../../../src/core/step-queue.js";
 import type { PublishedMessage } from "../../../../src/node/protocol/pubsub-control.js";
 import { withoutConnection } from "../../../../src/server/resp/local/services.js";
-import { PushEncoder } from "../../../../src/server/resp/push-encoder.js";
+import { PushEncoder } from "../../../../src/server/resp/replies/push-encoder.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
 import { Session } from "../../../../src/server/resp/session.js";
 import { Subscriptions } from "../../../../src/server/resp/subscriptions.js";

@@ -1,0 +1,238 @@
+/**
+ * How the commands of eventual keyspaces are carried out (docs/adr/0014): on a replica of this node where there is one
+ * that may answer, else on another's; at the levels chosen; each key by itself, so that nothing is promised of several
+ * at one moment. This file sends each command its way: partition-commands.ts, record-reads.ts or wide-commands.ts.
+ *
+ * Each command is answered exactly once: by a replica, by whatever waits for others (`forwarded.ts`, `level-write.ts`,
+ * `level-read.ts`), or when the node ends. One key at level `one` on this node's replica is what nearly every command
+ * is about: it makes no promise, and no object beside the one that its answer is told to.
+ */
+
+import type { ScanCursors } from "../../../commands/listing/scan-cursor.js";
+import { runCommand } from "../../../commands/run.js";
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import type { Bytes } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { GroupId, NodeId } from "../../../core/ids.js";
+import { groupIn, type Route } from "../../cluster/router.js";
+import { ONCE } from "../../partition/node-commands.js";
+import type { CommandKind } from "../../protocol/context-order.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
+import { answer } from "../../protocol/pending.js";
+import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
+import type { Done } from "../../requests/gather.js";
+import type { CommandReplica, EventualHost } from "../parts.js";
+import { type CommandParts, levelsOf, OpenCommands } from "./command-parts.js";
+import { ForwardedWrites } from "./forwarded-writes.js";
+import { goesKeyByKey, hasPlaces, startInPlaces } from "./key-by-key.js";
+import { RepairCounts } from "./level-read.js";
+import { PartitionCommands } from "./partition-commands.js";
+import { PeerRequests } from "./peer-requests.js";
+import { ReadWindows } from "./read-windows.js";
+import { RecordReads } from "./record-reads.js";
+import { RetryQueue } from "./retry-queue.js";
+import { ServedRequests } from "./served.js";
+import { isSliced } from "./sliced-write.js";
+import { WideCommands } from "./wide-commands.js";
+
+export class EventualCoordinator {
+  /** Found and put right by reads. */
+  readonly repairs = new RepairCounts();
+  readonly #host: EventualHost;
+  readonly #open = new OpenCommands();
+  readonly #requests: PeerRequests;
+  readonly #retryQueue: RetryQueue;
+  readonly #forwarded: ForwardedWrites;
+  readonly #partitions: PartitionCommands;
+  readonly #records: RecordReads;
+  readonly #wide: WideCommands;
+  readonly #served: ServedRequests;
+  readonly #windows = new ReadWindows();
+
+  constructor(host: EventualHost, cursors: ScanCursors) {
+    this.#host = host;
+    this.#requests = new PeerRequests(host);
+    this.#retryQueue = new RetryQueue(host);
+    this.#forwarded = new ForwardedWrites(host);
+    const parts: CommandParts = {
+      host,
+      open: this.#open,
+      requests: this.#requests,
+      retryQueue: this.#retryQueue,
+      forwarded: this.#forwarded,
+      repairs: this.repairs,
+    };
+    this.#partitions = new PartitionCommands(parts);
+    this.#records = new RecordReads(parts);
+    this.#wide = new WideCommands(parts, this.#partitions, this.#records, cursors);
+    this.#served = new ServedRequests(host, this.#requests, (group, spec, args, level, deadlineMs, done) =>
+      this.#partitions.writeHere(group, spec, args, { level, deadlineMs, waitsForRoom: false }, done),
+    );
+  }
+
+  /** Commands not answered yet. */
+  get pending(): number {
+    return this.#open.count;
+  }
+
+  /** Why the command is refused before anything is asked of anybody. */
+  refusalOf(spec: CommandSpec, route: Route): MinikeyError | undefined {
+    const { read } = levelsOf(route);
+    if (spec.access !== "read") return undefined;
+    if (read === "linearizable") return noSuchLevel(route.keyspace.name);
+    const isAboutKeys = spec.keys.first !== 0 || spec.routing === "query";
+    return isAboutKeys || read === "one" ? undefined : noLevelForScans(spec.name, read);
+  }
+
+  /**
+   * Whether the command is carried out on this node's replica as soon as it comes. Then it need not wait for others of
+   * its context on the same partition, nor they for it.
+   */
+  isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean {
+    const { read, write } = levelsOf(route);
+    if ((spec.access === "read" ? read : write) !== "one" || spec.opcode === ONCE.opcode) return false;
+    return this.#host.replica(group)?.isComplete === true && !this.#retryQueue.isWaiting(group);
+  }
+
+  /** As `isDirect`, for a command whose keys lie in several partitions. */
+  isDirectInAll(spec: CommandSpec, args: Args, route: Route): boolean {
+    return hasPlaces(this.#host, { spec, args, route }, (group) => this.isDirect(spec, group, route));
+  }
+
+  readonly isSliced = isSliced;
+
+  /** Whether a write to the partition would overtake some that were passed on. */
+  hasWritesLeft(group: GroupId): boolean {
+    return this.#forwarded.hasLeftFor(group);
+  }
+
+  /** Carries out a command that is not refused. */
+  start(command: PlacedCommand): void {
+    const { spec, args, partition, kind, route, context, sink: told } = command;
+    const sink = kind === "wide-read" && context.order ? this.#windows.enter(context.order, told) : told;
+    if (partition === -1) {
+      if ((kind === "read" || kind === "write") && goesKeyByKey(spec))
+        startInPlaces(command, (part) => this.start(part));
+      else this.#startWide(command, sink);
+      return;
+    }
+    const group = groupIn(route.keyspace, partition);
+    const { read, write } = levelsOf(route);
+    if (spec.access === "read") {
+      const replica = read === "one" ? this.#host.replica(group) : undefined;
+      const isBehindWrite = (context.order?.lastWrite(group) ?? 0) > (replica?.merged ?? 0);
+      if (replica?.isComplete === true && isBehindWrite) {
+        this.#readWritten(replica, spec, args, group, kind, context, sink);
+      } else if (replica?.isComplete === true) {
+        answer(sink, context, kind, runCommand(spec, replica.viewAt(this.#host.nowMs()), args));
+      } else {
+        this.#readElsewhere(spec, args, group, route, (reply) => answer(sink, context, kind, reply));
+      }
+    } else if (spec.opcode === ONCE.opcode) {
+      this.#partitions.writeOnce(args, group, write, keeping(args, kind, context, sink));
+    } else {
+      this.#startWrite(spec, args, group, write, kind, context, sink);
+    }
+  }
+
+  #readWritten(
+    replica: CommandReplica,
+    spec: CommandSpec,
+    args: Args,
+    group: GroupId,
+    kind: CommandKind,
+    context: RequestContext,
+    sink: ReplySink,
+  ): void {
+    let keptBytes = 0;
+    keptBytes = replica.readWritten(spec, args, (reply) => {
+      context.order?.letGo(keptBytes);
+      answer(sink, context, kind, reply);
+    });
+    // So that a connection that asks for many large values pauses.
+    context.order?.keep(keptBytes);
+    // It may have shown what others wrote since: the next read shows no less.
+    context.order?.noteWrite(group, replica.given);
+  }
+
+  #startWrite(
+    spec: CommandSpec,
+    args: Args,
+    group: GroupId,
+    level: EventualLevel,
+    kind: CommandKind,
+    context: RequestContext,
+    sink: ReplySink,
+  ): void {
+    const replica = level === "one" ? this.#partitions.takerOf(group) : undefined;
+    if (replica === undefined || this.#open.isFull) {
+      // It gets no place now, and so no number that a later read could go by: that has to wait for its answer.
+      const kindNow = kind === "write" ? "wide-write" : kind;
+      if (kindNow !== kind) context.order?.change(kind, kindNow);
+      this.#partitions.write(spec, args, group, level, keeping(args, kindNow, context, sink));
+      return;
+    }
+    this.#open.count += 1;
+    let keptBytes = 0;
+    keptBytes = replica.write(spec, args, (reply) => {
+      this.#open.count -= 1;
+      context.order?.letGo(keptBytes);
+      answer(sink, context, kind, reply);
+    });
+    context.order?.keep(keptBytes);
+    context.order?.noteWrite(group, replica.given);
+  }
+
+  /** Of several replicas, or of none here. */
+  #readElsewhere(spec: CommandSpec, args: Args, group: GroupId, route: Route, done: Done): void {
+    if (levelsOf(route).read === "one") this.#partitions.forward(spec, args, group, "one", done);
+    else this.#records.readAtLevel(spec, copyArgs(args), route, done);
+  }
+
+  #startWide({ spec, args, kind, route, context }: PlacedCommand, sink: ReplySink): void {
+    if (spec.routing === "query") {
+      this.#records.query(spec, args, route, (reply) => answer(sink, context, kind, reply));
+      return;
+    }
+    const kept = copyArgs(args);
+    const done = keeping(kept, kind, context, sink);
+    if (kind === "alone" && isSliced(spec, kept)) this.#wide.startInSlices(spec, kept, route, done);
+    else this.#wide.start(spec, kept, route, done);
+  }
+
+  /** From time to time. */
+  sweep(): void {
+    this.#retryQueue.followMap();
+    this.#requests.sweep();
+  }
+
+  /** What another node asks or answers. Throws `MinikeyError` for what it cannot mean. */
+  onFrame(from: NodeId, group: GroupId, body: Bytes): void {
+    this.#served.onFrame(from, group, body);
+  }
+
+  onPeerUp(node: NodeId): void {
+    this.#retryQueue.onTurned(node);
+  }
+
+  onPeerDown(node: NodeId): void {
+    this.#retryQueue.onTurned(node);
+    this.#requests.onDown(node);
+  }
+
+  /** The node stops: what waits for others is answered, and nothing is asked of them any more. */
+  close(): void {
+    this.#retryQueue.close();
+    this.#requests.close();
+  }
+}
+
+/** What answers a command whose arguments are kept until then: its connection pauses when that is much. */
+function keeping({ bytesUsed }: Args, kind: CommandKind, context: RequestContext, sink: ReplySink): Done {
+  context.order?.keep(bytesUsed);
+  return (reply) => {
+    context.order?.letGo(bytesUsed);
+    answer(sink, context, kind, reply);
+  };
+}

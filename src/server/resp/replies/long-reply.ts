@@ -1,0 +1,103 @@
+/**
+ * A reply with long lists, written part by part: a part a turn of the event loop, so that other clients get theirs.
+ * What lies around the lists is encoded at once, as its memory may be gone later.
+ */
+import { hasLongList } from "../../../commands/long-lists.js";
+import { type ListForm, LongList, MapReply, ProtocolReply, type Reply } from "../../../commands/reply.js";
+import type { Bytes } from "../../../core/bytes.js";
+import { estimateReplyBytes } from "./reply-size.js";
+import { type Protocol, RespWriter } from "./resp-writer.js";
+
+/** A part ends behind the item with which it has so many bytes: about a millisecond's work. */
+const PART_BYTES = 512 * 1024;
+/** With those inside them. */
+export const PART_ITEMS_MAX = 8_192;
+const AROUND_BYTES = 64;
+
+/** A long list, and how much of it is written. */
+interface Section {
+  /** Of `#around`, what comes before the list. */
+  readonly beforeEnd: number;
+  readonly list: LongList;
+  readonly form: ListForm;
+  next: number;
+}
+
+export class LongReply {
+  readonly #protocol: Protocol;
+  /** All but the items of the lists. */
+  readonly #around = new RespWriter(AROUND_BYTES);
+  #aroundWritten = 0;
+  /** Those that are not written to their ends. */
+  readonly #sections: Section[] = [];
+  readonly #behind: Bytes[] = [];
+  /** What is not written yet takes about so much. */
+  leftBytes: number;
+
+  private constructor(reply: Reply, protocol: Protocol) {
+    this.#protocol = protocol;
+    this.leftBytes = estimateReplyBytes(reply);
+    this.#add(reply);
+  }
+
+  /** Undefined when the reply can be written at once. */
+  static of(reply: Reply, protocol: Protocol): LongReply | undefined {
+    return hasLongList(reply) ? new LongReply(reply, protocol) : undefined;
+  }
+
+  #add(reply: Reply): void {
+    const around = this.#around;
+    const isResp3 = this.#protocol === 3;
+    if (!hasLongList(reply)) around.write(reply, this.#protocol);
+    else if (reply instanceof ProtocolReply) this.#add(isResp3 ? reply.resp3 : reply.resp2);
+    else if (reply instanceof LongList) {
+      const form = isResp3 ? reply.form : "list";
+      around.beginForm(reply.length, form);
+      this.#sections.push({ beforeEnd: around.length, list: reply, form, next: 0 });
+    } else {
+      const isMap = reply instanceof MapReply;
+      const items = isMap ? reply.entries.flatMap((pair) => pair) : (reply as readonly Reply[]);
+      around.beginForm(items.length, isMap && isResp3 ? "map" : "list");
+      for (const item of items) this.#add(item);
+    }
+  }
+
+  /** Writes the next part. Returns whether it was the last. */
+  writePart(writer: RespWriter): boolean {
+    const before = writer.length;
+    const [section] = this.#sections;
+    this.#writeAround(writer, section.beforeEnd);
+    this.#writeItems(writer, section);
+    if (section.next === section.list.length) this.#sections.shift();
+    const isLast = this.#sections.length === 0;
+    if (isLast) {
+      this.#writeAround(writer, this.#around.length);
+      for (const bytes of this.#behind) writer.raw(bytes, 0, bytes.length);
+    }
+    this.leftBytes = isLast ? 0 : Math.max(0, this.leftBytes - (writer.length - before));
+    return isLast;
+  }
+
+  #writeAround(writer: RespWriter, end: number): void {
+    writer.raw(this.#around.written, this.#aroundWritten, end);
+    this.#aroundWritten = end;
+  }
+
+  #writeItems(writer: RespWriter, section: Section): void {
+    const { list, form } = section;
+    const fullAt = writer.length + PART_BYTES;
+    const count = Math.ceil(PART_ITEMS_MAX / (1 + list.innerItems / Math.max(1, list.length)));
+    const end = Math.min(list.length, section.next + count);
+    for (; section.next < end && writer.length < fullAt; section.next += 1) {
+      if (form === "pairs" && section.next % 2 === 0) writer.beginArray(2);
+      writer.write(list.itemAt(section.next), this.#protocol);
+    }
+  }
+
+  /** Has something sent behind it that is no part of it, and returns what that takes. */
+  putBehind(bytes: Bytes): number {
+    this.#behind.push(bytes);
+    this.leftBytes += bytes.length;
+    return bytes.length;
+  }
+}
