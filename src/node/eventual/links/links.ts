@@ -19,6 +19,9 @@ import { FlushTimer } from "./flush-timer.js";
 import { PartitionLinks } from "./partition-links.js";
 import type { LinkedReplica, LinkHost } from "./partition-parts.js";
 
+/** Of one sweep: after that no further partition drops tombstones. */
+const DROPPING_MS = 10;
+
 /** What is bounded or timed for the whole node. */
 export interface LinkLimits {
   /** Writes remembered for replicas that are away, of all partitions: how many, and bytes of their keys in stores. */
@@ -193,11 +196,22 @@ export class EventualLinks implements LinkHost, Copies {
   sweep(): void {
     for (const replica of this.#parts.replicas()) this.of(replica.group);
     this.#followMap();
+    const { clock } = this.#parts;
+    const dropUntilMs = clock.monotonicMs() + DROPPING_MS;
     for (const [group, links] of this.#links) {
       if (this.#parts.replica(group) !== links.replica) this.of(group);
-      else links.sweep();
+      else links.sweep(dropUntilMs);
     }
+    if (clock.monotonicMs() >= dropUntilMs) this.#rotate();
     this.#boundHints();
+  }
+
+  /** The first goes last, so that each partition has its turn to drop tombstones. */
+  #rotate(): void {
+    const [first] = this.#links;
+    if (first === undefined) return;
+    this.#links.delete(first[0]);
+    this.#links.set(...first);
   }
 
   /** No more is waited for: whoever does hears what is known. */

@@ -390,7 +390,7 @@ export class PartitionLinks implements Peers {
 
   // --- From time to time ---
 
-  sweep(): void {
+  sweep(dropUntilMs = Number.POSITIVE_INFINITY): void {
     const nowMs = this.#host.clock.monotonicMs();
     const { state, self } = this.replica;
     this.#updateCopies();
@@ -405,7 +405,7 @@ export class PartitionLinks implements Peers {
     }
     if (everywhere > state.hints.from) state.hints.forget(everywhere);
     this.trees.sweep(nowMs);
-    this.#rounds.sweep(nowMs);
+    this.#rounds.sweep(nowMs, nowMs < dropUntilMs);
     this.departure.advance(nowMs);
   }
 

@@ -9,7 +9,7 @@ import type { LinkedReplica } from "./partition-parts.js";
 
 /** After a round that left as many tombstones as there were: they wait for their time, or for a replica's word. */
 const FRUITLESS_ROUND_MS = 2_000;
-/** Tombstones that go in one turn. */
+/** Tombstones of one partition that go in one turn. */
 const DROPS_AT_ONCE = 500;
 
 /** What a round needs of the links to the other replicas. */
@@ -48,8 +48,8 @@ export class TombstoneRounds {
     this.#dropAfterTakes = undefined;
   }
 
-  /** From time to time: begins a round, or does what its end allows. */
-  sweep(nowMs: number): void {
+  /** From time to time: begins a round, or does what its end allows, if the turn `hasTime` for that. */
+  sweep(nowMs: number, hasTime: boolean): void {
     const { replica, trees, taken, merged } = this.#links;
     const { state } = replica;
     if (this.#round.noted === undefined) {
@@ -60,7 +60,7 @@ export class TombstoneRounds {
       if (!this.#round.isSettled(state.vector)) return;
       this.#dropAfterTakes = taken;
     }
-    if (merged < this.#dropAfterTakes || trees.isBusy) return;
+    if (merged < this.#dropAfterTakes || trees.isBusy || !hasTime) return;
     if (replica.dropTombstones(this.#mark, this.#round.noted, DROPS_AT_ONCE)) return;
     if (state.tombstones >= this.#tombstonesBefore) this.#nextRoundMs = nowMs + FRUITLESS_ROUND_MS;
     this.end();
