@@ -5,7 +5,7 @@
  * Some clients, such as redis-py, go on without waiting for the confirmation. So messages that come while other nodes hear of a
  * subscription are held, and follow its confirmation. Not where a command of another kind is ahead of it, which may publish them.
  *
- * Commands are carried out at once until they have had `NAMES_AT_ONCE_MAX` names together. The next one goes in steps, and
+ * Commands are carried out at once until they have had `NAMES_AT_ONCE_MAX` names in a moment. The next one goes in steps, and
  * holds up those behind it. So neither one command nor a pipeline of them holds the node for long.
  *
  * A client that does not take its messages is disconnected, as Redis does it with its defaults for `client-output-buffer-limit`.
@@ -29,6 +29,8 @@ import type { Confirmation, PushEncoder } from "./replies/push-encoder.js";
 import type { Protocol } from "./replies/resp-writer.js";
 
 const NAMES_AT_ONCE_MAX = 1_024;
+/** After so long a client has as many again: one that subscribes for each task of its own is never held up. */
+const NAMES_RENEWED_AFTER_MS = 100;
 /** Of a client that is gone. Few, as thousands may go in one turn. */
 const NAMES_DROPPED_AT_ONCE_MAX = 8;
 
@@ -88,6 +90,7 @@ export class Subscriptions implements Subscriber {
   /** Commands that were carried out at once, and are not answered yet. */
   #untoldCount = 0;
   #namesAtOnceLeft = NAMES_AT_ONCE_MAX;
+  #renewedMs = Number.NEGATIVE_INFINITY;
   /** The command whose names are being added in steps. */
   #adding: { readonly kind: TopicKind; readonly args: Args } | undefined;
   #isClosed = false;
@@ -122,6 +125,11 @@ export class Subscriptions implements Subscriber {
 
   /** Whether a command of so many names is carried out at once. */
   #takeAtOnce(count: number): boolean {
+    const nowMs = this.#host.clock.monotonicMs();
+    if (nowMs - this.#renewedMs >= NAMES_RENEWED_AFTER_MS) {
+      this.#renewedMs = nowMs;
+      this.#namesAtOnceLeft = NAMES_AT_ONCE_MAX;
+    }
     const fits = count <= this.#namesAtOnceLeft;
     this.#namesAtOnceLeft = fits ? this.#namesAtOnceLeft - count : NAMES_AT_ONCE_MAX;
     return fits;

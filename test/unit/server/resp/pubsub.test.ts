@@ -234,6 +234,19 @@ describe("a subscriber", () => {
     assert.equal(await text(subscriber.reply()), message("c", "early"));
   });
 
+  it("has its SUBSCRIBEs read without a pause, however many there were a while ago", async () => {
+    const running = await start();
+    const subscriber = await client(running);
+    subscriber.send(encodeRequest(["SUBSCRIBE", ...Array.from({ length: 1_024 }, () => "old")]));
+    for (let left = 1_024; left > 0; left -= 1) await subscriber.reply();
+    running.clock.advance(100);
+    const confirms = delayAnnouncements(running);
+    subscriber.send(pipeline("SUBSCRIBE a", "SUBSCRIBE b"));
+    await waitFor("both are asked for", () => confirms.length === 2);
+    for (const confirm of confirms) confirm();
+    assert.equal(await text(subscriber.reply()), confirmation("a", 2));
+  });
+
   it("does not get what it has published before it subscribed", async () => {
     const waiting: (() => void)[] = [];
     const subscriber = await client(await start((reply) => waiting.push(reply)));
