@@ -161,14 +161,15 @@ export const REGRESSIONS: readonly Regression[] = [
     scenario: "eventual-away",
     durationMs: 12_000,
     clients: "library",
-    about: "writes at one were refused while others waited in vain for replicas (node/eventual/level-write)",
+    about:
+      "writes at one were refused while others waited in vain for replicas (node/eventual/commands/level-write)",
   },
   {
     seed: 68,
     scenario: "eventual-far",
     durationMs: 20_000,
     clients: "library",
-    about: "a replica that had become complete did not say so (node/eventual/partition-links)",
+    about: "a replica that had become complete did not say so (node/eventual/links/partition-links)",
   },
   {
     seed: 710_296,

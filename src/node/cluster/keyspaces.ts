@@ -59,7 +59,7 @@ export class Keyspaces {
       partitions: options.partitions ?? partitions,
     };
     const rules = await this.#makingRules();
-    await reconciler.editor.update((map) => addKeyspace(map, wanted, rules));
+    await reconciler.editor.update((map) => addKeyspace(map, wanted, rules()));
     return await this.#until(() => this.#openedHere(options.name));
   }
 
@@ -67,7 +67,7 @@ export class Keyspaces {
   async createOnDemand(number: number): Promise<void> {
     const { reconciler, router } = this.#parts;
     const rules = await this.#makingRules();
-    await reconciler.editor.update((map) => addOnDemand(map, number, rules));
+    await reconciler.editor.update((map) => addOnDemand(map, number, rules()));
     await this.#until(() => router.keyspaceByNumber(number));
   }
 
@@ -125,10 +125,11 @@ export class Keyspaces {
     await this.#until(() => router.keyspaceByName(name)?.replicas === replicas || undefined);
   }
 
-  async #makingRules(): Promise<MakingRules> {
+  /** Who is away is asked when the map is written: a node that has just started has heard more by then. */
+  async #makingRules(): Promise<() => MakingRules> {
     const { versions, awayNodes } = this.#parts;
     const nodesWithout = await this.#until(() => versions.olderThan(KEYSPACE_NUMBERS), notTold);
-    return { nodesWithout, away: awayNodes() };
+    return () => ({ nodesWithout, away: awayNodes() });
   }
 
   /** A change would wait for the cluster to form, for as long as that takes. */

@@ -9,11 +9,7 @@ import type { GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import { ListeningTime } from "../cluster/listening-time.js";
 
-/**
- * Longer than an election that fails once, by split votes, and the next one. Measured in the simulator, three nodes,
- * one of them killed, paused or cut off 180 times: of 762 times that a node knew of no leader the median lasted
- * 50 ms, the longest 950 ms.
- */
+/** Longer than an election that fails once, by split votes, and the next one, unless votes wait for very slow disks. */
 const LOST_AFTER_MS = 1_500;
 /** Between two looks of a node at rest. */
 const LOOK_MS_MAX = 500;
