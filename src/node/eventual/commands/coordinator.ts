@@ -121,6 +121,11 @@ export class EventualCoordinator {
     const { read, write } = levelsOf(route);
     if (spec.access === "read") {
       const replica = read === "one" ? this.#host.replica(group) : undefined;
+      if (replica?.isComplete === true && kind === "read" && this.#retryQueue.isWaiting(group)) {
+        // Its turn came late: a write of the context may be among those that wait.
+        this.#readAfterWaiting(spec, copyArgs(args), group, context, sink);
+        return;
+      }
       const isBehindWrite = (context.order?.lastWrite(group) ?? 0) > (replica?.merged ?? 0);
       if (replica?.isComplete === true && isBehindWrite) {
         this.#readWritten(replica, spec, args, group, kind, context, sink);
@@ -134,6 +139,21 @@ export class EventualCoordinator {
     } else {
       this.#startWrite(spec, args, group, write, kind, context, sink);
     }
+  }
+
+  /** They may have to wait again, and the replica may be another by then. */
+  #readAfterWaiting(
+    spec: CommandSpec,
+    args: Args,
+    group: GroupId,
+    context: RequestContext,
+    sink: ReplySink,
+  ): void {
+    if (this.#retryQueue.follow(group, () => this.#readAfterWaiting(spec, args, group, context, sink)))
+      return;
+    const replica = this.#host.successorsOf(group).length > 0 ? undefined : this.#host.replica(group);
+    if (replica?.isComplete === true) this.#readWritten(replica, spec, args, group, "read", context, sink);
+    else this.#partitions.runAnew(spec, args, group, "one", (reply) => answer(sink, context, "read", reply));
   }
 
   #readWritten(
