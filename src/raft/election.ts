@@ -14,14 +14,7 @@ import { type LogIndex, type ReplicaId, type Term, term } from "../core/ids.js";
 import { isVoter, NOBODY } from "./configuration.js";
 import type { Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
-import {
-  becomeCandidate,
-  becomeFollower,
-  becomeLeader,
-  becomePreCandidate,
-  forgetLeader,
-  restartElectionTimer,
-} from "./roles.js";
+import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate, forgetLeader } from "./roles.js";
 
 type VoteRequest = Extract<Message, { type: "vote" }>;
 type VoteResponse = Extract<Message, { type: "vote-response" }>;
@@ -169,10 +162,6 @@ function onRealVoteRequest(replica: Replica, request: VoteRequest): void {
   }
   replica.vote = from;
   replica.electionElapsed = 0;
-  if (replica.isOrphaned) {
-    replica.isOrphaned = false;
-    restartElectionTimer(replica);
-  }
   replica.sendDurably(voteResponse(replica, from, false, false, replica.term));
 }
 

@@ -64,10 +64,7 @@ export class Replica {
   ticks = 0;
   electionElapsed = 0;
   electionTimeout = 0;
-  /**
-   * The connection to the leader broke and none has been heard of since: pre-votes follow quickly. It ends with this
-   * replica's vote, for itself or another. Votes wait for two disks, and a short time-out would end each election early.
-   */
+  /** The connection to the leader broke and none has been heard of since: elections follow quickly. */
   isOrphaned = false;
   /** No vote is given before this tick: a lease may rest on what this replica has promised, also before it restarted. */
   refuseVotesUntilTick = 0;

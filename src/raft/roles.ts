@@ -50,7 +50,6 @@ export function becomeCandidate(replica: Replica): void {
   replica.leader = NOBODY;
   replica.term = term(replica.term + 1);
   replica.vote = replica.id;
-  replica.isOrphaned = false;
   abandonIncoming(replica);
   standForElection(replica);
 }
@@ -76,7 +75,7 @@ export function forgetLeader(replica: Replica): void {
   replica.leader = NOBODY;
 }
 
-/** Uniform in one to two election time-outs; after a leader's connection broke, until it votes, in a quarter to a half. */
+/** Uniform in one to two election time-outs; after a leader's connection broke, in a quarter to a half. */
 export function restartElectionTimer(replica: Replica): void {
   const { electionTicks, random } = replica.options;
   const base = replica.isOrphaned ? Math.floor(electionTicks / 4) + 1 : electionTicks;
