@@ -90,9 +90,12 @@ const BINARY_LOADER = { "node-gyp-build-optional-packages": "./src/platform/lmdb
 
 /** What the command imports late is no part of the script of `start`: these are modules that `main.js` loads. */
 function lateSubcommands(root) {
-  const text = readFileSync(join(root, PROGRAM), "utf8");
+  const read = (path) => readFileSync(join(root, path), "utf8");
+  const program = read(PROGRAM);
+  const groups = [...program.matchAll(/from "\.\/(subcommands\/[^"]+)\.js"/g)];
+  const text = [program, ...groups.map(([, path]) => read(`src/cli/${path}.ts`))].join("");
   // With a wildcard esbuild goes by the path as it is written: the script imports `start` by another.
-  return [...text.matchAll(/import\("(\.\/[^"]+)\.js"\)/g)].map(([, path]) => `*${path}.js`);
+  return [...text.matchAll(/import\("(\.\.?\/[^"]+)\.js"\)/g)].map(([, path]) => `*${path}.js`);
 }
 
 /** 0 where there is none. */
