@@ -14,7 +14,14 @@ import { type LogIndex, type ReplicaId, type Term, term } from "../core/ids.js";
 import { isVoter, NOBODY } from "./configuration.js";
 import type { Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate, forgetLeader } from "./roles.js";
+import {
+  becomeCandidate,
+  becomeFollower,
+  becomeLeader,
+  becomePreCandidate,
+  forgetLeader,
+  restartElectionTimer,
+} from "./roles.js";
 
 type VoteRequest = Extract<Message, { type: "vote" }>;
 type VoteResponse = Extract<Message, { type: "vote-response" }>;
@@ -161,7 +168,7 @@ function onRealVoteRequest(replica: Replica, request: VoteRequest): void {
     return;
   }
   replica.vote = from;
-  replica.electionElapsed = 0;
+  restartElectionTimer(replica);
   replica.sendDurably(voteResponse(replica, from, false, false, replica.term));
 }
 

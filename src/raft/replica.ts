@@ -66,6 +66,8 @@ export class Replica {
   electionTimeout = 0;
   /** The connection to the leader broke and none has been heard of since: elections follow quickly. */
   isOrphaned = false;
+  /** Terms that this replica has entered since it last knew a leader. */
+  leaderlessTerms = 0;
   /** No vote is given before this tick: a lease may rest on what this replica has promised, also before it restarted. */
   refuseVotesUntilTick = 0;
 

@@ -17,6 +17,9 @@ import type { Replica } from "./replica.js";
 import { appendOwn } from "./replication.js";
 import { abandonIncoming } from "./snapshots.js";
 
+/** How far the time-out grows, in election time-outs. */
+const TIMEOUTS_MAX = 4;
+
 /**
  * Follows `leader` in `newTerm`; `NOBODY` while the leader is not known. A follower's time-out goes on when all
  * that it learns is a later term: else one that runs often, and cannot win, would keep others from running.
@@ -24,14 +27,10 @@ import { abandonIncoming } from "./snapshots.js";
 export function becomeFollower(replica: Replica, newTerm: Term, leader: ReplicaId): void {
   const isTimerKept = replica.role === "follower" && leader === NOBODY;
   leaveRole(replica);
-  if (newTerm !== replica.term) {
-    replica.term = newTerm;
-    replica.vote = NOBODY;
-    abandonIncoming(replica);
-  }
+  if (newTerm !== replica.term) beginTerm(replica, newTerm, NOBODY);
   replica.role = "follower";
   replica.leader = leader;
-  if (leader !== NOBODY) replica.isOrphaned = false;
+  if (leader !== NOBODY) onLeaderKnown(replica);
   if (!isTimerKept) restartElectionTimer(replica);
 }
 
@@ -48,9 +47,7 @@ export function becomeCandidate(replica: Replica): void {
   leaveRole(replica);
   replica.role = "candidate";
   replica.leader = NOBODY;
-  replica.term = term(replica.term + 1);
-  replica.vote = replica.id;
-  abandonIncoming(replica);
+  beginTerm(replica, term(replica.term + 1), replica.id);
   standForElection(replica);
 }
 
@@ -60,7 +57,7 @@ export function becomeLeader(replica: Replica): void {
   leaveRole(replica);
   replica.role = "leader";
   replica.leader = replica.id;
-  replica.isOrphaned = false;
+  onLeaderKnown(replica);
   replica.electionElapsed = 0;
   replica.uncommittedBytes = log.bytesBetween(logIndex(replica.commit + 1), log.lastIndex);
   for (const member of members.others) member.reset(logIndex(log.lastIndex + 1), ticks);
@@ -75,12 +72,34 @@ export function forgetLeader(replica: Replica): void {
   replica.leader = NOBODY;
 }
 
-/** Uniform in one to two election time-outs; after a leader's connection broke, in a quarter to a half. */
+/** Uniform between the shortest time-out and twice that. */
 export function restartElectionTimer(replica: Replica): void {
-  const { electionTicks, random } = replica.options;
-  const base = replica.isOrphaned ? Math.floor(electionTicks / 4) + 1 : electionTicks;
+  const shortest = shortestTimeoutTicks(replica);
   replica.electionElapsed = 0;
-  replica.electionTimeout = base + Math.floor(random() * (base + 1));
+  replica.electionTimeout = shortest + Math.floor(replica.options.random() * (shortest + 1));
+}
+
+/**
+ * One election time-out; about a quarter of it after the leader's connection broke. But a vote waits for two disks, one
+ * after the other, and where that takes longer, each election would be ended by the next, for ever. So that quarter doubles
+ * with each term that has had no leader.
+ */
+function shortestTimeoutTicks({ isOrphaned, leaderlessTerms, options: { electionTicks } }: Replica): number {
+  const quarter = Math.floor(electionTicks / 4) + 1;
+  const doubled = Math.min(quarter * 2 ** leaderlessTerms, electionTicks * TIMEOUTS_MAX);
+  return isOrphaned ? doubled : Math.max(doubled, electionTicks);
+}
+
+function beginTerm(replica: Replica, newTerm: Term, vote: ReplicaId): void {
+  replica.term = newTerm;
+  replica.vote = vote;
+  replica.leaderlessTerms += 1;
+  abandonIncoming(replica);
+}
+
+function onLeaderKnown(replica: Replica): void {
+  replica.isOrphaned = false;
+  replica.leaderlessTerms = 0;
 }
 
 function standForElection(replica: Replica): void {
