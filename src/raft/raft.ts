@@ -99,6 +99,10 @@ export class Raft implements RaftCore {
     );
   }
 
+  get isElecting(): boolean {
+    return this.#replica.leaderlessTerms > 0;
+  }
+
   tick(isTold = false): void {
     const replica = this.#replica;
     replica.ticks += 1;

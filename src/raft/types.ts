@@ -143,6 +143,8 @@ export interface RaftCore {
   readonly hasCommitOfTerm: boolean;
   /** True on a leader that has committed an entry of its own term and hears from a majority. */
   readonly canServe: boolean;
+  /** A term has begun since a leader was known. With pre-vote that takes a majority, or a leader that hands over. */
+  readonly isElecting: boolean;
   /** `isTold`: the host has told the members what `quietHeartbeats` says, and this tick sends no heartbeat. */
   tick(isTold?: boolean): void;
   /** What a leader would only say to be heard, to each member; none when it has news, or does not lead. */

@@ -3,7 +3,7 @@
  * machines that takes longer than a fail-over, though no node is missing. Requests to such a partition wait.
  *
  * A partition is starting while all of this holds:
- * - Its keyspace came into this node's map less than `STARTING_MS_MAX` ago.
+ * - Its keyspace came into this node's map less than `ELECTIONS_MS_MAX` ago.
  * - This node has not known it to have a leader.
  * - A majority of its nodes is heard.
  */
@@ -14,7 +14,7 @@ import type { ClusterMap } from "./map/cluster-map.js";
 import { groupIn } from "./router.js";
 
 /** Several elections that fail. A partition that has no leader by then lacks more than time. */
-const STARTING_MS_MAX = 10_000;
+export const ELECTIONS_MS_MAX = 10_000;
 
 export interface NewPartitionsHost {
   readonly self: NodeId;
@@ -23,6 +23,12 @@ export interface NewPartitionsHost {
   map(): ClusterMap;
   /** The nodes whose replicas of the group count. */
   holdersOf(group: GroupId): readonly NodeId[];
+}
+
+export function hearsMajority(host: NewPartitionsHost, group: GroupId): boolean {
+  const holders = host.holdersOf(group);
+  const heard = holders.filter((node) => node === host.self || host.view.stateOf(node) === "active");
+  return heard.length * 2 > holders.length;
 }
 
 export class NewPartitions {
@@ -44,16 +50,13 @@ export class NewPartitions {
 
   isStarting(group: GroupId): boolean {
     this.followMap();
-    const { self, clock, view } = this.#host;
     const untilMs = this.#untilMs.get(group);
     if (untilMs === undefined) return false;
-    if (clock.monotonicMs() >= untilMs) {
+    if (this.#host.clock.monotonicMs() >= untilMs) {
       this.#untilMs.delete(group);
       return false;
     }
-    const holders = this.#host.holdersOf(group);
-    const heard = holders.filter((node) => node === self || view.stateOf(node) === "active");
-    return heard.length * 2 > holders.length;
+    return hearsMajority(this.#host, group);
   }
 
   /** Also those of which nobody has told `note` that they have a leader. */
@@ -78,7 +81,7 @@ export class NewPartitions {
     for (const keyspace of map.keyspaces) {
       if (keyspace.id < before.nextKeyspace || keyspace.consistency !== "strong") continue;
       for (let partition = 0; partition < keyspace.partitions; partition += 1)
-        this.#untilMs.set(groupIn(keyspace, partition), nowMs + STARTING_MS_MAX);
+        this.#untilMs.set(groupIn(keyspace, partition), nowMs + ELECTIONS_MS_MAX);
     }
   }
 }

@@ -2,7 +2,7 @@
  * The clock by which requests to one partition run out of time. Where the partition has its majority and is only busy, its
  * clients are to see a pause and no errors:
  *
- * - The clock stands while a new partition elects its first leader (cluster/new-partitions.ts).
+ * - The clock stands while the partition elects a leader (leaderless-groups.ts), or its first (cluster/new-partitions.ts).
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
@@ -16,8 +16,8 @@ export interface RequestClockHost {
   readonly lulls: Pick<Lulls, "onLockMet">;
   readonly requestTimeoutMs: number;
   monotonicMs(): number;
-  /** The group is new, and has yet to elect its first leader, though a majority of its nodes is there. */
-  isStarting(group: GroupId): boolean;
+  /** The group has yet to elect a leader, though a majority of its nodes is there. */
+  isElecting(group: GroupId): boolean;
   /** The replica here, if it applies what is written to the group. */
   applyingReplica(group: GroupId): Pick<GroupReplica, "backlogMs"> | undefined;
 }
@@ -53,7 +53,7 @@ export class RequestClock {
   nowMs(): number {
     const backlogMs = this.#host.applyingReplica(this.#group)?.backlogMs ?? this.#backlogMs;
     const nowMs = this.#host.monotonicMs();
-    if (this.#host.isStarting(this.#group)) this.#lagMs += nowMs - this.#readMs;
+    if (this.#host.isElecting(this.#group)) this.#lagMs += nowMs - this.#readMs;
     else this.#lagMs += Math.max(0, backlogMs - this.#backlogMs) * (1 - 1 / SLOWDOWN);
     this.#backlogMs = backlogMs;
     this.#readMs = nowMs;

@@ -7,7 +7,6 @@ import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
-import { NewPartitions } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
 import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
@@ -22,7 +21,7 @@ import type { GroupReplica } from "../replication/group-replica.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
-import { LeaderlessGroups } from "./leaderless-groups.js";
+import { LeaderWatch } from "./leader-watch.js";
 import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
 import { PeerRequestServer } from "./peer-request-server.js";
@@ -67,6 +66,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly paused: PausedWrites;
   readonly earlier: EarlierCommands;
   readonly lulls: Lulls;
+  readonly leaders: LeaderWatch;
   readonly #host: RequestsHost;
   readonly #open: OpenPartitions;
   readonly #writerOfSession = new Map<number, PartitionWriter>();
@@ -74,8 +74,6 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly #allReplicaAcks: AllReplicaAcks;
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
-  readonly #lost: LeaderlessGroups;
-  readonly #new: NewPartitions;
   readonly #rounds: Rounds;
   readonly #wakeups: ReaderWakeups;
 
@@ -88,8 +86,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.scripts = host.scripts;
     this.#open = new OpenPartitions(host, this);
     this.handover = new Handover(this.#open.writers, this.#open.readers);
-    this.#lost = new LeaderlessGroups(host.clock);
-    this.#new = new NewPartitions(host);
+    this.leaders = new LeaderWatch(host, (group) => this.isServed(group));
     this.#rounds = new Rounds(host);
     this.#wakeups = new ReaderWakeups(host.clock);
     this.lulls = new Lulls(host);
@@ -220,7 +217,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   /** Keyspaces may have been made, or dropped: then whoever waits for their groups is told. */
   onNewMap(): void {
-    this.#new.followMap();
+    this.leaders.onNewMap();
     for (const group of this.#open.groups()) {
       if (!this.#host.exists(group)) this.#closeGroup(group);
     }
@@ -237,7 +234,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   #closeGroup(group: GroupId): void {
     if (!this.#open.isMoving(group)) {
       this.#allReplicaAcks.forget(group);
-      this.#lost.forget(group);
+      this.leaders.forget(group);
     }
     this.writtenElsewhere.forget(group);
     this.#open.close(group);
@@ -264,7 +261,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   }
 
   sweep(): void {
-    this.#noteLost();
+    this.leaders.look(this.#open.groups());
     this.#rounds.flushReaders();
     for (const writer of this.#open.allWriters()) writer.sweep();
     for (const reader of this.#open.readers.values()) reader.sweep();
@@ -392,15 +389,15 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   }
 
   isLost(group: GroupId): boolean {
-    return this.#lost.isLost(group) && !this.isStarting(group);
+    return this.leaders.isLost(group);
   }
 
-  isStarting(group: GroupId): boolean {
-    return this.#new.isStarting(group);
+  isElecting(group: GroupId): boolean {
+    return this.leaders.isElecting(group);
   }
 
   isAnyStarting({ id }: Route["keyspace"]): boolean {
-    return !this.isClosed && this.#new.startingIn(id).some((group) => !this.isServed(group));
+    return !this.isClosed && this.leaders.isAnyStarting(id);
   }
 
   sendBatch(group: GroupId, batch: Bytes): Sending {
@@ -489,18 +486,6 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
 
   wakeReaderAfter(reader: PartitionReader, delayMs: number): void {
     this.#wakeups.add(reader, delayMs);
-  }
-
-  /** Also of groups that nothing was asked of: the first request is to be refused as soon as the next. */
-  #noteLost(): void {
-    for (const { id } of this.#host.replicas()) this.#noteLeader(id);
-    for (const id of this.#open.groups()) this.#noteLeader(id);
-  }
-
-  #noteLeader(group: GroupId): void {
-    const isServed = this.isServed(group);
-    this.#lost.note(group, isServed);
-    this.#new.note(group, isServed);
   }
 
   /** Whether the group has a leader that can be reached, as far as this node knows. */

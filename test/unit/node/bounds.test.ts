@@ -22,7 +22,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost {
     newSession: () => (sessions += 1),
     sendBatch: () => "unreachable",
     isLost: () => false,
-    isStarting: () => false,
+    isElecting: () => false,
     hasReplica: () => false,
     writtenElsewhere: new Set<number>(),
     replica: () => undefined,

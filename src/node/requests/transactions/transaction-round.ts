@@ -10,8 +10,7 @@ import { StagedView } from "../../../commands/transactions/staged-view.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { joined } from "../../../core/lists.js";
-import { within } from "../../../core/within.js";
-import { STEPS_GRACE_MS, writesTimeoutMs } from "../request-clock.js";
+import { writesTimeoutMs } from "../request-clock.js";
 import { connected, groupedBy } from "./connected.js";
 import { type GuardTurns, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
@@ -229,14 +228,15 @@ export class TransactionRound<T extends QueuedTransaction> {
       first.isPlain && first.isLong ? keys.length : 0,
     );
     const deadlineMs = clock.monotonicMs() + timeMs;
-    const commit = { parts, level: this.#stage.source.route.level, deadlineMs, onCommitted, hold };
+    const { route } = this.#stage.source;
+    const commit = { parts, level: route.level, deadlineMs, onCommitted, hold };
     const isAtOnce = parts.length === 1 && hold === undefined && first.isKnownToAll;
     const done = members.length;
     try {
       // A single write ends within a request's time by itself.
       const outcome = await (isAtOnce
         ? commits.commitAtOnce(commit)
-        : within(clock, timeMs + STEPS_GRACE_MS, commits.commit(commit)));
+        : requests.leaders.awaitCommit(route.keyspace.id, timeMs, commits.commit(commit)));
       if (outcome === undefined) return { done, unknown: unknownOutcome() };
       return outcome === "committed" ? { done } : "conflict";
     } catch (error) {

@@ -7,7 +7,6 @@ import { TURN_WEIGHT_MAX } from "../../../commands/weight.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
 import { StepQueue } from "../../../core/step-queue.js";
-import { within } from "../../../core/within.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
@@ -16,7 +15,7 @@ import type { Route } from "../../cluster/router.js";
 import type { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latches } from "../../latches/latches.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
-import { lockedTimeoutMs, STEPS_GRACE_MS, writesTimeoutMs } from "../request-clock.js";
+import { lockedTimeoutMs, writesTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
 import { type BlindWrites, blindWritesOf } from "./blind-writes.js";
 import type { KeyLister } from "./fetched-listings.js";
@@ -112,7 +111,7 @@ export class TransactionRunner {
     const lockedUntilMs = this.#clock.monotonicMs() + lockedTimeoutMs(timeMs);
     for (let leftMs = timeMs; ; ) {
       const writing = this.#write(transaction, blind, Math.min(leftMs, timeMs)).catch(asReply);
-      const reply = await within(this.#clock, timeMs + STEPS_GRACE_MS, writing);
+      const reply = await this.#requests.leaders.awaitCommit(transaction.route.keyspace.id, timeMs, writing);
       if (reply === undefined) throw unknownOutcome();
       const isLocked = reply instanceof MinikeyError && reply.code === "CONFLICT";
       leftMs = lockedUntilMs - this.#clock.monotonicMs();

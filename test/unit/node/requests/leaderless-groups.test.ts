@@ -9,7 +9,7 @@ const GROUP = groupId(1);
 function lostAfterMs(...pausesMs: number[]): number {
   let nowMs = 0;
   const groups = new LeaderlessGroups({ monotonicMs: () => nowMs });
-  for (groups.note(GROUP, false); !groups.isLost(GROUP); groups.note(GROUP, false))
+  for (groups.note(GROUP, "missing"); !groups.isLost(GROUP); groups.note(GROUP, "missing"))
     nowMs += pausesMs.shift() ?? 50;
   return nowMs;
 }

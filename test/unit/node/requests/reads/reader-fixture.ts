@@ -76,7 +76,7 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     return this.local;
   }
 
-  isStarting(): boolean {
+  isElecting(): boolean {
     return false;
   }
 

@@ -92,7 +92,7 @@ export class ScriptedHost implements WriterHost {
     // As above.
   }
 
-  isStarting(): boolean {
+  isElecting(): boolean {
     return false;
   }
 

@@ -1,0 +1,68 @@
+/** Requests to partitions whose elections outlast a request's time. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
+import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { Message } from "../../../../src/codec/raft-types.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
+import { Raft } from "../../../../src/raft/raft.js";
+import { keysApart, pass, startedCluster, until } from "../scenario.js";
+
+const PARTITIONS = 6;
+const keysOf = (prefix: string): string[] => keysApart(PARTITIONS, PARTITIONS, prefix);
+const pairsOf = (prefix: string): string[] => keysOf(prefix).flatMap((key) => [key, "v"]);
+const SETS = keysOf("set").map((key) => ["SET", key, "v"]);
+const GETS = keysOf("get").map((key) => ["GET", key]);
+const MSET = ["MSET", ...pairsOf("mset")];
+const MSETNX = ["MSETNX", ...pairsOf("msetnx")];
+
+/** The second node dies. For `delayMs` no vote reaches a candidate, as if disks had yet to write it. */
+async function inSlowElection(t: TestContext, delayMs: number): Promise<SimCluster> {
+  const cluster = await startedCluster({ partitions: PARTITIONS, storage: "model" });
+  await pass(cluster, 3_000);
+  const untilMs = cluster.world.nowMs + delayMs;
+  const before = Object.getOwnPropertyDescriptors(Raft.prototype);
+  Raft.prototype.step = function (message: Message): void {
+    const isLate = message.type === "vote-response" && !message.pre && cluster.world.nowMs < untilMs;
+    if (!isLate) before.step.value?.call(this, message);
+  };
+  t.after(() => Object.defineProperties(Raft.prototype, before));
+  cluster.crash(cluster.nodes[1]);
+  return cluster;
+}
+
+/** Each on a connection of its own to the first node. The different answers, errors by their codes. */
+async function answersTo(cluster: SimCluster, commands: readonly string[][], limitMs?: number) {
+  const answers: unknown[] = [];
+  for (const words of commands)
+    cluster.submissions.submit(cluster.nodes[0], words, newContext(), (answer) => answers.push(answer));
+  await until(cluster, "all are answered", () => answers.length === commands.length, limitMs);
+  return new Set(answers.map((answer) => (answer instanceof MinikeyError ? answer.code : answer)));
+}
+
+for (const [what, commands, expected] of [
+  ["writes and reads", [...SETS, ...GETS], ["OK", null]],
+  ["an MSET over partitions", [MSET], ["OK"]],
+  ["a transaction over partitions", [MSETNX], [1]],
+] as const) {
+  test(`a slow election is a pause, not an error, for ${what}`, async (t) => {
+    const cluster = await inSlowElection(t, 2_600);
+    const startMs = cluster.world.nowMs;
+    assert.deepEqual(await answersTo(cluster, [...commands]), new Set<unknown>(expected));
+    assert(cluster.world.nowMs - startMs > cluster.requestTimeoutMs + 300);
+  });
+}
+
+test("elections that never end are waited for 10 s", async (t) => {
+  const cluster = await inSlowElection(t, 60_000);
+  const startMs = cluster.world.nowMs;
+  assert.deepEqual(await answersTo(cluster, SETS, 10_500), new Set(["OK", "NO_QUORUM"]));
+  assert(cluster.world.nowMs - startMs >= 10_000);
+});
+
+test("a majority that is lost during an election is told of within 3 s", async (t) => {
+  const cluster = await inSlowElection(t, 60_000);
+  await pass(cluster, 1_000);
+  cluster.nodes[2].process?.pause();
+  assert.deepEqual(await answersTo(cluster, GETS, 3_000), new Set(["NO_QUORUM"]));
+});
