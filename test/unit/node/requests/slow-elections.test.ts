@@ -16,8 +16,8 @@ const GETS = keysOf("get").map((key) => ["GET", key]);
 const MSET = ["MSET", ...pairsOf("mset")];
 const MSETNX = ["MSETNX", ...pairsOf("msetnx")];
 
-/** The second node dies. For `delayMs` no vote reaches a candidate, as if disks had yet to write it. */
-async function inSlowElection(t: TestContext, delayMs: number): Promise<SimCluster> {
+/** The second node dies, at once or in a moment. For `delayMs` no vote reaches a candidate, as if disks had yet to write it. */
+async function inSlowElection(t: TestContext, delayMs: number, crashMs = 0): Promise<SimCluster> {
   const cluster = await startedCluster({ partitions: PARTITIONS, storage: "model" });
   await pass(cluster, 3_000);
   const untilMs = cluster.world.nowMs + delayMs;
@@ -27,7 +27,7 @@ async function inSlowElection(t: TestContext, delayMs: number): Promise<SimClust
     if (!isLate) before.step.value?.call(this, message);
   };
   t.after(() => Object.defineProperties(Raft.prototype, before));
-  cluster.crash(cluster.nodes[1]);
+  cluster.world.schedule(crashMs, () => cluster.crash(cluster.nodes[1]));
   return cluster;
 }
 
@@ -40,13 +40,14 @@ async function answersTo(cluster: SimCluster, commands: readonly string[][], lim
   return new Set(answers.map((answer) => (answer instanceof MinikeyError ? answer.code : answer)));
 }
 
-for (const [what, commands, expected] of [
-  ["writes and reads", [...SETS, ...GETS], ["OK", null]],
-  ["an MSET over partitions", [MSET], ["OK"]],
-  ["a transaction over partitions", [MSETNX], [1]],
+for (const [what, commands, expected, crashMs] of [
+  ["writes and reads", [...SETS, ...GETS], ["OK", null], 0],
+  ["an MSET over partitions", [MSET], ["OK"], 0],
+  ["a transaction that has yet to read", [MSETNX], [1], 0],
+  ["a transaction that is being committed", [MSETNX], [1], 2],
 ] as const) {
   test(`a slow election is a pause, not an error, for ${what}`, async (t) => {
-    const cluster = await inSlowElection(t, 2_600);
+    const cluster = await inSlowElection(t, 2_600, crashMs);
     const startMs = cluster.world.nowMs;
     assert.deepEqual(await answersTo(cluster, [...commands]), new Set<unknown>(expected));
     assert(cluster.world.nowMs - startMs > cluster.requestTimeoutMs + 300);
