@@ -34,7 +34,9 @@ import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
 import { Outgoing, withOwnBytes } from "./outgoing.js";
 import { Queue } from "./queue.js";
+import { Retries } from "./retries.js";
 import { Sessions } from "./session.js";
+import { SweepTimer } from "./sweep-timer.js";
 import {
   type Channel,
   clientClosed,
@@ -45,16 +47,11 @@ import {
 } from "./wire.js";
 import type { ClientWorld } from "./world.js";
 
-const SWEEP_EVERY_MS = 25;
-/** Since the last sweep: the event loop has stood still. */
-const BLOCKED_MS = 250;
 /**
  * A node disconnects who asks for more bytes at once than it keeps for one client, and nobody knows how large values are
  * before the first has come. So the next connection begins with so many times fewer commands than were lost.
  */
 const FEWER_AFTER_LOSS = 8;
-/** Before a command whose outcome a node did not know is asked again. */
-const RETRY_AFTER_MS = 50;
 const RESET = new Status("RESET");
 
 export interface FailoverOptions {
@@ -84,6 +81,8 @@ export class FailoverChannel implements Channel {
   readonly #options: FailoverOptions;
   readonly #world: ClientWorld;
   readonly #sessions: Sessions;
+  readonly #retries: Retries;
+  readonly #sweepTimer: SweepTimer;
   readonly #queue = new Queue<Outgoing>();
   readonly #readyWaiters: { resolve: () => void; reject: (error: MinikeyError) => void }[] = [];
   readonly #closeWaiters: (() => void)[] = [];
@@ -106,10 +105,7 @@ export class FailoverChannel implements Channel {
   #isRetiring = false;
   /** Through no fault of its node, which is asked again. */
   #isRenewing = false;
-  /** Commands that are sent again in a moment. */
-  #pausing = 0;
   #cancelBackoff: CancelTimer | undefined;
-  #cancelSweep: CancelTimer | undefined;
   #isFlushScheduled = false;
   #pending = 0;
   #isClosing = false;
@@ -117,7 +113,6 @@ export class FailoverChannel implements Channel {
   #refusal = clientClosed();
   /** There will be no connection any more. */
   #isAbandoned = false;
-  #sweptMs = 0;
 
   constructor(addresses: readonly Address[], options: FailoverOptions, world: ClientWorld) {
     this.#addresses = addresses;
@@ -128,6 +123,16 @@ export class FailoverChannel implements Channel {
     this.#initialSettings = { username, password, keyspace, protocol: 3 };
     this.#settings = this.#initialSettings;
     this.#sessions = new Sessions(world);
+    this.#retries = new Retries({
+      clock: world.clock,
+      sessions: this.#sessions,
+      retriesOverloaded: options.retriesOverloaded === true,
+      sendAgain: (outgoing) => {
+        this.#queue.prepend([outgoing]);
+        this.#flush();
+      },
+    });
+    this.#sweepTimer = new SweepTimer(world.clock, (nowMs) => this.#sweep(nowMs));
     this.#listening = new Listening((request) => this.submit(request), world.clock);
   }
 
@@ -152,12 +157,8 @@ export class FailoverChannel implements Channel {
       return;
     }
     this.#pending += 1;
-    const { clock } = this.#world;
-    if (this.#cancelSweep === undefined) {
-      this.#sweptMs = clock.monotonicMs();
-      this.#cancelSweep = clock.every(SWEEP_EVERY_MS, () => this.#sweep());
-    }
-    const deadlineMs = later(clock.monotonicMs(), request.timeoutMs ?? this.#options.timeoutMs);
+    this.#sweepTimer.start();
+    const deadlineMs = later(this.#world.clock.monotonicMs(), request.timeoutMs ?? this.#options.timeoutMs);
     this.#queue.push(new Outgoing(withOwnBytes(request), deadlineMs, this.#onAnswered));
     this.#scheduleFlush();
   }
@@ -209,8 +210,7 @@ export class FailoverChannel implements Channel {
   };
 
   #onIdle(): void {
-    this.#cancelSweep?.();
-    this.#cancelSweep = undefined;
+    this.#sweepTimer.stop();
     this.#queue.takeAll();
     this.#refused.length = 0;
     this.#finishCloseIfIdle();
@@ -280,7 +280,7 @@ export class FailoverChannel implements Channel {
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */
   #mayLeave(next: Outgoing, { kind, inFlightCount }: NodeConnection): boolean {
-    if (changesConnection(next.request.args)) return inFlightCount + this.#pausing === 0;
+    if (changesConnection(next.request.args)) return inFlightCount === 0 && !this.#retries.isAnyDue;
     const isNumbered = this.#options.session && kind === "strong" && next.request.kind === "write-once";
     return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
   }
@@ -291,7 +291,7 @@ export class FailoverChannel implements Channel {
   #tryResetUnconnected(): boolean {
     while (this.#queue.peek()?.isAnswered === true) this.#queue.shift();
     const next = this.#queue.peek();
-    if (next === undefined || this.#pausing > 0 || !isReset(next.request.args)) return false;
+    if (next === undefined || this.#retries.isAnyDue || !isReset(next.request.args)) return false;
     this.#queue.shift();
     this.#reset(next);
     return true;
@@ -465,14 +465,10 @@ export class FailoverChannel implements Channel {
       if (outgoing.sequence === 0) outgoing.wasSent = false;
       this.#isRetiring = true;
       this.#refused.push(outgoing);
-    } else if (reply.code === "SESSION_FORGOTTEN" && outgoing.sequence !== 0) {
-      this.#onForgotten(outgoing, reply);
     } else {
       if (reply.code === "NO_QUORUM") this.#onNoMajority(outgoing.request);
       if (reply.code === "KEYSPACE_NOT_FOUND") this.#onKeyspaceGone(outgoing.request);
-      outgoing.isUncertain ||= reply.outcome === "unknown";
-      if (outgoing.mayRetry && this.#isUnsettled(outgoing, reply)) this.#sendLater(outgoing, reply);
-      else outgoing.answer(reply);
+      this.#retries.onError(outgoing, reply);
     }
   }
 
@@ -513,50 +509,8 @@ export class FailoverChannel implements Channel {
     if (isByName && !namesKeyspace(args)) this.#renewConnection();
   }
 
-  /** Asking again may bring a better answer: what was refused now may have been carried out before. */
-  #isUnsettled(outgoing: Outgoing, reply: MinikeyError): boolean {
-    if (reply.code === "OVERLOADED" && this.#options.retriesOverloaded === true) return true;
-    if (reply.code === "OUTCOME_UNKNOWN" || reply.code === "CONNECTION_LOST") return true;
-    return outgoing.sequence !== 0 && outgoing.isUncertain && reply.retryable;
-  }
-
-  #sendLater(outgoing: Outgoing, reply: MinikeyError): void {
-    outgoing.lastError = reply;
-    const { clock } = this.#world;
-    if (outgoing.deadlineMs <= clock.monotonicMs() + RETRY_AFTER_MS) {
-      if (reply.outcome === "unknown" || !outgoing.isUncertain) outgoing.answer(reply);
-      else outgoing.fail(reply.message);
-      return;
-    }
-    this.#pausing += 1;
-    clock.after(RETRY_AFTER_MS, () => {
-      this.#pausing -= 1;
-      this.#queue.prepend([outgoing]);
-      this.#flush();
-    });
-  }
-
-  /** It goes on in a new session, unless an attempt in the old one may have been carried out. */
-  #onForgotten(outgoing: Outgoing, reply: MinikeyError): void {
-    const second = Number(/up to second ([0-9]+)/.exec(reply.message)?.[1] ?? 0);
-    this.#sessions.retire(outgoing.sessionId, second);
-    if (outgoing.isUncertain) {
-      outgoing.fail(reply.message);
-    } else {
-      outgoing.forgetNumber();
-      this.#sendLater(outgoing, reply);
-    }
-  }
-
-  /**
-   * Answers what has waited too long, and leaves a node that has gone silent. After a blocked event loop the answers may be
-   * there, and are read before the next time.
-   */
-  #sweep(): void {
-    const nowMs = this.#world.clock.monotonicMs();
-    const wasBlocked = nowMs - this.#sweptMs > BLOCKED_MS;
-    this.#sweptMs = wasBlocked ? Number.POSITIVE_INFINITY : nowMs;
-    if (wasBlocked) return;
+  /** Answers what has waited too long, and leaves a node that has gone silent. */
+  #sweep(nowMs: number): void {
     const onWaiting = (outgoing: Outgoing): void => {
       if (!outgoing.isAnswered && outgoing.deadlineMs <= nowMs) this.#expire(outgoing);
     };

@@ -1,0 +1,73 @@
+/** What becomes of a command that a node has answered with an error: its caller is told, or it is sent again in a moment. */
+import type { MinikeyError } from "../core/errors.js";
+import type { Outgoing } from "./outgoing.js";
+import type { Sessions } from "./session.js";
+import type { ClientWorld } from "./world.js";
+
+const RETRY_AFTER_MS = 50;
+
+export interface RetriesHost {
+  readonly clock: ClientWorld["clock"];
+  readonly sessions: Sessions;
+  /** Also what a node has refused to read as it has too much to do. */
+  readonly retriesOverloaded: boolean;
+  sendAgain(outgoing: Outgoing): void;
+}
+
+export class Retries {
+  readonly #host: RetriesHost;
+  #pausing = 0;
+
+  constructor(host: RetriesHost) {
+    this.#host = host;
+  }
+
+  /** Some command is sent again in a moment. */
+  get isAnyDue(): boolean {
+    return this.#pausing > 0;
+  }
+
+  onError(outgoing: Outgoing, reply: MinikeyError): void {
+    if (reply.code === "SESSION_FORGOTTEN" && outgoing.sequence !== 0) {
+      this.#onForgotten(outgoing, reply);
+      return;
+    }
+    outgoing.isUncertain ||= reply.outcome === "unknown";
+    if (outgoing.mayRetry && this.#isUnsettled(outgoing, reply)) this.#sendLater(outgoing, reply);
+    else outgoing.answer(reply);
+  }
+
+  /** Asking again may bring a better answer: what was refused now may have been carried out before. */
+  #isUnsettled(outgoing: Outgoing, reply: MinikeyError): boolean {
+    if (reply.code === "OVERLOADED" && this.#host.retriesOverloaded) return true;
+    if (reply.code === "OUTCOME_UNKNOWN" || reply.code === "CONNECTION_LOST") return true;
+    return outgoing.sequence !== 0 && outgoing.isUncertain && reply.retryable;
+  }
+
+  #sendLater(outgoing: Outgoing, reply: MinikeyError): void {
+    outgoing.lastError = reply;
+    const { clock } = this.#host;
+    if (outgoing.deadlineMs <= clock.monotonicMs() + RETRY_AFTER_MS) {
+      if (reply.outcome === "unknown" || !outgoing.isUncertain) outgoing.answer(reply);
+      else outgoing.fail(reply.message);
+      return;
+    }
+    this.#pausing += 1;
+    clock.after(RETRY_AFTER_MS, () => {
+      this.#pausing -= 1;
+      this.#host.sendAgain(outgoing);
+    });
+  }
+
+  /** It goes on in a new session, unless an attempt in the old one may have been carried out. */
+  #onForgotten(outgoing: Outgoing, reply: MinikeyError): void {
+    const second = Number(/up to second ([0-9]+)/.exec(reply.message)?.[1] ?? 0);
+    this.#host.sessions.retire(outgoing.sessionId, second);
+    if (outgoing.isUncertain) {
+      outgoing.fail(reply.message);
+    } else {
+      outgoing.forgetNumber();
+      this.#sendLater(outgoing, reply);
+    }
+  }
+}
