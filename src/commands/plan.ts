@@ -57,19 +57,15 @@ export function splitByPartition(spec: CommandSpec, args: Args, partitionOf: Par
     let share = shares.get(partition);
     if (share === undefined) {
       share = { partition, args: new Args(args.bytes), positions: [] };
-      pushRange(share.args, args, 0, first);
+      share.args.pushRange(args, 0, first);
       shares.set(partition, share);
     }
-    pushRange(share.args, args, i, Math.min(i + step, args.count));
+    share.args.pushRange(args, i, Math.min(i + step, args.count));
     share.positions.push((i - first) / step);
   }
   const result = [...shares.values()];
-  for (const share of result) pushRange(share.args, args, last + step, args.count);
+  for (const share of result) share.args.pushRange(args, last + step, args.count);
   return result;
-}
-
-function pushRange(target: Args, source: Args, from: number, to: number): void {
-  for (let i = from; i < to; i += 1) target.push(source.start(i), source.end(i));
 }
 
 /** Adds the paths of a command of routing `query`. When it throws, some may have been added. */

@@ -6,6 +6,7 @@ import type { Pages } from "../collections/editable-tree.js";
 import type { NodeBytes } from "../collections/node.js";
 import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
+import { listOf } from "../core/lists.js";
 import type { CollectionType, ValueType } from "../core/value-types.js";
 import type { Work } from "../core/work.js";
 import type { Found } from "../document/found.js";
@@ -194,6 +195,11 @@ export class Args {
     this.count += 1;
   }
 
+  /** Arguments of `source`, which lie in the same bytes: from `from` to before `to`. */
+  pushRange(source: Args, from: number, to: number): void {
+    for (let i = from; i < to; i += 1) this.push(source.start(i), source.end(i));
+  }
+
   start(i: number): number {
     return this.offsets[2 * i];
   }
@@ -255,6 +261,10 @@ export function copyArgs(
   for (let i = 0; i < args.count; i += 1) copy.push(args.start(i) - start, args.end(i) - start);
   return copy;
 }
+
+/** A copy without the bytes between the arguments: those of a partition's share lie all over the whole command. */
+export const packArgs = (args: Args): Args =>
+  makeArgs(listOf(args.count, (i) => args.bytes.subarray(args.start(i), args.end(i))));
 
 /**
  * Where the keys are, as Redis's `COMMAND` reports it: `first` and `last` count arguments (the name is 0), a

@@ -5,10 +5,9 @@
  */
 
 import type { Reply } from "../../../commands/reply.js";
-import { type Args, type CommandSpec, makeArgs } from "../../../commands/types.js";
+import { type Args, type CommandSpec, packArgs } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
-import { listOf } from "../../../core/lists.js";
 import { retainReply } from "../../partition/retain-reply.js";
 import { type EventualLevel, replicasNeeded, tooFewCopies, tooFewReachable } from "../../protocol/levels.js";
 import { nodeStopping } from "../../protocol/refusal.js";
@@ -143,7 +142,3 @@ export class LevelWrite {
     }
   }
 }
-
-/** A copy without the bytes between the arguments: those of a partition's share lie all over the whole command. */
-const packArgs = (args: Args): Args =>
-  makeArgs(listOf(args.count, (i) => args.bytes.subarray(args.start(i), args.end(i))));

@@ -47,7 +47,7 @@ export function writeInSlices(clock: TimerClock, command: SlicedWrite, done: Don
 /** The arguments before `first`, and those from `from` to before `to`. */
 function sliceOf(args: Args, first: number, from: number, to: number): Args {
   const slice = new Args(args.bytes);
-  for (let i = 0; i < first; i += 1) slice.push(args.start(i), args.end(i));
-  for (let i = from; i < to; i += 1) slice.push(args.start(i), args.end(i));
+  slice.pushRange(args, 0, first);
+  slice.pushRange(args, from, to);
   return slice;
 }
