@@ -142,6 +142,10 @@ export class PubSub implements PubSubControl {
     return this.#table.get(kind, name)?.count ?? 0;
   }
 
+  isHeardElsewhere(kind: TopicKind, name: Key): boolean {
+    return (this.#table.get(kind, name)?.countElsewhere() ?? 0) > 0;
+  }
+
   get droppedMessages(): number {
     return this.#droppedMessages;
   }

@@ -28,7 +28,7 @@ import type { RemoteClients } from "../remote-clients.js";
 import { Connection } from "./connection.js";
 import type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
 import type { Forwarded } from "./forwarded.js";
-import { type LocalReply, type Settings, withoutConnection } from "./local/services.js";
+import { type LocalReply, type LocalServices, type Settings, withoutConnection } from "./local/services.js";
 import { LocalCommands } from "./local-commands.js";
 import { ByteBudget } from "./parsing/byte-budget.js";
 import { PutBack } from "./put-back.js";
@@ -38,6 +38,7 @@ import { ReplyCopies } from "./replies/reply-copies.js";
 import { WriterPool } from "./replies/writer-pool.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
+import { StaleShardSubscribers } from "./stale-shard-subscribers.js";
 
 export interface RespLimits {
   readonly valueBytesMax: number;
@@ -143,6 +144,7 @@ export class Connections implements ConnectionHost {
   readonly #local: LocalCommands;
   readonly #transfers: Transfers;
   readonly #putBack: PutBack;
+  readonly #staleSubscribers: StaleShardSubscribers;
   readonly requests: RequestMeter;
   readonly slowLog: SlowLog;
   readonly #latency: LatencyEvents;
@@ -196,7 +198,7 @@ export class Connections implements ConnectionHost {
     this.#pendingRequestsMax = options.limits.pendingRequestsMax ?? PENDING_REQUESTS_MAX;
     this.#transfers = new Transfers(this.database, this.clock);
     this.#putBack = new PutBack(this);
-    this.#local = new LocalCommands({
+    const services: LocalServices = {
       transfers: this.#transfers,
       database: this.database,
       access: this.access,
@@ -219,15 +221,18 @@ export class Connections implements ConnectionHost {
       port: () => options.port(),
       settings: this.#settings,
       clients: () => this.#connections.values(),
-    });
+    };
+    this.#local = new LocalCommands(services);
+    this.#staleSubscribers = new StaleShardSubscribers(services);
   }
 
-  /** From now on commands are counted by the second, and idle clients are looked for. */
+  /** From now on commands are counted by the second, and idle clients and stale subscribers are looked for. */
   start(): void {
     if (this.#ownsAccess) this.access.start(() => this.#hasCluster);
     this.#cancelSampling = this.clock.every(SAMPLE_PERIOD_MS, () => {
       this.#stats.sample(SAMPLE_PERIOD_MS);
       if (this.#settings.idleSecondsMax > 0) this.#closeUnused();
+      this.#staleSubscribers.sweep();
     });
     this.#cancelForgetting = this.clock.every(FORGET_PERIOD_MS, () => this.#forgetDropped());
     this.#early = [];

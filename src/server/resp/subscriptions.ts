@@ -105,6 +105,11 @@ export class Subscriptions implements Subscriber {
     return this.#names[kind].size;
   }
 
+  /** They may change meanwhile. */
+  names(kind: TopicKind): IterableIterator<Key> {
+    return this.#names[kind].keys();
+  }
+
   get isEmpty(): boolean {
     return this.#total === 0;
   }
