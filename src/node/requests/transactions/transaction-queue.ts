@@ -9,7 +9,7 @@
  *   small rounds, each behind the other. And once for busy clients that are about to ask again (gathering.ts).
  * - The longer a round takes, the more go into the next one.
  * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
- *   (latches.ts), and at last locks its keys, against those who write without reading.
+ *   (latches.ts), and at last locks its keys, against those who write without reading. The next on these keys begin with these means.
  */
 
 import type { Reply } from "../../../commands/reply.js";
@@ -83,6 +83,8 @@ const WAITED_TIMEOUTS = 4;
 export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
+  /** Keys that a transaction has had to lock lately. The next would lose on them as often. */
+  readonly #overwritten: ContendedKeys;
   readonly #host: QueueHost & RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
@@ -95,6 +97,7 @@ export class TransactionQueue implements TurnWork {
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
     this.contended = new ContendedKeys(host.clock);
+    this.#overwritten = new ContendedKeys(host.clock);
     this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
   }
 
@@ -154,11 +157,11 @@ export class TransactionQueue implements TurnWork {
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
     for (const chain of chains) {
-      const mode = modeOf(chain);
+      const mode = isAnyIn(this.#overwritten, chain) ? "locked" : modeOf(chain);
       // Who had the latch before has written what the replicas here may not have yet.
       if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
       else if (this.#waitsForCompany(chain, awaited)) continue;
-      else if (this.#needsLatch(chain)) this.#awaitLatch(chain);
+      else if (isAnyIn(this.contended, chain)) this.#awaitLatch(chain);
       else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
     }
@@ -249,10 +252,6 @@ export class TransactionQueue implements TurnWork {
     return false;
   }
 
-  #needsLatch(chain: readonly Queued[]): boolean {
-    return chain.some(({ transaction, keys }) => transaction.isKnownToAll && this.contended.hasAny(keys));
-  }
-
   /** Whoever has come meanwhile goes into the same round. */
   #awaitLatch(chain: readonly Queued[]): void {
     const [first] = chain;
@@ -328,6 +327,7 @@ export class TransactionQueue implements TurnWork {
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
+      if (member.conflicts >= LOCKED_FROM) this.#overwritten.add(claimedOf(member.keys));
       // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.
       const { transaction } = member;
       if (transaction.isPlain && transaction.isLong) member.keys = transaction.namedKeys();
@@ -361,6 +361,10 @@ export class TransactionQueue implements TurnWork {
 
 const isShort = (chain: readonly Queued[]): boolean =>
   chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
+
+/** Older nodes know neither latches nor locks for a round. */
+const isAnyIn = (known: ContendedKeys, chain: readonly Queued[]): boolean =>
+  chain.some(({ transaction, keys }) => transaction.isKnownToAll && known.hasAny(keys));
 
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): number =>

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { openTransactions } from "../../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
-import { ask, keysApart, startedCluster, until } from "../../scenario.js";
+import { ask, keysApart, pass, startedCluster, until } from "../../scenario.js";
 
 const WRITERS = 60;
 const TRANSACTIONS = 10;
@@ -43,4 +43,21 @@ test("a transaction comes to its end though others change its keys all the time"
   await until(cluster, "all is answered", () => cluster.submissions.isQuiet);
   assert.equal(await ask(cluster, cluster.nodes[0], ["GET", a]), String(written + 2 * TRANSACTIONS));
   await until(cluster, "nothing is open", () => openTransactions(cluster).length === 0);
+});
+
+test("a consumer that moves elements to another partition keeps up with a producer that never pauses", async () => {
+  const cluster = await startedCluster({ distanceMs: 5 });
+  const [jobs, taken] = keysApart(3, 2);
+  const done = { LPUSH: 0, LMOVE: 0 };
+  const repeat = (name: keyof typeof done, ...args: string[]): void => {
+    cluster.submissions.submit(cluster.nodes[0], [name, ...args], newContext(), (answer) => {
+      if (!(answer instanceof Error || answer === null)) done[name] += 1;
+      repeat(name, ...args);
+    });
+  };
+  await pass(cluster, 2_000);
+  repeat("LPUSH", jobs, "job");
+  repeat("LMOVE", jobs, taken, "RIGHT", "LEFT");
+  await pass(cluster, 3_000);
+  assert(done.LMOVE > 20 && done.LMOVE > done.LPUSH / 2, JSON.stringify(done));
 });
