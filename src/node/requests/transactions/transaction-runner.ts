@@ -1,6 +1,7 @@
 /**
  * Carries out what has keys in several partitions, and scripts. What reads goes into the queue (transaction-queue.ts). What only
  * writes (`MSET`) rests on nothing, needs no place there, and shares a commit with others (shared-transactions.ts).
+ * Many of those on the same locked keys go into the queue all the same: there they share a round, and nodes take turns.
  */
 import type { Reply } from "../../../commands/reply.js";
 import { TURN_WEIGHT_MAX } from "../../../commands/weight.js";
@@ -41,6 +42,10 @@ export interface TransactionRunnerParts {
 /** Tries together with others, before it is tried alone. */
 const SHARED_TRIES_MAX = 3;
 const STARTING_POLL_MS = 10;
+
+/** Nothing was written: it cannot share a commit now, and another command of this node is trying one of its keys. */
+const CROWDED = Symbol("crowded");
+type Written = Reply | typeof CROWDED;
 
 export class TransactionRunner {
   readonly commits: TransactionCommits;
@@ -99,12 +104,13 @@ export class TransactionRunner {
 
   #runBlind(transaction: Transaction, writes: BlindWrites): void {
     this.#writeInTurn(transaction, writes).then(
-      (reply) => transaction.onReply(reply),
+      (reply) =>
+        reply === CROWDED ? this.#queueOf(transaction.route).run(transaction) : transaction.onReply(reply),
       (error: unknown) => transaction.onReply(asReply(error)),
     );
   }
 
-  async #writeInTurn(transaction: Transaction, blind: BlindWrites): Promise<Reply> {
+  async #writeInTurn(transaction: Transaction, blind: BlindWrites): Promise<Written> {
     // What comes before it on its connection has a time of its own.
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const timeMs = writesTimeoutMs(this.#requests.requestTimeoutMs, blind.writes.length);
@@ -132,7 +138,7 @@ export class TransactionRunner {
     return queue;
   }
 
-  async #write(transaction: Transaction, { writes, reply }: BlindWrites, timeMs: number): Promise<Reply> {
+  async #write(transaction: Transaction, { writes, reply }: BlindWrites, timeMs: number): Promise<Written> {
     if (writes.length === 0) return reply;
     const keys = writes.map(({ key }) => key);
     const isLong = writes.length > TURN_WEIGHT_MAX;
@@ -150,6 +156,8 @@ export class TransactionRunner {
       const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
       let company = companyNow();
       for (; !place.mayBeTried(company); company = companyNow()) await place.change();
+      // Those that have waited together would all try alone at once, and all but one in vain.
+      if (company === undefined && !isLong && !commits.areFree(keys)) return CROWDED;
       const one = { parts, level: route.level, deadlineMs, onCommitted, place };
       const isShared = company !== undefined;
       const outcome = isShared ? await this.#shared.join(one) : await commits.commit(one);
