@@ -228,7 +228,7 @@ export class Coordinator implements KeyLister {
   async #readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
     this.#inSteps += 1;
     try {
-      return await this.transactions.commits.readLocked(keys, route);
+      return await this.transactions.readLocked(keys, route);
     } finally {
       this.#inSteps -= 1;
     }

@@ -35,7 +35,6 @@ import { EndingKeys } from "../ending-keys.js";
 import { gatherAll } from "../gather.js";
 import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "../reads/snapshot-reads.js";
-import { lockedTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
 import type { Prefixes } from "./guards.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
@@ -161,9 +160,8 @@ export class TransactionCommits {
     );
   }
 
-  /** Entries of one moment, for keys that change too often to be read side by side. */
-  async readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
-    const deadlineMs = this.#clock.monotonicMs() + lockedTimeoutMs(this.#requests.requestTimeoutMs);
+  /** Locks the keys for as long as it takes to read them. */
+  async readLocked(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Entries> {
     const hold = await this.hold(keys, route, deadlineMs);
     this.release(hold);
     return hold.entries;

@@ -5,8 +5,9 @@
  */
 import type { Reply } from "../../../commands/reply.js";
 import { TURN_WEIGHT_MAX } from "../../../commands/weight.js";
+import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
-import type { NodeId } from "../../../core/ids.js";
+import type { KeyspaceId, NodeId } from "../../../core/ids.js";
 import { StepQueue } from "../../../core/step-queue.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
@@ -16,6 +17,8 @@ import type { Route } from "../../cluster/router.js";
 import type { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latches } from "../../latches/latches.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
+import { LockedReads } from "../reads/locked-reads.js";
+import type { Entries } from "../reads/snapshot-reads.js";
 import { lockedTimeoutMs, writesTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
 import { type BlindWrites, blindWritesOf } from "./blind-writes.js";
@@ -56,6 +59,8 @@ export class TransactionRunner {
   readonly #queueHost: Omit<QueueHost, "guardTurns">;
   /** By the keyspace's number. */
   readonly #queues = new Map<number, TransactionQueue>();
+  /** By the keyspace's id. */
+  readonly #lockedReads = new Map<KeyspaceId, LockedReads>();
 
   constructor(parts: TransactionRunnerParts, lister: KeyLister) {
     const { requests, clock, random, logger, self, latches, turnMs } = parts;
@@ -123,6 +128,17 @@ export class TransactionRunner {
       leftMs = lockedUntilMs - this.#clock.monotonicMs();
       if (!isLocked || leftMs <= 0) return reply;
     }
+  }
+
+  /** Entries of one moment, for keys that change too often to be read side by side. Rejects with `MinikeyError`. */
+  readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
+    const clock = this.#clock;
+    const { id } = route.keyspace;
+    const reads =
+      this.#lockedReads.get(id) ??
+      new LockedReads({ clock, readLocked: (...asked) => this.commits.readLocked(...asked) });
+    this.#lockedReads.set(id, reads);
+    return reads.read(keys, route, clock.monotonicMs() + lockedTimeoutMs(this.#requests.requestTimeoutMs));
   }
 
   contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {
