@@ -4,6 +4,7 @@
  */
 import { Glob } from "../../commands/glob/glob.js";
 import type { Key } from "../../core/bytes.js";
+import { ChurnMap } from "../../core/churn-map.js";
 
 /** Longer prefixes are cut: a message costs one lookup for each length of prefix. */
 const PREFIX_LENGTH_MAX = 64;
@@ -19,13 +20,13 @@ const prefixOf = (glob: Glob): Key => glob.prefix.slice(0, PREFIX_LENGTH_MAX);
 
 export class PatternIndex<T> {
   /** By the length of a prefix, by that prefix, and by the whole pattern. None is empty. */
-  readonly #byLength = new Map<number, Map<Key, Map<Key, Pattern<T>>>>();
+  readonly #byLength = new Map<number, ChurnMap<Key, Map<Key, Pattern<T>>>>();
   #added = 0;
 
   add(pattern: Key, value: T): void {
     const glob = new Glob(pattern);
     const prefix = prefixOf(glob);
-    const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, Map<Key, Pattern<T>>>();
+    const byPrefix = this.#byLength.get(prefix.length) ?? new ChurnMap<Key, Map<Key, Pattern<T>>>();
     const patterns = byPrefix.get(prefix) ?? new Map<Key, Pattern<T>>();
     patterns.set(pattern, { glob, value, sequence: this.#added });
     this.#added += 1;

@@ -1,5 +1,6 @@
 /** The topics that anybody in the cluster listens to. Pure: it knows neither connections nor time. */
 import type { Key } from "../../core/bytes.js";
+import { ChurnMap } from "../../core/churn-map.js";
 import type { NodeId } from "../../core/ids.js";
 import { ITEMS_A_QUEUED_STEP } from "../../core/step-queue.js";
 import { visitWhile, type Work } from "../../core/work.js";
@@ -8,10 +9,10 @@ import { PatternIndex } from "./pattern-index.js";
 import { type Remote, Topic } from "./topic.js";
 
 export class TopicTable {
-  readonly #topics: Readonly<Record<TopicKind, Map<Key, Topic>>> = {
-    channel: new Map(),
-    pattern: new Map(),
-    shard: new Map(),
+  readonly #topics: Readonly<Record<TopicKind, ChurnMap<Key, Topic>>> = {
+    channel: new ChurnMap(),
+    pattern: new ChurnMap(),
+    shard: new ChurnMap(),
   };
   readonly #patterns = new PatternIndex<Topic>();
   readonly #remotes = new Map<NodeId, Remote>();

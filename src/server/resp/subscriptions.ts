@@ -13,6 +13,7 @@
 import type { ChannelUse } from "../../access/channel-uses.js";
 import { type Args, copyArgs } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
+import { ChurnMap } from "../../core/churn-map.js";
 import { ITEMS_A_QUEUED_STEP, type StepQueue } from "../../core/step-queue.js";
 import { atOnce, type Work } from "../../core/work.js";
 import type {
@@ -75,10 +76,10 @@ export class Subscriptions implements Subscriber {
   readonly #host: SubscriptionsHost;
   readonly #client: Client;
   /** Each with its serial number. */
-  readonly #names: Readonly<Record<TopicKind, Map<Key, number>>> = {
-    channel: new Map(),
-    pattern: new Map(),
-    shard: new Map(),
+  readonly #names: Readonly<Record<TopicKind, ChurnMap<Key, number>>> = {
+    channel: new ChurnMap(),
+    pattern: new ChurnMap(),
+    shard: new ChurnMap(),
   };
   #lastSerial = 0;
   /** The client has been told of the subscriptions up to this one. */

@@ -175,3 +175,22 @@ for (const how of ["as it is", "of a client that is gone", "in transactions"]) {
     assert.ok(most() <= 64, `${most()} messages in one turn`);
   });
 }
+
+for (const kind of ["", "P", "S"]) {
+  test(`a name of ${kind}SUBSCRIBE that comes and goes beside many seldom leaves a deleted entry in their maps`, async (t) => {
+    const client = await (await start(t)).open();
+    send(client, [`${kind}SUBSCRIBE`, ...NAMES]);
+    await expectConfirmed(client, `${kind.toLowerCase()}subscribe`, (i) => i + 1);
+    // Each makes the next lookup of that name longer, until the map is full.
+    const deletions = t.mock.method(Map.prototype, "delete").mock;
+    for (let i = 0; i < 200; i += 1) {
+      assert.match(await ask(client, `${kind}SUBSCRIBE`, "reply"), /:6001\r/);
+      assert.match(await ask(client, `${kind}UNSUBSCRIBE`, "reply"), /:6000\r/);
+    }
+    const isLarge = (map: unknown) => map instanceof Map && map.size >= NAMES.length;
+    const { length } = deletions.calls.filter(
+      (call) => call.arguments[0] === "reply" && call.result && isLarge(call.this),
+    );
+    assert(length < 20, `${length} deleted entries`);
+  });
+}
