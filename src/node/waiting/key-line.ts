@@ -9,7 +9,7 @@ import { spanOf } from "../../collections/node.js";
 import { itemTree } from "../../collections/record.js";
 import { Stream } from "../../collections/stream.js";
 import { idText } from "../../collections/stream-id.js";
-import { latin1ToBytes } from "../../core/bytes.js";
+import { type Key, latin1ToBytes } from "../../core/bytes.js";
 import type { NodeId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { StoreView } from "../partition/store-view.js";
@@ -51,7 +51,7 @@ export class KeyLine extends Line {
       const entry = this.#view.get(key);
       return entry?.type === type && isCollection(type) ? itemTree(type, entry, this.#view.pages).size : 0;
     }
-    const stream = this.#stream();
+    const stream = streamAt(this.#view, key);
     const group = stream?.group(spanOf(latin1ToBytes(consumerGroup)));
     return stream && group ? stream.countAfter(group.lastId) : Number.POSITIVE_INFINITY;
   }
@@ -59,13 +59,13 @@ export class KeyLine extends Line {
   /** Whether readers may find something that they did not when this was asked last. */
   #hasAdvanced(): boolean {
     const before = this.#topId;
-    const topId = this.#stream()?.topId;
+    const topId = streamAt(this.#view, this.awaited.key)?.topId;
     this.#topId = topId && idText(topId);
     return this.#topId !== undefined && this.#topId !== before;
   }
+}
 
-  #stream(): Stream | undefined {
-    const entry = this.#view.get(this.awaited.key);
-    return entry?.type === "stream" ? new Stream(itemTree("stream", entry, this.#view.pages)) : undefined;
-  }
+export function streamAt(view: StoreView, key: Key): Stream | undefined {
+  const entry = view.get(key);
+  return entry?.type === "stream" ? new Stream(itemTree("stream", entry, view.pages)) : undefined;
 }

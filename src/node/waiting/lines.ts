@@ -10,6 +10,7 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
 import { digestOf, type WaitNews } from "./frames.js";
 import { type Awaited, KeyLine, lineName } from "./key-line.js";
+import { KeyLines } from "./key-lines.js";
 import type { Waiter } from "./line.js";
 
 export interface LinesHost {
@@ -41,16 +42,16 @@ interface Place extends Waiter {
 /** For so long a new leader hears from the nodes who has been waiting, before it calls the first. */
 const GATHERING_MS = 100;
 
-/** By `lineName`. */
-type KeyLines = Map<string, KeyLine>;
-
 class GroupLines implements AwaitedKeys {
   readonly id: GroupId;
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   written = new Set<Key>();
   isGathering = false;
-  /** Keys for which nobody was called as they were locked: should their transaction be given up, nothing is written. */
+  /**
+   * Keys for which the next review calls. They were locked: should their transaction be given up, nothing is written. Or their
+   * many lines were not looked at after a write.
+   */
   readonly passedOver = new Set<Key>();
   readonly #onWritten: () => void;
 
@@ -68,12 +69,15 @@ class GroupLines implements AwaitedKeys {
   }
 
   noteAllWritten(): void {
-    for (const key of this.keys.keys()) this.noteWrite(key);
+    for (const [key, lines] of this.keys) {
+      lines.forgetOutline();
+      this.noteWrite(key);
+    }
   }
 
   lineOf(awaited: Awaited, isSilent: LinesHost["isSilent"]): KeyLine {
     let lines = this.keys.get(awaited.key);
-    if (lines === undefined) this.keys.set(awaited.key, (lines = new Map()));
+    if (lines === undefined) this.keys.set(awaited.key, (lines = new KeyLines()));
     const name = lineName(awaited);
     let line = lines.get(name);
     if (line === undefined) lines.set(name, (line = new KeyLine(this.view, awaited, isSilent)));
@@ -197,7 +201,9 @@ export class Lines {
       const { written } = group;
       group.written = new Set();
       for (const key of written) {
-        for (const line of group.keys.get(key)?.values() ?? []) this.#callFor(group, line);
+        const lines = group.keys.get(key);
+        if (lines?.mayWaitForReview(group.view, key) === true) group.passedOver.add(key);
+        else for (const line of lines?.values() ?? []) this.#callFor(group, line);
       }
     }
   }

@@ -5,6 +5,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimNode } from "../../../../sim/cluster/cluster.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
+import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
@@ -272,4 +273,42 @@ test("consumers on a node that stands still hold up the others until it is suspe
   followers[0].process!.pause();
   await add(1);
   await expect({ healthy: "1-1" }, 3_500);
+});
+
+/** The stream has the entry 1-1, and in each of many groups a consumer of the group's name waits for the next. */
+async function withManyGroups(t: TestContext) {
+  const all = await started(t);
+  const { cluster, run, send, add } = all;
+  const names = Array.from({ length: 40 }, (_, i) => `g${i}`);
+  await add(1);
+  await run(...names.map((name) => `XGROUP CREATE s ${name} $`));
+  for (const [i, name] of names.entries())
+    send(cluster.nodes[i % 3], name, `XREADGROUP GROUP ${name} ${name} BLOCK 0 STREAMS s >`);
+  await pass(cluster, 2_000);
+  return { ...all, names };
+}
+
+test("what one group does has the many that wait looked at once a second, and not each time", async (t) => {
+  const { run, names } = await withManyGroups(t);
+  const looks = t.mock.method(KeyLine.prototype, "countAvailable").mock;
+  for (let i = 0; i < 15; i += 1)
+    await run("XREADGROUP GROUP g busy STREAMS s >", "XACK s g 1-1", "XGROUP SETID s g 0");
+  assert(looks.callCount() <= 3 * names.length, `${looks.callCount()} looks`);
+});
+
+test("among many groups, a deleted one and a new entry are noticed at once, and one that is set back soon", async (t) => {
+  const { cluster, run, add, got, names } = await withManyGroups(t);
+  await run("XGROUP CREATECONSUMER s g first");
+  await run("XGROUP SETID s g0 0");
+  await until(cluster, "it gets the old entry", () => got.g0 === "1-1", 1_500);
+  // Just after a review.
+  await run("XGROUP DESTROY s g1");
+  await until(cluster, "it is told", () => /consumer group/.test(got.g1), 300);
+  await add(2);
+  await until(
+    cluster,
+    "all get the new entry",
+    () => names.slice(2).every((name) => got[name] === "2-1"),
+    300,
+  );
 });
