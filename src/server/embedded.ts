@@ -16,6 +16,8 @@ import { Transfers } from "./backup/transfers.js";
 import { ClientLimit } from "./client-limit.js";
 import { Measures } from "./metrics/measures.js";
 import { type OpenNode, openNode } from "./open-node.js";
+import { BlockedClients } from "./resp/blocked-clients.js";
+import { ClientBuffers } from "./resp/client-buffers.js";
 import { type LocalOutcome, withoutConnection } from "./resp/local/services.js";
 import { LocalCommands } from "./resp/local-commands.js";
 import { PushEncoder } from "./resp/replies/push-encoder.js";
@@ -113,7 +115,9 @@ export class EmbeddedCommands {
       host: "",
       port: () => 0,
       settings: { idleSecondsMax: 0 },
-      clients: () => [],
+      clients: new Map(),
+      clientBuffers: new ClientBuffers(new Map(), clock),
+      blockedClients: new BlockedClients(),
     });
   }
 

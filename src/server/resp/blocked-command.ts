@@ -16,6 +16,7 @@ import type { Database, ReplySink, RequestContext } from "../../node/protocol/da
 import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
+import type { BlockedClients } from "./blocked-clients.js";
 import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
 import type { Client } from "./local/services.js";
@@ -24,6 +25,7 @@ import type { Session } from "./session.js";
 export interface BlockedHost {
   readonly database: Pick<Database, "submit" | "waits">;
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly blockedClients: BlockedClients;
   /** Carries out a command that puts back what was taken for nobody. */
   putBack(context: RequestContext, words: readonly (string | Bytes)[]): void;
 }
@@ -94,10 +96,7 @@ export class BlockedCommand {
     this.#args = copyArgs(client.args);
     this.#sinceMs = host.clock.monotonicMs();
     this.#begunMs = this.#sinceMs;
-  }
-
-  get hasTimeout(): boolean {
-    return this.#cancelTimeout !== undefined;
+    host.blockedClients.all.add(this);
   }
 
   begin(): undefined {
@@ -178,6 +177,7 @@ export class BlockedCommand {
 
   #awaitTimeout(leftMs: number, isShort: boolean): void {
     if (leftMs === 0) return;
+    this.#host.blockedClients.withTimeout.add(this);
     const nextMs = Math.min(leftMs, TIMER_MS_MAX);
     this.#cancelTimeout = this.#host.clock.after(nextMs, () => {
       if (leftMs > nextMs) this.#awaitTimeout(leftMs - nextMs, isShort);
@@ -314,6 +314,8 @@ export class BlockedCommand {
 
   #close(state: "gone" | "over"): void {
     this.#state = state;
+    this.#host.blockedClients.all.delete(this);
+    this.#host.blockedClients.withTimeout.delete(this);
     this.#wait?.end();
     this.#cancelTimeout?.();
     this.#cancelPause?.();

@@ -25,6 +25,8 @@ import type { CommandMeasure, RequestMeter } from "../metrics/request-meter.js";
 import type { ServerStats } from "../metrics/server-stats.js";
 import type { SlowLog } from "../metrics/slow-log.js";
 import type { RemoteClients } from "../remote-clients.js";
+import { BlockedClients } from "./blocked-clients.js";
+import { ClientBuffers } from "./client-buffers.js";
 import { Connection } from "./connection.js";
 import type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
 import type { Forwarded } from "./forwarded.js";
@@ -141,6 +143,7 @@ export class Connections implements ConnectionHost {
   readonly #ownsAccess: boolean;
   readonly writers = new WriterPool();
   readonly copies = new ReplyCopies();
+  readonly blockedClients = new BlockedClients();
   readonly #local: LocalCommands;
   readonly #transfers: Transfers;
   readonly #putBack: PutBack;
@@ -220,7 +223,9 @@ export class Connections implements ConnectionHost {
       host: options.host,
       port: () => options.port(),
       settings: this.#settings,
-      clients: () => this.#connections.values(),
+      clients: this.#connections,
+      clientBuffers: new ClientBuffers(this.#connections, this.clock),
+      blockedClients: this.blockedClients,
     };
     this.#local = new LocalCommands(services);
     this.#staleSubscribers = new StaleShardSubscribers(services);

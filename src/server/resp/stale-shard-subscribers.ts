@@ -39,7 +39,7 @@ export class StaleShardSubscribers {
   /** From time to time. It goes in steps, as a client may have very many channels. */
   sweep(): void {
     if (this.#isSweeping) return;
-    const subscribers = [...this.#host.clients()].filter(({ session }) => followsSlots(session));
+    const subscribers = [...this.#host.clients.values()].filter(({ session }) => followsSlots(session));
     const own = subscribers.length === 0 ? undefined : this.#ownSlots(subscribers[0].session);
     if (own === undefined) return;
     this.#isSweeping = true;

@@ -62,12 +62,9 @@ const unblock: LocalHandler = (services, _client, args) => {
   }
   const id = Number(integerArg(args, 2));
   const isError = args.count === 4 && isWord(args, 3, "ERROR");
-  for (const { session } of services.clients()) {
-    if (session.id !== id || session.blocked === undefined) continue;
-    session.blocked.unblock(isError);
-    return 1;
-  }
-  return 0;
+  const blocked = services.clients.get(id)?.session.blocked;
+  blocked?.unblock(isError);
+  return blocked === undefined ? 0 : 1;
 };
 
 const pause: LocalHandler = (_services, _client, args) => {

@@ -62,12 +62,12 @@ export const listClients: LocalHandler = (services, _client, args) => {
 };
 
 function chosen(services: LocalServices, args: Args): Client[] {
-  const clients = [...services.clients()];
-  if (args.count === 2) return clients;
-  if (isWord(args, 2, "TYPE") && args.count === 4) return clients.filter(isOfType(args.text(3)));
+  const { clients } = services;
+  if (args.count === 2) return [...clients.values()];
+  if (isWord(args, 2, "TYPE") && args.count === 4)
+    return [...clients.values()].filter(isOfType(args.text(3)));
   if (!isWord(args, 2, "ID") || args.count === 3) throw syntaxError();
-  const byId = new Map(clients.map((client) => [client.session.id, client]));
-  return Array.from({ length: args.count - 3 }, (_, i) => byId.get(idArg(args, 3 + i))).filter(
+  return Array.from({ length: args.count - 3 }, (_, i) => clients.get(idArg(args, 3 + i))).filter(
     (client) => client !== undefined,
   );
 }
@@ -95,7 +95,7 @@ export const killClients: LocalHandler = (services, caller, args) => {
   if (args.count === 3) return killByAddress(services, caller, args.text(2));
   const { matches, skipCaller } = parseKillFilters(services, args);
   let killed = 0;
-  for (const client of services.clients()) {
+  for (const client of services.clients.values()) {
     if (!matches(client) || (client === caller && skipCaller)) continue;
     closeClient(client, caller);
     killed += 1;
@@ -108,7 +108,7 @@ const killByAddress = (
   caller: Client,
   address: string,
 ): ReturnType<LocalHandler> => {
-  for (const client of services.clients()) {
+  for (const client of services.clients.values()) {
     if (client.session.remoteAddress !== address) continue;
     closeClient(client, caller);
     return OK;

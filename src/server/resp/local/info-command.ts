@@ -40,27 +40,16 @@ function server(services: LocalServices, status: ClusterStatus): Line[] {
 }
 
 function clients(services: LocalServices): Line[] {
-  let count = 0;
-  let inputBytesMax = 0;
-  let outputBytesMax = 0;
-  let blocked = 0;
-  let withTimeout = 0;
-  for (const { session, inputBytes, outputBytes } of services.clients()) {
-    count += 1;
-    if (session.blocked !== undefined) blocked += 1;
-    if (session.blocked?.hasTimeout === true) withTimeout += 1;
-    inputBytesMax = Math.max(inputBytesMax, inputBytes);
-    outputBytesMax = Math.max(outputBytesMax, outputBytes);
-  }
+  const { inputBytesMax, outputBytesMax } = services.clientBuffers.sizes;
   return [
-    ["connected_clients", count],
+    ["connected_clients", services.clients.size],
     ["cluster_connections", 0],
     ["maxclients", services.clientLimit.max],
     ["client_recent_max_input_buffer", inputBytesMax],
     ["client_recent_max_output_buffer", outputBytesMax],
-    ["blocked_clients", blocked],
+    ["blocked_clients", services.blockedClients.all.size],
     ["tracking_clients", 0],
-    ["clients_in_timeout_table", withTimeout],
+    ["clients_in_timeout_table", services.blockedClients.withTimeout.size],
     ["pending_requests", services.database.pendingRequests],
   ];
 }
@@ -70,8 +59,6 @@ function memory(services: LocalServices): Line[] {
   const used = heapUsed + external;
   const peak = Math.max(process.resourceUsage().maxRSS * BYTES_PER_KILOBYTE, rss, used);
   const machineBytes = totalmem();
-  let clientBytes = 0;
-  for (const client of services.clients()) clientBytes += client.inputBytes + client.outputBytes;
   return [
     ["used_memory", used],
     ["used_memory_human", forPeople(used)],
@@ -88,7 +75,7 @@ function memory(services: LocalServices): Line[] {
     ["maxmemory_human", "0B"],
     ["maxmemory_policy", "noeviction"],
     ["mem_fragmentation_ratio", (rss / used).toFixed(2)],
-    ["mem_clients_normal", clientBytes],
+    ["mem_clients_normal", services.clientBuffers.sizes.totalBytes],
   ];
 }
 

@@ -12,6 +12,8 @@ import type { RequestMeter } from "../../metrics/request-meter.js";
 import type { ServerStats } from "../../metrics/server-stats.js";
 import type { SlowLog } from "../../metrics/slow-log.js";
 import type { RemoteClients } from "../../remote-clients.js";
+import type { BlockedClients } from "../blocked-clients.js";
+import type { ClientBuffers } from "../client-buffers.js";
 import type { Forwarded } from "../forwarded.js";
 import type { InSteps } from "../in-steps.js";
 import type { InTurn } from "../replies/in-turn.js";
@@ -80,7 +82,10 @@ export interface LocalServices {
   readonly host: string;
   port(): number;
   readonly settings: Settings;
-  clients(): Iterable<Client>;
+  /** By their ids. */
+  readonly clients: ReadonlyMap<number, Client>;
+  readonly clientBuffers: ClientBuffers;
+  readonly blockedClients: BlockedClients;
 }
 
 /** Undefined when the client gets no reply. A promise holds up the connection's later commands. */

@@ -64,11 +64,9 @@ export const objectCommand = container(
 const stats: LocalHandler = (services) => {
   const { rss, heapUsed, heapTotal, external } = process.memoryUsage();
   const used = heapUsed + external;
-  let clientBytes = 0;
-  for (const client of services.clients()) clientBytes += client.inputBytes + client.outputBytes;
   return new MapReply([
     ["total.allocated", used],
-    ["clients.normal", clientBytes],
+    ["clients.normal", services.clientBuffers.sizes.totalBytes],
     ["allocator.allocated", heapUsed],
     ["allocator.active", heapTotal],
     ["allocator.resident", rss],

@@ -11,6 +11,7 @@ import { makeArgs } from "../../../../src/commands/types.js";
 import { memberNumberOf } from "../../../../src/core/ids.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Waits } from "../../../../src/node/waiting/waits.js";
+import { BlockedClients } from "../../../../src/server/resp/blocked-clients.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";
 import { ask, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../scenario.js";
 
@@ -24,7 +25,12 @@ function wait(
   const { node, process } = sim;
   const spec = COMMANDS.byName(words[0]);
   assert(node !== undefined && process !== undefined && spec?.waits !== undefined);
-  const host = { database: node, clock: process.clock, putBack: () => assert.fail("nobody has gone") };
+  const host = {
+    database: node,
+    clock: process.clock,
+    blockedClients: new BlockedClients(),
+    putBack: () => assert.fail("nobody has gone"),
+  };
   const blocked = new BlockedCommand(host, {
     ...{ spec, waits: spec.waits, args: makeArgs(words), context },
     answer: (reply) => {

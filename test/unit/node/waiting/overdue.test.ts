@@ -8,6 +8,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import type { KeyspaceId } from "../../../../src/core/ids.js";
+import { BlockedClients } from "../../../../src/server/resp/blocked-clients.js";
 import { BlockedCommand } from "../../../../src/server/resp/blocked-command.js";
 import { PutBack } from "../../../../src/server/resp/put-back.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
@@ -32,7 +33,7 @@ async function waitingClient(words: readonly string[], prepare?: Preparation) {
   const context = newContext();
   const answers: unknown[] = [];
   const blocked = new BlockedCommand(
-    { ...parts, putBack: (from, taken) => putBack.add(from, taken) },
+    { ...parts, blockedClients: new BlockedClients(), putBack: (from, taken) => putBack.add(from, taken) },
     {
       ...{ spec, waits: spec.waits, args: makeArgs(words), context },
       answer: (reply) =>
