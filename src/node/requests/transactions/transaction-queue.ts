@@ -33,6 +33,7 @@ import {
   type ReadMode,
   type Transaction,
 } from "./queued-transaction.js";
+import { lockingParts } from "./transaction-parts.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 
 export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
@@ -83,7 +84,7 @@ const WAITED_TIMEOUTS = 4;
 export class TransactionQueue implements TurnWork {
   isAwake = false;
   readonly contended: ContendedKeys;
-  /** Keys that a transaction has had to lock lately. The next would lose on them as often. */
+  /** Keys that a transaction over partitions has had to lock lately. The next would lose on them as often. */
   readonly #overwritten: ContendedKeys;
   readonly #host: QueueHost & RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
@@ -327,7 +328,8 @@ export class TransactionQueue implements TurnWork {
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
-      if (member.conflicts >= LOCKED_FROM) this.#overwritten.add(claimedOf(member.keys));
+      if (member.conflicts >= LOCKED_FROM && spansPartitions(member))
+        this.#overwritten.add(claimedOf(member.keys));
       // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.
       const { transaction } = member;
       if (transaction.isPlain && transaction.isLong) member.keys = transaction.namedKeys();
@@ -361,6 +363,10 @@ export class TransactionQueue implements TurnWork {
 
 const isShort = (chain: readonly Queued[]): boolean =>
   chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
+
+/** Then locks cost little more than its commit does anyway. In one partition they make three entries of one. */
+const spansPartitions = ({ keys, transaction }: Queued): boolean =>
+  lockingParts(keys, transaction.route).length > 1;
 
 /** Older nodes know neither latches nor locks for a round. */
 const isAnyIn = (known: ContendedKeys, chain: readonly Queued[]): boolean =>
