@@ -2,12 +2,14 @@
  * Reads of one keyspace that lock their keys (docs/adr/0013). Those of this node that have a key in common share a lock, and the
  * next ones wait for it. Each with its own, they would refuse each other again and again, and keep the writers out meanwhile.
  *
- * A read joins no lock that was asked for before it came: its moment must lie after its arrival.
+ * - A read joins no lock that was asked for before it came: its moment must lie after its arrival.
+ * - Later reads leave the keys of a starving one free: else one of many keys would always find some of them locked.
  */
 import type { Key } from "../../../core/bytes.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Route } from "../../cluster/router.js";
 import { refusalError } from "../../protocol/refusal.js";
+import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "./snapshot-reads.js";
 
 export interface LockedReadsHost {
@@ -19,6 +21,7 @@ export interface LockedReadsHost {
 interface Read {
   readonly keys: readonly Key[];
   readonly route: Route;
+  readonly sinceMs: number;
   readonly deadlineMs: number;
   /** False once a shared lock has failed, perhaps for the sake of another's key. */
   mayShare: boolean;
@@ -49,7 +52,8 @@ export class LockedReads {
   /** `keys`: each once. The entries may be of further keys. Rejects with `MinikeyError`. */
   read(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Entries> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ keys, route, deadlineMs, mayShare: true, resolve, reject });
+      const sinceMs = this.#host.clock.monotonicMs();
+      this.#waiting.push({ keys, route, sinceMs, deadlineMs, mayShare: true, resolve, reject });
       this.#beginSoon();
     });
   }
@@ -66,6 +70,7 @@ export class LockedReads {
   #begin(): void {
     const nowMs = this.#host.clock.monotonicMs();
     const opened = new Set<Lock>();
+    const reserved = new Set<Key>();
     const reads = this.#waiting;
     this.#waiting = [];
     for (const read of reads) {
@@ -73,9 +78,15 @@ export class LockedReads {
         read.reject(refusalError("locked"));
         continue;
       }
-      const lock = this.#join(read);
-      if (lock === undefined) this.#waiting.push(read);
-      else opened.add(lock);
+      const lock = read.keys.some((key) => reserved.has(key)) ? undefined : this.#join(read);
+      if (lock !== undefined) {
+        opened.add(lock);
+        continue;
+      }
+      this.#waiting.push(read);
+      // One at a time, or reads with keys in common would all wait for each other.
+      if (reserved.size === 0 && nowMs - read.sinceMs >= STARVING_MS)
+        for (const key of read.keys) reserved.add(key);
     }
     for (const lock of opened) this.#take(lock);
   }

@@ -5,6 +5,7 @@ import { setImmediate as endOfTurn } from "node:timers/promises";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import type { Route } from "../../../../../src/node/cluster/router.js";
+import { STARVING_MS } from "../../../../../src/node/requests/lulls.js";
 import { LockedReads } from "../../../../../src/node/requests/reads/locked-reads.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { keysApart, pass, pipeline, startedCluster, until } from "../../scenario.js";
@@ -59,6 +60,17 @@ test("when a shared lock fails, each read tries its own", async () => {
   await locks[2].end();
   assert.deepEqual(locked(), ["abc", "ab", "ac"]);
   assert.deepEqual(outcomes, ["ab OVERLOADED", "ac"]);
+});
+
+test("a read of many keys gets its turn among short ones that never all end at once", async () => {
+  const { time, locks, locked, read } = start();
+  await read("ab", "xy");
+  await read("abxy");
+  time.nowMs = STARVING_MS;
+  await read("ab", "xy", "uv");
+  await locks[0].end();
+  await locks[1].end();
+  assert.deepEqual(locked(), ["ab", "xy", "uv", "abxy"]);
 });
 
 test("a read whose time is over locks nothing", async () => {
