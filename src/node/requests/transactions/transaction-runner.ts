@@ -28,7 +28,7 @@ import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
-import { blindParts, blindPartsInTurns } from "./transaction-parts.js";
+import { blindParts, blindPartsInTurns, type Part } from "./transaction-parts.js";
 import { type QueueHost, TransactionQueue } from "./transaction-queue.js";
 
 export interface TransactionRunnerParts {
@@ -172,8 +172,7 @@ export class TransactionRunner {
       const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
       let company = companyNow();
       for (; !place.mayBeTried(company); company = companyNow()) await place.change();
-      // Those that have waited together would all try alone at once, and all but one in vain.
-      if (company === undefined && !isLong && !commits.areFree(keys)) return CROWDED;
+      if (company === undefined && !isLong && this.#isCrowded(keys, parts)) return CROWDED;
       const one = { parts, level: route.level, deadlineMs, onCommitted, place };
       const isShared = company !== undefined;
       const outcome = isShared ? await this.#shared.join(one) : await commits.commit(one);
@@ -187,5 +186,13 @@ export class TransactionRunner {
       // What was in the way of a shared transaction may not be in the way of this command.
       if (!isShared || !commits.isReady(parts)) await commits.pause();
     }
+  }
+
+  /**
+   * Those that have waited together would all try alone at once, and all but one in vain. But without a leader they are to be
+   * refused side by side: the queue would do that one after the other.
+   */
+  #isCrowded(keys: readonly Key[], parts: readonly Part[]): boolean {
+    return !this.commits.areFree(keys) && parts.every(({ group }) => this.#requests.isServed(group));
   }
 }
