@@ -50,10 +50,12 @@ export class LeaderWatch {
 
   /** What a commit over partitions gives, or undefined when it is not over in time. That begins anew after an election. */
   awaitCommit<T>(keyspace: KeyspaceId, timeMs: number, commit: Promise<T>): Promise<T | undefined> {
-    const { clock } = this.#host;
-    const sinceElectionMs = () =>
-      clock.monotonicMs() - (this.#electingMs.get(keyspace) ?? Number.NEGATIVE_INFINITY);
-    return within(clock, timeMs + STEPS_GRACE_MS, commit, sinceElectionMs);
+    return within(this.#host.clock, timeMs + STEPS_GRACE_MS, commit, () => this.sinceElectionMs(keyspace));
+  }
+
+  /** Since one of the keyspace's groups was last seen electing; infinite when none ever was. */
+  sinceElectionMs(keyspace: KeyspaceId): number {
+    return this.#host.clock.monotonicMs() - (this.#electingMs.get(keyspace) ?? Number.NEGATIVE_INFINITY);
   }
 
   #lookAt(group: GroupId): void {

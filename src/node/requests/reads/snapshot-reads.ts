@@ -46,6 +46,7 @@ import type { Route } from "../../cluster/router.js";
 import { answerAt, fieldArgs, KV_FIELD, revisionOf } from "../../partition/field-command.js";
 import type { ReplySink } from "../../protocol/database.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
+import type { LeaderWatch } from "../leader-watch.js";
 import { STARVING_MS } from "../lulls.js";
 import { MOVED } from "../moved-commands.js";
 import { lockedTimeoutMs, STEPS_GRACE_MS } from "../request-clock.js";
@@ -84,7 +85,7 @@ export interface SnapshotHost {
     Requests,
     "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute" | "hasLastingLock"
   > &
-    LocalReadsHost;
+    LocalReadsHost & { readonly leaders: Pick<LeaderWatch, "sinceElectionMs"> };
   readonly clock: Clock;
   /** Entries of one moment, whatever it costs. Rejects with `MinikeyError`. */
   readLocked(keys: readonly Key[], route: Route): Promise<Entries>;
@@ -358,11 +359,17 @@ class SnapshotRead {
     });
   }
 
-  /** Counted from its start. */
+  /** Counted from its start, or anew from an election in its keyspace. */
   #after(timeMs: number, run: () => void): void {
-    const { clock } = this.#host;
-    const leftMs = this.#startMs + timeMs + STEPS_GRACE_MS - clock.monotonicMs();
-    this.#cancelTimer = clock.after(Math.max(0, leftMs), run);
+    const { clock, requests } = this.#host;
+    const sinceElectionMs = () => requests.leaders.sinceElectionMs(this.#route.keyspace.id);
+    const limitMs = timeMs + STEPS_GRACE_MS;
+    const onTime = (): void => {
+      const leftMs = limitMs - sinceElectionMs();
+      if (leftMs > 0) this.#cancelTimer = clock.after(Math.ceil(leftMs), onTime);
+      else run();
+    };
+    this.#cancelTimer = clock.after(Math.max(0, this.#startMs + limitMs - clock.monotonicMs()), onTime);
   }
 
   /** Locks have kept it for long, and would in each further round. */

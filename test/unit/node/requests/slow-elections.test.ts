@@ -54,6 +54,14 @@ for (const [what, commands, expected, crashMs] of [
   });
 }
 
+test("a slow election is a pause, not an error, for an MGET of keys that are written meanwhile", async (t) => {
+  const cluster = await inSlowElection(t, 2_600);
+  await pass(cluster, 20);
+  const answers = await answersTo(cluster, [...SETS, ["MGET", ...keysOf("set")]]);
+  answers.delete("OK");
+  assert.deepEqual([...answers].map(Array.isArray), [true]);
+});
+
 test("elections that never end are waited for 10 s", async (t) => {
   const cluster = await inSlowElection(t, 60_000);
   const startMs = cluster.world.nowMs;

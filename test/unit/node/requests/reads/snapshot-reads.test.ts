@@ -76,6 +76,7 @@ class Partitions implements SnapshotHost {
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       hasLastingLock: () => false,
+      leaders: { sinceElectionMs: () => Number.POSITIVE_INFINITY },
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),
