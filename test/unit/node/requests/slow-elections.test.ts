@@ -62,6 +62,11 @@ test("a slow election is a pause, not an error, for an MGET of keys that are wri
   assert.deepEqual([...answers].map(Array.isArray), [true]);
 });
 
+test("an election that outlasts a lock's time is a pause for MSETs of the same keys", async (t) => {
+  const cluster = await inSlowElection(t, 5_500);
+  assert.deepEqual(await answersTo(cluster, [MSET, MSET]), new Set(["OK"]));
+});
+
 test("elections that never end are waited for 10 s", async (t) => {
   const cluster = await inSlowElection(t, 60_000);
   const startMs = cluster.world.nowMs;
