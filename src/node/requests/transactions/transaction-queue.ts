@@ -14,6 +14,7 @@
 
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { ELECTIONS_MS_MAX } from "../../cluster/new-partitions.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import { asReply } from "../../protocol/refusal.js";
@@ -231,11 +232,15 @@ export class TransactionQueue implements TurnWork {
       queued.sinceMs = nowMs;
       addClaims(moved, queued);
     }
-    const { isPlain, place } = queued.transaction;
-    const { requestTimeoutMs } = this.#host.requests;
+    const { isPlain, place, route } = queued.transaction;
+    const { requestTimeoutMs, leaders } = this.#host.requests;
     const isAlone = isPlain && !place.isAmongScripts;
     const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
-    if (nowMs - queued.sinceMs <= limitMs) return true;
+    const lateMs = nowMs - queued.sinceMs - limitMs;
+    if (lateMs <= 0) return true;
+    // Nothing moves while a leader is elected.
+    if (lateMs <= ELECTIONS_MS_MAX && leaders.sinceElectionMs(route.keyspace.id) <= requestTimeoutMs)
+      return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();
     return false;

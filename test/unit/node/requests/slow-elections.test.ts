@@ -67,6 +67,15 @@ test("an election that outlasts a lock's time is a pause for MSETs of the same k
   assert.deepEqual(await answersTo(cluster, [MSET, MSET]), new Set(["OK"]));
 });
 
+test("an election that outlasts a lock's time is a pause for transactions that wait for each other", async (t) => {
+  const cluster = await inSlowElection(t, 5_500);
+  await pass(cluster, 20);
+  const answers = await answersTo(cluster, [["MSET", ...pairsOf("msetnx")], MSETNX, MSETNX]);
+  // One may have come before the MSET.
+  answers.delete(1);
+  assert.deepEqual(answers, new Set<unknown>(["OK", 0]));
+});
+
 test("elections that never end are waited for 10 s", async (t) => {
   const cluster = await inSlowElection(t, 60_000);
   const startMs = cluster.world.nowMs;
