@@ -159,7 +159,7 @@ export class TransactionQueue implements TurnWork {
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
     for (const chain of chains) {
-      const mode = isAnyIn(this.#overwritten, chain) ? "locked" : modeOf(chain);
+      const mode = !chain.some(runsLong) && isAnyIn(this.#overwritten, chain) ? "locked" : modeOf(chain);
       // Who had the latch before has written what the replicas here may not have yet.
       if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
       else if (this.#waitsForCompany(chain, awaited)) continue;
@@ -328,8 +328,7 @@ export class TransactionQueue implements TurnWork {
     for (const member of members) {
       member.conflicts += 1;
       // Its own run does not count as a wait.
-      const hasRunLong = member.isHeavy || member.transaction.isLong;
-      if (hasRunLong && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
+      if (runsLong(member) && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
       if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
@@ -368,6 +367,9 @@ export class TransactionQueue implements TurnWork {
 
 const isShort = (chain: readonly Queued[]): boolean =>
   chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
+
+/** Under locks it would have less time, and keep others out meanwhile. */
+const runsLong = ({ isHeavy, transaction }: Queued): boolean => isHeavy || transaction.isLong;
 
 /** Then locks cost little more than its commit does anyway. In one partition they make three entries of one. */
 const spansPartitions = ({ keys, transaction }: Queued): boolean =>

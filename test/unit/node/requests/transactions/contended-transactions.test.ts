@@ -4,6 +4,9 @@ import { test } from "node:test";
 import { openTransactions } from "../../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
+import { TURN_WEIGHT_MAX } from "../../../../../src/commands/weight.js";
+import { listOf } from "../../../../../src/core/lists.js";
+import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { ask, keysApart, pass, startedCluster, until } from "../../scenario.js";
 
 const WRITERS = 60;
@@ -45,7 +48,8 @@ test("a transaction comes to its end though others change its keys all the time"
   await until(cluster, "nothing is open", () => openTransactions(cluster).length === 0);
 });
 
-test("a consumer that moves elements to another partition keeps up with a producer that never pauses", async () => {
+/** One client pushes and another moves, both without a pause, for three seconds and on. */
+async function busyQueue() {
   const cluster = await startedCluster({ distanceMs: 5 });
   const [jobs, taken] = keysApart(3, 2);
   const done = { LPUSH: 0, LMOVE: 0 };
@@ -59,5 +63,18 @@ test("a consumer that moves elements to another partition keeps up with a produc
   repeat("LPUSH", jobs, "job");
   repeat("LMOVE", jobs, taken, "RIGHT", "LEFT");
   await pass(cluster, 3_000);
+  return { cluster, taken, done };
+}
+
+test("a consumer that moves elements to another partition keeps up with a producer that never pauses", async () => {
+  const { done } = await busyQueue();
   assert(done.LMOVE > 20 && done.LMOVE > done.LPUSH / 2, JSON.stringify(done));
+});
+
+test("a long transaction does not lock its keys because that consumer has to", async (t) => {
+  const { cluster, taken } = await busyQueue();
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const others = listOf(TURN_WEIGHT_MAX, (i) => [`other${i}`, "v"]).flat();
+  assert.equal(await ask(cluster, cluster.nodes[0], ["MSETNX", taken, "v", ...others]), 0);
+  assert(holds.calls.every(({ arguments: [keys] }) => keys.length <= 2));
 });
