@@ -157,7 +157,7 @@ export class Reports {
   }
 
   #balance(): void {
-    const { self, clock, groups, reconciler, leaderOf, view, homes } = this.#parts;
+    const { self, clock, groups, reconciler, leaderOf, view, homes, versions } = this.#parts;
     const nowMs = clock.monotonicMs();
     const settled = [...this.#upSinceMs].filter(([, upMs]) => nowMs - upMs > SETTLED_AFTER_MS);
     const { members, keyspaces } = reconciler.map;
@@ -172,6 +172,7 @@ export class Reports {
       return;
     }
     const draining = new Set(members.filter(({ isDraining }) => isDraining === true).map(({ id }) => id));
+    const hasEarlierNodes = versions.earlier.length > 0;
     for (const { id, consistency, placement: nodes } of keyspaces) {
       if (consistency === "eventual") continue;
       // Nobody hands over to a member that is being emptied.
@@ -180,7 +181,7 @@ export class Reports {
       const keyspace = { id, placement };
       const replicaOn = (node: NodeId, group: GroupId) => reconciler.replicaOn(node, group);
       const home = homes.homeOf(id, available);
-      balanceLeadership({ self, groups, keyspace, leaderOf, available, home, replicaOn });
+      balanceLeadership({ self, groups, keyspace, leaderOf, available, home, hasEarlierNodes, replicaOn });
     }
   }
 }

@@ -23,8 +23,8 @@ export interface LeaderBalance {
   readonly current: readonly (NodeId | undefined)[];
   /** Nodes that can take leadership: alive and caught up. */
   readonly available: ReadonlySet<NodeId>;
-  /** One of these that is to lead all that it may: the others share the rest. */
-  readonly home?: NodeId | undefined;
+  /** By partition: the holder that is to lead it while it is available. The other partitions are spread evenly. */
+  readonly preferred?: readonly (NodeId | undefined)[];
 }
 
 /**
@@ -32,15 +32,15 @@ export interface LeaderBalance {
  * leads, or an unavailable node, are left to their elections and not counted.
  */
 export function balanceLeaders(balance: LeaderBalance): LeaderTransfer[] {
-  const { current, available, home } = balance;
+  const { current, available, preferred = [] } = balance;
   assert(balance.placement.length === current.length, "a leader for each partition, or none");
-  const placement = balance.placement.map((nodes) =>
-    home !== undefined && nodes.includes(home) ? [home] : nodes,
+  const ifAvailable = (node: NodeId | undefined) =>
+    node !== undefined && available.has(node) ? node : undefined;
+  const pinned = current.map((_, partition) => ifAvailable(preferred[partition]));
+  const placement = pinned.map((node, partition) =>
+    node === undefined ? balance.placement[partition] : [node],
   );
-  const leaders = current.map((node, partition) => {
-    if (node === undefined || !available.has(node)) return undefined;
-    return home !== undefined && placement[partition].includes(home) ? home : node;
-  });
+  const leaders = current.map((node, partition) => ifAvailable(node) && (pinned[partition] ?? node));
   const graph = new LeaderGraph(placement, leaders, available);
   while (graph.improve());
   const transfers: LeaderTransfer[] = [];
@@ -51,6 +51,19 @@ export function balanceLeaders(balance: LeaderBalance): LeaderTransfer[] {
     }
   }
   return transfers;
+}
+
+/**
+ * By partition, who is to lead it in a cluster that is well: the first of its nodes, as far as that is even. It goes by
+ * the placement alone, so all nodes find the same, and can tell clients.
+ */
+export function preferredLeaders(placement: readonly (readonly NodeId[])[]): (NodeId | undefined)[] {
+  const leaders = placement.map((nodes) => nodes.at(0));
+  const holders = new Set<NodeId>();
+  for (const nodes of placement) for (const node of nodes) holders.add(node);
+  const graph = new LeaderGraph(placement, leaders, holders);
+  while (graph.improve());
+  return leaders;
 }
 
 /** How a node was reached: `from` gives it `partition`. */
@@ -116,6 +129,7 @@ class LeaderGraph {
           reached.set(node, { partition, from });
           next.push(node);
         }
+        if (reached.size === this.#available.size) return next;
       }
     }
     return next;

@@ -7,6 +7,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { Redis, Cluster as RedisCluster } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { type Cluster, clusterOfFile, withCluster } from "../support/cluster.js";
@@ -360,6 +361,18 @@ test("clients of a cluster with one master count each key once", async (t) => {
       const sizes = await Promise.all(client.nodes("master").map((node) => node.dbsize()));
       assert.deepEqual(sizes, [COUNTED]);
       client.disconnect();
+    });
+    await t.test("a watch holds whichever node a client asks for the slots before its EXEC", async () => {
+      const client = new RedisCluster(ports.map((port) => ({ host: "127.0.0.1", port: Number(port) })));
+      t.after(() => client.disconnect());
+      // It asks a node by chance.
+      const readSlots = promisify(client.refreshSlotsCache.bind(client));
+      for (let i = 0; i < 20; i += 1) {
+        await client.watch("key:1");
+        await writer.call("SET", "key:1", "theirs");
+        await readSlots();
+        assert.equal(await client.multi().set("key:1", "mine").exec(), null);
+      }
     });
     await t.test("node-redis", async () => {
       const client = createCluster({

@@ -8,7 +8,7 @@ import {
   partitionId,
   type ReplicaId,
 } from "../../core/ids.js";
-import { balanceLeaders } from "../../sharding/leaders.js";
+import { balanceLeaders, preferredLeaders } from "../../sharding/leaders.js";
 import { CAUGHT_UP_ENTRIES } from "./configuration-changes.js";
 import type { GroupReplica } from "./group-replica.js";
 import { Groups } from "./groups.js";
@@ -25,6 +25,8 @@ export interface LeaderBalancing {
   readonly available: ReadonlySet<NodeId>;
   /** As `Homes` has it. */
   readonly home: NodeId | undefined;
+  /** Version 0.1.0 knows no preferred leaders: it would hand back what it is given. */
+  readonly hasEarlierNodes: boolean;
   leaderOf(group: GroupId): NodeId | undefined;
   replicaOn(node: NodeId, group: GroupId): ReplicaId | undefined;
 }
@@ -32,7 +34,7 @@ export interface LeaderBalancing {
 /** Handed over at once: a group that hands over takes no writes for a moment. */
 const LEAVING_MAX = 4;
 
-/** Hands over a few of this node's groups when it leads more than its share, or what a home is to lead. */
+/** Hands over a few of this node's groups: those that another is to lead, or more than its share. */
 export function balanceLeadership(balancing: LeaderBalancing): void {
   const { id: keyspaceId, placement } = balancing.keyspace;
   const groupIds = placement.map((_, i) => groupOf(keyspaceId, partitionId(i)));
@@ -40,7 +42,7 @@ export function balanceLeadership(balancing: LeaderBalancing): void {
     placement,
     current: groupIds.map((id) => balancing.leaderOf(id)),
     available: balancing.available,
-    home: balancing.home,
+    preferred: preferredOf(balancing),
   });
   let left = 0;
   for (const { partition, from, to } of moves) {
@@ -52,6 +54,15 @@ export function balanceLeadership(balancing: LeaderBalancing): void {
     left += 1;
     if (left === LEAVING_MAX) return;
   }
+}
+
+function preferredOf({
+  keyspace: { placement },
+  home,
+  hasEarlierNodes,
+}: LeaderBalancing): (NodeId | undefined)[] {
+  if (home !== undefined) return placement.map((nodes) => nodes.find((node) => node === home));
+  return hasEarlierNodes ? [] : preferredLeaders(placement);
 }
 
 /** Not one that learns yet, and not a follower that is behind: it would have to be waited for. */

@@ -14,7 +14,8 @@ import type { Work } from "../../core/work.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import type { Client, LocalServices } from "./local/services.js";
 import type { Session } from "./session.js";
-import { type SlotRange, topologyOf } from "./topology.js";
+import type { SlotRange } from "./slot-masters.js";
+import { topologyOf } from "./topology.js";
 
 type Host = Pick<LocalServices, "database" | "clusterMasters" | "subscriptions" | "clients">;
 
@@ -50,7 +51,8 @@ export class StaleShardSubscribers {
   #ownSlots({ context, localAddress }: Session): readonly SlotRange[] | undefined {
     if (!this.#host.database.status().members.some(({ self }) => self)) return undefined;
     const { isServing, shards } = topologyOf(this.#host, context.keyspace, localAddress);
-    return isServing ? shards[0].slots : undefined;
+    if (!isServing) return undefined;
+    return shards.find(({ master }) => master.self)?.slots ?? [];
   }
 
   *#disconnectStale(subscribers: readonly Client[], own: readonly SlotRange[]): Work {

@@ -1,20 +1,27 @@
 /** Leaders go to the node that is asked nearly everything, and are spread again when it is not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimClusterOptions, SimNode } from "../../../sim/cluster/cluster.js";
-import { keyspaceId } from "../../../src/core/ids.js";
+import { keyspaceId, type NodeId, partitionId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
-import { type SlotRange, topologyOf } from "../../../src/server/resp/topology.js";
+import { topologyOf } from "../../../src/server/resp/topology.js";
+import { slotRangeOf } from "../../../src/sharding/partitions.js";
 import { pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 6;
 
+/** By partition, who leads it. */
+function leaderOfEach(cluster: SimCluster): (NodeId | undefined)[] {
+  const partitions = cluster.nodes[0].node?.status().partitions ?? [];
+  return partitions.filter(({ keyspace }) => keyspace === keyspaceId(0)).map(({ leader }) => leader);
+}
+
 /** How many partitions each node leads. */
 function leaders(cluster: SimCluster): string {
-  const partitions = cluster.nodes[0].node?.status().partitions ?? [];
-  const led = partitions.filter(({ keyspace }) => keyspace === keyspaceId(0));
-  return cluster.nodes.map(({ id }) => led.filter(({ leader }) => leader === id).length).join(" ");
+  const led = leaderOfEach(cluster);
+  return cluster.nodes.map(({ id }) => led.filter((leader) => leader === id).length).join(" ");
 }
 
 async function evenCluster(options: Partial<SimClusterOptions> = {}): Promise<SimCluster> {
@@ -115,26 +122,33 @@ test("a home whose disk is slow leads nothing", async () => {
   await stays(cluster, "3 0 3", 10);
 });
 
-/** The slots of each master, as a client of a Redis cluster is told. */
-function masters(cluster: SimCluster): (readonly SlotRange[])[] {
-  const status = cluster.nodes[0].node?.status();
+/** By partition, the master that a node names to a client of a Redis cluster. */
+function mastersToldBy({ node }: SimNode): (NodeId | undefined)[] {
+  const status = node?.status();
   assert(status !== undefined);
   const members = status.members.map((member) => ({ ...member, respAddress: `${member.id}:1` }));
   const database = { status: () => ({ ...status, members }) };
   const { shards } = topologyOf({ database, clusterMasters: "leaders" }, keyspaceId(0), "a:1");
-  return shards.map(({ slots }) => slots);
+  return Array.from({ length: PARTITIONS }, (_, i) => {
+    const [slot] = slotRangeOf(partitionId(i), PARTITIONS);
+    return shards.find(({ slots }) => slots.some(([first]) => first === slot))?.master.id;
+  });
 }
 
-test("clients of a Redis cluster are spread over the nodes while one leads all, whichever that is", async () => {
+test("clients of a Redis cluster see the same masters wherever leaders go, and leaders come back to them", async () => {
   const cluster = await evenCluster();
-  const onSecond = client(cluster, cluster.nodes[1]);
-  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0");
-  const shown = masters(cluster);
-  onSecond.stop();
+  const shown = mastersToldBy(cluster.nodes[0]);
+  const leadersCome = (what: string, isThere: () => boolean) =>
+    until(cluster, what, () => {
+      for (const node of cluster.nodes) assert.deepEqual(mastersToldBy(node), shown);
+      return isThere();
+    });
+  const areMasters = () => isDeepStrictEqual(leaderOfEach(cluster), shown);
+  await leadersCome("the masters lead", areMasters);
+  client(cluster, cluster.nodes[1]);
+  await leadersCome("the second leads all", () => leaders(cluster) === "0 6 0");
+  client(cluster, cluster.nodes[0]);
   client(cluster, cluster.nodes[2]);
-  await until(cluster, "the third leads all", () => leaders(cluster) === "0 0 6");
-  assert.deepEqual(masters(cluster), shown);
-  const slots = shown.map((ranges) => ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0));
-  assert.equal(slots.length, 3);
-  assert(Math.max(...slots) - Math.min(...slots) <= 2, slots.join(" "));
+  await leadersCome("the masters lead again", areMasters);
+  assert.equal(leaders(cluster), "2 2 2");
 });

@@ -7,6 +7,7 @@ import type { NodeId } from "../../../src/core/ids.js";
 import type { Report } from "../../../src/node/cluster/cluster-view.js";
 import { decodeFrame, encodeNoteFrame } from "../../../src/node/protocol/peer-frames.js";
 import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
+import { preferredLeaders } from "../../../src/sharding/leaders.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 /** Whose reports say as much as those of version 0.1.0, until they are upgraded. */
@@ -106,4 +107,23 @@ test("a node that has just started holds the upgrade at what the cluster writes"
   await until(cluster, "it is up", () => first.node?.hasCaughtUp === true);
   assert.equal(await outcomeOf(cluster, "it is held", first.node?.members.holdFormats()), undefined);
   assert.equal(first.node?.clusterMap.formatsMax, LOG_VERSION);
+});
+
+test("leaders that are spread evenly go to the preferred nodes only when no node runs the first release", async () => {
+  const cluster = await startedCluster({ nodes: 3, partitions: 6 });
+  const [first, , third] = cluster.nodes;
+  const old = runFirstRelease(cluster, ...cluster.nodes);
+  const partitions = () => first.node?.status().partitions ?? [];
+  const preferred = preferredLeaders(partitions().map(({ replicas }) => replicas.map(({ node }) => node)));
+  const astray = () => partitions().filter(({ leader }, i) => leader !== preferred[i]).length;
+  const ledByThird = () => partitions().filter(({ leader }) => leader === third.id).length;
+  await until(cluster, "the third leads its share", () => ledByThird() === 2);
+  cluster.crash(third);
+  await until(cluster, "the others lead all", () => ledByThird() === 0);
+  await cluster.start(third);
+  await until(cluster, "the third leads its share again", () => ledByThird() === 2);
+  await pass(cluster, 3_000);
+  assert.notEqual(astray(), 0);
+  old.clear();
+  await until(cluster, "the preferred nodes lead", () => astray() === 0);
 });

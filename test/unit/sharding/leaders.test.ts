@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { keyspaceId, type NodeId, nodeId } from "../../../src/core/ids.js";
-import { balanceLeaders, type LeaderBalance, type LeaderTransfer } from "../../../src/sharding/leaders.js";
+import {
+  balanceLeaders,
+  type LeaderBalance,
+  type LeaderTransfer,
+  preferredLeaders,
+} from "../../../src/sharding/leaders.js";
 import { placeReplicas } from "../../../src/sharding/ring.js";
 
 const n = (number: number): NodeId => nodeId(`n${number}`);
@@ -168,6 +173,33 @@ describe("balancing leaders", () => {
         },
       ),
       { numRuns: 30 },
+    );
+  });
+});
+
+describe("preferred leaders", () => {
+  it("are the most even spread there is", () => {
+    fc.assert(
+      fc.property(balance, ({ placement }) => {
+        const available = new Set(placement.flat());
+        const best = bestSquares({ placement, current: placement.map(([first]) => first), available });
+        assert.equal(squares(loadsOf(preferredLeaders(placement), available)), best);
+      }),
+    );
+  });
+
+  it("get their partitions, and keep them whomever a node takes to be available", () => {
+    fc.assert(
+      fc.property(balance, (input) => {
+        const { placement, current, available } = input;
+        const preferred = preferredLeaders(placement);
+        const leaders = apply(current, balanceLeaders({ ...input, preferred }));
+        const isThere = (node: NodeId | undefined) => node !== undefined && available.has(node);
+        for (const [p, node] of preferred.entries()) {
+          if (isThere(node) && isThere(current[p])) assert.equal(leaders[p], node);
+        }
+        assert.deepEqual(balanceLeaders({ ...input, current: preferred, preferred }), []);
+      }),
     );
   });
 });

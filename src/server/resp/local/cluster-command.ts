@@ -226,9 +226,9 @@ export const clusterCommand = container(
     },
     MYSHARDID: {
       arity: 2,
-      help: "-- Return the id of this node's shard: that of the node, which is its master.",
+      help: "-- Return the id of this node's shard: that of its master.",
       ...MAY_DIFFER,
-      run: ({ database }) => clusterNodeId(database.status().nodeId),
+      run: (services, client) => clusterNodeId(topology(services, client).shards[0].master.id),
     },
     NODES: { arity: 2, help: "-- Describe the nodes, one a line.", ...MAY_DIFFER, run: nodes },
     REPLICAS: {
@@ -238,7 +238,7 @@ export const clusterCommand = container(
       run: replicas,
     },
     SLAVES: { arity: 3, help: "<node-id> -- The same by its old name.", ...OF_REPLICAS, run: replicas },
-    SLOTS: { arity: 2, help: "-- Return whom clients may ask: this node first.", ...MAY_DIFFER, run: slots },
+    SLOTS: { arity: 2, help: "-- Return the master of each range of slots.", ...MAY_DIFFER, run: slots },
     SHARDS: { arity: 2, help: "-- Return the same with the state of the nodes.", ...MAY_DIFFER, run: shards },
     LINKS: {
       arity: 2,
