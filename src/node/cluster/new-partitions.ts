@@ -7,28 +7,15 @@
  * - This node has not known it to have a leader.
  * - A majority of its nodes is heard.
  */
-import { type GroupId, type KeyspaceId, keyspaceOf, type NodeId } from "../../core/ids.js";
+import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
-import type { ClusterView } from "./cluster-view.js";
+import { ELECTIONS_MS_MAX, type ElectionsHost, hearsMajority } from "./elections.js";
 import type { ClusterMap } from "./map/cluster-map.js";
 import { groupIn } from "./router.js";
 
-/** Several elections that fail. A partition that has no leader by then lacks more than time. */
-export const ELECTIONS_MS_MAX = 10_000;
-
-export interface NewPartitionsHost {
-  readonly self: NodeId;
+export interface NewPartitionsHost extends ElectionsHost {
   readonly clock: Pick<Clock, "monotonicMs">;
-  readonly view: Pick<ClusterView, "stateOf">;
   map(): ClusterMap;
-  /** The nodes whose replicas of the group count. */
-  holdersOf(group: GroupId): readonly NodeId[];
-}
-
-export function hearsMajority(host: NewPartitionsHost, group: GroupId): boolean {
-  const holders = host.holdersOf(group);
-  const heard = holders.filter((node) => node === host.self || host.view.stateOf(node) === "active");
-  return heard.length * 2 > holders.length;
 }
 
 export class NewPartitions {

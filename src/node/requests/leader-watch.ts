@@ -1,9 +1,9 @@
 /** Whether a request that finds no leader is to wait, or be refused: by what this node knows of the group's elections. */
 import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
-import { within } from "../../core/within.js";
-import { hearsMajority, NewPartitions } from "../cluster/new-partitions.js";
+import { hearsMajority } from "../cluster/elections.js";
+import { NewPartitions } from "../cluster/new-partitions.js";
+import type { Deadlines } from "./deadlines.js";
 import { LeaderlessGroups, type Leadership } from "./leaderless-groups.js";
-import { STEPS_GRACE_MS } from "./request-clock.js";
 import type { RequestsHost } from "./requests-host.js";
 
 export class LeaderWatch {
@@ -11,11 +11,11 @@ export class LeaderWatch {
   readonly #isServed: (group: GroupId) => boolean;
   readonly #leaderless: LeaderlessGroups;
   readonly #new: NewPartitions;
-  /** When one of the keyspace's groups was last seen electing. */
-  readonly #electingMs = new Map<KeyspaceId, number>();
+  readonly #deadlines: Deadlines;
 
-  constructor(host: RequestsHost, isServed: (group: GroupId) => boolean) {
+  constructor(host: RequestsHost, deadlines: Deadlines, isServed: (group: GroupId) => boolean) {
     this.#host = host;
+    this.#deadlines = deadlines;
     this.#isServed = isServed;
     this.#leaderless = new LeaderlessGroups(host.clock);
     this.#new = new NewPartitions(host);
@@ -33,7 +33,7 @@ export class LeaderWatch {
 
   forget(group: GroupId): void {
     this.#leaderless.forget(group);
-    this.#electingMs.delete(keyspaceOf(group));
+    this.#deadlines.forget(keyspaceOf(group));
   }
 
   isLost(group: GroupId): boolean {
@@ -48,22 +48,11 @@ export class LeaderWatch {
     return this.#new.startingIn(keyspace).some((group) => !this.#isServed(group));
   }
 
-  /** What a commit over partitions gives, or undefined when it is not over in time. That begins anew after an election. */
-  awaitCommit<T>(keyspace: KeyspaceId, timeMs: number, commit: Promise<T>): Promise<T | undefined> {
-    return within(this.#host.clock, timeMs + STEPS_GRACE_MS, commit, () => this.sinceElectionMs(keyspace));
-  }
-
-  /** Since one of the keyspace's groups was last seen electing; infinite when none ever was. */
-  sinceElectionMs(keyspace: KeyspaceId): number {
-    return this.#host.clock.monotonicMs() - (this.#electingMs.get(keyspace) ?? Number.NEGATIVE_INFINITY);
-  }
-
   #lookAt(group: GroupId): void {
     const leadership = this.#leadershipOf(group);
     this.#leaderless.note(group, leadership);
     this.#new.note(group, leadership === "served");
-    if (this.#leaderless.isElecting(group))
-      this.#electingMs.set(keyspaceOf(group), this.#host.clock.monotonicMs());
+    if (this.#leaderless.isElecting(group)) this.#deadlines.noteElection(keyspaceOf(group));
   }
 
   #leadershipOf(group: GroupId): Leadership {

@@ -9,8 +9,8 @@
  */
 import type { GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import { ELECTIONS_MS_MAX } from "../cluster/elections.js";
 import { ListeningTime } from "../cluster/listening-time.js";
-import { ELECTIONS_MS_MAX } from "../cluster/new-partitions.js";
 
 /** `electing`: the replica here takes part in an election, and a majority of the group's nodes is heard. */
 export type Leadership = "served" | "electing" | "missing";

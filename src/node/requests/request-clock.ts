@@ -26,8 +26,6 @@ export interface RequestClockHost {
 const SLOWDOWN = 12;
 /** For the commit that follows a slow transaction's locks. */
 const COMMIT_MS = 1_000;
-/** How much longer than one request a command of several steps may take before its client is answered. */
-export const STEPS_GRACE_MS = 300;
 
 /** The time of a request that locks keep out. */
 export const lockedTimeoutMs = (requestTimeoutMs: number): number =>

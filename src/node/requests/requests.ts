@@ -18,6 +18,7 @@ import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from
 import { answer } from "../protocol/pending.js";
 import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import { Deadlines } from "./deadlines.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
@@ -66,6 +67,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly paused: PausedWrites;
   readonly earlier: EarlierCommands;
   readonly lulls: Lulls;
+  readonly deadlines: Deadlines;
   readonly leaders: LeaderWatch;
   readonly #host: RequestsHost;
   readonly #open: OpenPartitions;
@@ -86,7 +88,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.scripts = host.scripts;
     this.#open = new OpenPartitions(host, this);
     this.handover = new Handover(this.#open.writers, this.#open.readers);
-    this.leaders = new LeaderWatch(host, (group) => this.isServed(group));
+    this.deadlines = new Deadlines(host.clock);
+    this.leaders = new LeaderWatch(host, this.deadlines, (group) => this.isServed(group));
     this.#rounds = new Rounds(host);
     this.#wakeups = new ReaderWakeups(host.clock);
     this.lulls = new Lulls(host);

@@ -38,7 +38,6 @@ import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { listOf } from "../../../core/lists.js";
-import { within } from "../../../core/within.js";
 import type { PathCandidates } from "../../../document/path-candidates.js";
 import type { PathList } from "../../../document/path-list.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -46,10 +45,9 @@ import type { Route } from "../../cluster/router.js";
 import { answerAt, fieldArgs, KV_FIELD, revisionOf } from "../../partition/field-command.js";
 import type { ReplySink } from "../../protocol/database.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
-import type { LeaderWatch } from "../leader-watch.js";
 import { STARVING_MS } from "../lulls.js";
 import { MOVED } from "../moved-commands.js";
-import { lockedTimeoutMs, STEPS_GRACE_MS } from "../request-clock.js";
+import { lockedTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
 import { groupOfKey, LocalReads, type LocalReadsHost } from "./local-reads.js";
 import type { PathSink } from "./read-turn.js";
@@ -83,9 +81,15 @@ interface LookSink {
 export interface SnapshotHost {
   readonly requests: Pick<
     Requests,
-    "requestTimeoutMs" | "appliedRevision" | "read" | "localReads" | "currentRoute" | "hasLastingLock"
+    | "requestTimeoutMs"
+    | "deadlines"
+    | "appliedRevision"
+    | "read"
+    | "localReads"
+    | "currentRoute"
+    | "hasLastingLock"
   > &
-    LocalReadsHost & { readonly leaders: Pick<LeaderWatch, "sinceElectionMs"> };
+    LocalReadsHost;
   readonly clock: Clock;
   /** Entries of one moment, whatever it costs. Rejects with `MinikeyError`. */
   readLocked(keys: readonly Key[], route: Route): Promise<Entries>;
@@ -333,16 +337,14 @@ class SnapshotRead {
 
   /** With a time of its own: all partitions have just answered, and only other transactions are in the way. */
   #readLocked(): void {
-    const { clock, requests } = this.#host;
     const keys = [...new Set(this.#lookups.map((lookup) => lookup.key))];
+    const { requestTimeoutMs, deadlines } = this.#host.requests;
     this.#cancelTimer?.();
-    const limitMs = lockedTimeoutMs(requests.requestTimeoutMs) + STEPS_GRACE_MS;
-    within(clock, limitMs, this.#host.readLocked(keys, this.#route))
-      .then((entries) =>
-        entries === undefined
-          ? refusalError("unreachable")
-          : lookAmong(this.#lookups, (key) => entries.get(key)),
-      )
+    const giveUp = () => this.#finish(refusalError("unreachable"));
+    this.#cancelTimer = deadlines.after(this.#route.keyspace.id, lockedTimeoutMs(requestTimeoutMs), giveUp);
+    this.#host
+      .readLocked(keys, this.#route)
+      .then((entries) => lookAmong(this.#lookups, (key) => entries.get(key)))
       .then(
         (results) => this.#finish(results),
         (error: unknown) => this.#finish(asReply(error)),
@@ -359,17 +361,11 @@ class SnapshotRead {
     });
   }
 
-  /** Counted from its start, or anew from an election in its keyspace. */
+  /** Counted from its start. */
   #after(timeMs: number, run: () => void): void {
     const { clock, requests } = this.#host;
-    const sinceElectionMs = () => requests.leaders.sinceElectionMs(this.#route.keyspace.id);
-    const limitMs = timeMs + STEPS_GRACE_MS;
-    const onTime = (): void => {
-      const leftMs = limitMs - sinceElectionMs();
-      if (leftMs > 0) this.#cancelTimer = clock.after(Math.ceil(leftMs), onTime);
-      else run();
-    };
-    this.#cancelTimer = clock.after(Math.max(0, this.#startMs + limitMs - clock.monotonicMs()), onTime);
+    const spentMs = clock.monotonicMs() - this.#startMs;
+    this.#cancelTimer = requests.deadlines.after(this.#route.keyspace.id, timeMs, run, spentMs);
   }
 
   /** Locks have kept it for long, and would in each further round. */

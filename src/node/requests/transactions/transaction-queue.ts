@@ -14,7 +14,6 @@
 
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { ELECTIONS_MS_MAX } from "../../cluster/new-partitions.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import { asReply } from "../../protocol/refusal.js";
@@ -233,13 +232,11 @@ export class TransactionQueue implements TurnWork {
       addClaims(moved, queued);
     }
     const { isPlain, place, route } = queued.transaction;
-    const { requestTimeoutMs, leaders } = this.#host.requests;
+    const { requestTimeoutMs, deadlines } = this.#host.requests;
     const isAlone = isPlain && !place.isAmongScripts;
     const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
-    const lateMs = nowMs - queued.sinceMs - limitMs;
-    if (lateMs <= 0) return true;
-    // Nothing moves while a leader is elected.
-    if (lateMs <= ELECTIONS_MS_MAX && leaders.sinceElectionMs(route.keyspace.id) <= requestTimeoutMs)
+    const deadlineMs = queued.sinceMs + limitMs;
+    if (nowMs <= deadlineMs || deadlines.leftMs(route.keyspace.id, deadlineMs, requestTimeoutMs) >= 0)
       return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();

@@ -236,7 +236,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       // A single write ends within a request's time by itself.
       const outcome = await (isAtOnce
         ? commits.commitAtOnce(commit)
-        : requests.leaders.awaitCommit(route.keyspace.id, timeMs, commits.commit(commit)));
+        : requests.deadlines.within(route.keyspace.id, timeMs, commits.commit(commit)));
       if (outcome === undefined) return { done, unknown: unknownOutcome() };
       return outcome === "committed" ? { done } : "conflict";
     } catch (error) {

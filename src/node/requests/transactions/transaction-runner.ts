@@ -13,7 +13,6 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import { numberOf } from "../../cluster/map/cluster-map.js";
-import { ELECTIONS_MS_MAX } from "../../cluster/new-partitions.js";
 import type { Route } from "../../cluster/router.js";
 import type { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latches } from "../../latches/latches.js";
@@ -121,18 +120,15 @@ export class TransactionRunner {
     while (!transaction.place.mayBeTried(this.#shared.company)) await transaction.place.change();
     const timeMs = writesTimeoutMs(this.#requests.requestTimeoutMs, blind.writes.length);
     const lockedUntilMs = this.#clock.monotonicMs() + lockedTimeoutMs(timeMs);
-    const { leaders } = this.#requests;
+    const { deadlines } = this.#requests;
     const { id } = transaction.route.keyspace;
     for (let leftMs = timeMs; ; ) {
       const writing = this.#write(transaction, blind, Math.min(leftMs, timeMs)).catch(asReply);
-      const reply = await leaders.awaitCommit(id, timeMs, writing);
+      const reply = await deadlines.within(id, timeMs, writing);
       if (reply === undefined) throw unknownOutcome();
-      const isLocked = reply instanceof MinikeyError && reply.code === "CONFLICT";
-      const lockedLeftMs = lockedUntilMs - this.#clock.monotonicMs();
-      // Locks stay while a leader is elected, and a try that has held them for too long is given up.
-      const anewMs = Math.min(timeMs - leaders.sinceElectionMs(id), lockedLeftMs + ELECTIONS_MS_MAX);
-      leftMs = Math.max(lockedLeftMs, anewMs);
-      if (!isLocked || leftMs <= 0) return reply;
+      if (!(reply instanceof MinikeyError && reply.code === "CONFLICT")) return reply;
+      leftMs = deadlines.leftMs(id, lockedUntilMs, timeMs);
+      if (leftMs <= 0) return reply;
     }
   }
 

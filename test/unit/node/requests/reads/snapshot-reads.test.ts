@@ -18,6 +18,7 @@ import { retainReply } from "../../../../../src/node/partition/retain-reply.js";
 import { StoreView } from "../../../../../src/node/partition/store-view.js";
 import type { ReplySink } from "../../../../../src/node/protocol/database.js";
 
+import { Deadlines } from "../../../../../src/node/requests/deadlines.js";
 import { MOVED } from "../../../../../src/node/requests/moved-commands.js";
 import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
 import { type SnapshotHost, SnapshotReads } from "../../../../../src/node/requests/reads/snapshot-reads.js";
@@ -76,7 +77,7 @@ class Partitions implements SnapshotHost {
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       hasLastingLock: () => false,
-      leaders: { sinceElectionMs: () => Number.POSITIVE_INFINITY },
+      deadlines: new Deadlines(this.clock),
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),

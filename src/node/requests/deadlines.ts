@@ -1,0 +1,59 @@
+/**
+ * When a command over several partitions runs out of time. It has its time anew after an election in its keyspace: locks stay
+ * meanwhile, and a try that has held them for too long is given up. Each of its requests has a limit, too (request-clock.ts).
+ *
+ * - Deadlines are by the node's clock.
+ * - Elections put a deadline off by `ELECTIONS_MS_MAX` at most, however many follow each other.
+ */
+import type { KeyspaceId } from "../../core/ids.js";
+import { within } from "../../core/within.js";
+import type { CancelTimer, Clock } from "../../ports/clock.js";
+import { ELECTIONS_MS_MAX } from "../cluster/elections.js";
+
+/** How much longer than one request a command of several steps may take before its client is answered. */
+const STEPS_GRACE_MS = 300;
+
+export class Deadlines {
+  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  /** When one of the keyspace's groups was last seen electing. */
+  readonly #electingMs = new Map<KeyspaceId, number>();
+
+  constructor(clock: Pick<Clock, "after" | "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  noteElection(keyspace: KeyspaceId): void {
+    this.#electingMs.set(keyspace, this.#clock.monotonicMs());
+  }
+
+  forget(keyspace: KeyspaceId): void {
+    this.#electingMs.delete(keyspace);
+  }
+
+  /** Until the deadline, or until `anewMs` after the last election. Negative when both are over. */
+  leftMs(keyspace: KeyspaceId, deadlineMs: number, anewMs: number): number {
+    const putOffMs = (this.#electingMs.get(keyspace) ?? Number.NEGATIVE_INFINITY) + anewMs;
+    return (
+      Math.max(deadlineMs, Math.min(putOffMs, deadlineMs + ELECTIONS_MS_MAX)) - this.#clock.monotonicMs()
+    );
+  }
+
+  /** Calls `run` when a command's time and its grace are over. `spentMs`: of that time, so far. */
+  after(keyspace: KeyspaceId, timeMs: number, run: () => void, spentMs = 0): CancelTimer {
+    const limitMs = timeMs + STEPS_GRACE_MS;
+    let deadlineMs: number | undefined;
+    const onTime = (): void => {
+      deadlineMs ??= this.#clock.monotonicMs() - Math.max(0, spentMs - limitMs);
+      const leftMs = this.leftMs(keyspace, deadlineMs, limitMs);
+      if (leftMs > 0) cancel = this.#clock.after(Math.ceil(leftMs), onTime);
+      else run();
+    };
+    let cancel = this.#clock.after(Math.max(0, limitMs - spentMs), onTime);
+    return () => cancel();
+  }
+
+  /** What `work` gives, or undefined when its time is over first. */
+  within<T>(keyspace: KeyspaceId, timeMs: number, work: Promise<T>): Promise<T | undefined> {
+    return within({ after: (delayMs, run) => this.after(keyspace, delayMs, run) }, timeMs, work);
+  }
+}
