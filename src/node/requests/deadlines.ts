@@ -15,11 +15,13 @@ const STEPS_GRACE_MS = 300;
 
 export class Deadlines {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly #requestTimeoutMs: number;
   /** When one of the keyspace's groups was last seen electing. */
   readonly #electingMs = new Map<KeyspaceId, number>();
 
-  constructor(clock: Pick<Clock, "after" | "monotonicMs">) {
+  constructor(clock: Pick<Clock, "after" | "monotonicMs">, requestTimeoutMs: number) {
     this.#clock = clock;
+    this.#requestTimeoutMs = requestTimeoutMs;
   }
 
   noteElection(keyspace: KeyspaceId): void {
@@ -36,6 +38,11 @@ export class Deadlines {
     return (
       Math.max(deadlineMs, Math.min(putOffMs, deadlineMs + ELECTIONS_MS_MAX)) - this.#clock.monotonicMs()
     );
+  }
+
+  /** Of a wait for locks, or for other transactions: after an election it has a request's time. */
+  isOver(keyspace: KeyspaceId, deadlineMs: number): boolean {
+    return this.leftMs(keyspace, deadlineMs, this.#requestTimeoutMs) < 0;
   }
 
   /** Calls `run` when a command's time and its grace are over. `spentMs`: of that time, so far. */

@@ -88,7 +88,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.scripts = host.scripts;
     this.#open = new OpenPartitions(host, this);
     this.handover = new Handover(this.#open.writers, this.#open.readers);
-    this.deadlines = new Deadlines(host.clock);
+    this.deadlines = new Deadlines(host.clock, host.requestTimeoutMs);
     this.leaders = new LeaderWatch(host, this.deadlines, (group) => this.isServed(group));
     this.#rounds = new Rounds(host);
     this.#wakeups = new ReaderWakeups(host.clock);

@@ -9,11 +9,13 @@ import type { Key } from "../../../core/bytes.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Route } from "../../cluster/router.js";
 import { refusalError } from "../../protocol/refusal.js";
+import type { Deadlines } from "../deadlines.js";
 import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "./snapshot-reads.js";
 
 export interface LockedReadsHost {
   readonly clock: Pick<Clock, "atTurnEnd" | "monotonicMs">;
+  readonly deadlines: Pick<Deadlines, "isOver">;
   /** Locks the keys for a moment. Rejects with `MinikeyError`. */
   readLocked(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Entries>;
 }
@@ -74,7 +76,7 @@ export class LockedReads {
     const reads = this.#waiting;
     this.#waiting = [];
     for (const read of reads) {
-      if (nowMs > read.deadlineMs) {
+      if (nowMs > read.deadlineMs && this.#host.deadlines.isOver(read.route.keyspace.id, read.deadlineMs)) {
         read.reject(refusalError("locked"));
         continue;
       }

@@ -189,7 +189,7 @@ export class TransactionCommits {
       if (refusal !== undefined) throw refusal;
       // Nothing was to be written, so nothing is uncertain.
       if (answers.some((answer) => answer instanceof MinikeyError)) throw refusalError("unreachable");
-      if (this.#clock.monotonicMs() > deadlineMs) throw refusalError("locked");
+      if (this.#requests.deadlines.isOver(route.keyspace.id, deadlineMs)) throw refusalError("locked");
       this.noteLock(route, (lockedSinceMs ??= this.#clock.monotonicMs()));
       await this.pause();
     }

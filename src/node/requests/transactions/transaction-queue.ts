@@ -236,8 +236,7 @@ export class TransactionQueue implements TurnWork {
     const isAlone = isPlain && !place.isAmongScripts;
     const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
     const deadlineMs = queued.sinceMs + limitMs;
-    if (nowMs <= deadlineMs || deadlines.leftMs(route.keyspace.id, deadlineMs, requestTimeoutMs) >= 0)
-      return true;
+    if (nowMs <= deadlineMs || !deadlines.isOver(route.keyspace.id, deadlineMs)) return true;
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();
     return false;

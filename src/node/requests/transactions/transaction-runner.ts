@@ -135,12 +135,13 @@ export class TransactionRunner {
   /** Entries of one moment, for keys that change too often to be read side by side. Rejects with `MinikeyError`. */
   readLocked(keys: readonly Key[], route: Route): Promise<Entries> {
     const clock = this.#clock;
+    const { deadlines, requestTimeoutMs } = this.#requests;
     const { id } = route.keyspace;
     const reads =
       this.#lockedReads.get(id) ??
-      new LockedReads({ clock, readLocked: (...asked) => this.commits.readLocked(...asked) });
+      new LockedReads({ clock, deadlines, readLocked: (...asked) => this.commits.readLocked(...asked) });
     this.#lockedReads.set(id, reads);
-    return reads.read(keys, route, clock.monotonicMs() + lockedTimeoutMs(this.#requests.requestTimeoutMs));
+    return reads.read(keys, route, clock.monotonicMs() + lockedTimeoutMs(requestTimeoutMs));
   }
 
   contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {

@@ -9,7 +9,7 @@ const KEYSPACE = keyspaceId(0);
 /** When a command of 2.5 s ends, while a keyspace has elections for so long. */
 function endMs(electingMs: number, { electing = KEYSPACE, spentMs = 0 } = {}): number | undefined {
   const clock = new HandClock();
-  const deadlines = new Deadlines(clock);
+  const deadlines = new Deadlines(clock, 2_500);
   const startMs = clock.monotonicMs();
   let tookMs: number | undefined;
   const stop = clock.every(100, () => deadlines.noteElection(electing));

@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
-import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimClusterOptions, SimNode } from "../../../../sim/cluster/cluster.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { LockedReads } from "../../../../src/node/requests/reads/locked-reads.js";
 import { Raft } from "../../../../src/raft/raft.js";
-import { keysApart, pass, startedCluster, until } from "../scenario.js";
+import { keysApart, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 6;
 const keysOf = (prefix: string): string[] => keysApart(PARTITIONS, PARTITIONS, prefix);
@@ -16,10 +17,14 @@ const GETS = keysOf("get").map((key) => ["GET", key]);
 const MSET = ["MSET", ...pairsOf("mset")];
 const MSETNX = ["MSETNX", ...pairsOf("msetnx")];
 
-/** The second node dies, at once or in a moment. For `delayMs` no vote reaches a candidate, as if disks had yet to write it. */
-async function inSlowElection(t: TestContext, delayMs: number, crashMs = 0): Promise<SimCluster> {
-  const cluster = await startedCluster({ partitions: PARTITIONS, storage: "model" });
+async function settledCluster(options: Partial<SimClusterOptions> = {}): Promise<SimCluster> {
+  const cluster = await startedCluster({ partitions: PARTITIONS, storage: "model", ...options });
   await pass(cluster, 3_000);
+  return cluster;
+}
+
+/** For `delayMs` no vote reaches a candidate, as if disks had yet to write it. */
+function delayVotes(t: TestContext, cluster: SimCluster, delayMs: number): void {
   const untilMs = cluster.world.nowMs + delayMs;
   const before = Object.getOwnPropertyDescriptors(Raft.prototype);
   Raft.prototype.step = function (message: Message): void {
@@ -27,6 +32,12 @@ async function inSlowElection(t: TestContext, delayMs: number, crashMs = 0): Pro
     if (!isLate) before.step.value?.call(this, message);
   };
   t.after(() => Object.defineProperties(Raft.prototype, before));
+}
+
+/** The second node dies, at once or in a moment. */
+async function inSlowElection(t: TestContext, delayMs: number, crashMs = 0): Promise<SimCluster> {
+  const cluster = await settledCluster();
+  delayVotes(t, cluster, delayMs);
   cluster.world.schedule(crashMs, () => cluster.crash(cluster.nodes[1]));
   return cluster;
 }
@@ -74,6 +85,35 @@ test("an election that outlasts a lock's time is a pause for transactions that w
   // One may have come before the MSET.
   answers.delete(1);
   assert.deepEqual(answers, new Set<unknown>(["OK", 0]));
+});
+
+test("an election that outlasts a lock's time is a pause for MGETs that lock their keys", async (t) => {
+  const cluster = await settledCluster({ partitions: 3, distanceMs: 5 });
+  const keys = keysApart(3, 3);
+  const reads = t.mock.method(LockedReads.prototype, "read").mock;
+  let isWriting = true;
+  const write = (sim: SimNode, key: string): void => {
+    if (isWriting) cluster.submissions.submit(sim, ["INCR", key], newContext(), () => write(sim, key));
+  };
+  for (const key of keys) for (const sim of cluster.nodes) write(sim, key);
+  // Until two nodes ask for the same locks, and further reads wait for these. Each is known by a key of its own.
+  const replies = new Map<string, unknown[]>();
+  const locking = () =>
+    reads.calls.map(({ arguments: [[own]] }) => replies.get(own) ?? []).filter(({ length }) => length === 0);
+  while (locking().length < 4) {
+    assert(replies.size < 100, "too few reads lock their keys");
+    const own = `own${replies.size}`;
+    replies.set(own, pipeline(cluster, 2 * (replies.size % 2), [["MGET", own, ...keys]]));
+    await pass(cluster, 5);
+  }
+  isWriting = false;
+  const locked = locking();
+  delayVotes(t, cluster, 5_500);
+  cluster.crash(cluster.nodes[1]);
+  const startMs = cluster.world.nowMs;
+  await until(cluster, "all are answered", () => locked.every(({ length }) => length === 1));
+  for (const [reply] of locked) assert(Array.isArray(reply), String(reply));
+  assert(cluster.world.nowMs - startMs >= 5_500);
 });
 
 test("elections that never end are waited for 10 s", async (t) => {

@@ -17,6 +17,7 @@ function start() {
   const locks: { readonly keys: string; end(error?: Error): Promise<void> }[] = [];
   const reads = new LockedReads({
     clock: { atTurnEnd: queueMicrotask, monotonicMs: () => time.nowMs },
+    deadlines: { isOver: (_, deadlineMs) => time.nowMs > deadlineMs },
     readLocked: (keys) =>
       new Promise((resolve, reject) => {
         const end = (error?: Error) => {
@@ -31,7 +32,7 @@ function start() {
   /** In one turn. Each letter is a key. */
   const read = (...all: string[]) => {
     for (const keys of all) {
-      reads.read(keys.split(""), {} as Route, DEADLINE_MS).then(
+      reads.read(keys.split(""), { keyspace: {} } as Route, DEADLINE_MS).then(
         () => outcomes.push(keys),
         (error: MinikeyError) => outcomes.push(`${keys} ${error.code}`),
       );

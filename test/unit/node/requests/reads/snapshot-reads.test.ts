@@ -77,7 +77,7 @@ class Partitions implements SnapshotHost {
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       hasLastingLock: () => false,
-      deadlines: new Deadlines(this.clock),
+      deadlines: new Deadlines(this.clock, REQUEST_TIMEOUT_MS),
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),
