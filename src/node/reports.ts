@@ -147,7 +147,7 @@ export class Reports {
     };
     const filled = fillNews(reconciler.map, self, this.#parts.eventual);
     const news = { ...this.#sizes.news(), ...filled, ...homes.news(), ...time.news(), ...versions.news() };
-    const report = { ...view.report(groups, state), ...news };
+    const report = { ...view.report(groups, state), ...news, ...this.#parts.requests.leaders.news() };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(

@@ -1,7 +1,7 @@
 /**
  * What a node knows of the others beside the map: who leads what, how far replicas are, who is heard from.
- * Told by every node to every other twice a second; for routing where this node has no replica, for `status`,
- * for spreading leaders, and for the checks before a disk is given up. No promise to a client rests on it.
+ * Told by every node to every other twice a second; for routing and waiting where this node has no replica, for
+ * `status`, for spreading leaders, and for the checks before a disk is given up. No promise to a client rests on it.
  */
 import { type GroupId, groupId, type NodeId, type ReplicaId, replicaId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -23,12 +23,16 @@ export interface LedGroup {
   readonly voters: readonly ReplicaId[];
 }
 
+export type Election = readonly [group: GroupId, term: number];
+
 export interface Report extends FillNews, HomeNews, ClockNews, VersionNews {
   readonly kind: "report";
   /** [group, term, commit, [replica, match, …]] for each group that the sender leads. */
   readonly led: readonly (readonly [number, number, number, readonly number[]])[];
   /** Replicas of these groups that have no vote: [group, replica, …]. Left out by version 0.1.0. */
   readonly learners?: readonly (readonly number[])[];
+  /** [group, term] for each election that the sender's replica is in, with a majority heard. Left out when there is none. */
+  readonly electing?: readonly Election[];
   /** The sender's wall clock, in milliseconds since 1970. */
   readonly wallMs: number;
   /** The sender is too slow to lead (replication/slow-score.ts). */
@@ -85,6 +89,8 @@ export class ClusterView {
   readonly #slow = new Set<NodeId>();
   /** The same. */
   readonly #leaving = new Set<NodeId>();
+  /** The same: the terms of their elections. Only of nodes that are in any. */
+  readonly #elections = new Map<NodeId, ReadonlyMap<GroupId, number>>();
   /** Whose connection broke, and who has not been heard since. */
   readonly #lost = new Set<NodeId>();
 
@@ -111,6 +117,15 @@ export class ClusterView {
     const known = this.#known.get(group);
     if (known === undefined) return false;
     return this.stateOf(known.leader) !== "active" || known.reportedMs !== this.#reportedMs.get(known.leader);
+  }
+
+  /** A node that is heard reports an election of the group, in a term after that of the last leader. */
+  isElecting(group: GroupId): boolean {
+    for (const [node, terms] of this.#elections) {
+      const isLater = (terms.get(group) ?? 0) > (this.#known.get(group)?.term ?? 0);
+      if (isLater && this.stateOf(node) === "active") return true;
+    }
+    return false;
   }
 
   led(group: GroupId): LedGroup | undefined {
@@ -185,6 +200,8 @@ export class ClusterView {
     else this.#slow.delete(from);
     if (report.leaving === true) this.#leaving.add(from);
     else this.#leaving.delete(from);
+    if (report.electing === undefined) this.#elections.delete(from);
+    else this.#elections.set(from, new Map(report.electing));
     const learners = new Map((report.learners ?? []).map(([group, ...replicas]) => [group, replicas]));
     for (const [group, term, commit, pairs] of report.led) {
       const known = this.#known.get(groupId(group));
@@ -280,6 +297,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
   const {
     led,
     learners = [],
+    electing = [],
     wallMs,
     logVersion = 0,
     logVersionKnown = 0,
@@ -298,6 +316,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
   return (
     isListOf(led, isLedGroup) &&
     areLearners &&
+    isListOf(electing, isElection) &&
     isTime(wallMs) &&
     isTime(logVersion) &&
     isTime(logVersionKnown) &&
@@ -313,6 +332,9 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isListOf(clocks, isRelayedClock)
   );
 }
+
+const isElection = (value: unknown): boolean =>
+  Array.isArray(value) && value.length === 2 && value.every(isTime);
 
 function isRelayedClock(value: unknown): boolean {
   if (!Array.isArray(value) || value.length !== 3) return false;

@@ -1,5 +1,6 @@
 /** Whether a request that finds no leader is to wait, or be refused: by what this node knows of the group's elections. */
 import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
+import type { Election, Report } from "../cluster/cluster-view.js";
 import { hearsMajority } from "../cluster/elections.js";
 import { NewPartitions } from "../cluster/new-partitions.js";
 import type { Deadlines } from "./deadlines.js";
@@ -48,6 +49,16 @@ export class LeaderWatch {
     return this.#new.startingIn(keyspace).some((group) => !this.#isServed(group));
   }
 
+  /** For nodes without a replica. What others have reported is not passed on. */
+  news(): Pick<Report, "electing"> {
+    const electing: Election[] = [];
+    for (const group of this.#leaderless.electing()) {
+      const replica = this.#host.replica(group);
+      if (replica !== undefined) electing.push([group, replica.core.term]);
+    }
+    return electing.length === 0 ? {} : { electing };
+  }
+
   #lookAt(group: GroupId): void {
     const leadership = this.#leadershipOf(group);
     this.#leaderless.note(group, leadership);
@@ -56,8 +67,11 @@ export class LeaderWatch {
   }
 
   #leadershipOf(group: GroupId): Leadership {
-    if (this.#isServed(group)) return "served";
-    const isElecting = this.#host.replica(group)?.core.isElecting === true;
+    const replica = this.#host.replica(group);
+    // Without a replica the last leader counts as serving while it is connected, also when it hangs or has handed over.
+    const isReported = replica === undefined && this.#host.view.isElecting(group);
+    if (!isReported && this.#isServed(group)) return "served";
+    const isElecting = isReported || replica?.core.isElecting === true;
     return isElecting && hearsMajority(this.#host, group) ? "electing" : "missing";
   }
 }

@@ -12,7 +12,7 @@ import type { Clock } from "../../ports/clock.js";
 import { ELECTIONS_MS_MAX } from "../cluster/elections.js";
 import { ListeningTime } from "../cluster/listening-time.js";
 
-/** `electing`: the replica here takes part in an election, and a majority of the group's nodes is heard. */
+/** `electing`: the replica here takes part in an election, or without one another node reports it; and a majority of the group's nodes is heard. */
 export type Leadership = "served" | "electing" | "missing";
 
 /** Longer than a fail-over on sound disks: an election that fails once, by split votes, and the next one. */
@@ -46,6 +46,10 @@ export class LeaderlessGroups {
   /** Its next leader is worth waiting for. */
   isElecting(group: GroupId): boolean {
     return this.#electing.has(group);
+  }
+
+  electing(): Iterable<GroupId> {
+    return this.#electing;
   }
 
   isLost(group: GroupId): boolean {

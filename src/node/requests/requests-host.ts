@@ -4,6 +4,7 @@ import type { CommandSpec } from "../../commands/types.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
+import type { ClusterView } from "../cluster/cluster-view.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
@@ -13,7 +14,8 @@ import type { ProposalsHost } from "./writes/proposals.js";
 export interface RequestsHost
   extends ProposalsHost,
     Pick<PeerRequestServerHost, "versions">,
-    Pick<NewPartitionsHost, "map" | "view"> {
+    Pick<NewPartitionsHost, "map"> {
+  readonly view: Pick<ClusterView, "stateOf" | "isElecting">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

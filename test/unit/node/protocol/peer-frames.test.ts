@@ -148,6 +148,8 @@ test("a note that is no note is refused", () => {
     '{"kind":"report","led":[["1",2,3,[]]]}',
     '{"kind":"report","wallMs":0,"led":[],"clocks":[["n3",5]]}',
     '{"kind":"report","wallMs":0,"led":[],"logVersionUsable":"7"}',
+    '{"kind":"report","wallMs":0,"led":[],"electing":[1,2]}',
+    '{"kind":"report","wallMs":0,"led":[],"electing":[[1]]}',
     '{"kind":"rejoin"}',
     '{"kind":"rejoined","disk":"d","memberNumber":"1","incarnation":2}',
     '{"kind":"rejoined","memberNumber":1,"incarnation":2}',
@@ -160,6 +162,7 @@ test("notes are read", () => {
     { kind: "report", wallMs: 0, led: [] },
     { kind: "report", wallMs: 0, led: [[1, 2, 3, [65_537, 9]]] },
     { kind: "report", wallMs: 0, led: [], clocks: [["n3", 5, 100]], logVersionUsable: 7 },
+    { kind: "report", wallMs: 0, led: [], electing: [[1, 2]] },
     { kind: "rejoin", disk: "d" },
     { kind: "rejoined", disk: "d", memberNumber: 1, incarnation: 2 },
   ];

@@ -42,11 +42,16 @@ async function inSlowElection(t: TestContext, delayMs: number, crashMs = 0): Pro
   return cluster;
 }
 
-/** Each on a connection of its own to the first node. The different answers, errors by their codes. */
-async function answersTo(cluster: SimCluster, commands: readonly string[][], limitMs?: number) {
+/** Each on a connection of its own to that node. The different answers, errors by their codes. */
+async function answersTo(
+  cluster: SimCluster,
+  commands: readonly string[][],
+  limitMs?: number,
+  sim = cluster.nodes[0],
+) {
   const answers: unknown[] = [];
   for (const words of commands)
-    cluster.submissions.submit(cluster.nodes[0], words, newContext(), (answer) => answers.push(answer));
+    cluster.submissions.submit(sim, words, newContext(), (answer) => answers.push(answer));
   await until(cluster, "all are answered", () => answers.length === commands.length, limitMs);
   return new Set(answers.map((answer) => (answer instanceof MinikeyError ? answer.code : answer)));
 }
@@ -129,3 +134,55 @@ test("a majority that is lost during an election is told of within 3 s", async (
   cluster.nodes[2].process?.pause();
   assert.deepEqual(await answersTo(cluster, GETS, 3_000), new Set(["NO_QUORUM"]));
 });
+
+/** One partition on three of four nodes. */
+async function withOutsider(t: TestContext, delayMs: number) {
+  const cluster = await settledCluster({ nodes: 4, partitions: 1 });
+  const holders = cluster.newestMap?.keyspaces[0].placement[0] ?? [];
+  const outsider = cluster.nodes.find(({ id }) => !holders.includes(id));
+  const leaderId = outsider?.node?.status().partitions[0].leader;
+  const leader = cluster.nodes.find(({ id }) => id === leaderId);
+  const follower = cluster.nodes.find((sim) => sim !== outsider && sim !== leader);
+  assert(outsider !== undefined && leader !== undefined && follower !== undefined);
+  delayVotes(t, cluster, delayMs);
+  /** What the node without a replica answers, and when. */
+  const ask = async (limitMs?: number) => {
+    await pass(cluster, 20);
+    const startMs = cluster.world.nowMs;
+    const answers = await answersTo(cluster, [SETS[0], GETS[0]], limitMs, outsider);
+    return { answers, tookMs: cluster.world.nowMs - startMs };
+  };
+  return { cluster, leader, follower, ask };
+}
+
+for (const how of ["dies", "hangs"]) {
+  test(`a node without a replica waits for a slow election when the leader ${how}`, async (t) => {
+    const { cluster, leader, ask } = await withOutsider(t, 3_000);
+    if (how === "dies") cluster.crash(leader);
+    else leader.process?.pause();
+    const { answers, tookMs } = await ask();
+    assert.deepEqual(answers, new Set(["OK", null]));
+    assert(tookMs > cluster.requestTimeoutMs);
+  });
+}
+
+test("a node without a replica waits 10 s for elections that never end", async (t) => {
+  const { cluster, leader, ask } = await withOutsider(t, 60_000);
+  cluster.crash(leader);
+  const { answers, tookMs } = await ask(10_500);
+  assert.deepEqual(answers, new Set(["NO_QUORUM"]));
+  assert(tookMs >= 9_500, `${tookMs} ms`);
+});
+
+for (const [when, afterMs] of [
+  ["at once", 0],
+  ["during an election", 1_200],
+] as const) {
+  test(`a node without a replica tells within 1.7 s of a majority that is lost ${when}`, async (t) => {
+    const { cluster, leader, follower, ask } = await withOutsider(t, 60_000);
+    cluster.crash(leader);
+    await pass(cluster, afterMs);
+    cluster.crash(follower);
+    assert.deepEqual((await ask(1_700)).answers, new Set(["NO_QUORUM"]));
+  });
+}
