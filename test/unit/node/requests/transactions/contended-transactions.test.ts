@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openTransactions } from "../../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../../sim/cluster/client.js";
+import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
+import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
 import { TURN_WEIGHT_MAX } from "../../../../../src/commands/weight.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
-import { ask, keysApart, pass, startedCluster, until } from "../../scenario.js";
+import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
 
 const WRITERS = 60;
 const TRANSACTIONS = 10;
@@ -69,6 +71,23 @@ async function busyQueue() {
 test("a consumer that moves elements to another partition keeps up with a producer that never pauses", async () => {
   const { done } = await busyQueue();
   assert(done.LMOVE > 20 && done.LMOVE > done.LPUSH / 2, JSON.stringify(done));
+});
+
+test("a script within one partition tries without locks first, also where the one before it has had to lock", async (t) => {
+  await loadLua();
+  const cluster = await startedCluster({ distanceMs: 5 });
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  const commits = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
+  // Others are faster three times.
+  for (const call of [0, 1, 2]) commits.mockImplementationOnce(async () => "not committed" as const, call);
+  const script = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", "hot"];
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(cluster.nodes[0]);
+  for (const count of [1, 2]) {
+    assert.equal(await outcomeOf(cluster, "it is answered", connection.send(script, 60_000)), count);
+    assert.equal(holds.callCount(), 1);
+  }
 });
 
 test("a long transaction does not lock its keys because that consumer has to", async (t) => {
