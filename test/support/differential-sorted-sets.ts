@@ -17,7 +17,7 @@ const member = (g: Generator) =>
 const SCORES = ["0", "1", "-1", "2", "2.5", "10", "1e3", "inf", "-inf", "0.1", "-3.75", "5"] as const;
 const score = (g: Generator) => (g.pick([true, true, true, true, false]) ? g.pick(SCORES) : g.float());
 
-const scoreBound = (g: Generator) => g.pick(["(", "", ""]) + g.pick([...SCORES, "+inf", "abc"]);
+const scoreBound = (g: Generator) => g.pick(["(", "", ""]) + g.pick([...SCORES, "+inf", "abc", "", "1e400"]);
 const memberBound = (g: Generator) => g.pick(["-", "+", "-", "+", `[${member(g)}`, `(${member(g)}`, "a", ""]);
 const limit = (g: Generator) =>
   g.maybe(0.3, () => ["LIMIT", g.pick(["0", "1", "2", "-1", "a"]), g.pick(["0", "1", "3", "-1"])]);

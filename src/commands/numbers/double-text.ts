@@ -5,6 +5,7 @@ import { parseLongDouble } from "./long-double.js";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
+const LEADING_SPACE = /^[ \t-\r]+/;
 const HAS_DIGIT = /^[^eE]*[1-9]/;
 
 /** Undefined for what is no number, and for what is too large or too small for one. */
@@ -19,6 +20,18 @@ export function parseDouble(bytes: Bytes, start: number, end: number): number | 
   const value = Number(text);
   const isLost = !Number.isFinite(value) || (value === 0 && HAS_DIGIT.test(text));
   return isLost ? undefined : value;
+}
+
+/**
+ * A bound of a range of scores. Redis reads it with a bare `strtod` (`t_zset.c`, `zslParseRange`): nothing is 0, space may come
+ * first, and a decimal number that is too large or too small is rounded.
+ */
+export function parseScoreBound(bytes: Bytes, start: number, end: number): number | undefined {
+  if (start === end) return 0;
+  const strict = parseDouble(bytes, start, end);
+  if (strict !== undefined) return strict;
+  const text = bytes.latin1Slice(start, end).replace(LEADING_SPACE, "");
+  return DECIMAL.test(text) ? Number(text) : parseDouble(bytes, end - text.length, end);
 }
 
 function parseHexadecimal(bytes: Bytes, start: number, end: number): number | undefined {

@@ -10,7 +10,7 @@ import { assert } from "../../../core/assert.js";
 import { concatBytes, latin1ToBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { atOnce, repeat, type Work } from "../../../core/work.js";
-import { parseDouble } from "../../numbers/double-text.js";
+import { parseScoreBound } from "../../numbers/double-text.js";
 import { DoubleReply, inForm, type Reply } from "../../reply.js";
 import { numberArg } from "../../spec.js";
 import type { Args } from "../../types.js";
@@ -59,7 +59,7 @@ interface ScoreBound {
 function scoreBound(args: Args, i: number): ScoreBound {
   const start = args.start(i);
   const isExclusive = args.lengthBytes(i) > 0 && args.bytes[start] === OPEN_BRACKET;
-  const score = parseDouble(args.bytes, isExclusive ? start + 1 : start, args.end(i));
+  const score = parseScoreBound(args.bytes, isExclusive ? start + 1 : start, args.end(i));
   if (score === undefined) throw new MinikeyError("NOT_A_FLOAT", "min or max is not a float");
   return { score, isExclusive };
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatDouble, parseDouble } from "../../../../src/commands/numbers/double-text.js";
+import { formatDouble, parseDouble, parseScoreBound } from "../../../../src/commands/numbers/double-text.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 
 const parse = (text: string) => parseDouble(latin1ToBytes(text), 0, text.length);
@@ -23,6 +23,13 @@ test("what is no double is refused, and so is what would become another one", ()
   }
   const others = { "0x10": 16, "-0x1p-3": -0.125, "+5.": 5, ".5e1": 5, "0e999": 0, "+INFINITY": Infinity };
   for (const [text, value] of Object.entries(others)) assert.equal(parse(text), value, text);
+});
+
+test("a bound of scores may be empty, follow a space, or lie beyond the doubles, as in Redis", () => {
+  const bound = (text: string) => parseScoreBound(latin1ToBytes(text), 0, text.length);
+  const taken = { "": 0, " 1": 1, "\t-inf": -Infinity, "1e400": Infinity, "1e-400": 0, "2.5": 2.5 };
+  for (const [text, value] of Object.entries(taken)) assert.equal(bound(text), value, text);
+  for (const text of [" ", "1 ", "nan", "abc"]) assert.equal(bound(text), undefined, text);
 });
 
 test("digits alone are rounded once, however many they are", () => {
