@@ -44,7 +44,8 @@ export class CallArguments {
     for (let i = 0; i < count; i += 1) {
       const type = stack.typeAt(i + 1);
       if (type !== TYPES.string && type !== TYPES.number) return false;
-      const digits = type === TYPES.number ? formatDouble(stack.numberAt(i + 1)) : "";
+      // Adding 0 makes 0 of -0, which no command takes for an integer.
+      const digits = type === TYPES.number ? formatDouble(stack.numberAt(i + 1) + 0) : "";
       this.#digits[i] = digits;
       if (digits === "") {
         const { start, end } = stack.stringAt(i + 1);

@@ -17,6 +17,7 @@ import { JsonState } from "./cjson-instances.js";
 import { CHUNK, CompiledScripts, compile } from "./compiled-scripts.js";
 import { type Callee, type Caller, Host } from "./host.js";
 import { boundPatterns } from "./patterns.js";
+import { boundPositions } from "./positions.js";
 import { PRELUDE } from "./prelude.js";
 import { Lrand48 } from "./random.js";
 import { type Protocol, popReply } from "./replies.js";
@@ -125,6 +126,7 @@ export class LuaEngine {
       lua.lua_pcall(stack.state, 0, 0, 0);
     }
     boundPatterns(stack, stopScript);
+    boundPositions(stack);
     boundUnpack(stack);
     boundTableLoops(stack);
     new Host(stack, {

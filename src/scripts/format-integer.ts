@@ -3,8 +3,8 @@
  */
 export function formatInteger(form: string, kind: string, value: number): string {
   const [, marks = "", width = "", precision] = /^([-+ #0]*)(\d*)(?:\.(\d*))?$/.exec(form) ?? [];
-  const whole = integerOf(value);
   const isSigned = kind === "d" || kind === "i";
+  const whole = integerOf(value, isSigned);
   const size = isSigned && whole < 0n ? -whole : BigInt.asUintN(64, whole);
   const digits = withBase(size, kind).padStart(Number(precision ?? 0), "0");
   const sign = isSigned ? signOf(whole, marks) : prefixOf(kind, marks);
@@ -16,8 +16,8 @@ export function formatInteger(form: string, kind: string, value: number): string
 const LEAST = -(2n ** 63n);
 
 /** What is too large becomes the least of all, as processors do it. */
-function integerOf(value: number): bigint {
-  return value >= -(2 ** 63) && value < 2 ** 63 ? BigInt(Math.trunc(value)) : LEAST;
+function integerOf(value: number, isSigned: boolean): bigint {
+  return value >= -(2 ** 63) && value < 2 ** (isSigned ? 63 : 64) ? BigInt(Math.trunc(value)) : LEAST;
 }
 
 function withBase(value: bigint, kind: string): string {

@@ -128,21 +128,21 @@ local function rep(text, count)
 end
 string.rep = rep
 
--- Of 32 bits, too.
+-- Of 32 bits, too, and %x makes 0 of a negative number.
 local raw_format, gsub, find = string.format, string.gsub, string.find
-local function is_large(value)
+local function needs_64_bits(value)
   local number = value and raw_tonumber(value)
-  return number and (number >= 2^31 or number < -2^31)
+  return number and not (number > -1 and number < 2^31)
 end
 function string.format(pattern, ...)
   local count, any = select("#", ...), false
-  for i = 1, count do any = any or is_large((select(i, ...))) end
+  for i = 1, count do any = any or needs_64_bits((select(i, ...))) end
   if not any then return raw_format(pattern, ...) end
   local values, i = { ... }, 0
   pattern = gsub(pattern, "%%([-+ #0]*%d*%.?%d*)([%a%%])", function(form, kind)
     if kind == "%" then return nil end
     i = i + 1
-    if not is_large(values[i]) or not find("diuoxX", kind, 1, true) then return nil end
+    if not needs_64_bits(values[i]) or not find("diuoxX", kind, 1, true) then return nil end
     values[i] = host.integer(form, kind, values[i])
     return "%s"
   end)
@@ -194,15 +194,23 @@ setmetatable(shown, {
 })
 setmetatable(globals, { __index = shown, __newindex = readonly, __metatable = false })
 
+-- Lua's own functions name who has called them, and by which name. For the script's author that is the script.
+local function as_of_script(text, at)
+  local _, last = find(text, "^prelude:%d+: ")
+  if not last then return text end
+  local place = at and at.short_src .. ":" .. at.currentline .. ": " or ""
+  return place .. gsub(text:sub(last + 1), "'raw_", "'", 1)
+end
+
 return shown, function(problem, thread)
   local level = 0
   local at = getinfo(thread, level, "Sl")
-  while at and (at.what == "C" or at.source == "=prelude") do
+  while at and (at.what == "C" or at.what == "tail" or at.source == "=prelude") do
     level = level + 1
     at = getinfo(thread, level, "Sl")
   end
   local line = at and at.currentline
   if type(problem) == "table" then return { err = rawget(problem, "err"), line = line } end
-  return { err = "ERR " .. tostring(problem), line = line }
+  return { err = "ERR " .. as_of_script(tostring(problem), at), line = line }
 end
 `;

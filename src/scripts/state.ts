@@ -282,6 +282,14 @@ export class LuaStack {
     return addFunction(this.lua, call, 1, 1);
   }
 
+  /** The function of C that the table on top has under that name. */
+  cFunctionIn(name: string): (state: number) => number {
+    this.getField(-1, name);
+    const pointer = this.lua.lua_tocfunction(this.state, -1);
+    this.pop();
+    return this.lua.__indirect_function_table.get(pointer) as (state: number) => number;
+  }
+
   /** `table[i] = ` what is on top, which goes. */
   setItem(table: number, i: number): void {
     this.lua.lua_rawseti(this.state, table, i);

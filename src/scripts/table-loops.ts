@@ -29,7 +29,7 @@ const ARRAY_SIZE_AT = 28;
  */
 export function boundTableLoops(stack: LuaStack): void {
   stack.getField(GLOBALS, "table");
-  const [insert, remove] = [ownFunction(stack, "insert"), ownFunction(stack, "remove")];
+  const [insert, remove] = [stack.cFunctionIn("insert"), stack.cFunctionIn("remove")];
   const checkedInsert = stack.pointerTo(() => {
     refuseReadonly(stack);
     return insertInSteps(stack) ? 0 : insert(stack.state);
@@ -43,7 +43,7 @@ export function boundTableLoops(stack: LuaStack): void {
   stack.setField(-2, "remove");
   const watched = stack.pointerTo(callWithDeadlineCheck);
   const comparator = stack.pointerTo(compareWithDeadlineCheck);
-  const [sort, foreachi] = [ownFunction(stack, "sort"), ownFunction(stack, "foreachi")];
+  const [sort, foreachi] = [stack.cFunctionIn("sort"), stack.cFunctionIn("foreachi")];
   stack.pushFunction(() => {
     if (isSlowPlainSort(stack)) {
       stack.top = 1;
@@ -60,14 +60,6 @@ export function boundTableLoops(stack: LuaStack): void {
   });
   stack.setField(-2, "foreachi");
   stack.pop();
-}
-
-/** Of the table on top. */
-function ownFunction(stack: LuaStack, name: string): (state: number) => number {
-  stack.getField(-1, name);
-  const pointer = stack.lua.lua_tocfunction(stack.state, -1);
-  stack.pop();
-  return stack.lua.__indirect_function_table.get(pointer) as (state: number) => number;
 }
 
 /** Fails when the first argument is a key of the running closure's table. */

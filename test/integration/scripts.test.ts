@@ -58,6 +58,12 @@ KEYS=nil return 1
 return string.format('%d %5.1f %s',2^33,1.25,'x')
 return string.format('%5.2f|%d|%s|%q',1.234,5,'x','y')
 return string.format('%d %x %s','1700000000000','1099511627776','1700000000000')
+return string.format('%08x %u %o %X %d %5.1f %s',bit.bnot(0),-5,-5,'-1',-3,-1.5,-2)
+return string.format('%x %u %x',2^63+2^20,2^63+2^20,-0.5)
+return {string.sub('abc',2,9999999999),string.sub('abc',2^31),string.sub('abc',-2^40),string.byte('abc',2,2^53)}
+return {tostring(string.find('abc','c',2^32)),tostring(string.match('abc','c',2^32))}
+local text=string.format('%d',nil) return text
+local key=next(nil) return key
 return {tonumber('ffffffffff',16),tonumber(' 0xFF ',16),tonumber('zzzzzzzz',36),tonumber('12',10),tostring(tonumber('9',8))}
 return {math.random(ARGV[2])<=5,math.random(ARGV[2],'10')>=5,math.random(1.9)}
 return {string.find('a.b','.',1,true),string.match('k:12','(%a):(%d+)'),string.gsub('abc','%w',string.upper)}

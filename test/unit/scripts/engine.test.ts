@@ -54,6 +54,20 @@ describe("Lua", () => {
     );
   });
 
+  it("hands -0 to a command as 0, as Redis 7.2 does", () => {
+    assert.equal(
+      run("local cost = tonumber('0') return redis.call('incrby', 'k', -cost)", (args) => args.key(2)),
+      "0",
+    );
+  });
+
+  it("names nothing of the prelude in an error, also when the script's line is lost in a tail call", () => {
+    assert.match(
+      errorOf("return string.format('%d', nil)"),
+      /^ERR bad argument #2 to 'format' \(number expected, got nil\) script: \w+$/,
+    );
+  });
+
   it("refuses to unpack more than 32 bits count, and runs the next script", () => {
     for (const range of [
       "0, 2^31 - 1",
