@@ -23,6 +23,10 @@ export function refusalError(refusal: Refusal): MinikeyError {
   }
 }
 
+/** For what only reads: whatever has become of the commit that it shared, it has changed nothing. */
+export const asErrorOfRead = (error: MinikeyError): MinikeyError =>
+  error.outcome === "unknown" ? refusalError("unreachable") : error;
+
 /** For a read of level `all`. */
 export function replicasAway(nodes: readonly NodeId[]): MinikeyError {
   return new MinikeyError(

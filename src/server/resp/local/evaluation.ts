@@ -7,6 +7,7 @@ import { numberArg } from "../../../commands/spec.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
+import { asErrorOfRead } from "../../../node/protocol/refusal.js";
 import { isSelected } from "../../../node/protocol/select-number.js";
 import { cutForLog } from "../../access/denial-log.js";
 import { ScriptDenials } from "../../access/script-denials.js";
@@ -89,7 +90,8 @@ export class Evaluation extends Forwarded implements ScriptRun {
   finish(reply: Reply, outbox?: Outbox): Reply {
     const publications = this.#scripts.end(this.#run);
     // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
-    if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR") return reply;
+    if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR")
+      return this.isReadOnly ? asErrorOfRead(reply) : reply;
     for (const publication of publications) publishIn(outbox, this.#services.database.pubsub, publication);
     return reply;
   }

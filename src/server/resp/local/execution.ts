@@ -11,6 +11,7 @@ import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { admitted, askedBy } from "../../../commands/transactions/admitted.js";
 import { Bundle, type BundledCommand } from "../../../commands/transactions/bundle.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { asErrorOfRead } from "../../../node/protocol/refusal.js";
 import type { Outbox } from "../forwarded.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
@@ -58,6 +59,7 @@ export class Execution {
   readonly #answers: Answer[] = [];
   #infos: Map<QueuedCommand, Reply> | undefined;
   #bundled = 0;
+  #mayWrite = false;
 
   constructor(services: LocalServices, client: Client, runLocal: RunLocal, isLong: boolean) {
     this.bundle = new Bundle(isLong);
@@ -131,6 +133,7 @@ export class Execution {
   #bundle({ spec, args }: BundledCommand, evaluation: Evaluation | undefined): Answer {
     this.bundle.add(spec, args);
     this.#bundled += 1;
+    this.#mayWrite ||= spec.access === "write" && evaluation?.isReadOnly !== true;
     return { at: this.#bundled - 1, evaluation };
   }
 
@@ -159,7 +162,8 @@ export class Execution {
     if (!Array.isArray(reply)) {
       abandon(answers);
       if (reply === null) return NO_LIST;
-      return reply instanceof MinikeyError ? reply : malformedAnswer();
+      if (!(reply instanceof MinikeyError)) return malformedAnswer();
+      return this.#mayWrite ? reply : asErrorOfRead(reply);
     }
     const replies = reply as readonly Reply[];
     return answers.map((answer) => {

@@ -204,6 +204,18 @@ test("a read is refused for certain when nobody knows what became of the commit 
   assert.match(read, /no majority/);
 });
 
+test("so are EVAL_RO and an EXEC that only reads, and no EXEC that writes", async (t) => {
+  const { send } = await connected();
+  t.mock.method(TransactionCommits.prototype, "commit", async () => await Promise.reject(unknownOutcome()));
+  const read = ["EVAL_RO", "return redis.call('GET', ARGV[1])", "0", A];
+  const behindWrites = async (commands: Pipeline) =>
+    String((await send([add(A), add(B), ...commands])).at(-1));
+  assert.match(await behindWrites([read]), /no majority/);
+  assert.match(await behindWrites([["MULTI"], ["GET", B], read, ["EXEC"]]), /no majority/);
+  for (const write of [["INCR", B], add(B)])
+    assert.match(await behindWrites([["MULTI"], write, read, ["EXEC"]]), /all or none may be done/);
+});
+
 test("a key that others write all the time is soon read by itself, and no longer makes scripts run again", async (t) => {
   const { cluster, send } = await connected();
   let isWriting = true;
