@@ -49,8 +49,8 @@ export class IndexedNode implements NodeBytes {
   }
 }
 
-/** To pass a child costs less than to compare its separator: at first only one in so many is compared. */
-const STRIDE = 6;
+/** To pass a child, or an item, costs less than to compare its key: at first only one in so many is compared. */
+export const STRIDE = 6;
 
 /** The last one whose separator is not behind the key, or the first. */
 export function childFor(node: NodeBytes, key: Span): Child {

@@ -9,7 +9,7 @@
  * read, shows the collection as it was, as long as its pages are kept.
  */
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
-import { childFor, separatorBehind } from "./children.js";
+import { childFor, STRIDE, separatorBehind } from "./children.js";
 import { briefHashedKey, HASH_BYTES, HASHES, hashFrom, hashOf } from "./hashed-keys.js";
 import {
   behindChild,
@@ -195,14 +195,24 @@ const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
 
 /** In a leaf whose items are in the order of their keys. `before`: how many come before it. */
 function seekInOrder({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
-  const { hasValues } = shape;
   let position = before;
-  for (let at = start + LEVEL_BYTES; at < end; position += 1) {
-    const keyEnd = behindSpan(bytes, at);
-    const order = compareSpans(bytes, behindSize(bytes, at), keyEnd, key.bytes, key.start, key.end);
-    if (order === 0) return foundAt(position, bytes, keyEnd, shape);
-    if (order > 0) return missingAt(position, position === before);
-    at = hasValues ? behindSpan(bytes, keyEnd) : keyEnd;
+  // The items before `at` are smaller than the key.
+  for (let at = start + LEVEL_BYTES, stride = STRIDE; at < end; ) {
+    let item = at;
+    let next = behindItem(bytes, item, shape);
+    let passed = 0;
+    for (; passed + 1 < stride && next < end; passed += 1) {
+      item = next;
+      next = behindItem(bytes, item, shape);
+    }
+    const keyEnd = behindSpan(bytes, item);
+    const order = compareSpans(bytes, behindSize(bytes, item), keyEnd, key.bytes, key.start, key.end);
+    if (order === 0) return foundAt(position + passed, bytes, keyEnd, shape);
+    if (order < 0) {
+      at = next;
+      position += passed + 1;
+    } else if (passed > 0) stride = 1;
+    else return missingAt(position, position === before);
   }
   return missingAt(position, false);
 }
