@@ -6,7 +6,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { Route } from "../../cluster/router.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
-import { refusalError } from "../../protocol/refusal.js";
+import { asErrorOfRead } from "../../protocol/refusal.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import type { EarlierCommands } from "../earlier-commands.js";
 import type { AskedTransaction } from "../transactions/command-transaction.js";
@@ -49,10 +49,8 @@ export class OrderedTransaction implements AskedTransaction {
 
   onReply(reply: Reply): void {
     this.#order.letGo(this.args.bytesUsed);
-    // Whatever has become of the commit that it shared, a read has changed nothing.
-    const isUnknownRead =
-      this.spec.access === "read" && reply instanceof MinikeyError && reply.outcome === "unknown";
-    this.#sink.onReply(isUnknownRead ? refusalError("unreachable") : reply);
+    const isFailedRead = this.spec.access === "read" && reply instanceof MinikeyError;
+    this.#sink.onReply(isFailedRead ? asErrorOfRead(reply) : reply);
     this.#letOthersGoOn();
   }
 

@@ -229,7 +229,8 @@ export class TransactionRound<T extends QueuedTransaction> {
     );
     const deadlineMs = clock.monotonicMs() + timeMs;
     const { route } = this.#stage.source;
-    const commit = { parts, level: route.level, deadlineMs, onCommitted, hold };
+    const level = hasWrites(parts) ? route.level : "majority";
+    const commit = { parts, level, deadlineMs, onCommitted, hold };
     const isAtOnce = parts.length === 1 && hold === undefined && first.isKnownToAll;
     const done = members.length;
     try {

@@ -474,6 +474,15 @@ test("while a partition cannot be reached nothing is guarded: the others take wr
   assert.equal(holds.callCount(), 0);
 });
 
+test("a transaction that only lists keys needs no more than a majority, also where writes are to reach all", async () => {
+  const { cluster, sim } = await filled(["a"]);
+  cluster.crash(cluster.nodes[2]);
+  await pass(cluster, 2_000);
+  const atAll = (...commands: Words[]) => ask(cluster, sim, multi(...commands), { writeLevel: "all" });
+  assert.deepEqual(await atAll(["DBSIZE"]), [1]);
+  assert.match(String(await atAll(["DBSIZE"], ["SET", "b", "1"])), /not all replicas have confirmed/);
+});
+
 test("the guard of a node that dies is ended by the others", async (t) => {
   const { cluster, sim } = await filled(["a:1"]);
   const lists = t.mock.method(Coordinator.prototype, "list", () => new Promise(() => undefined)).mock;
