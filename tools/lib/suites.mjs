@@ -43,6 +43,7 @@ const LONG = [
   ...filesIn("unit/node", ["bad-peer", "compute-moment", "edge-arguments", "replication/catch-up"]),
   ...filesIn("unit", ["cli/load/load", "commands/json/work", "node/cluster/formation/bootstrap-lives"]),
   ...filesIn("unit", ["scripts/engine", "node/sizes"]),
+  ...filesIn("unit/node", ["requests/transactions/heavy-transactions", "replication/reserve"]),
   ...filesIn("unit", [
     "client/thread",
     "client/connection-settings",
