@@ -143,6 +143,8 @@ function string.format(pattern, ...)
     if kind == "%" then return nil end
     i = i + 1
     if not needs_64_bits(values[i]) or not find("diuoxX", kind, 1, true) then return nil end
+    -- Fails for a form that Lua refuses, as a width of three digits.
+    raw_format("%" .. form .. kind, 0)
     values[i] = host.integer(form, kind, values[i])
     return "%s"
   end)

@@ -61,6 +61,12 @@ describe("Lua", () => {
     );
   });
 
+  it("refuses a width of three digits in a format, whatever the number", () => {
+    for (const number of ["1", "-1", "2^40"]) {
+      assert.match(errorOf(`return string.format('%100d', ${number})`), /width or precision too long/);
+    }
+  });
+
   it("names nothing of the prelude in an error, also when the script's line is lost in a tail call", () => {
     assert.match(
       errorOf("return string.format('%d', nil)"),
