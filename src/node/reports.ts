@@ -172,7 +172,8 @@ export class Reports {
       return;
     }
     const draining = new Set(members.filter(({ isDraining }) => isDraining === true).map(({ id }) => id));
-    const hasEarlierNodes = versions.earlier.length > 0;
+    // One that is down does not count: nodes that were started since know nothing of it, and all must go by one rule.
+    const hasEarlierNodes = versions.earlier.some((node) => this.#upSinceMs.has(node));
     for (const { id, consistency, placement: nodes } of keyspaces) {
       if (consistency === "eventual") continue;
       // Nobody hands over to a member that is being emptied.

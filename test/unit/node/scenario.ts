@@ -57,6 +57,17 @@ export async function pass(cluster: SimCluster, timeMs: number): Promise<void> {
   assert.deepEqual(cluster.fatal, [], "a node ended");
 }
 
+/** Lets that time pass, and tells how many elections of partitions were won in it, hand-overs included. */
+export async function electionsWithin(cluster: SimCluster, timeMs: number): Promise<number> {
+  const countWon = () =>
+    cluster.nodes
+      .flatMap(({ node }) => [...(node?.measures().elections.values() ?? [])])
+      .reduce((a, b) => a + b, 0);
+  const before = countWon();
+  await pass(cluster, timeMs);
+  return countWon() - before;
+}
+
 /** What `sim` answers. */
 export async function ask(
   cluster: SimCluster,

@@ -8,7 +8,7 @@ import type { Report } from "../../../src/node/cluster/cluster-view.js";
 import { decodeFrame, encodeNoteFrame } from "../../../src/node/protocol/peer-frames.js";
 import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
-import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
+import { ask, electionsWithin, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 /** Whose reports say as much as those of version 0.1.0, until they are upgraded. */
 function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set<NodeId> {
@@ -126,4 +126,19 @@ test("leaders that are spread evenly go to the preferred nodes only when no node
   assert.notEqual(astray(), 0);
   old.clear();
   await until(cluster, "the preferred nodes lead", () => astray() === 0);
+});
+
+test("leaders settle while a node of the first release is down that only one of the others has heard", async () => {
+  const cluster = await startedCluster({ nodes: 3, partitions: 6 });
+  const [first, second, third] = cluster.nodes;
+  runFirstRelease(cluster, third);
+  await until(cluster, "the third is known to be old", () => formatsOn(first)?.older.length === 1);
+  await pass(cluster, 4_000);
+  cluster.crash(third);
+  await pass(cluster, 3_000);
+  cluster.crash(second);
+  await pass(cluster, 2_000);
+  await cluster.start(second);
+  await pass(cluster, 8_000);
+  assert.equal(await electionsWithin(cluster, 3_000), 0);
 });
