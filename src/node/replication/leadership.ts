@@ -56,13 +56,10 @@ export function balanceLeadership(balancing: LeaderBalancing): void {
   }
 }
 
-function preferredOf({
-  keyspace: { placement },
-  home,
-  hasEarlierNodes,
-}: LeaderBalancing): (NodeId | undefined)[] {
-  if (home !== undefined) return placement.map((nodes) => nodes.find((node) => node === home));
-  return hasEarlierNodes ? [] : preferredLeaders(placement);
+/** What the home does not hold keeps its preferred leader: a node that cannot reach the home would hand it back there. */
+function preferredOf({ keyspace, home, hasEarlierNodes }: LeaderBalancing): (NodeId | undefined)[] {
+  const preferred = hasEarlierNodes ? [] : preferredLeaders(keyspace.placement);
+  return keyspace.placement.map((nodes, i) => nodes.find((node) => node === home) ?? preferred.at(i));
 }
 
 /** Not one that learns yet, and not a follower that is behind: it would have to be waited for. */

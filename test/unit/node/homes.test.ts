@@ -8,7 +8,7 @@ import { keyspaceId, type NodeId, partitionId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
 import { topologyOf } from "../../../src/server/resp/topology.js";
 import { slotRangeOf } from "../../../src/sharding/partitions.js";
-import { pass, startedCluster, until } from "./scenario.js";
+import { electionsWithin, pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 6;
 
@@ -120,6 +120,18 @@ test("a home whose disk is slow leads nothing", async () => {
   second.durable.slowUntilMs = Number.POSITIVE_INFINITY;
   await until(cluster, "the others lead all", () => leaders(cluster) === "3 0 3");
   await stays(cluster, "3 0 3", 10);
+});
+
+test("leaders settle while one node cannot reach the home", async () => {
+  const cluster = await startedCluster({ nodes: 5, replicas: 3, partitions: 12, homeRules: HOME_RULES });
+  const [home, second] = cluster.nodes;
+  const onHome = client(cluster, home);
+  await pass(cluster, 8_000);
+  onHome.stop();
+  await pass(cluster, 100);
+  cluster.world.network.cut(home.id, second.id);
+  await pass(cluster, 8_000);
+  assert.equal(await electionsWithin(cluster, 3_000), 0);
 });
 
 /** By partition, the master that a node names to a client of a Redis cluster. */
