@@ -1,6 +1,6 @@
 /** `struct`: values as C lays them out. Source: Roberto Ierusalimschy's library, 0.2, as Redis has it. */
 import { allocBytes, type Bytes, concatBytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
-import type { LuaStack } from "./state.js";
+import { type LuaStack, TYPES } from "./state.js";
 
 /** Of C's types, on the machines that Redis runs on. */
 const SIZES: Readonly<Record<string, number>> = {
@@ -22,17 +22,21 @@ interface Option {
   readonly padding: number;
 }
 
-/** Goes through a format. `sizeOf`: of what has no size of its own (`s`, `c0`), once it is known. */
+/**
+ * Goes through a format. `sizeOf`: of what has no size of its own (`s`, `c0`), once it is known. `from`: the offset in the data,
+ * from whose start alignment counts.
+ */
 function* optionsOf(
   stack: LuaStack,
   format: string,
   sizeOf: (kind: string) => number,
+  from = 0,
 ): IterableIterator<Option> {
   if (format.length > FORMAT_LENGTH_MAX) stack.fail(`a format has at most ${FORMAT_LENGTH_MAX} characters`);
   if (format.length > SHORT_FORMAT_MAX) stack.onWork();
   let isLittle = true;
   let align = 1;
-  let total = 0;
+  let total = from;
   for (const [, kind, digits] of format.matchAll(/([^\d])(\d*)/gs)) {
     const number = digits === "" ? undefined : Number(digits);
     if (kind === ">" || kind === "<" || kind === "=") isLittle = kind !== ">";
@@ -41,7 +45,7 @@ function* optionsOf(
       const size = sizeIn(stack, kind, number) ?? sizeOf(kind);
       const unit = Math.min(size, align);
       const isAligned = unit > 1 && !"scx".includes(kind);
-      const padding = isAligned ? (unit - (total % unit)) % unit : 0;
+      const padding = isAligned ? (unit - (total & (unit - 1))) & (unit - 1) : 0;
       total += padding + size;
       yield { kind, size, isLittle, padding };
     }
@@ -86,7 +90,7 @@ export function packStruct(stack: LuaStack): number {
   const parts: Bytes[] = [];
   let argument = 1;
   const sizeOf = (kind: string): number => {
-    const { start, end } = stack.stringAt(argument + 1);
+    const { start, end } = stack.checkString(argument + 1);
     return end - start + (kind === "s" ? 1 : 0);
   };
   for (const { kind, size, isLittle, padding } of optionsOf(stack, stack.latin1At(1), sizeOf)) {
@@ -98,10 +102,10 @@ export function packStruct(stack: LuaStack): number {
     argument += 1;
     if (argument > stack.top) stack.fail(`bad argument #${argument} to 'pack' (no value)`);
     if (kind !== "s" && kind !== "c") {
-      parts.push(inOrder(packNumber(kind, size, stack.numberArg(argument)), isLittle));
+      parts.push(inOrder(packNumber(kind, size, stack.checkNumber(argument)), isLittle));
       continue;
     }
-    const { bytes, start, end } = stack.stringAt(argument);
+    const { bytes, start, end } = stack.checkString(argument);
     if (kind === "c" && end - start < size)
       stack.fail(`bad argument #${argument} to 'pack' (string too short)`);
     const length = kind === "c" ? size : end - start;
@@ -123,23 +127,29 @@ function unpackNumber(kind: string, bytes: Bytes): number {
   return Number(isSigned ? BigInt.asIntN(8 * bytes.length, value) : value);
 }
 
+/** Of `c0`: the value before it, which may be digits, and is no result. Results lie above `bottom`. */
+function popSize(stack: LuaStack, bottom: number): number {
+  if (stack.top === bottom || stack.lua.lua_isnumber(stack.state, -1) === 0)
+    stack.fail("format 'c0' needs a previous size");
+  const size = stack.numberAt(-1);
+  stack.pop();
+  return size >= 0 ? Math.trunc(size) : Number.POSITIVE_INFINITY;
+}
+
 /** `struct.unpack(format, text, position)`; behind the values, where the next would be. */
 export function unpackStruct(stack: LuaStack): number {
   const format = stack.latin1At(1);
   const data = latin1ToBytes(stack.latin1At(2));
-  let at = stack.top > 2 ? Math.trunc(stack.numberAt(3)) - 1 : 0;
+  // What is missing has a type below that of nil.
+  let at = stack.typeAt(3) > TYPES.nil ? Math.trunc(stack.checkNumber(3)) - 1 : 0;
   if (!(at >= 0)) stack.fail("bad argument #3 to 'unpack' (offset must be 1 or greater)");
   const before = stack.top;
-  let last = 0;
   const sizeOf = (kind: string): number => {
-    if (kind === "c") {
-      stack.pop();
-      return last >= 0 ? Math.trunc(last) : Number.POSITIVE_INFINITY;
-    }
+    if (kind === "c") return popSize(stack, before);
     const end = data.indexOf(0, at);
     return end === -1 ? stack.fail("unfinished string in data") : end - at + 1;
   };
-  for (const { kind, size, isLittle, padding } of optionsOf(stack, format, sizeOf)) {
+  for (const { kind, size, isLittle, padding } of optionsOf(stack, format, sizeOf, at)) {
     at += padding;
     if (at + size > data.length) stack.fail("bad argument #2 to 'unpack' (data string too short)");
     const bytes = copyBytes(data, at, at + size);
@@ -148,10 +158,7 @@ export function unpackStruct(stack: LuaStack): number {
     if (kind === "x") continue;
     if (kind === "s") stack.pushBytes({ bytes, start: 0, end: size - 1 });
     else if (kind === "c") stack.pushBytes({ bytes, start: 0, end: size });
-    else {
-      last = unpackNumber(kind, inOrder(bytes, isLittle));
-      stack.pushNumber(last);
-    }
+    else stack.pushNumber(unpackNumber(kind, inOrder(bytes, isLittle)));
   }
   stack.pushNumber(at + 1);
   return stack.top - before;

@@ -52,6 +52,13 @@ return {struct.unpack('>I2s',struct.pack('>I2s',258,'abc'))}
 return {struct.unpack('Bc0',struct.pack('Bc0',3,'abcd'))}
 return struct.size('>I2bl')
 return {bit.tobit(2.5),bit.tobit(3.5),bit.tobit(-1.5),bit.tobit(2^32+5),bit.band('7',3)}
+return {struct.unpack('>I2','\1\2',nil)}
+return {struct.unpack('>!4bI4','\1\2\3\4\0\0\0\5\6',3)}
+return {struct.size('!c3i6'),struct.size('!4bi3')}
+return {struct.unpack('c2c0s','03abcd\0')}
+return struct.unpack('c0','abc')
+return struct.pack('s',false)
+return struct.pack('c0',{})
 return {ok='é'}
 return {err='ERR é'}
 KEYS=nil return 1
