@@ -1,13 +1,19 @@
 /** `bit`: numbers as 32 bits. Source: Lua BitOp 1.0.2. */
 import type { LuaFunction, LuaStack } from "./state.js";
 
-/** Added and taken away again, it rounds a number to the next integer, halves to the next even one. */
+/** A sum with it has the other number in its low bits: rounded to the next integer, halves to the next even one. */
 const ROUNDING = 1.5 * 2 ** 52;
+const SUM = new DataView(new ArrayBuffer(8));
 
-/** Argument i, wrapped around to 32 bits. */
+/**
+ * Argument i, wrapped around to 32 bits.
+ *
+ * From 2^51 on, the low bits of the sum are not those of the number. Redis takes them all the same, and hashes such as FNV
+ * depend on it.
+ */
 function bitsAt(stack: LuaStack, i: number): number {
-  const value = stack.numberArg(i);
-  return (Math.abs(value) < 2 ** 51 ? value + ROUNDING - ROUNDING : value) | 0;
+  SUM.setFloat64(0, stack.checkNumber(i) + ROUNDING, true);
+  return SUM.getInt32(0, true);
 }
 
 const one =

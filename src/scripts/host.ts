@@ -106,7 +106,7 @@ export class Host {
         return 1;
       },
       randomseed: (stack) => {
-        this.#engine.caller().random.seed(stack.numberAt(1));
+        this.#engine.caller().random.seed(stack.checkNumber(1));
         return 0;
       },
     };

@@ -165,15 +165,6 @@ export class LuaStack {
   }
 
   /** An argument that has to be a number, or a text that says one. */
-  numberArg(i: number): number {
-    const value = this.numberAt(i);
-    const type = this.typeAt(i);
-    const isText = type === TYPES.string && (value !== 0 || /^\s*[-+]?[.0]/.test(this.latin1At(i)));
-    if (type !== TYPES.number && !isText) this.fail(`bad argument #${i} (number expected)`);
-    return value;
-  }
-
-  /** As `numberArg`, with the error of Lua's own functions, which names the function. */
   checkNumber(i: number): number {
     return this.lua.luaL_checknumber(this.state, i);
   }

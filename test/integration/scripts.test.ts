@@ -52,6 +52,10 @@ return {struct.unpack('>I2s',struct.pack('>I2s',258,'abc'))}
 return {struct.unpack('Bc0',struct.pack('Bc0',3,'abcd'))}
 return struct.size('>I2bl')
 return {bit.tobit(2.5),bit.tobit(3.5),bit.tobit(-1.5),bit.tobit(2^32+5),bit.band('7',3)}
+local h=2166136261 for c in ('user:1234'):gmatch('.') do h=bit.tobit(bit.bxor(h,c:byte())*16777619) end return h
+return {bit.tobit(2^51+1),bit.tobit(2^53-1),bit.tobit(-2^52-3),bit.tobit(1e18),bit.tobit(1700000000123456)}
+return bit.band('0a',255)
+math.randomseed('f81d4fae-7dec')
 return {struct.unpack('>I2','\1\2',nil)}
 return {struct.unpack('>!4bI4','\1\2\3\4\0\0\0\5\6',3)}
 return {struct.size('!c3i6'),struct.size('!4bi3')}
