@@ -58,10 +58,11 @@ function xpcall(...)
 end
 
 -- An error of redis.call is a table; who catches it gets its text.
-local function caught(ok, first, ...)
+local function caught(ok, ...)
   may_pause()
-  if not ok and type(first) == "table" and type(first.err) == "string" then first = first.err end
-  return ok, first, ...
+  local problem = not ok and ...
+  if problem and type(problem) == "table" and type(problem.err) == "string" then return ok, problem.err end
+  return ok, ...
 end
 function pcall(...) return caught(raw_pcall(...)) end
 
@@ -87,6 +88,8 @@ end
 local modf = math.modf
 function tonumber(...)
   local number, text, base = raw_tonumber(...), ...
+  -- This C library takes the prefix alone for a number.
+  if number == 0 and (text == "0x" or text == "0X") then return nil end
   if base == nil or number == nil or raw_tonumber(base) == 10 then return number end
   return host.in_base(text, base)
 end

@@ -56,6 +56,8 @@ local h=2166136261 for c in ('user:1234'):gmatch('.') do h=bit.tobit(bit.bxor(h,
 return {bit.tobit(2^51+1),bit.tobit(2^53-1),bit.tobit(-2^52-3),bit.tobit(1e18),bit.tobit(1700000000123456)}
 return bit.band('0a',255)
 math.randomseed('f81d4fae-7dec')
+return {select('#',pcall(function() end)),select('#',pcall(unpack,{1,2}))}
+return {tostring(tonumber('0x')),tostring(tonumber('0X',16)),tonumber('0x',36),tonumber('0x0')}
 return {struct.unpack('>I2','\1\2',nil)}
 return {struct.unpack('>!4bI4','\1\2\3\4\0\0\0\5\6',3)}
 return {struct.size('!c3i6'),struct.size('!4bi3')}
