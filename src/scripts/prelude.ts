@@ -133,25 +133,29 @@ string.rep = rep
 
 -- Of 32 bits, too, and %x makes 0 of a negative number.
 local raw_format, gsub, find = string.format, string.gsub, string.find
-local function needs_64_bits(value)
-  local number = value and raw_tonumber(value)
-  return number and not (number > -1 and number < 2^31)
+local function all_fit(above, ...)
+  for i = 1, select("#", ...) do
+    local value = select(i, ...)
+    local number = value and raw_tonumber(value)
+    if number and not (number > above and number < 2^31) then return false end
+  end
+  return true
 end
 function string.format(pattern, ...)
-  local count, any = select("#", ...), false
-  for i = 1, count do any = any or needs_64_bits((select(i, ...))) end
-  if not any then return raw_format(pattern, ...) end
+  if all_fit(-1, ...) or (all_fit(-2^31, ...) and not find(pattern, "%%[^%a%%]*[uoxX]")) then
+    return raw_format(pattern, ...)
+  end
   local values, i = { ... }, 0
   pattern = gsub(pattern, "%%([-+ #0]*%d*%.?%d*)([%a%%])", function(form, kind)
     if kind == "%" then return nil end
     i = i + 1
-    if not needs_64_bits(values[i]) or not find("diuoxX", kind, 1, true) then return nil end
+    if all_fit(-1, values[i]) or not find("diuoxX", kind, 1, true) then return nil end
     -- Fails for a form that Lua refuses, as a width of three digits.
     raw_format("%" .. form .. kind, 0)
     values[i] = host.integer(form, kind, values[i])
     return "%s"
   end)
-  return raw_format(pattern, unpack(values, 1, count))
+  return raw_format(pattern, unpack(values, 1, select("#", ...)))
 end
 
 string.dump = nil

@@ -2,7 +2,7 @@
  * Shares the slots out among the masters that clients of Redis Cluster see (`topology.ts`).
  *
  * Every node shares them out alike, whoever leads at the moment: a client that found another master for a slot between
- * `WATCH` and `EXEC` would lose its watch. When a node is gone, only its own slots get other masters, until it is back.
+ * `WATCH` and `EXEC` would lose its watch. A node that is there keeps its own slots; those of the absent are shared out.
  */
 import type { NodeId } from "../../core/ids.js";
 import type { MemberInfo, PartitionInfo } from "../../node/protocol/database.js";
