@@ -7,6 +7,7 @@ import type { SimCluster, SimClusterOptions, SimNode } from "../../../sim/cluste
 import { keyspaceId, type NodeId, partitionId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
 import { topologyOf } from "../../../src/server/resp/topology.js";
+import { preferredLeaders } from "../../../src/sharding/leaders.js";
 import { slotRangeOf } from "../../../src/sharding/partitions.js";
 import { electionsWithin, pass, startedCluster, until } from "./scenario.js";
 
@@ -163,4 +164,15 @@ test("clients of a Redis cluster see the same masters wherever leaders go, and l
   client(cluster, cluster.nodes[2]);
   await leadersCome("the masters lead again", areMasters);
   assert.equal(leaders(cluster), "2 2 2");
+});
+
+test("after a join, leaders settle on the preferred nodes of the new placement", async () => {
+  const cluster = await startedCluster({ nodes: 4, newcomers: 1, partitions: 12, storage: "model" });
+  cluster.startSoon(cluster.nodes[3]);
+  await pass(cluster, 10_000);
+  assert.equal(await electionsWithin(cluster, 3_000), 0);
+  const partitions = cluster.nodes[0].node?.status().partitions ?? [];
+  const placement = partitions.map(({ replicas }) => replicas.map(({ node }) => node));
+  assert.deepEqual(leaderOfEach(cluster), preferredLeaders(placement));
+  assert.equal(leaders(cluster), "3 3 3 3");
 });
