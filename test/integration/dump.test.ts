@@ -65,6 +65,10 @@ describe("DUMP and RESTORE", { skip: skipWithoutRedis() }, () => {
     await theirs.call("RPUSH", "list", "a");
     const list = bulkOf(await theirs.call("DUMP", "list"));
     assert.match(String(await own.call("RESTORE", "list", "0", list)), /not supported: minikey export/);
+    await own.call("RPUSH", "list", "a");
+    assert.match(String(await own.call("DUMP", "list")), /not supported: minikey export/);
+    await own.call("JSON.SET", "document", "$", "{}");
+    assert.match(String(await own.call("DUMP", "document")), /Redis has no form for it/);
 
     const port = server.address.split(":")[1];
     const moved = await theirs.call("MIGRATE", "127.0.0.1", port, "back", "0", "5000");

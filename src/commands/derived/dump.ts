@@ -5,22 +5,26 @@
 import { type DumpProblem, decodeDump, encodeDump } from "../../codec/redis-dump.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { ValueType } from "../../core/value-types.js";
 import { syntaxError, unsupported } from "../errors.js";
-import type { Slice } from "../reply.js";
+import { Slice, Status } from "../reply.js";
 import { bytesReply, integerArg } from "../spec.js";
 import type { Args } from "../types.js";
 import type { Derive } from "./derivation.js";
 
 const INSTEAD = "minikey export and minikey import move hashes, lists and sets";
 
+/** `GET` refuses a collection without reading it, and shows a document as its text. */
 export const deriveDump: Derive = (args) => ({
-  asks: [["KV.GET", args.key(1)]],
-  answer([reply]) {
-    if (!Array.isArray(reply)) return reply;
-    const [type, , , value] = reply as [ValueType, number, number, Slice];
-    if (type === "json") return unsupported("DUMP of a document", "Redis has no form for it");
-    if (type !== "string") return unsupported("DUMP of anything but a string", INSTEAD);
+  asks: [
+    ["GET", args.key(1)],
+    ["TYPE", args.key(1)],
+  ],
+  answer([value, type]) {
+    const isCollection = value instanceof MinikeyError && value.code === "WRONG_TYPE";
+    if (isCollection) return unsupported("DUMP of anything but a string", INSTEAD);
+    if (!(value instanceof Slice)) return value;
+    if (!(type instanceof Status)) return type;
+    if (type.text === "json") return unsupported("DUMP of a document", "Redis has no form for it");
     return bytesReply(encodeDump(value.bytes, value.start, value.end));
   },
 });
