@@ -52,6 +52,12 @@ function* optionsOf(
   }
 }
 
+/** An argument that has to be a string or a number, one character a byte. */
+function textArg(stack: LuaStack, i: number): string {
+  const { bytes, start, end } = stack.checkString(i);
+  return bytes.latin1Slice(start, end);
+}
+
 function alignArg(stack: LuaStack, align: number): number {
   if (align <= 0 || (align & (align - 1)) !== 0) stack.fail("alignment is not a power of 2");
   return align;
@@ -93,7 +99,7 @@ export function packStruct(stack: LuaStack): number {
     const { start, end } = stack.checkString(argument + 1);
     return end - start + (kind === "s" ? 1 : 0);
   };
-  for (const { kind, size, isLittle, padding } of optionsOf(stack, stack.latin1At(1), sizeOf)) {
+  for (const { kind, size, isLittle, padding } of optionsOf(stack, textArg(stack, 1), sizeOf)) {
     parts.push(allocBytes(padding));
     if (kind === "x") {
       parts.push(allocBytes(1));
@@ -138,8 +144,8 @@ function popSize(stack: LuaStack, bottom: number): number {
 
 /** `struct.unpack(format, text, position)`; behind the values, where the next would be. */
 export function unpackStruct(stack: LuaStack): number {
-  const format = stack.latin1At(1);
-  const data = latin1ToBytes(stack.latin1At(2));
+  const format = textArg(stack, 1);
+  const data = latin1ToBytes(textArg(stack, 2));
   // What is missing has a type below that of nil.
   let at = stack.typeAt(3) > TYPES.nil ? Math.trunc(stack.checkNumber(3)) - 1 : 0;
   if (!(at >= 0)) stack.fail("bad argument #3 to 'unpack' (offset must be 1 or greater)");
@@ -167,7 +173,7 @@ export function unpackStruct(stack: LuaStack): number {
 export function sizeOfStruct(stack: LuaStack): number {
   let total = 0;
   const sizeOf = (): number => stack.fail("variable-size format for 'size'");
-  for (const { size, padding } of optionsOf(stack, stack.latin1At(1), sizeOf)) total += padding + size;
+  for (const { size, padding } of optionsOf(stack, textArg(stack, 1), sizeOf)) total += padding + size;
   stack.pushNumber(total);
   return 1;
 }

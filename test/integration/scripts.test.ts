@@ -65,6 +65,10 @@ return {struct.unpack('c2c0s','03abcd\0')}
 return struct.unpack('c0','abc')
 return struct.pack('s',false)
 return struct.pack('c0',{})
+return struct.pack(nil,1)
+return struct.size({})
+return struct.unpack(false,'abc')
+return struct.unpack('',false)
 return {ok='é'}
 return {err='ERR é'}
 KEYS=nil return 1
