@@ -85,11 +85,11 @@ function load(f, name)
 end
 
 -- C has integers of 32 bits here, where Redis has 64.
-local modf = math.modf
+local modf, find = math.modf, string.find
 function tonumber(...)
   local number, text, base = raw_tonumber(...), ...
   -- This C library takes the prefix alone for a number.
-  if number == 0 and (text == "0x" or text == "0X") then return nil end
+  if number == 0 and text ~= "0" and type(text) == "string" and find(text, "[xX]%s*$") then return nil end
   if base == nil or number == nil or raw_tonumber(base) == 10 then return number end
   return host.in_base(text, base)
 end
@@ -132,7 +132,7 @@ end
 string.rep = rep
 
 -- Of 32 bits, too, and %x makes 0 of a negative number.
-local raw_format, gsub, find = string.format, string.gsub, string.find
+local raw_format, gsub = string.format, string.gsub
 local function all_fit(above, ...)
   for i = 1, select("#", ...) do
     local value = select(i, ...)

@@ -58,6 +58,7 @@ return bit.band('0a',255)
 math.randomseed('f81d4fae-7dec')
 return {select('#',pcall(function() end)),select('#',pcall(unpack,{1,2}))}
 return {tostring(tonumber('0x')),tostring(tonumber('0X',16)),tonumber('0x',36),tonumber('0x0')}
+return {tostring(tonumber('-0x')),tostring(tonumber(' 0x ',16)),tonumber(' 0 '),tonumber(0)}
 return {struct.unpack('>I2','\1\2',nil)}
 return {struct.unpack('>!4bI4','\1\2\3\4\0\0\0\5\6',3)}
 return {struct.size('!c3i6'),struct.size('!4bi3')}
