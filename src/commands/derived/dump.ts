@@ -24,6 +24,8 @@ export const deriveDump: Derive = (args) => ({
     if (isCollection) return unsupported("DUMP of anything but a string", INSTEAD);
     if (!(value instanceof Slice)) return value;
     if (!(type instanceof Status)) return type;
+    // It has gone between the two, and may have been a document.
+    if (type.text === "none") return null;
     if (type.text === "json") return unsupported("DUMP of a document", "Redis has no form for it");
     return bytesReply(encodeDump(value.bytes, value.start, value.end));
   },

@@ -243,9 +243,8 @@ function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): Bund
   return { spec, args };
 }
 
-/** `KV.GET` for the commands that are derived from it, and make nothing of its version. */
 function hasPlace(spec: CommandSpec): boolean {
-  if (listsKeys(spec) || spec.name === "KV.GET") return true;
+  if (listsKeys(spec)) return true;
   return (spec.run ?? spec.query) !== undefined && outsideTransactions(spec) === undefined;
 }
 

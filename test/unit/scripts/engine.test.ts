@@ -67,7 +67,7 @@ describe("Lua", () => {
     }
   });
 
-  it("names nothing of the prelude in an error, also when the script's line is lost in a tail call", () => {
+  it("names nothing of the prelude in the error that ends a script, also when the script's line is lost in a tail call", () => {
     assert.match(
       errorOf("return string.format('%d', nil)"),
       /^ERR bad argument #2 to 'format' \(number expected, got nil\) script: \w+$/,
