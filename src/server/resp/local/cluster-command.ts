@@ -13,10 +13,10 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
 import type { MemberInfo } from "../../../node/protocol/database.js";
 import { SLOT_COUNT } from "../../../sharding/slots.js";
-import { findSlotHolders } from "../slot-holders.js";
 import { clusterNodeId, type Shard, type Topology, topologyOf } from "../topology.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
 import { keysOfSlot } from "./slot-keys.js";
+import { findSlotReplicas } from "./slot-replicas.js";
 import { ADMIN, container, MAY_DIFFER } from "./subcommands.js";
 
 /** The cluster as it is now, for the keyspace of the connection. */
@@ -146,7 +146,7 @@ const partitions: LocalHandler = ({ database }, client) => {
   // Told as in SLOTS while the cluster knows no address of this node.
   if (own?.respAddress === "") members.set(own.id, { ...own, respAddress: client.session.localAddress });
   const isKnown = (node: NodeId): boolean => (members.get(node)?.respAddress ?? "") !== "";
-  return findSlotHolders(status, client.session.context.keyspace)
+  return findSlotReplicas(status, client.session.context.keyspace)
     .filter((partition) => isKnown(partition.nodes[0]))
     .map(({ first, last, nodes: holders }) => {
       const row: Reply[] = [first, last];
@@ -158,7 +158,7 @@ const partitions: LocalHandler = ({ database }, client) => {
 const info: LocalHandler = (services, client) => {
   const status = services.database.status();
   const masters = topology(services, client).shards.filter((shard) => shard.slots.length > 0);
-  const served = findSlotHolders(status, client.session.context.keyspace);
+  const served = findSlotReplicas(status, client.session.context.keyspace);
   const slotsServed = served.reduce((sum, { first, last }) => sum + last - first + 1, 0);
   const lines: [string, string | number][] = [
     ["cluster_state", slotsServed === SLOT_COUNT ? "ok" : "fail"],

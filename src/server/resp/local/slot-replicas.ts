@@ -1,9 +1,9 @@
-/** Who leads and who replicates which slots of a keyspace. */
-import type { KeyspaceId, NodeId } from "../../core/ids.js";
-import type { ClusterStatus } from "../../node/protocol/database.js";
-import { presentId } from "../public-keyspaces.js";
+/** Who leads and who replicates which slots of a keyspace at this moment, for `CLUSTER PARTITIONS` and `INFO`. */
+import type { KeyspaceId, NodeId } from "../../../core/ids.js";
+import type { ClusterStatus } from "../../../node/protocol/database.js";
+import { presentId } from "../../public-keyspaces.js";
 
-export interface SlotHolders {
+export interface SlotReplicas {
   readonly first: number;
   readonly last: number;
   /** The leader first; in an eventual keyspace, where nobody leads, the first that is there. */
@@ -11,13 +11,13 @@ export interface SlotHolders {
 }
 
 /** By slot; without partitions that have no leader now. */
-export function findSlotHolders(status: ClusterStatus, selected: KeyspaceId): SlotHolders[] {
+export function findSlotReplicas(status: ClusterStatus, selected: KeyspaceId): SlotReplicas[] {
   const keyspace = presentId(status, selected);
   const isEventual = status.keyspaces.find(({ id }) => id === keyspace)?.consistency === "eventual";
   const gone = new Set(status.members.filter(({ state }) => state !== "active").map(({ id }) => id));
   const all = status.partitions
     .filter((partition) => partition.keyspace === keyspace)
-    .flatMap(({ slots: ranges, leader: elected, replicas: held }): SlotHolders[] => {
+    .flatMap(({ slots: ranges, leader: elected, replicas: held }): SlotReplicas[] => {
       const ids = held.map(({ node }) => node);
       const leader = isEventual ? ids.find((node) => !gone.has(node)) : elected;
       if (leader === undefined) return [];
