@@ -12,6 +12,7 @@ local raw_pcall, raw_rawset, raw_loadstring, raw_next = pcall, rawset, loadstrin
 local type, error, tostring, setmetatable, ipairs, rawget = type, error, tostring, setmetatable, ipairs, rawget
 local raw_tonumber = tonumber
 local floor, byte, concat, unpack, select = math.floor, string.byte, table.concat, unpack, select
+local find, gsub = string.find, string.gsub
 
 local function readonly() error("Attempt to modify a readonly table", 2) end
 
@@ -57,11 +58,21 @@ function xpcall(...)
   return behind(raw_xpcall(...))
 end
 
+-- Lua's own functions name who has called them, and by which name. For the script's author that is the script.
+local function as_of_script(text, at)
+  local _, last = find(text, "^prelude:%d+: ")
+  if not last then return text end
+  local place = at and at.short_src .. ":" .. at.currentline .. ": " or ""
+  return place .. gsub(text:sub(last + 1), "'raw_", "'", 1)
+end
+
 -- An error of redis.call is a table; who catches it gets its text.
 local function caught(ok, ...)
   may_pause()
   local problem = not ok and ...
-  if problem and type(problem) == "table" and type(problem.err) == "string" then return ok, problem.err end
+  if not problem then return ok, ... end
+  if type(problem) == "string" then return ok, as_of_script(problem) end
+  if type(problem) == "table" and type(problem.err) == "string" then return ok, problem.err end
   return ok, ...
 end
 function pcall(...) return caught(raw_pcall(...)) end
@@ -85,7 +96,7 @@ function load(f, name)
 end
 
 -- C has integers of 32 bits here, where Redis has 64.
-local modf, find = math.modf, string.find
+local modf = math.modf
 function tonumber(...)
   local number, text, base = raw_tonumber(...), ...
   -- This C library takes the prefix alone for a number.
@@ -132,7 +143,7 @@ end
 string.rep = rep
 
 -- Of 32 bits, too, and %x makes 0 of a negative number.
-local raw_format, gsub = string.format, string.gsub
+local raw_format = string.format
 local function all_fit(above, ...)
   for i = 1, select("#", ...) do
     local value = select(i, ...)
@@ -202,14 +213,6 @@ setmetatable(shown, {
   end,
 })
 setmetatable(globals, { __index = shown, __newindex = readonly, __metatable = false })
-
--- Lua's own functions name who has called them, and by which name. For the script's author that is the script.
-local function as_of_script(text, at)
-  local _, last = find(text, "^prelude:%d+: ")
-  if not last then return text end
-  local place = at and at.short_src .. ":" .. at.currentline .. ": " or ""
-  return place .. gsub(text:sub(last + 1), "'raw_", "'", 1)
-end
 
 return shown, function(problem, thread)
   local level = 0

@@ -74,6 +74,14 @@ describe("Lua", () => {
     );
   });
 
+  it("names nothing of the prelude in an error that pcall catches", () => {
+    assert.equal(
+      run("return select(2, pcall(string.format, '%d', nil))"),
+      "bad argument #2 to 'format' (number expected, got nil)",
+    );
+    assert.equal(run("return select(2, pcall(function() error('mine') end))"), "user_script:1: mine");
+  });
+
   it("refuses to unpack more than 32 bits count, and runs the next script", () => {
     for (const range of [
       "0, 2^31 - 1",
