@@ -128,6 +128,12 @@ export class ClusterView {
     return false;
   }
 
+  /** The groups of which that is so. */
+  electing(): GroupId[] {
+    const reported = [...this.#elections.values()].flatMap((terms) => Array.from(terms.keys()));
+    return reported.filter((group) => this.isElecting(group));
+  }
+
   led(group: GroupId): LedGroup | undefined {
     return this.#known.get(group);
   }

@@ -26,6 +26,8 @@ export class LeaderWatch {
   look(asked: Iterable<GroupId>): void {
     for (const { id } of this.#host.replicas()) this.#lookAt(id);
     for (const id of asked) this.#lookAt(id);
+    // Locks in the groups that were asked may be waiting for any other.
+    for (const id of this.#host.view.electing()) this.#deadlines.noteElection(keyspaceOf(id));
   }
 
   onNewMap(): void {

@@ -6,14 +6,17 @@
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
+ *   A transaction keeps its locks while another of its partitions elects, so such an election is waited for, too (deadlines.ts).
  */
 import { type GroupId, keyspaceOf } from "../../core/ids.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import type { Deadlines } from "./deadlines.js";
 import { type Lulls, STARVING_MS } from "./lulls.js";
 import { ABANDONED_AFTER_MS } from "./transactions/abandoned-transactions.js";
 
 export interface RequestClockHost {
   readonly lulls: Pick<Lulls, "onLockMet">;
+  readonly deadlines: Pick<Deadlines, "isOver">;
   readonly requestTimeoutMs: number;
   monotonicMs(): number;
   /** The group has yet to elect a leader, though a majority of its nodes is there. */
@@ -82,8 +85,10 @@ export class RequestClock {
   isOver(deadlineMs: number): boolean {
     const lateMs = this.nowMs() - deadlineMs;
     if (lateMs < 0) return false;
-    const { requestTimeoutMs } = this.#host;
-    return !this.hasLastingLock || lateMs >= lockedTimeoutMs(requestTimeoutMs) - requestTimeoutMs;
+    if (!this.hasLastingLock) return true;
+    const { deadlines, requestTimeoutMs } = this.#host;
+    const leftMs = lockedTimeoutMs(requestTimeoutMs) - requestTimeoutMs - lateMs;
+    return leftMs <= 0 && deadlines.isOver(keyspaceOf(this.#group), this.#host.monotonicMs() + leftMs);
   }
 }
 

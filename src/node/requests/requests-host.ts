@@ -15,7 +15,7 @@ export interface RequestsHost
   extends ProposalsHost,
     Pick<PeerRequestServerHost, "versions">,
     Pick<NewPartitionsHost, "map"> {
-  readonly view: Pick<ClusterView, "stateOf" | "isElecting">;
+  readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

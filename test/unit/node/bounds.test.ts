@@ -28,6 +28,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost {
     replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,
+    deadlines: { isOver: () => true },
     lulls: { onLockMet: () => undefined },
     wakeWriter: () => undefined,
     wakeWriterAfter: () => undefined,

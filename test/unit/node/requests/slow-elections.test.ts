@@ -7,7 +7,7 @@ import type { Message } from "../../../../src/codec/raft-types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { LockedReads } from "../../../../src/node/requests/reads/locked-reads.js";
 import { Raft } from "../../../../src/raft/raft.js";
-import { keysApart, pass, pipeline, startedCluster, until } from "../scenario.js";
+import { keysApart, partitionOfKey, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 6;
 const keysOf = (prefix: string): string[] => keysApart(PARTITIONS, PARTITIONS, prefix);
@@ -186,3 +186,30 @@ for (const [when, afterMs] of [
     assert.deepEqual((await ask(1_700)).answers, new Set(["NO_QUORUM"]));
   });
 }
+
+test("a slow election is a pause for keys that a transaction has locked in another partition, on every node", async (t) => {
+  const cluster = await settledCluster({ nodes: 5, partitions: 2 });
+  const [electing, sound] = cluster.nodes[0].node?.status().partitions ?? [];
+  assert.notEqual(electing.leader, sound.leader);
+  const keys = keysApart(2, 2);
+  const key = keys.find((each) => partitionOfKey(each, 2) === 1) ?? assert.fail();
+  const [origin, ...others] = cluster.nodes.filter(({ id }) => id !== electing.leader);
+  // It has only the reports of others to tell it of the election.
+  assert(others.some(({ id }) => electing.replicas.every(({ node }) => node !== id)));
+  delayVotes(t, cluster, 5_500);
+  cluster.crash(cluster.nodeNamed(electing.leader ?? assert.fail()));
+  await pass(cluster, 20);
+  const send = (sim: SimNode, ...words: string[]) => pipeline(cluster, cluster.nodes.indexOf(sim), [words]);
+  const locking = send(origin, "MSET", keys[0], "v", keys[1], "v");
+  await pass(cluster, 100);
+  const startMs = cluster.world.nowMs;
+  const replies = [origin, ...others].flatMap((sim) => [
+    send(sim, "GET", key),
+    send(sim, "MGET", key, `{${key}}other`),
+    send(sim, "PERSIST", key),
+  ]);
+  await until(cluster, "all are answered", () => [locking, ...replies].every(({ length }) => length === 1));
+  const errors = [locking, ...replies].flat().filter((reply) => reply instanceof MinikeyError);
+  assert.deepEqual(errors.map(String), []);
+  assert(cluster.world.nowMs - startMs > 5_300);
+});

@@ -37,6 +37,7 @@ interface Asked {
 
 export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly requestTimeoutMs = TIMEOUT_MS;
+  readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));

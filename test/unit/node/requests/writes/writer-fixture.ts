@@ -45,6 +45,7 @@ function keysOf(batch: Bytes): string[] {
 export class ScriptedHost implements WriterHost {
   readonly writtenElsewhere = new Set<number>();
   readonly requestTimeoutMs = TIMEOUT_MS;
+  readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };
   readonly writer: PartitionWriter;
   readonly sent: Sent[] = [];
