@@ -343,7 +343,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
         this.#served.onRead(from, frame);
         break;
       case "read-result":
-        if (isStillLocked(frame.replies)) this.#open.readers.get(frame.group)?.clock.noteLastingLock();
+        if (isStillLocked(frame.replies)) this.#open.readers.get(frame.group)?.onStillLocked(frame.request);
         else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
         break;
       case "lull":

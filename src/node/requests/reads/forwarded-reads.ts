@@ -24,6 +24,11 @@ export class ForwardedReads {
     return this.#filled.size > 0;
   }
 
+  /** It was asked for again, as no answer came. */
+  get isRepeated(): boolean {
+    return this.#requests.size > 1;
+  }
+
   /** Which of these reads to ask for next, in which order. */
   choose(reads: number[], ownerOf: (i: number) => object): readonly number[] {
     if (!this.isInParts) return reads;

@@ -6,7 +6,7 @@
  * A read that meets a transaction's lock waits for its end. One that meets a key whose time has come, as far as this
  * node knows, has it purged first: else another replica, which knows another time, could still show what was already
  * gone. By the leader's it may not be time yet; then the read goes by the partition's time, which that of
- * the purge is a part of, and shows the key.
+ * the purge is a part of, and shows the key. Neither waits past the next write of its key (stalled-reads.ts).
  *
  * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
  * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.
@@ -33,6 +33,7 @@ import { ReadBatch } from "./read-batch.js";
 import { ReadFollowers } from "./read-followers.js";
 import type { ReaderHost } from "./reader-host.js";
 import { RemoteReads } from "./remote-reads.js";
+import { StalledReads } from "./stalled-reads.js";
 
 const RETRY_MS = 10;
 /** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
@@ -55,6 +56,7 @@ export class PartitionReader implements BatchPlaces {
   #mayOvertake = false;
   /** Read at their place, where a transaction held their key: before any later write of this node is applied. */
   #held: { readonly batch: ReadBatch; readonly i: number }[] = [];
+  readonly #stalled = new StalledReads();
   /** The partition's, when reads were last tried for it. */
   #releases = 0;
   readonly #args = new Args(EMPTY_BYTES);
@@ -86,6 +88,7 @@ export class PartitionReader implements BatchPlaces {
       forgetIfDone: (batch) => this.#forgetIfDone(batch),
       ask: (batch) => this.#ask(batch),
       askLater: (batch) => this.#askLater(batch, "unreachable"),
+      insert: (at, batches) => this.#asked.splice(at, 0, ...batches),
       askAgainFrom: (first) => this.#askAgainFrom(first),
     });
   }
@@ -164,21 +167,23 @@ export class PartitionReader implements BatchPlaces {
 
   enter(session: number, sequence: number): boolean {
     this.#entered = this.writes.enter(session, sequence);
-    if (this.#entered === undefined) return false;
+    if (this.#entered === undefined) return !this.#stalled.isEmpty;
     this.#mayOvertake = this.#asked.some((batch) => batch.hasLateOvertaken(this.group));
     return true;
   }
 
   beforeCommand(i: number): void {
+    if (!this.#stalled.isEmpty) this.#readStalled();
     if (this.#entered !== undefined) this.#readBefore(this.#entered.first + i);
   }
 
   leave(count: number, isWhole: boolean): void {
     const entered = this.#entered;
     this.#entered = undefined;
-    if (entered === undefined) return;
-    this.writes.onApplied(entered.first + (isWhole ? entered.count : count) - 1);
-    if (this.#open > 0) this.#readBehindWrites();
+    if (entered !== undefined) {
+      this.writes.onApplied(entered.first + (isWhole ? entered.count : count) - 1);
+      if (this.#open > 0) this.#readBehindWrites();
+    }
     if (this.#asked.some((batch) => batch.open === 0)) {
       this.#asked = this.#asked.filter((batch) => batch.open > 0);
     }
@@ -214,6 +219,7 @@ export class PartitionReader implements BatchPlaces {
   /** There is no replica here any more: what was sent and is committed counts as applied, wherever it is read. */
   onReplicaRetired(): void {
     this.writes.onReplicaRetired();
+    this.#stalled.clear();
     this.#refuseOvertaken();
     this.sweep();
   }
@@ -228,6 +234,12 @@ export class PartitionReader implements BatchPlaces {
 
   get #isCaughtUp(): boolean {
     return !this.#host.writtenElsewhere.has(this.group);
+  }
+
+  #readStalled(): void {
+    const machine = this.#host.applyingReplica(this.group)?.machine;
+    if (machine === undefined) return;
+    for (const [batch, i] of this.#stalled.takeReady(machine, this.#host.nowMs())) this.#readNow(batch, i);
   }
 
   /** All reads that came before that write of this node. */
@@ -275,6 +287,7 @@ export class PartitionReader implements BatchPlaces {
     const spec = batch.specs[i];
     if (replica.machine.transactions.blocks(spec, this.#args)) {
       this.#held.push({ batch, i });
+      this.#stalled.add(batch, i, this.#args);
       this.#askLater(batch, "locked");
       return;
     }
@@ -352,6 +365,12 @@ export class PartitionReader implements BatchPlaces {
     this.#remote.onResult(request, replies);
   }
 
+  /** The node that was sent `request` says that a lock may be in its way. */
+  onStillLocked(request: number): void {
+    this.clock.noteLastingLock();
+    this.#remote.onStillLocked(request);
+  }
+
   /** All at once, in order: repeats one by one would each be behind a newer request, whose answer could not be taken either. */
   #askAgainFrom(first: number): void {
     for (const batch of this.#asked.slice(first)) {
@@ -382,6 +401,7 @@ export class PartitionReader implements BatchPlaces {
     this.#gathering = undefined;
     this.#asked = [];
     this.#held = [];
+    this.#stalled.clear();
     return rest;
   }
 
@@ -467,7 +487,10 @@ export class PartitionReader implements BatchPlaces {
       // One that is to see a write waits for that: it is carried out here soon.
       if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;
       if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
-      else if (!this.#tryRead(batch, i, machine, nowMs)) isBlocked = true;
+      else if (!this.#tryRead(batch, i, machine, nowMs)) {
+        isBlocked = true;
+        this.#stalled.add(batch, i, this.#args);
+      }
     }
     if (isBlocked) this.#askLater(batch, batch.purging?.size ? "unreachable" : "locked");
     else this.#forgetIfDone(batch);
@@ -536,6 +559,7 @@ export class PartitionReader implements BatchPlaces {
 
   #forgetIfDone(batch: ReadBatch): void {
     if (batch.open > 0) return;
+    this.#stalled.forget(batch);
     const at = this.#asked.indexOf(batch);
     if (at < 0) return;
     this.#asked.splice(at, 1);

@@ -90,6 +90,10 @@ export class ReadBatch {
     if (context?.order?.hasOpenWrites !== true) this.#isBehindWrites = false;
     if (context?.order?.isBusy !== true) this.#isAmongOthers = false;
     this.isJoined.push(behind > writes.sent);
+    this.#addCommand(spec, args, sink, context);
+  }
+
+  #addCommand(spec: CommandSpec, args: Args, sink: ReplySink, context: RequestContext | undefined): void {
     for (let i = 0; i < args.count; i += 1) {
       const at = this.bytes.length;
       this.bytes.raw(args.bytes, args.start(i), args.end(i));
@@ -100,6 +104,28 @@ export class ReadBatch {
     this.sinks.push(sink);
     this.contexts.push(context);
     this.open += 1;
+  }
+
+  /** Shares its owners out among itself and new batches, `count` in all at most. Returns the new ones. `args` is scratch space. */
+  divide(count: number, args: Args): ReadBatch[] {
+    // Those with a context have places, and are waited for in this batch (read-followers.ts).
+    if (this.late.size > 0 || this.contexts.some((context) => context !== undefined)) return [];
+    const shares: ReadBatch[] = [this];
+    const shareOf = new Map<object, number>();
+    this.sinks.forEach((sink, i) => {
+      if (sink === undefined) return;
+      const at = shareOf.get(this.ownerOf(i)) ?? shareOf.size % count;
+      shareOf.set(this.ownerOf(i), at);
+      if (at === 0) return;
+      const share = (shares[at] ??= new ReadBatch(this.guarantee, this.deadlineMs));
+      share.places.push(this.places[i]);
+      share.behind.push(this.behind[i]);
+      share.isJoined.push(this.isJoined[i]);
+      this.load(i, args);
+      share.#addCommand(this.specs[i], args, sink, undefined);
+      this.take(i);
+    });
+    return shares.slice(1);
   }
 
   /** `sent`: the writes of this node that have left. Stale reads never wait: a later one would be answered at once. */

@@ -1,6 +1,9 @@
 /**
  * Reads from a partition that has no replica here: another node carries them out. Its answers may come late, in parts, or out of
  * order, and a connection's reads must still never show less than those before them.
+ *
+ * An answer has no gaps, so a read that meets a lock there keeps all behind it waiting. A batch that lasting locks hold up is
+ * therefore divided among its connections, until those that need not wait are on their own.
  */
 import type { Reply } from "../../../commands/reply.js";
 import { Args } from "../../../commands/types.js";
@@ -29,7 +32,12 @@ export interface AskingReader {
   askLater(batch: ReadBatch): void;
   /** That batch of `asked`, and all behind it. */
   askAgainFrom(first: number): void;
+  /** Into `asked`. */
+  insert(at: number, batches: readonly ReadBatch[]): void;
 }
+
+/** A batch becomes so many at a time: thousands of connections may be waiting for the same lock. */
+const SHARES_MAX = 32;
 
 export class RemoteReads {
   readonly #reader: AskingReader;
@@ -94,6 +102,19 @@ export class RemoteReads {
     else if (isTooOld) this.#reader.askAgainFrom(this.#reader.asked().indexOf(batch));
     else if (forwarded.isInParts) this.#reader.ask(batch);
     else if (!isHeldBack) this.#reader.askLater(batch);
+  }
+
+  /** The first request for a batch is told so whenever the partition has a lasting lock, and is answered at once as a rule. */
+  onStillLocked(request: number): void {
+    const asked = this.#reader.asked();
+    const at = asked.findIndex((each) => each.forwarded?.isAsked(request) === true);
+    const batch = at === -1 ? undefined : asked[at];
+    if (batch?.forwarded?.isRepeated !== true) return;
+    batch.refusal = "locked";
+    const shares = batch.divide(SHARES_MAX, this.#args);
+    if (shares.length === 0) return;
+    this.#reader.insert(at + 1, shares);
+    this.#reader.askAgainFrom(at);
   }
 
   /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */

@@ -1,0 +1,95 @@
+/** Reads that wait for a lock or a purge: they keep their order in their connection, and hold up no other. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { newContext } from "../../../../../sim/cluster/client.js";
+import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
+import { Expiry } from "../../../../../src/node/requests/expiry.js";
+import { Requests } from "../../../../../src/node/requests/requests.js";
+import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { ask, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
+
+/** One partition on three of the nodes. */
+async function startRoles(nodes = 3) {
+  const cluster = await startedCluster({ nodes, partitions: 1, storage: "model", skewMs: 0, distanceMs: 1 });
+  await pass(cluster, 2_000);
+  const [partition] = cluster.nodes[0].node?.status().partitions ?? [];
+  const leader = cluster.nodeNamed(partition.leader ?? assert.fail());
+  const hasReplica = ({ id }: SimNode) => partition.replicas.some(({ node }) => node === id);
+  const follower = cluster.nodes.find((sim) => sim !== leader && hasReplica(sim)) ?? assert.fail();
+  return { cluster, leader, follower, outsider: cluster.nodes.find((sim) => !hasReplica(sim)) };
+}
+
+/** A transaction of that node locks the key. Returns what ends it. */
+async function lock(t: TestContext, cluster: SimCluster, sim: SimNode, key: string): Promise<() => void> {
+  const holds = t.mock.method(TransactionCommits.prototype, "hold").mock;
+  await ask(cluster, sim, transactionWords([["SET", key, "old"], ["DBSIZE"]], NOTHING_WATCHED));
+  await pass(cluster, 50);
+  const [{ this: commits, arguments: held }] = holds.calls;
+  assert(commits instanceof TransactionCommits);
+  const holding = commits.hold([key], held[1], Number.POSITIVE_INFINITY);
+  await outcomeOf(cluster, "the key is locked", holding);
+  const hold = await holding;
+  return () => commits.release(hold);
+}
+
+/** On one connection. The answers fill the list in the order of the commands. */
+function send(cluster: SimCluster, sim: SimNode, ...commands: string[]): unknown[] {
+  const context = newContext();
+  const answers: unknown[] = commands.map(() => undefined);
+  commands.forEach((command, i) => {
+    cluster.submissions.submit(sim, command.split(" "), context, (answer) => {
+      answers[i] = answer;
+    });
+  });
+  return answers;
+}
+
+const untilAnswered = (cluster: SimCluster, answers: readonly unknown[], limitMs?: number): Promise<void> =>
+  until(cluster, "all are answered", () => !answers.includes(undefined), limitMs);
+
+for (const [what, command, answer] of [
+  ["read", "GET {t}b", null],
+  ["write", "SET {t}b mine GET", null],
+] as const) {
+  test(`a read that waits for a lock shows nothing that was written after its connection's next ${what}`, async (t) => {
+    const { cluster, leader, follower } = await startRoles();
+    const release = await lock(t, cluster, leader, "{t}a");
+    const answers = send(cluster, follower, "GET {t}a", command);
+    await pass(cluster, 600);
+    await ask(cluster, leader, ["SET", "{t}b", "new"]);
+    release();
+    await ask(cluster, leader, ["SET", "{t}a", "new"]);
+    await untilAnswered(cluster, answers);
+    assert.deepEqual(answers, ["old", answer]);
+  });
+}
+
+test("a read that waits for a purge shows nothing that was written after its connection's next read", async (t) => {
+  const { cluster, leader, follower } = await startRoles();
+  t.mock.method(Expiry.prototype, "run", () => undefined);
+  await ask(cluster, leader, ["SET", "{t}a", "old", "PX", "20"]);
+  await pass(cluster, 50);
+  const purges = t.mock.method(Requests.prototype, "purgeKey").mock;
+  const answers = send(cluster, follower, "GET {t}a", "GET {t}b");
+  await until(cluster, "the purge is asked for", () => purges.callCount() > 0);
+  send(cluster, leader, "SET {t}b new", "SET {t}a new");
+  await untilAnswered(cluster, answers);
+  assert.deepEqual(answers, [null, null]);
+});
+
+test("on a node without a replica, a read that waits for a lock keeps none of other connections waiting", async (t) => {
+  const { cluster, leader, outsider = assert.fail() } = await startRoles(4);
+  const release = await lock(t, cluster, leader, "locked");
+  const answers = Array.from({ length: 40 }, (_, i) =>
+    send(cluster, outsider, i % 20 === 3 ? "GET locked" : "GET free"),
+  );
+  const waiting = () => answers.filter((each) => each.includes(undefined));
+  await until(cluster, "the others are answered", () => waiting().length === 2, 1_500);
+  release();
+  await until(cluster, "all are answered", () => waiting().length === 0);
+  assert.deepEqual(
+    answers.flat(),
+    answers.map((_, i) => (i % 20 === 3 ? "old" : null)),
+  );
+});
