@@ -291,6 +291,12 @@ export class PartitionReader implements BatchPlaces {
       this.#askLater(batch, "locked");
       return;
     }
+    // `WATCH` would take a later purge for a change, and so waits for it.
+    const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, this.group);
+    if (isWatch && replica.machine.overdueKeys(spec, this.#args, 0).length > 0) {
+      this.#askLater(batch, "unreachable");
+      return;
+    }
     const reply = this.#read(batch, i, replica.machine, 0);
     if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");

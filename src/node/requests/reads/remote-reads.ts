@@ -110,7 +110,6 @@ export class RemoteReads {
     const at = asked.findIndex((each) => each.forwarded?.isAsked(request) === true);
     const batch = at === -1 ? undefined : asked[at];
     if (batch?.forwarded?.isRepeated !== true) return;
-    batch.refusal = "locked";
     const shares = batch.divide(SHARES_MAX, this.#args);
     if (shares.length === 0) return;
     this.#reader.insert(at + 1, shares);

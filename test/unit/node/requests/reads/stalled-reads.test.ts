@@ -7,6 +7,7 @@ import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/
 import { Expiry } from "../../../../../src/node/requests/expiry.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { replies } from "../../connections.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
 
 /** One partition on three of the nodes. */
@@ -77,6 +78,17 @@ test("a read that waits for a purge shows nothing that was written after its con
   await untilAnswered(cluster, answers);
   assert.deepEqual(answers, [null, null]);
 });
+
+for (const before of ["PING", "SET other 1"]) {
+  test(`the purge of a key that was due when it was watched behind ${before} is no change`, async (t) => {
+    const { cluster, leader, follower } = await startRoles();
+    t.mock.method(Expiry.prototype, "run", () => undefined);
+    await ask(cluster, leader, ["SET", "k", "v", "PX", "20"]);
+    await pass(cluster, 50);
+    const commands = [before, "WATCH k", "GET k", "MULTI", "INCR k", "EXEC"].map((line) => line.split(" "));
+    assert.deepEqual((await replies(cluster, follower, commands)).at(-1), [1]);
+  });
+}
 
 test("on a node without a replica, a read that waits for a lock keeps none of other connections waiting", async (t) => {
   const { cluster, leader, outsider = assert.fail() } = await startRoles(4);
