@@ -9,7 +9,7 @@
  * number of replies.
  */
 import type { Reply } from "../../../commands/reply.js";
-import type { Bytes } from "../../../core/bytes.js";
+import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { tooMuchAtOnce } from "../bad-requests.js";
 import type { ClientSocket, ConnectionHost } from "../connection-host.js";
 import { ANSWERS_PAUSE, ExpectedLoad, OUTPUT_BYTES_PAUSE } from "../flow-limits.js";
@@ -284,6 +284,12 @@ export class ReplyStream implements ReplyQueue {
     this.#output = undefined;
     this.#host.onSent(output.length);
     const { socket, isSecure } = this.#recipient;
+    // A slow client would keep a whole writer alive with each short message, and its limits count the messages only.
+    if (socket.writableLength > 0 && output.length < output.bytes.length / 2) {
+      socket.write(copyBytes(output.bytes, 0, output.length));
+      this.#host.writers.give(output);
+      return;
+    }
     if (isSecure) {
       socket.write(output.written, () => this.#host.writers.give(output));
       return;
