@@ -5,7 +5,7 @@
  */
 import type { Bytes } from "../core/bytes.js";
 import { addInt64, INT64_MAX, type Int64 } from "../core/int64.js";
-import { countUpTo, TREE_ITEMS_A_STEP, visitWhile, type Work } from "../core/work.js";
+import { countUpTo, TREE_ITEMS_A_STEP, visitAll, visitWhile, type Work } from "../core/work.js";
 import { ByteStrings } from "./byte-strings.js";
 import type { EditableTree } from "./editable-tree.js";
 import { nextAfter, type Span, spanOf } from "./node.js";
@@ -286,9 +286,9 @@ export class EditableStream extends Stream<EditableTree> {
   }
 
   /** Items from outside that `checkStreamItems` has let pass; stream-fill.ts says what holds afterwards. */
-  fill(items: Iterable<StreamItem>): void {
+  *filling(items: Iterator<StreamItem>): Work {
     let { numbers } = this.facts;
-    for (const item of items) numbers = Math.max(numbers, this.#fillIn(item));
+    yield* visitAll(items, (item) => (numbers = Math.max(numbers, this.#fillIn(item))), TREE_ITEMS_A_STEP);
     const { facts } = this;
     if (numbers > facts.numbers) this.remember({ ...facts, numbers });
   }

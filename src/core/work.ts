@@ -63,13 +63,17 @@ export function visitWhile<T>(items: Iterator<T>, visit: (item: T) => boolean, t
   }, timesAStep);
 }
 
+export function visitAll<T>(items: Iterator<T>, visit: (item: T) => unknown, timesAStep?: number): Work {
+  const goOn = (item: T): boolean => {
+    visit(item);
+    return true;
+  };
+  return visitWhile(items, goOn, timesAStep);
+}
+
 /** What `make` makes of each item. */
 export function* mapping<T, U>(items: Iterator<T>, make: (item: T) => U, timesAStep?: number): Work<U[]> {
   const made: U[] = [];
-  const add = (item: T): boolean => {
-    made.push(make(item));
-    return true;
-  };
-  yield* visitWhile(items, add, timesAStep);
+  yield* visitAll(items, (item) => made.push(make(item)), timesAStep);
   return made;
 }

@@ -58,7 +58,7 @@ export function checkFillSize(type: CollectionType, leaf: Span, valueBytesMax: n
   if (leaf.end - leaf.start <= valueBytesMax) return;
   const { longestTextBytes, leadingBytes, textCount } = sizesOf(type, leaf);
   if (longestTextBytes > valueBytesMax) throw valueTooLarge(longestTextBytes, valueBytesMax);
-  // A node stores a part in one turn, and does nothing else meanwhile. A text takes a byte at least.
+  // A node checks a part in one turn, and does nothing else meanwhile. A text takes a byte at least.
   const partBytesMax = Math.max(valueBytesMax, PART_BYTES_MAX);
   if (Math.max(leadingBytes, textCount) <= partBytesMax) return;
   throw new MinikeyError(

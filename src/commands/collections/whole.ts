@@ -12,22 +12,40 @@
  * behind the first so many. It may be sent again. Its items may be cut into several arguments anywhere (fill-size.ts).
  */
 import { checkLeaf, itemsOf } from "../../collections/items.js";
-import type { Span } from "../../collections/node.js";
+import { countOf, type NodeBytes, type Span } from "../../collections/node.js";
 import { partAt } from "../../collections/parts.js";
-import { itemsOfWhole, itemTree } from "../../collections/record.js";
+import { itemsOfWhole, itemTree, recordOf, SHAPES } from "../../collections/record.js";
+import { EditableStream } from "../../collections/stream.js";
 import { checkStreamItems } from "../../collections/stream-fill.js";
 import { hasZeroId } from "../../collections/stream-layout.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, VALUE_TYPES } from "../../core/value-types.js";
+import { atOnce, TREE_ITEMS_A_STEP, visitAll, type Work } from "../../core/work.js";
 import type { Limits } from "../check.js";
 import { invalidExpireTime, notAnInteger, syntaxError } from "../errors.js";
 import { type Reply, Slice } from "../reply.js";
 import { command, isWord, numberArg, ONE_KEY, withJoinedArguments } from "../spec.js";
-import type { Args, CommandSpec, EventualRule, KeyValueView } from "../types.js";
+import type {
+  Args,
+  CommandSpec,
+  EventualRule,
+  KeyValueView,
+  LastingView,
+  Steps,
+  WeighedView,
+} from "../types.js";
 import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
 import { countArg } from "./count-args.js";
 import { checkFillSize, PART_BYTES_MAX } from "./fill-size.js";
-import { noCollections, readStream, SortedSetEdit, StreamEdit, spanArg, TreeEdit } from "./open.js";
+import {
+  collectionsOf,
+  noCollections,
+  readStream,
+  replaceCollection,
+  SortedSetEdit,
+  spanArg,
+  TreeEdit,
+} from "./open.js";
 import { collectionName } from "./read-by.js";
 
 const STRICT_ARG = 4;
@@ -81,7 +99,8 @@ function checkIds(leaf: Span): void {
   }
 }
 
-function runFill(view: KeyValueView, args: Args): Reply {
+/** In steps: one part may have a million items, as that of an HTTP `PUT` does (docs/adr/0041). */
+function* filling(view: LastingView, args: Args): Steps {
   const key = args.key(1);
   const type = typeArg(args);
   const after = numberArg(args, AFTER_ARG);
@@ -89,19 +108,29 @@ function runFill(view: KeyValueView, args: Args): Reply {
   checkFoundVersion(args, old?.version);
   const expiresAtMs = numberArg(args, EXPIRY_ARG);
   // The items before these have expired.
-  if (after > 0 && old === undefined && expiresAtMs !== 0 && expiresAtMs <= view.nowMs) return [0, 0];
+  if (after > 0 && old === undefined && expiresAtMs !== 0 && expiresAtMs <= view.nowMs) return () => [0, 0];
   if (after > 0) checkBefore(view, args, type, after);
   if (type === "stream") {
     checkStreamItems(itemsOf(type, spanArg(args, ITEMS_ARG)), after > 0 ? readStream(view, key) : undefined);
   }
-  if (after === 0) view.delete(key);
-  putItems(view, args, type, after);
-  const dueVersion = after === 0 && expiresAtMs !== 0 ? view.setExpiry(key, expiresAtMs) : undefined;
-  return [old === undefined ? 1 : 0, dueVersion ?? view.get(key)?.version ?? 0];
+  if (after > 0) {
+    const finish = yield* puttingItems(view, args, type, after);
+    return (target) => {
+      collectionsOf(target).put(key, type, finish(), old?.expiresAtMs ?? 0);
+      return [0, target.get(key)?.version ?? 0];
+    };
+  }
+  const withoutKey = { get: () => undefined, collections: collectionsOf(view) };
+  const record = (yield* puttingItems(withoutKey, args, type, 0))();
+  return (target) => {
+    replaceCollection(target, key, type, record, 0);
+    const dueVersion = expiresAtMs === 0 ? undefined : target.setExpiry(key, expiresAtMs);
+    return [old === undefined ? 1 : 0, dueVersion ?? target.get(key)?.version ?? 0];
+  };
 }
 
 /** Further items belong behind those that a collection has already. */
-function checkBefore(view: KeyValueView, args: Args, type: CollectionType, after: number): void {
+function checkBefore(view: LastingView, args: Args, type: CollectionType, after: number): void {
   const entry = view.get(args.key(1));
   const { collections } = view;
   const isThere = entry?.type === type && collections !== undefined;
@@ -113,28 +142,29 @@ function checkBefore(view: KeyValueView, args: Args, type: CollectionType, after
   );
 }
 
-function putItems(view: KeyValueView, args: Args, type: CollectionType, after: number): void {
+/** Ends with what writes the changed pages, and gives the key's record. */
+function* puttingItems(
+  source: WeighedView,
+  args: Args,
+  type: CollectionType,
+  after: number,
+): Work<() => NodeBytes> {
+  const key = args.key(1);
   const leaf = spanArg(args, ITEMS_ARG);
+  const items = itemsOf(type, leaf);
   if (type === "zset") {
-    const edit = new SortedSetEdit(view, args.key(1));
-    for (const { name, score } of itemsOf(type, leaf)) edit.set.put(name, score, edit.set.scoreOf(name));
-    edit.save();
-    return;
+    const { set } = new SortedSetEdit(source, key);
+    yield* visitAll(items, ({ name, score }) => set.put(name, score, set.scoreOf(name)), TREE_ITEMS_A_STEP);
+    return () => recordOf(set.finish());
   }
-  if (type === "stream") {
-    const edit = new StreamEdit(view, args.key(1));
-    edit.stream.fill(itemsOf(type, leaf));
-    edit.save();
-    return;
-  }
-  const edit = new TreeEdit(view, args.key(1), type);
-  const { tree } = edit;
-  if (type === "list") {
+  const { tree } = new TreeEdit(source, key, type);
+  if (type === "stream") yield* new EditableStream(tree).filling(items);
+  else if (type === "list") {
     // Those that are there already come from the same command, sent before.
     tree.removeRange(after, tree.size);
-    tree.append(itemsOfWhole(leaf));
-  } else for (const { name, value } of itemsOf(type, leaf)) tree.put(name, value);
-  edit.save();
+    yield* tree.appending(itemsOfWhole(leaf));
+  } else yield* visitAll(items, ({ name, value }) => tree.put(name, value), TREE_ITEMS_A_STEP);
+  return () => tree.finish();
 }
 
 /** Who loads a file, or writes over HTTP, has not heard of this command. */
@@ -178,6 +208,8 @@ export const WHOLE_COMMANDS: readonly CommandSpec[] = [
       checkFill(prepared, rules);
       return prepared;
     },
-    run: runFill,
+    run: (view, args) => atOnce(filling(view, args))(view, args),
+    steps: filling,
+    weigh: (_view, args) => countOf(spanArg(args, ITEMS_ARG), SHAPES[typeArg(args)]),
   }),
 ];

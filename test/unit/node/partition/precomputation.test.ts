@@ -6,10 +6,13 @@ import { plain } from "../../../../sim/cluster/client.js";
 import type { SimStore } from "../../../../sim/disk/durable.js";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Entry } from "../../../../src/codec/raft-types.js";
+import { spanOf } from "../../../../src/collections/node.js";
+import { itemsFromJson } from "../../../../src/commands/collections/items-json.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
 import { ProtocolReply } from "../../../../src/commands/reply.js";
 import type { Run } from "../../../../src/commands/types.js";
-import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
+import { type Bytes, copyBytes, utf8ToBytes } from "../../../../src/core/bytes.js";
+import type { CollectionType } from "../../../../src/core/value-types.js";
 import { atOnce } from "../../../../src/core/work.js";
 import { Sessions } from "../../../../src/node/partition/sessions.js";
 import { batchOf, commandEntry, machineOn, newMachine, newStore, type Words } from "./partition-fixture.js";
@@ -223,6 +226,28 @@ test("so is each that delivers, claims or removes many entries of a stream", asy
   assert.deepEqual(apply(["XACK", "x", "g", ...ids]), [1_500, true]);
   assert.deepEqual(apply(["XGROUP", "DELCONSUMER", "y", "g", "d"]), [1_200, true]);
   assert.deepEqual(apply(["XDEL", "y", ...ids]), [1_500, true]);
+});
+
+test("so is a collection that comes whole or in parts, as from an HTTP PUT or a load", async () => {
+  let storedAtOnce = 0;
+  const apply = await allWays((used) => ({ storedAtOnce } = used));
+  for (const [type, size, count, toJson] of [
+    ["hash", "HLEN", 1_100, (names) => Object.fromEntries(names.map((name) => [name, "v"]))],
+    ["list", "LLEN", 5_000, (names) => names],
+    ["set", "SCARD", 1_100, (names) => names],
+    ["zset", "ZCARD", 1_100, (names) => names.map((name, i) => [name, i % 101])],
+    ["stream", "XLEN", 1_100, (names) => names.map((name) => [name, "field", "v"])],
+  ] satisfies [CollectionType, string, number, (names: string[]) => unknown][]) {
+    const fillPauses = (after: number) => {
+      const json = JSON.stringify(toJson(items((i) => `1-${after + i}`, count)));
+      const leaf = itemsFromJson(type, spanOf(utf8ToBytes(json)), false);
+      return apply(["KV.FILL", "k", type, "ANY", "0", "900000", `${after}`, leaf])[1];
+    };
+    // It replaces the collection of the type before.
+    assert.deepEqual([fillPauses(0), storedAtOnce], [true, 0], type);
+    assert.equal(fillPauses(count), true, type);
+    assert.deepEqual([apply([size, "k"])[0], apply(["PEXPIRETIME", "k"])[0]], [2 * count, 900_000], type);
+  }
 });
 
 test("the pages of what a command replaces again and again go as fast as new ones come", async () => {
