@@ -20,6 +20,7 @@ import { type Bytes, base64ToBytes, utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { shorten } from "../../core/text.js";
 import type { CollectionType } from "../../core/value-types.js";
+import { atOnce, visitAll, type Work } from "../../core/work.js";
 
 type ToText = (span: Span) => string;
 type FromText = (text: unknown) => Span;
@@ -29,7 +30,7 @@ interface JsonForm {
   /** An item between the brackets. */
   readonly write: (item: Item, toText: ToText) => string;
   /** The items in a value's JSON text. */
-  readonly read: (json: Span, fromText: FromText) => Iterable<NewItem>;
+  readonly read: (json: Span, fromText: FromText) => Iterator<NewItem>;
   /** Those that are written as they are, unless all are base64; undefined for name and value. */
   readonly textsOf?: (item: Item) => readonly Span[];
   /** For people. */
@@ -150,9 +151,13 @@ const scoreText = (score: number): string =>
 // --- Reading ---
 
 /** A leaf of a value's JSON text, which has been checked. Throws `BAD_REQUEST` when it is no such value. */
-export function itemsFromJson(type: CollectionType, json: Span, isPacked: boolean): Bytes {
+export const itemsFromJson = (type: CollectionType, json: Span, isPacked: boolean): Bytes =>
+  atOnce(readingItems(type, json, isPacked));
+
+/** As `itemsFromJson`, in steps. An array is parsed in the first. */
+export function* readingItems(type: CollectionType, json: Span, isPacked: boolean): Work<Bytes> {
   const leaf = new LeafWriter(type);
-  for (const item of FORMS[type].read(json, isPacked ? fromPacked : fromPlain)) leaf.add(item);
+  yield* visitAll(FORMS[type].read(json, isPacked ? fromPacked : fromPlain), (item) => leaf.add(item));
   if (leaf.isEmpty) {
     throw new MinikeyError("BAD_REQUEST", `a ${type} without items is none: delete the key instead`);
   }

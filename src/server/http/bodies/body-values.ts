@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { uniqueNames } from "../../../codec/json-canonical.js";
 import { JsonTextScanner } from "../../../codec/json-text.js";
 import { spanOf } from "../../../collections/node.js";
-import { itemsFromJson } from "../../../commands/collections/items-json.js";
+import { readingItems } from "../../../commands/collections/items-json.js";
 import { asBytes, type Bytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { isCollection, VALUE_TYPES, type ValueType } from "../../../core/value-types.js";
@@ -12,6 +12,7 @@ import type { Exchange } from "../exchange.js";
 import type { HttpServices } from "../services.js";
 import { readBody } from "./body.js";
 import { type JsonObject, readJsonObject } from "./json-body.js";
+import { overTurns } from "./next-turn.js";
 
 export const OCTETS = "application/octet-stream";
 const JSON_MEDIA_TYPE = "application/json";
@@ -49,7 +50,7 @@ export async function readValue(
   if (body.length === 0) throw valueRequired();
 
   const members = await readJsonObject(body, ["value", "type", "ttl", "encoding"]);
-  const { type, value } = typedValue(members);
+  const { type, value } = await typedValue(members);
   if (value.length > limits.valueBytesMax) {
     throw new MinikeyError(
       "VALUE_TOO_LARGE",
@@ -75,13 +76,13 @@ export async function readJsonRequest(
   return readJsonObject(body, known);
 }
 
-function typedValue(members: JsonObject): { type: ValueType; value: Bytes } {
+async function typedValue(members: JsonObject): Promise<{ type: ValueType; value: Bytes }> {
   const kind = members.kind("value");
   if (kind === undefined) throw valueRequired();
   const isPacked = members.choice("encoding", ["base64", "utf-8"]) === "base64";
   const type = members.choice("type", VALUE_TYPES);
   if (type !== undefined && isCollection(type)) {
-    return { type, value: itemsFromJson(type, spanOf(members.json("value")), isPacked) };
+    return { type, value: await overTurns(readingItems(type, spanOf(members.json("value")), isPacked)) };
   }
   if (isPacked) {
     if (type === "json") throw new MinikeyError("BAD_REQUEST", 'a document has no "encoding"');

@@ -33,6 +33,15 @@ describe("hashes, lists, sets and sorted sets over HTTP", () => {
     });
   }
 
+  it("many items are read over many turns", async (t) => {
+    const harness = await startHarness(t);
+    const turns = t.mock.method(globalThis, "setImmediate").mock;
+    const value = Array.from({ length: 40_000 }, () => "e");
+    await harness.send("PUT", "/kv/k", { body: { type: "list", value } });
+    assert.ok(turns.callCount() >= 30, `${turns.callCount()} turns`);
+    assert.deepEqual(await command(harness, "LLEN", "k"), { reply: value.length });
+  });
+
   it("texts that are not UTF-8 come as base64, and go back so", async (t) => {
     const harness = await startHarness(t);
     await command(harness, "HSET", "k", { base64: "/w==" }, "v", "f", "w");
