@@ -253,7 +253,7 @@ const PLACES: readonly Mutant[] = [
     mistake:
       "A write does not wait for a read of several partitions that was sent before it and shows its key.",
     file: "src/node/protocol/context-order.ts",
-    text: "return this.#wideReads + this.#slotsWrites === 0 && !this.#isTaken(slots);",
+    text: "return this.#wideReads + this.#holdingWrites === 0 && !this.#isTaken(slots);",
     replacement: "return this.#wideReads + this.#slotsWrites === 0;",
     attack: PIPELINES,
   },

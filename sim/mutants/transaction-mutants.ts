@@ -32,6 +32,8 @@ const PUBLICATIONS: Attack = {
   options: { isFar: true, partitions: 4, durationMs: 3_000, workloads: ["publications"] },
   seedsMax: 200,
 };
+/** Two connections write their own keys and read each other's. */
+const CROSSINGS: Attack = { scenario: "crossings", seedsMax: 200 };
 /** One connection writes and reads the same keys, one by one and together. */
 const PIPELINES: Attack = {
   scenario: "any",
@@ -129,16 +131,17 @@ const CONNECTIONS: readonly Mutant[] = [
     mistake:
       "A write of another key does not wait for the transaction that its connection has sent before it.",
     file: "src/node/protocol/context-order.ts",
-    text: "return this.#wideReads + this.#slotsWrites === 0 && !this.#isTaken(slots);",
-    replacement: "return this.#wideReads === 0 && !this.#isTaken(slots);",
+    text: "return this.#wideReads + this.#holdingWrites === 0 && !this.#isTaken(slots);",
+    replacement:
+      "return this.#wideReads + this.#holdingWrites === this.#slotsWrites && !this.#isTaken(slots);",
     attack: PUBLICATIONS,
   },
   {
     name: "transaction-before-own-writes",
     mistake: "A transaction does not wait for what its connection has written before it.",
     file: "src/node/requests/earlier-commands.ts",
-    text: "this.#afterDecided(order, onOver);",
-    replacement: "onOver();",
+    text: "this.#afterDecided(order, () => order.afterReads(run));",
+    replacement: "order.afterReads(run);",
     attack: PUBLICATIONS,
   },
   {
@@ -153,17 +156,34 @@ const CONNECTIONS: readonly Mutant[] = [
     name: "transaction-before-own-reads",
     mistake: "A read shows what a transaction writes that its connection has sent after it.",
     file: "src/node/requests/earlier-commands.ts",
-    text: "else reader.afterReadsOf(context, onOver);",
-    replacement: "else onOver();",
+    text: "this.#afterDecided(order, () => order.afterReads(run));",
+    replacement: "this.#afterDecided(order, run);",
     attack: { ...PIPELINES, options: { ...PIPELINES.options, isFar: true } },
   },
   {
     name: "query-overtakes-transaction",
     mistake: "A query does not wait for a transaction that was sent before it and writes its key.",
     file: "src/node/protocol/context-order.ts",
-    text: "return this.#wideWrites === 0 && !this.#writtenSlots.hasAny(slots);",
+    text: "return this.#wideWrites + this.#slotsWrites === 0;",
     replacement: "return this.#wideWrites === 0;",
     attack: PIPELINES,
+  },
+  {
+    name: "read-before-own-transaction",
+    mistake:
+      "A read of another key does not wait for the transaction that its connection has sent before it.",
+    file: "src/node/protocol/context-order.ts",
+    text: "return wide + this.#slotsWrites === 0 && !this.#isTaken(slots);",
+    replacement: "return wide === 0 && !this.#isTaken(slots);",
+    attack: CROSSINGS,
+  },
+  {
+    name: "write-before-own-mget",
+    mistake: "A write of another key does not wait for the MGET that its connection has sent before it.",
+    file: "src/node/requests/dispatch/command-slots.ts",
+    text: "(slots.size > 1 && paths?.count !== 1)",
+    replacement: "paths?.count === 2",
+    attack: CROSSINGS,
   },
   {
     name: "shared-refusal-is-done",

@@ -244,6 +244,11 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "clients that repeat their writes",
     options: { workloads: ["repeats", "pipelines", "counters", "swaps"] },
   },
+  crossings: {
+    about:
+      "connections that write their own keys and read each other's, around commands over several partitions",
+    options: { partitions: 4, durationMs: 3_000, workloads: ["crossings", "publications"] },
+  },
   "own-writes": {
     about: "connections read their own writes and transactions, mostly at level stale, under all faults",
     options: { partitions: 4, durationMs: 4_000, workloads: ["own-writes"] },

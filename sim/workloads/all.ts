@@ -6,6 +6,7 @@ import { Collections, type CollectionsSettings } from "./collections/collections
 import { RULES } from "./collections/rules.js";
 import { Streams } from "./collections/streams.js";
 import { Counters } from "./counters.js";
+import { Crossings } from "./crossings.js";
 import { Documents } from "./documents.js";
 import { EventualCounters } from "./eventual-counters.js";
 import { EventualDeletes } from "./eventual-deletes.js";
@@ -85,6 +86,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
   { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
+  { name: "crossings", isSpecial: true, make: () => new Crossings() },
   { name: "own-writes", isSpecial: true, make: () => new OwnWrites("own-writes") },
   { name: "messages", isSpecial: true, make: () => new Messages() },
   { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },

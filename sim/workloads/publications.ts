@@ -4,18 +4,16 @@
  * has written before it, and before everything that it writes after it, for everyone.
  */
 import assert from "node:assert/strict";
-import { SLOT_COUNT, slotOfKey } from "../../src/sharding/slots.js";
 import { isKnown, isRefused, newContext, SimClient } from "../cluster/client.js";
 import type { SimNode } from "../cluster/cluster.js";
 import type { SimProcess } from "../world/world.js";
 import { finalValue } from "./final-read.js";
+import { spreadKeys } from "./spread-keys.js";
 import { repeat, type SimLoad, type SimWorkload } from "./workload.js";
 
 const DATA_KEYS = 3;
 const MARKS = 2;
 const READERS = 6;
-/** Of as many partitions as lives have, the first and the last are no smaller. */
-const END_SLOTS = 1_024;
 
 /** What one connection has written: numbers that grow. */
 interface Publisher {
@@ -37,16 +35,6 @@ interface Finding {
   readonly key: string;
   readonly marked: number;
   readonly found: number;
-}
-
-/** The first two lie at the two ends of the slots: in one partition only where there is no other. */
-function keysOf(name: string, kind: string, count: number): string[] {
-  return Array.from({ length: count }, (_, i) => {
-    const isAtItsEnd = (slot: number) => (i === 0 ? slot < END_SLOTS : slot >= SLOT_COUNT - END_SLOTS);
-    let key = `${name}${kind}${i}`;
-    for (let n = 0; i < 2 && !isAtItsEnd(slotOfKey(key)); n += 1) key = `${name}${kind}${i}.${n}`;
-    return key;
-  });
 }
 
 const numberIn = (answer: unknown): number => Number(answer ?? 0);
@@ -79,7 +67,7 @@ export class Publications implements SimWorkload {
   #connect(sim: SimNode): Publisher {
     this.#publishers += 1;
     const name = `u${this.#publishers}`;
-    const written = new Map(keysOf(name, "d", DATA_KEYS).map((key) => [key, new Set<number>()]));
+    const written = new Map(spreadKeys(`${name}d`, DATA_KEYS).map((key) => [key, new Set<number>()]));
     const { process } = sim;
     return { name, sim, process, context: newContext(), sent: 0, open: 0, written, uncertain: new Set() };
   }
@@ -95,7 +83,7 @@ export class Publications implements SimWorkload {
         this.#send(
           load,
           publisher,
-          ["SET", random.pick(keysOf(publisher.name, "m", MARKS)), `${number}`],
+          ["SET", random.pick(spreadKeys(`${publisher.name}m`, MARKS)), `${number}`],
           () => undefined,
         );
         continue;
@@ -103,7 +91,7 @@ export class Publications implements SimWorkload {
       for (const key of data) if (random.chance(0.5)) this.#write(load, publisher, [key], number);
       if (random.chance(0.4)) this.#write(load, publisher, data.slice(random.below(2)), number);
       if (random.chance(0.3)) this.#send(load, publisher, ["GET", random.pick(data)], () => undefined);
-      const marks = keysOf(publisher.name, "m", MARKS).flatMap((key) => [key, `${number}`]);
+      const marks = spreadKeys(`${publisher.name}m`, MARKS).flatMap((key) => [key, `${number}`]);
       this.#send(load, publisher, ["MSET", ...marks], () => undefined);
     }
   }
@@ -135,7 +123,7 @@ export class Publications implements SimWorkload {
       next();
       return;
     }
-    const mark = load.cluster.world.random.pick(keysOf(publisher.name, "m", MARKS));
+    const mark = load.cluster.world.random.pick(spreadKeys(`${publisher.name}m`, MARKS));
     client.send(["GET", mark], (marked) => {
       let open = publisher.written.size;
       for (const key of publisher.written.keys()) {
@@ -153,7 +141,7 @@ export class Publications implements SimWorkload {
     const publisher = this.#latest;
     const client = new SimClient(load.cluster);
     for (const key of publisher?.written.keys() ?? []) {
-      const marked = numberIn(await finalValue(load, client, keysOf(publisher?.name ?? "", "m", 1)[0]));
+      const marked = numberIn(await finalValue(load, client, spreadKeys(`${publisher?.name ?? ""}m`, 1)[0]));
       const found = numberIn(await finalValue(load, client, key));
       if (publisher !== undefined) this.#findings.push({ publisher, key, marked, found });
     }

@@ -7,9 +7,9 @@
  *
  * | starts while these are under way | read | write | slots read | slots write | wide read | wide write | alone |
  * | --- | --- | --- | --- | --- | --- | --- | --- |
- * | read | yes | yes | of other slots | of other slots | | | |
- * | write | yes | yes | of other slots | | | yes | |
- * | slots read | yes | yes | of other slots | of other slots | yes | | |
+ * | read | yes | yes | of other slots | | | | |
+ * | write | yes | yes | of one value elsewhere | | | yes | |
+ * | slots read | yes | yes | of other slots | | yes | | |
  * | slots write | yes | yes | of other slots | of other slots | | | |
  * | wide read | | | yes | | up to `limitWideReads` | | |
  * | wide write | yes | yes | | | | yes | |
@@ -20,10 +20,9 @@
  * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts).
  *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
- * until the writes before it are committed, which keeps up nobody else. What is sent later cannot change what it shows
- * or writes, as long as that is about other slots. A write waits for the slots writes before it all the same: others are
- * not to see it first. A `QUERY` waits for no read of its slots: all paths that begin alike
- * have one in common, and would be looked for one by one. Nothing passes a command that waits.
+ * until the writes before it are committed, and a slots write also until the reads before it are answered. What may pass
+ * a slots read, and why: docs/adr/0046. A `QUERY` waits for no read of its slots: all paths that begin alike have one in common,
+ * and would be looked for one by one. Nothing passes a command that waits.
  */
 
 import type { GroupId } from "../../core/ids.js";
@@ -50,6 +49,14 @@ export type CommandKind =
 
 /** Commands whose slots are known, and taken while they are under way. */
 export type SlotsKind = "slots-read" | "slots-write" | "query";
+
+/** What such a command keeps later ones from. */
+export interface Claim {
+  readonly kind: SlotsKind;
+  readonly slots: ReadonlySet<number>;
+  /** Those of other slots, too. */
+  readonly holdsWrites: boolean;
+}
 
 /** A command that waits for its turn; it counts itself in when it starts. */
 export interface DeferredCommand {
@@ -79,9 +86,11 @@ export class ContextOrder {
   #wideReads = 0;
   #wideReadsMax = Number.POSITIVE_INFINITY;
   #wideWrites = 0;
-  /** By the slots reads and slots writes under way, and by the slots writes alone. */
+  /** By the slots reads and slots writes under way. */
   readonly #takenSlots = new TakenSlots();
-  readonly #writtenSlots = new TakenSlots();
+  #holdingWrites = 0;
+  /** Slots writes that have started, and wait for the reads before them. */
+  #behindReads: (() => void)[] | undefined;
   #scripts = 0;
   #isAlone = false;
   /** Those before `#head` have started, and nothing is kept of them. */
@@ -159,12 +168,7 @@ export class ContextOrder {
     return this.#hasHadPlaces;
   }
 
-  /** Whether it matters which slots a `query` is about. */
-  get hasSlotsWrites(): boolean {
-    return this.#slotsWrites > 0;
-  }
-
-  /** Whether it matters which slots another command is about. */
+  /** Whether it matters which slots a command is about. */
   get hasTakenSlots(): boolean {
     return this.#slotsReads + this.#slotsWrites > 0;
   }
@@ -197,17 +201,23 @@ export class ContextOrder {
     this.#count(kind, parts - 1);
   }
 
-  /** A command of such a kind that has started is about these slots. */
-  takeSlots(kind: SlotsKind, slots: ReadonlySet<number>): void {
+  /** Of a command that has started. */
+  claim({ slots, holdsWrites }: Claim): void {
     this.#takenSlots.take(slots);
-    if (kind === "slots-write") this.#writtenSlots.take(slots);
+    if (holdsWrites) this.#holdingWrites += 1;
   }
 
-  /** Nothing need wait for it any more. */
-  finishSlots(kind: SlotsKind, slots: ReadonlySet<number>): void {
+  /** In place of `finish`: nothing need wait for its command any more. */
+  release({ kind, slots, holdsWrites }: Claim): void {
     this.#takenSlots.giveBack(slots);
-    if (kind === "slots-write") this.#writtenSlots.giveBack(slots);
+    if (holdsWrites) this.#holdingWrites -= 1;
     this.finish(kind);
+  }
+
+  /** For a slots write that has started, beside which no read does: calls `run` once the reads before it are answered. */
+  afterReads(run: () => void): void {
+    if (this.#reads + this.#slotsReads === 0) run();
+    else (this.#behindReads ??= []).push(run);
   }
 
   defer(command: DeferredCommand): void {
@@ -221,6 +231,11 @@ export class ContextOrder {
   /** A command under way has been answered. Starts what may start now. */
   finish(kind: CommandKind): void {
     this.#count(kind, -1);
+    const behindReads = this.#behindReads;
+    if (behindReads !== undefined && this.#reads + this.#slotsReads === 0) {
+      this.#behindReads = undefined;
+      for (const run of behindReads) run();
+    }
     if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 
@@ -230,14 +245,15 @@ export class ContextOrder {
     const wide = this.#wideReads + this.#wideWrites;
     switch (kind) {
       case "read":
+        return wide + this.#slotsWrites === 0 && !this.#isTaken(slots);
+      case "write":
+        return this.#wideReads + this.#holdingWrites === 0 && !this.#isTaken(slots);
+      case "slots-read":
+        return this.#wideWrites + this.#slotsWrites === 0 && !this.#isTaken(slots);
+      case "query":
+        return this.#wideWrites + this.#slotsWrites === 0;
       case "slots-write":
         return wide === 0 && !this.#isTaken(slots);
-      case "write":
-        return this.#wideReads + this.#slotsWrites === 0 && !this.#isTaken(slots);
-      case "slots-read":
-        return this.#wideWrites === 0 && !this.#isTaken(slots);
-      case "query":
-        return this.#wideWrites === 0 && !this.#writtenSlots.hasAny(slots);
       case "wide-write":
         return this.#wideReads === 0 && !this.hasTakenSlots;
       case "wide-read":

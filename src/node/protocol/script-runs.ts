@@ -13,6 +13,8 @@ const NEAR = 8;
 
 const isTransaction = ({ kind }: DeferredCommand): boolean => kind === "script" || kind === "slots-write";
 
+const mayWrite = (command: DeferredCommand): boolean => command.kind === "write" || isTransaction(command);
+
 /** Not a read of one key that waits since it has no replica here: plain commands do not begin to share their outcome. */
 const readsSeveral = ({ kind, slots }: DeferredCommand): boolean =>
   kind === "slots-read" && typeof slots === "object" && slots.size > 1;
@@ -23,23 +25,26 @@ export const bringsCompany = (command: DeferredCommand): boolean =>
 
 /** How many go together, from the first of those that wait on. `hasScripts`: some are under way. */
 export function countAsScripts(ahead: readonly DeferredCommand[], hasScripts: boolean): number {
-  const count = ahead.findIndex((_, i) => (hasScripts || i > 0) && isStop(ahead, i)) + 1;
+  const hasWrites = ahead.some(mayWrite);
+  const count = ahead.findIndex((_, i) => (hasScripts || i > 0) && isStop(ahead, i, hasWrites)) + 1;
   const run = ahead.slice(0, count);
-  const isWorthIt = hasScripts || (count > 0 && (isWaitedFor(ahead, 0) || keepsUpWrites(run)));
+  const isWorthIt = hasScripts || (count > 0 && (isWaitedFor(ahead, 0) || keepsUpOthers(run)));
   return isWorthIt && run.every((one) => one.kind === "script" || one.mayBeScript?.(run.at(-1))) ? count : 0;
 }
 
-/** All up to this one may go with those before. */
-const isStop = (ahead: readonly DeferredCommand[], at: number): boolean =>
-  isTransaction(ahead[at]) || (at <= NEAR && readsSeveral(ahead[at]) && isWaitedFor(ahead, at));
+/** All up to this one may go with those before. A read of several keys costs a round among writes, and else seldom. */
+function isStop(ahead: readonly DeferredCommand[], at: number, hasWrites: boolean): boolean {
+  if (!readsSeveral(ahead[at])) return isTransaction(ahead[at]);
+  return hasWrites || (at <= NEAR && isWaitedFor(ahead, at));
+}
 
 /** One soon behind it is about its slots. */
 const isWaitedFor = (ahead: readonly DeferredCommand[], at: number): boolean =>
   ahead.slice(at + 1, at + 1 + NEAR).some(({ slots }) => meet(ahead[at].slots, slots));
 
-/** Reads of other slots wait for no slots write. */
-const keepsUpWrites = (run: readonly DeferredCommand[]): boolean =>
-  run[0].kind === "slots-write" && run.some(({ kind }) => kind === "write" || kind === "script");
+/** Whether the first is waited for, whatever its slots: a slots write by all but its like, a read of several keys by writes. */
+const keepsUpOthers = (run: readonly DeferredCommand[]): boolean =>
+  run[0].kind === "slots-write" ? run.some(({ kind }) => kind !== "slots-write") : run.some(mayWrite);
 
 function meet(first: Slots | undefined, other: Slots | undefined): boolean {
   if (typeof first !== "object" || other === undefined) return false;

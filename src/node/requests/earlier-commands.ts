@@ -8,7 +8,6 @@ import { type GroupId, type KeyspaceId, keyspaceOf } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Route } from "../cluster/router.js";
 import type { ContextOrder } from "../protocol/context-order.js";
-import type { RequestContext } from "../protocol/database.js";
 import type { EndingKeys } from "./ending-keys.js";
 import type { PartitionReader } from "./reads/partition-reader.js";
 import type { Rounds } from "./rounds.js";
@@ -58,29 +57,10 @@ export class EarlierCommands {
     else goOn();
   }
 
-  /**
-   * Calls `run` once everybody sees what has become of all writes of the context, and its reads of these groups are
-   * answered: those that came before this call.
-   */
-  afterCommands(
-    context: RequestContext,
-    order: ContextOrder,
-    groups: Iterable<GroupId>,
-    run: () => void,
-  ): void {
-    let open = 1;
-    const onOver = () => {
-      open -= 1;
-      if (open === 0) run();
-    };
+  /** Calls `run` once everybody sees what has become of all writes of the context, and its reads are answered. */
+  afterCommands(order: ContextOrder, run: () => void): void {
     if (order.hasOpenReads) this.#parts.rounds.hurry();
-    for (const group of order.hasOpenReads ? groups : []) {
-      open += 1;
-      const reader = this.#parts.readers.get(group);
-      if (reader === undefined) onOver();
-      else reader.afterReadsOf(context, onOver);
-    }
-    this.#afterDecided(order, onOver);
+    this.#afterDecided(order, () => order.afterReads(run));
   }
 
   #afterDecided(order: ContextOrder, run: () => void): void {

@@ -115,7 +115,7 @@ export class CommandDispatch {
     const order = (context.order ??= new ContextOrder());
     const kind = this.#kinds.kindOf(spec, admitted, partition, route, order);
     const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
-    const needsSlots = kind === "query" ? order.hasSlotsWrites : order.hasTakenSlots;
+    const needsSlots = kind !== "query" && order.hasTakenSlots;
     if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);
     else this.#defer(command, order);
   }

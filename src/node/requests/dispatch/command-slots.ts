@@ -9,11 +9,12 @@ import type { Args, CommandSpec } from "../../../commands/types.js";
 import { listOf } from "../../../core/lists.js";
 import { PathList } from "../../../document/path-list.js";
 import { GrowingKey, SLOT_COUNT } from "../../../sharding/slots.js";
+import type { Claim, SlotsKind } from "../../protocol/context-order.js";
 import { ANY_SLOT, type Slots } from "../../protocol/taken-slots.js";
 
 /** What the command may have to wait for. */
 export function slotsOf(spec: CommandSpec, args: Args): Slots {
-  if (spec.routing === "query") return slotsTakenBy(spec, args);
+  if (spec.routing === "query") return slotsOfPaths(pathsOf(spec, args));
   const { first, last } = spec.keys;
   if (first === 0 || (spec.keysInside?.(args).length ?? 0) > 0) return ANY_SLOT;
   return first === last ? slotOfArg(args, first) : slotsOfKeys(spec, args);
@@ -27,17 +28,27 @@ function slotsOfKeys(spec: CommandSpec, args: Args): ReadonlySet<number> {
   return new Set(keyIndexes(spec, args).map((i) => slotOfArg(args, i)));
 }
 
-/** The slots of all keys that a command over several partitions may look at or write. */
-export function slotsTakenBy(spec: CommandSpec, args: Args): ReadonlySet<number> {
-  if (spec.routing !== "query") return slotsOfKeys(spec, args);
+/** A `QUERY` counts as a read of one key, in however many it has to look for its value (docs/adr/0046). */
+export function claimOf(spec: CommandSpec, args: Args, kind: SlotsKind): Claim {
+  const paths = spec.routing === "query" ? pathsOf(spec, args) : undefined;
+  const slots = paths === undefined ? slotsOfKeys(spec, args) : slotsOfPaths(paths);
+  return { kind, slots, holdsWrites: kind === "slots-write" || (slots.size > 1 && paths?.count !== 1) };
+}
+
+function pathsOf(spec: CommandSpec, args: Args): PathList {
   const paths = new PathList();
-  const slots = new Set<number>();
   try {
     planQuery(spec, args, paths);
+    return paths;
   } catch {
     // Whoever carries it out says what is wrong with it, and looks at nothing.
-    return slots;
+    return new PathList();
   }
+}
+
+/** Of all keys that they may mean. */
+function slotsOfPaths(paths: PathList): ReadonlySet<number> {
+  const slots = new Set<number>();
   const growing = new GrowingKey();
   for (let path = 0; path < paths.count; path += 1) {
     growing.reset(paths.bytes, paths.startOf(path));

@@ -17,7 +17,7 @@ import type { Coordinator } from "../coordinator.js";
 import type { Requests } from "../requests.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
 import type { CommandKinds } from "./command-kinds.js";
-import { slotsTakenBy } from "./command-slots.js";
+import { claimOf } from "./command-slots.js";
 import { OrderedTransaction } from "./ordered-transaction.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
@@ -139,19 +139,19 @@ export class CommandStarter {
     this.#requests.read(group, spec, args, route.guarantee, { onReply, owner: context }, undefined);
   }
 
-  /** It comes after the writes before it. What follows need not wait, unless it is about the same slots. */
+  /** It comes after the writes before it. */
   #startSlotsRead(command: PlacedCommand, kind: SlotsKind): void {
     const { spec, args, partition, route, context, sink } = command;
     const order = (context.order ??= new ContextOrder());
-    const slots = slotsTakenBy(spec, args);
-    order.takeSlots(kind, slots);
+    const claim = claimOf(spec, args, kind);
+    order.claim(claim);
     const kept = copyArgs(args, pooledCopy);
     const keptBytes = kept.bytesUsed;
     order.keep(keptBytes);
     const onReply = (reply: Reply) => {
       order.letGo(keptBytes);
       sink.onReply(reply);
-      order.finishSlots(kind, slots);
+      order.release(claim);
     };
     const read = (isSeen: boolean) => {
       const now = this.#parts.router.current(route);
@@ -169,22 +169,15 @@ export class CommandStarter {
     });
   }
 
-  /**
-   * It comes after all that was written before it, and for those who read the same partitions after what they read. What
-   * follows need not wait, unless it is about the same slots: then until the transaction is committed.
-   */
+  /** It comes after all commands before it. Those that follow wait until it is committed, but for its like. */
   #startSlotsWrite(command: PlacedCommand): void {
     const { spec, args, route, context } = command;
     const order = (context.order ??= new ContextOrder());
-    const slots = slotsTakenBy(spec, args);
-    order.takeSlots("slots-write", slots);
-    const transaction = new OrderedTransaction(command, order, this.#requests.earlier, slots);
+    const claim = claimOf(spec, args, "slots-write");
+    order.claim(claim);
+    const transaction = new OrderedTransaction(command, order, this.#requests.earlier, claim);
     this.#takeovers.whenOver(route, () => {
-      const { keyspace, partitionOf } = this.#parts.router.current(route);
-      const groups = new Set([...slots].map((slot) => groupIn(keyspace, partitionOf(slot))));
-      this.#requests.earlier.afterCommands(context, order, groups, () =>
-        this.#coordinator.transact(transaction),
-      );
+      this.#requests.earlier.afterCommands(order, () => this.#coordinator.transact(transaction));
     });
   }
 

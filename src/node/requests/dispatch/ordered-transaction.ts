@@ -4,7 +4,7 @@ import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.j
 import { pooledCopy } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Route } from "../../cluster/router.js";
-import type { ContextOrder } from "../../protocol/context-order.js";
+import type { Claim, ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { asErrorOfRead } from "../../protocol/refusal.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
@@ -20,16 +20,16 @@ export class OrderedTransaction implements AskedTransaction {
   readonly context: RequestContext;
   readonly #order: ContextOrder;
   readonly #earlier: EarlierCommands;
-  readonly #slots: ReadonlySet<number> | undefined;
+  readonly #claim: Claim | undefined;
   readonly #sink: ReplySink;
   #isWaitedFor = true;
 
-  /** `slots`: that it has taken; undefined for one that counts as a script. */
+  /** `claim`: undefined for one that counts as a script. */
   constructor(
     { spec, args, route, context, sink }: PlacedCommand,
     order: ContextOrder,
     earlier: EarlierCommands,
-    slots?: ReadonlySet<number>,
+    claim?: Claim,
   ) {
     this.spec = spec;
     this.args = copyArgs(args, pooledCopy);
@@ -38,7 +38,7 @@ export class OrderedTransaction implements AskedTransaction {
     this.context = context;
     this.#order = order;
     this.#earlier = earlier;
-    this.#slots = slots;
+    this.#claim = claim;
     this.#sink = sink;
     order.keep(this.args.bytesUsed);
   }
@@ -59,7 +59,7 @@ export class OrderedTransaction implements AskedTransaction {
     this.#isWaitedFor = false;
     this.#earlier.noteTransaction(this.#order);
     this.place.end();
-    if (this.#slots === undefined) this.#order.finish("script");
-    else this.#order.finishSlots("slots-write", this.#slots);
+    if (this.#claim === undefined) this.#order.finish("script");
+    else this.#order.release(this.#claim);
   }
 }

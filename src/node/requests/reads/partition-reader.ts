@@ -30,7 +30,6 @@ import type { Awaited } from "../turn-work.js";
 import { type SentBatch, WritePlaces } from "../writes/write-places.js";
 import { KeptReplies } from "./kept-replies.js";
 import { ReadBatch } from "./read-batch.js";
-import { ReadFollowers } from "./read-followers.js";
 import type { ReaderHost } from "./reader-host.js";
 import { RemoteReads } from "./remote-reads.js";
 import { StalledReads } from "./stalled-reads.js";
@@ -68,7 +67,6 @@ export class PartitionReader implements BatchPlaces {
   #open = 0;
   readonly #kept: KeptReplies;
   readonly #remote: RemoteReads;
-  readonly #followers = new ReadFollowers();
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
 
@@ -138,11 +136,6 @@ export class PartitionReader implements BatchPlaces {
     }
     batch.add(spec, args, sink, context, this.writes, behind);
     this.#host.onRead(this, context);
-  }
-
-  /** Calls `run` once all reads that the context has asked for here so far are carried out, or refused. */
-  afterReadsOf(context: RequestContext, run: () => void): void {
-    this.#followers.add(this.#batches, context, run);
   }
 
   get #batches(): readonly ReadBatch[] {
@@ -413,7 +406,6 @@ export class PartitionReader implements BatchPlaces {
 
   /** All of that is answered: whoever waits for it goes on. */
   end(): void {
-    this.#followers.end();
     this.writes.end();
   }
 
@@ -552,7 +544,6 @@ export class PartitionReader implements BatchPlaces {
     this.#open -= 1;
     if (when === "now") answer(read.sink, read.context, "read", reply);
     else this.#kept.answerLater(read.sink, read.context, reply);
-    this.#followers.onAnswered(batch, i);
   }
 
   /** Answers whatever waits for more than its turn. */

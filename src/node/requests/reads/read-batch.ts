@@ -108,7 +108,7 @@ export class ReadBatch {
 
   /** Shares its owners out among itself and new batches, `count` in all at most. Returns the new ones. `args` is scratch space. */
   divide(count: number, args: Args): ReadBatch[] {
-    // Those with a context have places, and are waited for in this batch (read-followers.ts).
+    // Those with a context have places, which this batch keeps in order.
     if (this.late.size > 0 || this.contexts.some((context) => context !== undefined)) return [];
     const shares: ReadBatch[] = [this];
     const shareOf = new Map<object, number>();

@@ -6,7 +6,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { Draft } from "../../../../src/commands/transactions/draft.js";
 import { Args, makeArgs } from "../../../../src/commands/types.js";
 import { PathList } from "../../../../src/document/path-list.js";
-import { slotsTakenBy } from "../../../../src/node/requests/dispatch/command-slots.js";
+import { claimOf } from "../../../../src/node/requests/dispatch/command-slots.js";
 import { SnapshotReads } from "../../../../src/node/requests/reads/snapshot-reads.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
 import { SLOT_COUNT } from "../../../../src/sharding/slots.js";
@@ -120,7 +120,7 @@ test("MGET through a node without replicas of all keys asks the partitions over 
 
 test("a command of more keys than there are slots takes all slots", () => {
   const args = makeArgs(["MGET", ...KEYS, ...KEYS]);
-  assert.equal(slotsTakenBy(COMMANDS.byName("MGET")!, args).size, SLOT_COUNT);
+  assert.equal(claimOf(COMMANDS.byName("MGET")!, args, "slots-read").slots.size, SLOT_COUNT);
 });
 
 test("EXISTS in an eventual keyspace goes over several turns", async (t) => {

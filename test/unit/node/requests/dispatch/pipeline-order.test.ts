@@ -90,50 +90,59 @@ test("of two reads of one connection, each of one key or of several, the later s
   isOver = true;
 });
 
-test("a read of several partitions does not make what is sent after it wait for what was sent before", async () => {
+/** The names of the commands in the order of their answers. `a` is held by a transaction of another node for a while. */
+async function answeredBesideLock(...commands: string[]): Promise<string[]> {
   const cluster = await startedCluster({ replicas: 3, partitions: 3 });
   const [sim, far, near] = cluster.nodes;
   // Until each leads one.
   await pass(cluster, 10_000);
   const leaderOf = (key: string) => sim.node?.status().partitions[partitionOfKey(key, 3)].leader;
-  const [a, b, c] = [far, near, sim].map(
-    ({ id }) => keysApart(3, 3).find((key) => leaderOf(key) === id) ?? assert.fail(id),
-  );
+  const ledBy = ({ id }: SimNode, prefix?: string) =>
+    keysApart(3, 3, prefix).find((key) => leaderOf(key) === id) ?? assert.fail(id);
+  const keys = { a: ledBy(far), b: ledBy(near), c: ledBy(sim), d: ledBy(near, "d") };
+  const named = new Map(Object.entries(keys));
   for (const { id } of [sim, near]) cluster.world.network.setDistance(far.id, id, 20);
+  await ask(cluster, sim, ["SET", keys.c, "0"]);
   const context = newContext();
   const answered: string[] = [];
-  const send = (...words: string[]) =>
-    cluster.submissions.submit(sim, words, context, () => answered.push(words.join(" ")));
-  await ask(cluster, sim, ["SET", c, "0"]);
-  send("GET", c);
-  // Held by a partition's lock, a write is not answered for a while.
-  cluster.submissions.submit(cluster.nodes[1], ["MSET", a, "x", b, "x"], newContext(), () => undefined);
-  await until(cluster, "it is held", () => lockedKeys(cluster).includes(a));
-  send("SET", a, "1");
-  send("MGET", a, b);
-  send("SET", c, "1");
-  send("GET", c);
-  await until(cluster, "all are answered", () => answered.length === 5);
-  assert.equal(answered.at(-1), `MGET ${a} ${b}`, answered.join(", "));
+  const send = (command: string) => {
+    const words = command.split(" ").map((word) => named.get(word) ?? word);
+    cluster.submissions.submit(sim, words, context, () => answered.push(words[0]));
+  };
+  send("GET c");
+  cluster.submissions.submit(far, ["MSET", keys.a, "1", keys.b, "1"], newContext(), () => undefined);
+  await until(cluster, "it is held", () => lockedKeys(cluster).includes(keys.a));
+  for (const command of commands) send(command);
+  await until(cluster, "all are answered", () => answered.length === 1 + commands.length);
+  return answered.slice(1);
+}
+
+test("an MGET that has to wait is passed by reads of other keys, and by no write", async () => {
+  assert.deepEqual(await answeredBesideLock("MGET a b", "GET c", "SET c 1"), ["GET", "MGET", "SET"]);
 });
 
-test("an MSET holds up writes behind it on its connection, and no reads but those of its keys", async () => {
-  const cluster = await startedCluster({ replicas: 3, partitions: 3 });
-  const [sim] = cluster.nodes;
-  const [a, b, c] = keysApart(3, 3);
-  const context = newContext();
-  const answered: string[] = [];
-  const send = (...words: string[]) =>
-    cluster.submissions.submit(sim, words, context, (answer) =>
-      answered.push(`${words[0]} ${words[1]}: ${String(answer)}`),
-    );
-  send("MSET", a, "1", b, "1");
-  send("GET", c);
-  send("GET", a);
-  send("SET", c, "1");
-  await until(cluster, "all are answered", () => answered.length === 4);
-  assert.deepEqual(answered.slice(0, 2), [`GET ${c}: null`, `MSET ${a}: OK`]);
-  assert.deepEqual(new Set(answered.slice(2)), new Set([`GET ${a}: 1`, `SET ${c}: OK`]));
+test("a QUERY that has to wait is passed by a write of another partition, as a GET is", async () => {
+  assert.deepEqual(await answeredBesideLock("QUERY a", "SET c 1"), ["SET", "QUERY"]);
+});
+
+test("an MSET waits for the reads before it, also for those of other partitions", async () => {
+  assert.deepEqual(await answeredBesideLock("GET a", "MSET c 1 d 1"), ["GET", "MSET"]);
+});
+
+test("of two connections that each send an MSET and read what the other writes, one at least finds it", async () => {
+  const cluster = await startedCluster({ partitions: 3 });
+  for (const read of ["GET", "QUERY", "MGET"]) {
+    const pairs = ["x", "y"].map((name) => keysApart(3, 2, `${name}${read}`));
+    const found: unknown[] = [];
+    for (const [i, [a, b]] of pairs.entries()) {
+      const [sim, context, others] = [cluster.nodes[i], newContext(), pairs[1 - i]];
+      cluster.submissions.submit(sim, ["MSET", a, "1", b, "1"], context, () => undefined);
+      const words = [read, ...(read === "MGET" ? others : [others[0]])];
+      cluster.submissions.submit(sim, words, context, (answer) => found.push(answer));
+    }
+    await until(cluster, "both have read", () => found.length === 2);
+    assert(found.flat().includes("1"), `${read}: ${found.join(" and ")}`);
+  }
 });
 
 test("MSETs that come together go as one transaction, and one whose key is held keeps up no other", async () => {
