@@ -154,11 +154,11 @@ const CONNECTIONS: readonly Mutant[] = [
   },
   {
     name: "transaction-before-own-reads",
-    mistake: "A read shows what a transaction writes that its connection has sent after it.",
+    mistake: "A transaction does not wait for the reads that its connection has sent before it.",
     file: "src/node/requests/earlier-commands.ts",
     text: "this.#afterDecided(order, () => order.afterReads(run));",
     replacement: "this.#afterDecided(order, run);",
-    attack: { ...PIPELINES, options: { ...PIPELINES.options, isFar: true } },
+    attack: CROSSINGS,
   },
   {
     name: "query-overtakes-transaction",
