@@ -16,6 +16,7 @@ import { type Item, itemsOf, LeafWriter, type NewItem } from "../../collections/
 import { type NodeBytes, type Span, spanOf } from "../../collections/node.js";
 import { ID_BYTES, idText, parseId } from "../../collections/stream-id.js";
 import { entryKey, fieldsIn, fieldsValue, isEntry } from "../../collections/stream-layout.js";
+import { assert } from "../../core/assert.js";
 import { type Bytes, base64ToBytes, utf8ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { shorten } from "../../core/text.js";
@@ -154,7 +155,7 @@ const scoreText = (score: number): string =>
 export const itemsFromJson = (type: CollectionType, json: Span, isPacked: boolean): Bytes =>
   atOnce(readingItems(type, json, isPacked));
 
-/** As `itemsFromJson`, in steps. An array is parsed in the first. */
+/** As `itemsFromJson`, in steps. */
 export function* readingItems(type: CollectionType, json: Span, isPacked: boolean): Work<Bytes> {
   const leaf = new LeafWriter(type);
   yield* visitAll(FORMS[type].read(json, isPacked ? fromPacked : fromPlain), (item) => leaf.add(item));
@@ -166,15 +167,38 @@ export function* readingItems(type: CollectionType, json: Span, isPacked: boolea
 
 const parse = ({ bytes, start, end }: Span): unknown => JSON.parse(bytes.utf8Slice(start, end));
 
-function listIn(json: Span, what: string): readonly unknown[] {
-  const value = parse(json);
-  if (!Array.isArray(value)) throw unexpected(what, value);
-  return value;
-}
-
 const QUOTE = 0x22;
 const COMMA = 0x2c;
+const OPEN_BRACKET = 0x5b;
+const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
+
+/** A parsed array takes several times its text on the heap, and a node reads many bodies side by side. */
+const PARSED_SLICE_BYTES = 16 * 1024;
+
+/** The elements of an array, which is parsed a slice at a time. */
+function* listIn(json: Span, what: string): IterableIterator<unknown> {
+  const { bytes, end } = json;
+  let at = skipJsonSpace(bytes, json.start, end);
+  if (bytes[at] !== OPEN_BRACKET) throw unexpected(what, parse(json));
+  if (bytes[skipJsonSpace(bytes, at + 1, end)] === CLOSE_BRACKET) return;
+  const scanner = new JsonTextScanner();
+  do {
+    const start = at + 1;
+    at = sliceEnd(scanner, { bytes, start, end });
+    yield* JSON.parse(`[${bytes.utf8Slice(start, at)}]`) as readonly unknown[];
+  } while (bytes[at] === COMMA);
+}
+
+/** Where the comma or bracket is that ends the first slice of these elements. */
+function sliceEnd(scanner: JsonTextScanner, { bytes, start, end }: Span): number {
+  for (let at = start; ; at += 1) {
+    const elementEnd = scanner.value(bytes, skipJsonSpace(bytes, at, end), end);
+    assert(elementEnd >= 0, "the JSON text has been checked");
+    at = skipJsonSpace(bytes, elementEnd, end);
+    if (bytes[at] !== COMMA || at - start >= PARSED_SLICE_BYTES) return at;
+  }
+}
 
 /** In their order, which an object of JavaScript would not keep. */
 function* membersIn(json: Span, what: string): IterableIterator<readonly [name: unknown, value: unknown]> {
