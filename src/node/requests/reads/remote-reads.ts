@@ -38,6 +38,8 @@ export interface AskingReader {
 
 /** A batch becomes so many at a time: thousands of connections may be waiting for the same lock. */
 const SHARES_MAX = 32;
+/** Among so many none is divided: each is a request at every repeat, and each answer is looked for among all. */
+const BATCHES_MAX = 1_024;
 
 export class RemoteReads {
   readonly #reader: AskingReader;
@@ -108,12 +110,19 @@ export class RemoteReads {
   onStillLocked(request: number): void {
     const asked = this.#reader.asked();
     const at = asked.findIndex((each) => each.forwarded?.isAsked(request) === true);
-    const batch = at === -1 ? undefined : asked[at];
-    if (batch?.forwarded?.isRepeated !== true) return;
-    const shares = batch.divide(SHARES_MAX, this.#args);
-    if (shares.length === 0) return;
-    this.#reader.insert(at + 1, shares);
+    if (at === -1 || !this.#divide(at)) return;
+    // Asked for anew, those behind it count as not repeated: one by one, each would be divided a repeat after the last.
+    for (let next = at + 1; next < this.#reader.asked().length; next += 1) this.#divide(next);
     this.#reader.askAgainFrom(at);
+  }
+
+  /** That batch of `asked`, if it was asked for again. False when it stays whole. */
+  #divide(at: number): boolean {
+    const asked = this.#reader.asked();
+    if (asked.length >= BATCHES_MAX || asked[at].forwarded?.isRepeated !== true) return false;
+    const shares = asked[at].divide(SHARES_MAX, this.#args);
+    this.#reader.insert(at + 1, shares);
+    return shares.length > 0;
   }
 
   /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */

@@ -105,3 +105,18 @@ test("on a node without a replica, a read that waits for a lock keeps none of ot
     answers.map((_, i) => (i % 20 === 3 ? "old" : null)),
   );
 });
+
+test("nor do reads of the locked key that come in many turns, each beside others", async (t) => {
+  const { cluster, leader, outsider = assert.fail() } = await startRoles(4);
+  const release = await lock(t, cluster, leader, "locked");
+  const locked: unknown[][] = [];
+  const free: unknown[][] = [];
+  for (let turn = 0; turn < 20; turn += 1) {
+    locked.push(send(cluster, outsider, "GET locked"));
+    free.push(send(cluster, outsider, "GET free"));
+    await pass(cluster, 5);
+  }
+  await until(cluster, "the others are answered", () => free.every(([answer]) => answer === null), 1_500);
+  release();
+  await until(cluster, "all are answered", () => locked.every(([answer]) => answer === "old"));
+});
