@@ -6,7 +6,7 @@
  * A read that meets a transaction's lock waits for its end. One that meets a key whose time has come, as far as this
  * node knows, has it purged first: else another replica, which knows another time, could still show what was already
  * gone. By the leader's it may not be time yet; then the read goes by the partition's time, which that of
- * the purge is a part of, and shows the key. Neither waits past the next write of its key (stalled-reads.ts).
+ * the purge is a part of, and shows the key. Neither waits past a write of its key that begins later (stalled-reads.ts).
  *
  * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
  * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.

@@ -2,7 +2,8 @@
  * Reads of one key whose moment has come, and that wait for a lock to go or for their key to be purged.
  *
  * Later commands of their connections do not wait for them. So such a read is carried out before anybody writes its key again:
- * it would else show a newer state of the partition than those commands have met.
+ * it would else show a newer state of the partition than those commands have met. It does show the transaction that has the
+ * lock, and writes that the leader took before the key was due (docs/adr/0046).
  */
 import type { Args } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
