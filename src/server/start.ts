@@ -7,6 +7,7 @@ import { nodeId } from "../core/ids.js";
 import { systemClock } from "../platform/clock.js";
 import { freePort } from "../platform/free-port.js";
 import { openLogger } from "../platform/logger.js";
+import { availableBytes } from "../platform/memory.js";
 import { openFilesMax } from "../platform/open-files.js";
 import { UNGREETED_MAX } from "../platform/tcp-transport.js";
 import type { Logger } from "../ports/logger.js";
@@ -115,7 +116,7 @@ export async function startServer(
     database: node,
     logger,
     clock,
-    limits,
+    limits: { ...limits, memoryBytes: availableBytes() },
     measures,
     tls,
     remoteClients: remoteClients(access, config.plaintext ?? (tls === undefined ? "allow" : "refuse")),

@@ -7,6 +7,8 @@ export class ServerStats {
   connections = 0;
   connectionsReceived = 0;
   rejectedConnections = 0;
+  /** Disconnected, as all clients together had too much unread. */
+  evictedClients = 0;
   inputBytes = 0;
   outputBytes = 0;
   /** Errors answered, by their first word. */
@@ -30,6 +32,7 @@ export class ServerStats {
     this.commands = 0;
     this.connectionsReceived = 0;
     this.rejectedConnections = 0;
+    this.evictedClients = 0;
     this.inputBytes = 0;
     this.outputBytes = 0;
     this.errors.clear();

@@ -20,6 +20,15 @@ export function logDropped(
   logger.warn(problem, { client, unsentBytes, unsentBytesMax: limits.outputBytesMax });
 }
 
+export function logEvicted(
+  { logger, outputBudget }: Pick<ConnectionHost, "logger" | "outputBudget">,
+  client: string,
+  unsentBytes: number,
+): void {
+  const problem = "disconnected the client with most unread, as all together have too much";
+  logger.warn(problem, { client, unsentBytes, allUnsentBytesMax: outputBudget.bytesMax });
+}
+
 export function logFailed({ logger }: Pick<ConnectionHost, "logger">, client: string, error: Error): void {
   logger.debug("client connection failed", { client, error: error.message });
 }

@@ -16,6 +16,7 @@ import type { Forwarded } from "./forwarded.js";
 import type { LocalReply } from "./local/services.js";
 import { type ParserLimits } from "./parsing/parser.js";
 import type { InTurn } from "./replies/in-turn.js";
+import type { OutputBudget } from "./replies/output-budget.js";
 import type { ReplyCopies } from "./replies/reply-copies.js";
 import type { WriterPool } from "./replies/writer-pool.js";
 
@@ -43,6 +44,7 @@ export interface ConnectionHost extends BlockedHost {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly limits: ConnectionLimits;
+  readonly outputBudget: OutputBudget;
   readonly copies: ReplyCopies;
   readonly writers: WriterPool;
   readonly requests: RequestMeter;

@@ -346,6 +346,10 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     return this.#replies.pendingCount;
   }
 
+  get isClosed(): boolean {
+    return this.#replies.isClosed;
+  }
+
   get isPaused(): boolean {
     return this.#paused;
   }

@@ -25,6 +25,7 @@ import type { CommandMeasure, RequestMeter } from "../metrics/request-meter.js";
 import type { ServerStats } from "../metrics/server-stats.js";
 import type { SlowLog } from "../metrics/slow-log.js";
 import type { RemoteClients } from "../remote-clients.js";
+import { logEvicted } from "./bad-requests.js";
 import { BlockedClients } from "./blocked-clients.js";
 import { ClientBuffers } from "./client-buffers.js";
 import { Connection } from "./connection.js";
@@ -35,6 +36,7 @@ import { LocalCommands } from "./local-commands.js";
 import { ByteBudget } from "./parsing/byte-budget.js";
 import { PutBack } from "./put-back.js";
 import type { InTurn } from "./replies/in-turn.js";
+import { OutputBudget } from "./replies/output-budget.js";
 import { PushEncoder } from "./replies/push-encoder.js";
 import { ReplyCopies } from "./replies/reply-copies.js";
 import { WriterPool } from "./replies/writer-pool.js";
@@ -46,6 +48,8 @@ export interface RespLimits {
   readonly valueBytesMax: number;
   /** Unsent replies of one client at which it is disconnected. */
   readonly outputBytesMax?: number;
+  /** What the process may use: all clients together get a part of it for theirs. No limit by default. */
+  readonly memoryBytes?: number;
   /** As `ConnectionLimits` has it. */
   readonly refusesReads?: boolean;
   /** Large commands that arrive at the same time, of all clients together. */
@@ -98,6 +102,8 @@ const INPUT_BYTES_MAX = 512 * 1024 * 1024;
 const PENDING_REQUESTS_MAX = 65_536;
 /** A command may hold several values, but not any number of them. */
 const COMMAND_BYTES_MIN = 64 * 1024 * 1024;
+/** Of the memory there is, for what all clients have not taken. */
+const OUTPUT_PART = 1 / 4;
 
 const READ_BYTES = 64 * 1024;
 /** In front of what is read, for the start of a command that came with the chunk before. */
@@ -141,6 +147,7 @@ export class Connections implements ConnectionHost {
   readonly limits: ConnectionLimits;
   readonly access: ClusterAccess;
   readonly #ownsAccess: boolean;
+  readonly outputBudget: OutputBudget;
   readonly writers = new WriterPool();
   readonly copies = new ReplyCopies();
   readonly blockedClients = new BlockedClients();
@@ -197,6 +204,8 @@ export class Connections implements ConnectionHost {
       refusesReads: options.limits.refusesReads ?? false,
       inputBudget: new ByteBudget(options.limits.inputBytesMax ?? INPUT_BYTES_MAX),
     };
+    const { memoryBytes = Number.POSITIVE_INFINITY } = options.limits;
+    this.outputBudget = new OutputBudget(Math.max(this.limits.outputBytesMax, memoryBytes * OUTPUT_PART));
     this.#clientLimit = options.clientLimit ?? new ClientLimit(Number.POSITIVE_INFINITY);
     this.#pendingRequestsMax = options.limits.pendingRequestsMax ?? PENDING_REQUESTS_MAX;
     this.#transfers = new Transfers(this.database, this.clock);
@@ -485,5 +494,15 @@ export class Connections implements ConnectionHost {
     for (const connection of due) connection.flush();
     due.length = 0;
     this.#flushSpare = due;
+    if (this.outputBudget.mayBeExceeded) this.#evict();
+  }
+
+  #evict(): void {
+    const open = [...this.#connections.values()].filter(({ isClosed }) => !isClosed);
+    for (const connection of this.outputBudget.beyond(open)) {
+      this.#stats.evictedClients += 1;
+      logEvicted(this, connection.session.remoteAddress, connection.outputBytes);
+      connection.close();
+    }
   }
 }

@@ -116,7 +116,7 @@ function statistics(services: LocalServices): Line[] {
     ["rejected_connections", stats.rejectedConnections],
     ["expired_keys", services.database.expiredKeys],
     ["evicted_keys", 0],
-    ["evicted_clients", 0],
+    ["evicted_clients", stats.evictedClients],
     ["keyspace_hits", stats.keyspaceHits],
     ["keyspace_misses", stats.keyspaceMisses],
     ["pubsub_channels", services.database.pubsub.topicCount("channel")],

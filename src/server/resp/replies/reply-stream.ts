@@ -38,7 +38,10 @@ export interface Recipient {
   onOverflow(unsentBytes: number): void;
 }
 
-type StreamHost = Pick<ConnectionHost, "clock" | "copies" | "limits" | "onSent" | "requests" | "writers">;
+type StreamHost = Pick<
+  ConnectionHost,
+  "clock" | "copies" | "limits" | "onSent" | "outputBudget" | "requests" | "writers"
+>;
 
 export class ReplyStream implements ReplyQueue {
   readonly #host: StreamHost;
@@ -192,11 +195,13 @@ export class ReplyStream implements ReplyQueue {
     const { socket } = this.#recipient;
     if (this.isClosed || !socket.writable) return;
     if (this.#long !== undefined) this.#heldBytes += this.#long.putBehind(bytes);
-    else if (bytes.length <= COPIED_PUSH_BYTES_MAX) this.#writer().raw(bytes, 0, bytes.length);
-    else {
+    else if (bytes.length <= COPIED_PUSH_BYTES_MAX) {
+      this.#host.outputBudget.add(bytes.length);
+      this.#writer().raw(bytes, 0, bytes.length);
+    } else {
       this.#sendOutput();
       this.#host.onSent(bytes.length);
-      socket.write(bytes);
+      socket.write(bytes, this.#host.outputBudget.share(bytes));
     }
   }
 
@@ -211,6 +216,7 @@ export class ReplyStream implements ReplyQueue {
   #hasRoomFor(reply: Reply): boolean {
     if (this.isClosed) return false;
     const sizeBytes = estimateReplyBytes(reply);
+    this.#host.outputBudget.add(sizeBytes);
     this.#roomBytes -= sizeBytes;
     if (this.#roomBytes >= 0) return true;
     const unsentBytes = this.unsentBytes + sizeBytes;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allocBytes, type Bytes, concatBytes, latin1ToBytes } from "../../../../../src/core/bytes.js";
 import type { ConnectionHost } from "../../../../../src/server/resp/connection-host.js";
+import { OutputBudget } from "../../../../../src/server/resp/replies/output-budget.js";
 import { type Recipient, ReplyStream } from "../../../../../src/server/resp/replies/reply-stream.js";
 import { WriterPool } from "../../../../../src/server/resp/replies/writer-pool.js";
 import { HandClock } from "../../../../support/hand-clock.js";
@@ -17,6 +18,7 @@ function openUnread(writers: WriterPool, isSecure: boolean) {
     clock: new HandClock(),
     limits: { outputBytesMax: Number.POSITIVE_INFINITY },
     onSent: () => undefined,
+    outputBudget: new OutputBudget(Number.POSITIVE_INFINITY),
     writers,
   };
   const recipient = { socket, isSecure, flushLater: () => undefined };
