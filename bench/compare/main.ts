@@ -12,6 +12,7 @@ import { FIRST_RELEASE, skipWithoutRelease } from "../../test/support/release.js
 import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
+import { measureFiveNodes } from "./five-nodes.js";
 import { measureLarge } from "./large.js";
 import { measureLongWrites } from "./long-writes.js";
 import { measureMegabytes } from "./megabytes.js";
@@ -29,6 +30,7 @@ const PARTS = [
   "redis",
   "program",
   "patterns",
+  "five-nodes",
   "release",
   "mset",
   "megabytes",
@@ -110,6 +112,7 @@ async function main(): Promise<void> {
   const rows = await compareInRounds(withEtcd ? etcd : undefined, withRedis, options.rounds, plan);
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
   if (wants("patterns", withServer, "no redis-server")) rows.push(...(await measurePatterns(options)));
+  if (options.only.includes("five-nodes")) rows.push(...(await measureFiveNodes(options)));
   const noRelease = options.only.includes("release") && skipWithoutRelease(FIRST_RELEASE);
   if (wants("release", noRelease === false, `${noRelease}`))
     rows.push(...(await measureBesideRelease(options)));

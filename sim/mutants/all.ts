@@ -4,6 +4,7 @@ import { BLOCKED_MUTANTS } from "./blocked-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
 import { COLLECTION_MUTANTS } from "./collection-mutants.js";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.js";
+import { LANE_MUTANTS } from "./lane-mutants.js";
 import { MOVE_MUTANTS } from "./move-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { NODE_MUTANTS } from "./node-mutants.js";
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...STALE_READ_MUTANTS,
+  ...LANE_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...BLOCKED_MUTANTS,

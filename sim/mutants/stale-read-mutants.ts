@@ -14,8 +14,8 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
     name: "stale-read-past-own-commit",
     mistake: "A stale read looks past the locks of a transaction that its node has answered.",
     file: "src/node/requests/requests.ts",
-    text: 'mayMiss ? "linearizable" : guarantee',
-    replacement: "mayMiss ? guarantee : guarantee",
+    text: 'this.#isEnding(spec, args) ? "linearizable" : asked',
+    replacement: "this.#isEnding(spec, args) ? asked : asked",
     attack: LAGGING,
   },
   {

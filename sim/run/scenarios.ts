@@ -249,6 +249,24 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       "connections that write their own keys and read each other's, around commands over several partitions",
     options: { partitions: 4, durationMs: 3_000, workloads: ["crossings", "publications"] },
   },
+  lanes: {
+    about: "connections that pipeline reads and writes, mostly to nodes without a replica, under all faults",
+    options: {
+      nodes: 7,
+      replicas: 3,
+      partitions: 3,
+      durationMs: 4_000,
+      workloads: ["pipelines", "crossings"],
+    },
+  },
+  "lanes-moves": {
+    about: "the same while replicas come to these nodes, and leave them",
+    options: { ...MOVES, partitions: 3, durationMs: 6_000, workloads: ["pipelines", "crossings"] },
+  },
+  "lanes-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, nodes: 6, replicas: 3, workloads: ["pipelines", "crossings", "splits"] },
+  },
   "own-writes": {
     about: "connections read their own writes and transactions, mostly at level stale, under all faults",
     options: { partitions: 4, durationMs: 4_000, workloads: ["own-writes"] },

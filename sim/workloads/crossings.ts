@@ -1,7 +1,7 @@
 /**
  * Crossings: two connections each write their own new keys and read those of the other, without waiting in between. One of the
- * two commands is over several partitions, so they take effect in their order (docs/adr/0046). Where both write first, one
- * at least finds the other's write; where both read first, one at most does.
+ * two commands is over several partitions (docs/adr/0046), or both are of one (docs/adr/0047), so they take effect in their
+ * order. Where both write first, one at least finds the other's write; where both read first, one at most does.
  *
  * These are "store buffering" and "load buffering" of Alglave, Maranget and Tautschnig, "Herding Cats" (2014), section 4.
  */
@@ -19,6 +19,7 @@ const PAIRS: readonly (readonly [Write, Read])[] = [
   ["MSET", "QUERY"],
   ["MSET", "MGET"],
   ["SET", "MGET"],
+  ["SET", "GET"],
 ];
 const UNDER_WAY_MAX = 8;
 
@@ -50,8 +51,9 @@ export class Crossings implements SimWorkload {
   #cross(load: SimLoad, next: () => void): void {
     const { random } = load.cluster.world;
     const [write, read] = random.pick(PAIRS);
+    const prefix = `x${this.#crossings.length}`;
     const side = (name: string): Side => ({
-      keys: spreadKeys(`x${this.#crossings.length}${name}`, 2),
+      keys: write === "SET" && read === "GET" ? [`{${prefix}}${name}`] : spreadKeys(prefix + name, 2),
       isWritten: false,
       hasFound: undefined,
     });

@@ -20,8 +20,10 @@ import { COMMANDS } from "../commands/table.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { toArgs, type Word } from "../commands/words.js";
 import { type Bytes, copyInto } from "../core/bytes.js";
+import { EarlierRequests } from "../core/earlier-requests.js";
 import { MinikeyError } from "../core/errors.js";
 import { keyspaceId } from "../core/ids.js";
+import { Queue } from "../core/queue.js";
 import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
 import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
@@ -30,9 +32,7 @@ import { type LocalOutcome } from "../server/resp/local/services.js";
 import { InTurn } from "../server/resp/replies/in-turn.js";
 import { unsupportedCommand } from "../server/resp/unsupported-commands.js";
 import { DirectListening } from "./direct-listening.js";
-import { EarlierRequests } from "./earlier-requests.js";
 import type { Holds } from "./holds.js";
-import { Queue } from "./queue.js";
 import {
   type Argument,
   type Channel,

@@ -15,6 +15,7 @@
  */
 import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
+import { Queue } from "../core/queue.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import { AddressRounds } from "./address-rounds.js";
@@ -33,7 +34,6 @@ import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
 import { Outgoing, withOwnBytes } from "./outgoing.js";
-import { Queue } from "./queue.js";
 import { Retries } from "./retries.js";
 import { Sessions } from "./session.js";
 import { SweepTimer } from "./sweep-timer.js";

@@ -8,12 +8,12 @@
  */
 import { Status } from "../commands/reply.js";
 import { type ErrorCode, MinikeyError } from "../core/errors.js";
+import { Queue } from "../core/queue.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import type { ConnectionSettings } from "./connection-settings.js";
 import { askForPassword, explainRefusal, helloLogin } from "./login.js";
 import type { Outgoing } from "./outgoing.js";
-import { Queue } from "./queue.js";
 import { ReplyParser } from "./reply-parser.js";
 import { RequestWriter } from "./request-writer.js";
 import { StallWatch } from "./stall-watch.js";

@@ -13,9 +13,10 @@
  * A partition that may have forgotten a session refuses it (`SESSION_FORGOTTEN`), and names the second that a new one
  * must be opened after. The second is the first part of a session's name; clocks need not agree.
  */
+
+import { Queue } from "../core/queue.js";
 import type { Random } from "../ports/random.js";
 import type { Outgoing } from "./outgoing.js";
-import { Queue } from "./queue.js";
 import type { ClientWorld } from "./world.js";
 
 export const SESSION_WINDOW = 128;

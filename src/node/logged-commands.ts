@@ -2,12 +2,16 @@
 import { COMMANDS } from "../commands/table.js";
 import type { CommandSpec } from "../commands/types.js";
 import { MAP_CHANGE } from "./cluster/map/cluster-map.js";
+import { LOGGED_READ } from "./partition/logged-read.js";
 import { NODE_COMMANDS, type NodeCommandSpec } from "./partition/node-commands.js";
 import { RESTORE_PUT } from "./partition/restore-command.js";
 import { SPLIT_COMMANDS } from "./partition/split-commands.js";
 
 const OWN: ReadonlyMap<number, NodeCommandSpec> = new Map(
-  [...NODE_COMMANDS, ...SPLIT_COMMANDS, RESTORE_PUT, MAP_CHANGE].map((spec) => [spec.opcode, spec]),
+  [...NODE_COMMANDS, ...SPLIT_COMMANDS, LOGGED_READ, RESTORE_PUT, MAP_CHANGE].map((spec) => [
+    spec.opcode,
+    spec,
+  ]),
 );
 
 export function loggedCommand(opcode: number): CommandSpec | NodeCommandSpec | undefined {

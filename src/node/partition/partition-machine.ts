@@ -34,6 +34,7 @@ import {
   timeCorrectionIn,
 } from "./batch.js";
 import type { InnerPageRoom } from "./inner-pages.js";
+import { LEFT_OUT, LOGGED_READ, loggedReadIn, READING_BATCH_BYTES_MAX } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { type Precomputation, precomputationOf } from "./precomputation.js";
 import { retainReply } from "./retain-reply.js";
@@ -330,6 +331,7 @@ export class PartitionMachine {
     const reader = commandsOf(entry.data);
     const writtenBefore = this.writtenBytes;
     let replyBytes = 0;
+    let toLeaveOut = 0;
     const spans = this.#spans;
     const { fresh } = this.view.pages;
     const count = findFirstArguments(commandsOf(entry.data), spans);
@@ -344,15 +346,18 @@ export class PartitionMachine {
       const opcode = decodeCommandFrom(reader, args);
       const spec = this.#lookup(opcode);
       assert(spec !== undefined, "group %: entry % has opcode %", this.#store.group, entry.index, opcode);
+      if (toLeaveOut > 0) {
+        toLeaveOut -= 1;
+        replies.push(LEFT_OUT);
+        continue;
+      }
       if (this.transactions.blocks(spec, args)) return false;
-      const isFull =
-        replyBytes > BATCH_REPLY_BYTES_MAX || this.writtenBytes - writtenBefore > BATCH_WRITTEN_BYTES_MAX;
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
       if (isFollowed) fresh.hold();
       const reply =
-        isFull && isClients(spec)
-          ? tooMuchAtOnce()
-          : this.#run(spec, args, i === 0 ? precomputed : undefined);
+        refusalOf(spec, replyBytes, this.writtenBytes - writtenBefore) ??
+        this.#run(spec, args, i === 0 ? precomputed : undefined);
+      if (reply === LEFT_OUT) toLeaveOut = loggedReadIn(args).followers;
       if (!isFollowed) fresh.release();
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
@@ -396,9 +401,15 @@ const hasKeyOfNext = (bytes: Bytes, spans: readonly number[], i: number): boolea
 const mayHaveSteps = (spec: CommandSpec | NodeCommandSpec): boolean =>
   "apply" in spec ? spec === ONCE : spec.steps !== undefined;
 
-/** True for what a client asked for; a node's own steps must be taken. */
-function isClients(spec: CommandSpec | NodeCommandSpec): boolean {
-  return !("apply" in spec) || spec === ONCE;
+/** Of a command whose batch has answered and written so much. A node's own steps must be taken. */
+function refusalOf(
+  spec: CommandSpec | NodeCommandSpec,
+  replyBytes: number,
+  writtenBytes: number,
+): MinikeyError | undefined {
+  if (spec === LOGGED_READ) return replyBytes > READING_BATCH_BYTES_MAX ? LEFT_OUT : undefined;
+  if (replyBytes <= BATCH_REPLY_BYTES_MAX && writtenBytes <= BATCH_WRITTEN_BYTES_MAX) return undefined;
+  return "apply" in spec && spec !== ONCE ? undefined : tooMuchAtOnce();
 }
 
 function tooMuchAtOnce(): MinikeyError {

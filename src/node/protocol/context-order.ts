@@ -2,7 +2,7 @@
  * Keeps the commands of one context in the order in which they were sent, without waiting for their answers.
  *
  * Commands on one partition need no waiting: its log keeps writes in order, and reads are carried out at their place
- * among them (requests/writes/write-places.ts). So do commands that go key by key, as `DEL`: they are one in each partition. Of
+ * among them (requests/writes/write-places.ts; without a replica here, requests/lanes/lane.ts). So do commands that go key by key, as `DEL`: they are one in each partition. Of
  * other commands over several partitions, some wait where the two do not commute:
  *
  * | starts while these are under way | read | write | slots read | slots write | wide read | wide write | alone |
@@ -25,6 +25,7 @@
  * and would be looked for one by one. Nothing passes a command that waits.
  */
 
+import { EarlierRequests } from "../../core/earlier-requests.js";
 import type { GroupId } from "../../core/ids.js";
 import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
 import { ANY_SLOT, type Slots, TakenSlots } from "./taken-slots.js";
@@ -105,6 +106,16 @@ export class ContextOrder {
   readonly #lastWrites = new Map<GroupId, number>();
   #keptBytes = 0;
   #lastTransaction: TransactionPlace | undefined;
+  #inLanes: EarlierRequests | undefined;
+
+  /** Reads and writes that have started, and that a lane has yet to see answered or give a place (requests/lanes/lane.ts). */
+  get inLanes(): EarlierRequests {
+    return (this.#inLanes ??= new EarlierRequests());
+  }
+
+  get hasLanes(): boolean {
+    return this.#inLanes?.isEmpty === false;
+  }
 
   /** What the arguments take that are kept for this context: whoever submits is to pause beyond a bound. */
   get keptBytes(): number {

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 7;
+export const LOG_VERSION = 8;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -30,6 +30,8 @@ export const TRANSACTIONS = 7;
 export const NOTIFICATIONS = 7;
 /** Forwarded reads that are answered in parts: an earlier node would wait 400 ms before it asks for the next. */
 export const PARTIAL_READS = 7;
+/** Reads among the writes of a batch. */
+export const LOGGED_READS = 8;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -46,8 +46,10 @@ export class EarlierCommands {
 
   /** Calls `run` once a read on that route sees what has become of all writes of the context. */
   afterWrites(order: ContextOrder, { guarantee, keyspace }: Route, run: OnSeen): void {
-    if (guarantee === "stale") this.#afterApplied(order, keyspace.id, run);
-    else this.#afterDecided(order, () => run(true));
+    this.#afterLanes(order, () => {
+      if (guarantee === "stale") this.#afterApplied(order, keyspace.id, run);
+      else this.#afterDecided(order, () => run(true));
+    });
   }
 
   /** The same for a read that names no key, and so may be about those of any transaction that the context has had. */
@@ -60,7 +62,17 @@ export class EarlierCommands {
   /** Calls `run` once everybody sees what has become of all writes of the context, and its reads are answered. */
   afterCommands(order: ContextOrder, run: () => void): void {
     if (order.hasOpenReads) this.#parts.rounds.hurry();
-    this.#afterDecided(order, () => order.afterReads(run));
+    this.#afterLanes(order, () => this.#afterDecided(order, () => order.afterReads(run)));
+  }
+
+  /** A write in a lane is not among the context's last ones yet, and a read there has no place that others would keep to. */
+  #afterLanes(order: ContextOrder, run: () => void): void {
+    if (!order.hasLanes) {
+      run();
+      return;
+    }
+    this.#parts.rounds.hurry();
+    order.inLanes.whenEnded(run);
   }
 
   #afterDecided(order: ContextOrder, run: () => void): void {

@@ -2,17 +2,18 @@
 import { type GroupId, type KeyspaceId, keyspaceOf, META_GROUP } from "../../core/ids.js";
 import { refusalError } from "../protocol/refusal.js";
 import type { MovedCommand } from "./moved-commands.js";
-import type { PartitionReader } from "./reads/partition-reader.js";
-import type { PartitionWriter } from "./writes/partition-writer.js";
+import type { OpenPartitions } from "./open-partitions.js";
 
 export class Handover {
-  readonly #writers: Map<GroupId, PartitionWriter>;
-  readonly #readers: Map<GroupId, PartitionReader>;
+  readonly #writers: OpenPartitions["writers"];
+  readonly #readers: OpenPartitions["readers"];
+  readonly #lanes: OpenPartitions["lanes"];
 
-  /** Those of the node: every partition with a writer has a reader. */
-  constructor(writers: Map<GroupId, PartitionWriter>, readers: Map<GroupId, PartitionReader>) {
+  /** Every partition with a writer has a reader. */
+  constructor({ writers, readers, lanes }: OpenPartitions) {
     this.#writers = writers;
     this.#readers = readers;
+    this.#lanes = lanes;
   }
 
   /** Nothing new is asked of the keyspace's partitions. Returns those of which something was. */
@@ -23,6 +24,7 @@ export class Handover {
     for (const group of groups) {
       this.#writers.get(group)?.beginHandover();
       this.#readers.get(group)?.beginHandover();
+      this.#lanes.get(group)?.beginHandover();
     }
     return groups;
   }
@@ -43,18 +45,25 @@ export class Handover {
     return groups.flatMap((group) => {
       const writes = this.#writers.get(group)?.takeRest() ?? [];
       const reads = this.#readers.get(group)?.takeRest() ?? [];
-      return [...writes, ...reads].sort((a, b) => a.place - b.place);
+      const rest = [...writes, ...reads].sort((a, b) => a.place - b.place);
+      return this.#lanes.get(group)?.takeRest(rest) ?? rest;
     });
   }
 
   /** All of that is answered, or refused: whoever waits for it goes on. */
   end(groups: readonly GroupId[]): void {
     for (const group of groups) {
-      const [writer, reader] = [this.#writers.get(group), this.#readers.get(group)];
+      const [writer, reader, lanes] = [
+        this.#writers.get(group),
+        this.#readers.get(group),
+        this.#lanes.get(group),
+      ];
       this.#writers.delete(group);
       this.#readers.delete(group);
+      this.#lanes.delete(group);
       writer?.close(refusalError("unreachable"));
       reader?.close(refusalError("unreachable"));
+      lanes?.close(refusalError("unreachable"));
       reader?.end();
     }
   }

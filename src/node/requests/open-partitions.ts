@@ -2,6 +2,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import { nodeStopping, refusalError } from "../protocol/refusal.js";
+import { type LanesHost, PartitionLanes } from "./lanes/partition-lanes.js";
 import { MOVED } from "./moved-commands.js";
 import { PartitionReader } from "./reads/partition-reader.js";
 import type { ReaderHost } from "./reads/reader-host.js";
@@ -9,7 +10,7 @@ import type { RequestsHost } from "./requests-host.js";
 import { PartitionWriter, type WriterHost } from "./writes/partition-writer.js";
 
 type Partitions = Pick<RequestsHost, "exists" | "isReplaced">;
-type Host = WriterHost & ReaderHost<PartitionReader>;
+type Host = WriterHost & ReaderHost<PartitionReader> & LanesHost;
 
 /** Where a reader or a writer is undefined, nothing may be asked of the group: `refusalOf` and `ownRefusalOf` say why. */
 export class OpenPartitions {
@@ -19,6 +20,7 @@ export class OpenPartitions {
   /** For what waits for all replicas, and must hold up no other writes (replication-barrier.ts). */
   readonly barrierWriters = new Map<GroupId, PartitionWriter>();
   readonly readers = new Map<GroupId, PartitionReader>();
+  readonly lanes = new Map<GroupId, PartitionLanes>();
   /** The node stops: none is made any more. */
   isClosed = false;
   readonly #partitions: Partitions;
@@ -35,6 +37,10 @@ export class OpenPartitions {
 
   writerOf(group: GroupId): PartitionWriter | undefined {
     return this.writers.get(group) ?? this.#newWriter(group);
+  }
+
+  lanesOf(group: GroupId): PartitionLanes | undefined {
+    return this.lanes.get(group) ?? this.#newLanes(group);
   }
 
   ownWriterOf(group: GroupId): PartitionWriter | undefined {
@@ -59,6 +65,14 @@ export class OpenPartitions {
     const writer = new PartitionWriter(group, this.#host, reader.writes, reader.clock);
     this.writers.set(group, writer);
     return writer;
+  }
+
+  #newLanes(group: GroupId): PartitionLanes | undefined {
+    const [reader, writer] = [this.readerOf(group), this.writerOf(group)];
+    if (reader === undefined || writer === undefined) return undefined;
+    const lanes = new PartitionLanes(this.#host, reader, writer);
+    this.lanes.set(group, lanes);
+    return lanes;
   }
 
   #newOwnWriter(group: GroupId, writers: Map<GroupId, PartitionWriter>): PartitionWriter | undefined {
@@ -88,7 +102,7 @@ export class OpenPartitions {
   close(group: GroupId): void {
     const isMoving = this.isMoving(group);
     const own = [this.ownWriters, this.barrierWriters];
-    const kinds = isMoving ? own : [this.writers, ...own, this.readers];
+    const kinds = isMoving ? own : [this.writers, ...own, this.readers, this.lanes];
     const open = kinds.map((kind) => kind.get(group));
     const reader = isMoving ? undefined : this.readers.get(group);
     // Commands that wait for those answered here start now: they must find nothing to wait in.

@@ -8,14 +8,12 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import type { PeerRequestServerHost } from "./peer-request-server.js";
+import type { LogVersions } from "../replication/log-versions.js";
 import type { ProposalsHost } from "./writes/proposals.js";
 
-export interface RequestsHost
-  extends ProposalsHost,
-    Pick<PeerRequestServerHost, "versions">,
-    Pick<NewPartitionsHost, "map"> {
+export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "unawareOf">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

@@ -18,10 +18,13 @@ import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from
 import { answer } from "../protocol/pending.js";
 import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
+import { LOGGED_READS } from "../replication/log-versions.js";
 import { Deadlines } from "./deadlines.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
 import { Handover } from "./handover.js";
+import type { Asked } from "./lanes/lane-command.js";
+import type { LanesHost } from "./lanes/partition-lanes.js";
 import { LeaderWatch } from "./leader-watch.js";
 import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
@@ -47,7 +50,7 @@ type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read"
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
 
-export class Requests implements WriterHost, ReaderHost<PartitionReader> {
+export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesHost {
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly scripts: Scripts | undefined;
@@ -87,7 +90,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
     this.#open = new OpenPartitions(host, this);
-    this.handover = new Handover(this.#open.writers, this.#open.readers);
+    this.handover = new Handover(this.#open);
     this.deadlines = new Deadlines(host.clock, host.requestTimeoutMs);
     this.leaders = new LeaderWatch(host, this.deadlines, (group) => this.isServed(group));
     this.#rounds = new Rounds(host);
@@ -131,6 +134,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   ): void {
     const writer = this.#open.writerOf(group);
     if (writer === undefined) answer(sink, context, "write", this.#open.refusalOf(group));
+    else if (context?.order !== undefined && this.#hasLane(group, context.order))
+      this.#addToLane(group, { opcode, args, level, sink, context }, context.order);
     else {
       this.#countInRound("write", context?.order);
       writer.submit(opcode, args, level, sink, context);
@@ -156,17 +161,32 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     group: GroupId,
     spec: CommandSpec,
     args: Args,
-    guarantee: ReadGuarantee,
+    asked: ReadGuarantee,
     sink: ReplySink,
     context: RequestContext | undefined,
   ): void {
     const reader = this.#open.readerOf(group);
+    // A stale read looks past locks, and is not to miss a transaction that was sent before it.
+    const guarantee = asked === "stale" && this.#isEnding(spec, args) ? "linearizable" : asked;
     if (reader === undefined) answer(sink, context, "read", this.#open.refusalOf(group));
-    else {
-      // A stale read looks past locks, and is not to miss a transaction that was sent before it.
-      const mayMiss = guarantee === "stale" && this.#isEnding(spec, args);
-      reader.submit(spec, args, mayMiss ? "linearizable" : guarantee, sink, context);
-    }
+    else if (context?.order !== undefined && (this.#hasLane(group, context.order) || !this.readsHere(group)))
+      this.#addToLane(group, { opcode: spec.opcode, args, guarantee, sink, context }, context.order);
+    else reader.submit(spec, args, guarantee, sink, context);
+  }
+
+  #hasLane(group: GroupId, order: ContextOrder): boolean {
+    return order.hasLanes && this.#open.lanes.get(group)?.has(order) === true;
+  }
+
+  #addToLane(group: GroupId, asked: Asked, order: ContextOrder): void {
+    const access = asked.level === undefined ? "read" : "write";
+    const lanes = this.#open.isMoving(group) ? undefined : this.#open.lanesOf(group);
+    if (lanes === undefined) answer(asked.sink, asked.context, access, this.#open.refusalOf(group));
+    else if (lanes.add(asked, order)) this.#countInRound(access, order);
+  }
+
+  get mayLogReads(): boolean {
+    return this.#host.versions.mayClientsUse(LOGGED_READS);
   }
 
   #isEnding({ keys }: CommandSpec, args: Args): boolean {
@@ -255,6 +275,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
   readonly #pendingOf = (withReads: boolean): number => {
     let pending = 0;
     for (const writer of this.#open.writers.values()) pending += writer.pending;
+    for (const lanes of this.#open.lanes.values()) pending += lanes.pending;
     if (withReads) for (const reader of this.#open.readers.values()) pending += reader.pending;
     return pending;
   };
@@ -461,8 +482,8 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader> {
     return keys.some(({ key }) => transactions.refusesWrites(key));
   }
 
-  /** A command waits for others of its connection. */
-  onDeferred(): void {
+  /** Commands wait for others of their connection. */
+  hurry(): void {
     this.#rounds.hurry();
   }
 

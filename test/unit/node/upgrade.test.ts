@@ -1,26 +1,11 @@
 /** Nodes that die while a cluster is upgraded: it goes on without them, and nobody writes what they could not read. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
-import { concatBytes } from "../../../src/core/bytes.js";
-import type { NodeId } from "../../../src/core/ids.js";
-import type { Report } from "../../../src/node/cluster/cluster-view.js";
-import { decodeFrame, encodeNoteFrame } from "../../../src/node/protocol/peer-frames.js";
+import type { SimNode } from "../../../sim/cluster/cluster.js";
 import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
+import { runFirstRelease } from "./first-release.js";
 import { ask, electionsWithin, outcomeOf, pass, startedCluster, until } from "./scenario.js";
-
-/** Whose reports say as much as those of version 0.1.0, until they are upgraded. */
-function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set<NodeId> {
-  const old = new Set(nodes.map(({ id }) => id));
-  cluster.world.network.tamper = (from, _to, frame) => {
-    const decoded = old.has(from) ? decodeFrame(frame) : undefined;
-    if (decoded?.type !== "note" || !decoded.text.includes('"report"')) return frame;
-    const { logVersion: _, logVersionKnown: _known, ...report } = JSON.parse(decoded.text) as Report;
-    return concatBytes(encodeNoteFrame(JSON.stringify(report)));
-  };
-  return old;
-}
 
 const formatsOn = ({ node }: SimNode) => node?.status().formats;
 const members = ({ node }: SimNode) => node?.clusterMap.members.map(({ id }) => id);

@@ -121,7 +121,7 @@ export class CommandDispatch {
   }
 
   #defer(command: PlacedCommand, order: ContextOrder): void {
-    if (!order.hasWaiting) this.#parts.requests.onDeferred();
+    if (!order.hasWaiting) this.#parts.requests.hurry();
     order.defer(new WaitingCommand(command, this.#starter, this.#company));
   }
 

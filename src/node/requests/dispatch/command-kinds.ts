@@ -8,7 +8,7 @@ import type { Requests } from "../requests.js";
 import { partitionFor } from "./admission.js";
 
 export interface CommandKindsParts {
-  readonly requests: Pick<Requests, "readsHere" | "replica">;
+  readonly requests: Pick<Requests, "mayLogReads" | "readsHere" | "replica">;
   readonly eventual: {
     /** Whether the command needs not wait for others of its context on the same partition, nor they for it. */
     isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean;
@@ -46,7 +46,7 @@ export class CommandKinds {
     if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
     if (route.eventual !== undefined && partition === -1)
       return this.#kindOfWideEventual(spec, args, route, order);
-    const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route));
+    const kind = kindOf(spec, partition, this.#hasPlace(spec, partition, route, order));
     const mayBeTransaction = spec.routing === "transaction" || spec.steps !== undefined;
     if (mayBeTransaction && partition === -1) return "slots-write";
     const knowsSlots = route.eventual === undefined && (spec.keys.first > 0 || spec.routing === "query");
@@ -59,11 +59,8 @@ export class CommandKinds {
 
   /** Of a command that has started as `kind`: it may have lost the place that it had in the partitions of before. */
   kindNow(spec: CommandSpec, partition: number, kind: CommandKind, route: Route): CommandKind {
-    if (route.eventual !== undefined) return kind;
-    if (kind === "write" && partition === -1 && spec.routing === "transaction") return "slots-write";
-    const isElsewhere =
-      kind === "read" && !this.#parts.requests.readsHere(groupIn(route.keyspace, partition));
-    return isElsewhere ? "slots-read" : kind;
+    const isDivided = kind === "write" && partition === -1 && spec.routing === "transaction";
+    return isDivided && route.eventual === undefined ? "slots-write" : kind;
   }
 
   #kindOfWideEventual(spec: CommandSpec, args: Args, route: Route, order: ContextOrder): CommandKind {
@@ -87,13 +84,19 @@ export class CommandKinds {
   }
 
   /** Whether the command has its place among those of its context, in each of its partitions, without waiting for them. */
-  #hasPlace(spec: CommandSpec, partition: number, route: Route): boolean {
+  #hasPlace(spec: CommandSpec, partition: number, route: Route, order: ContextOrder): boolean {
     if (partition === -1) return spec.routing === "sum" && spec.access === "write";
     const group = groupIn(route.keyspace, partition);
     if (route.eventual !== undefined) return this.#parts.eventual.isDirect(spec, group, route);
     if (spec.access === "write") return true;
     // Of several keys one may be locked by a transaction while another is written.
-    return spec.keys.first === spec.keys.last && this.#parts.requests.readsHere(group);
+    if (spec.keys.first !== spec.keys.last) return false;
+    return this.#parts.requests.readsHere(group) || !order.hasOpenWrites || this.#mayBeLogged(route);
+  }
+
+  /** Else a lane would take a round whenever a read follows a write, or a write a read, on whichever keys. */
+  #mayBeLogged({ guarantee, level }: Route): boolean {
+    return guarantee === "linearizable" && level === "majority" && this.#parts.requests.mayLogReads;
   }
 }
 

@@ -79,7 +79,7 @@ export class ReplacedKeyspaces {
       groups,
       timeoutMs: requests.requestTimeoutMs,
       isWriteOrTransaction: (command) => this.#isWriteOrTransaction(command, keyspace),
-      isAlone: (command) => this.#isAlone(command, keyspace),
+      isAlone: (command) => this.#placeOf(command, keyspace)?.partition === -1,
       goOn: (command, onAnswered) => this.#goOn(command, keyspace, onAnswered),
       refuse: (command) =>
         answer(command.sink, command.context, kindOf(command), refusalError("unreachable")),
@@ -101,17 +101,6 @@ export class ReplacedKeyspaces {
     const place = this.#placeOf(command, keyspace);
     if (place === undefined) return false;
     return command.level !== undefined || (place.partition === -1 && place.spec.routing === "transaction");
-  }
-
-  /** Whether a moved command has no place among others: it concerns several partitions, or is read on another node. */
-  #isAlone(command: MovedCommand, keyspace: Keyspace): boolean {
-    const place = this.#placeOf(command, keyspace);
-    if (place === undefined) return false;
-    const isRead = command.level === undefined && command.context !== undefined;
-    return (
-      place.partition === -1 ||
-      (isRead && !this.#parts.requests.readsHere(groupIn(place.route.keyspace, place.partition)))
-    );
   }
 
   /** Undefined for a part of a command, which is cut up anew. */

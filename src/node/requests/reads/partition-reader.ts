@@ -19,6 +19,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
 import type { BatchPlaces, PartitionMachine } from "../../partition/partition-machine.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
@@ -136,6 +137,10 @@ export class PartitionReader implements BatchPlaces {
     }
     batch.add(spec, args, sink, context, this.writes, behind);
     this.#host.onRead(this, context);
+  }
+
+  hasPlacedReadOf(order: ContextOrder): boolean {
+    return this.#batches.some((batch) => batch.hasPlacedReadOf(order));
   }
 
   get #batches(): readonly ReadBatch[] {

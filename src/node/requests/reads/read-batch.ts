@@ -8,6 +8,7 @@ import type { GroupId } from "../../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
 import type { TransactionId, Transactions } from "../../partition/transactions.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import type { Refusal } from "../../protocol/refusal.js";
@@ -51,6 +52,8 @@ export class ReadBatch {
   /** Some of the reads wait for a ReadIndex, the first or another. */
   isDue = true;
   readonly contexts: (RequestContext | undefined)[] = [];
+  /** Some were asked for with their context, and so have places. */
+  #hasPlaced = false;
   /** Reads that could be carried out, and wait for a turn with room for their answers. */
   readonly late = new Set<number>();
   /** Reads not answered yet. */
@@ -103,13 +106,14 @@ export class ReadBatch {
     this.specs.push(spec);
     this.sinks.push(sink);
     this.contexts.push(context);
+    if (context !== undefined) this.#hasPlaced = true;
     this.open += 1;
   }
 
   /** Shares its owners out among itself and new batches, `count` in all at most. Returns the new ones. `args` is scratch space. */
   divide(count: number, args: Args): ReadBatch[] {
-    // Those with a context have places, which this batch keeps in order.
-    if (this.late.size > 0 || this.contexts.some((context) => context !== undefined)) return [];
+    // This batch keeps places in order.
+    if (this.late.size > 0 || this.#hasPlaced) return [];
     const shares: ReadBatch[] = [this];
     const shareOf = new Map<object, number>();
     this.sinks.forEach((sink, i) => {
@@ -138,6 +142,13 @@ export class ReadBatch {
   get awaitsOnlyLocks(): boolean {
     const hasReadIndex = this.isConfirmed && this.guarantee !== "stale";
     return hasReadIndex && this.isDue && this.open > 0 && this.refusal === "locked";
+  }
+
+  /** One that is not answered. */
+  hasPlacedReadOf(order: ContextOrder): boolean {
+    const isOpen = (context: RequestContext | undefined, i: number) =>
+      context?.order === order && this.sinks[i] !== undefined;
+    return this.#hasPlaced && this.contexts.some(isOpen);
   }
 
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */

@@ -27,10 +27,10 @@ export class BatchBuilder {
     return this.#encoded.length;
   }
 
-  /** Whether such a write can go with those that have gathered. */
-  takes(args: Args, weight: number, level: BatchLevel): boolean {
+  /** Whether so much can go with what has gathered. */
+  takes(sizeBytes: number, weight: number, level: BatchLevel): boolean {
     const hasRoom =
-      this.sizeBytes + args.bytesUsed <= BATCH_BYTES_MAX && this.#weight + weight <= BATCH_WEIGHT_MAX;
+      this.sizeBytes + sizeBytes <= BATCH_BYTES_MAX && this.#weight + weight <= BATCH_WEIGHT_MAX;
     return hasRoom && level === this.#level;
   }
 

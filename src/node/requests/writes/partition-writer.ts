@@ -55,6 +55,16 @@ export interface WriterHost extends RequestClockHost {
   sessionClosed(session: number): void;
 }
 
+interface LightCommand extends ReplySink {
+  readonly args: Args;
+  readonly weight: number;
+}
+
+interface LoggedCommand {
+  readonly opcode: number;
+  readonly args: Args;
+}
+
 const NOBODY: readonly Command[] = [];
 
 /** Batches under way to one partition. */
@@ -137,30 +147,55 @@ export class PartitionWriter {
     sink: ReplySink,
     context: RequestContext | undefined,
   ): void {
-    if (this.#isLeaving) {
-      answer(sink, context, "write", MOVED);
-      return;
-    }
-    if (this.#cutBytes + this.#inFlightBytes + this.#building.sizeBytes > WAITING_BYTES_MAX) {
-      answer(
-        sink,
-        context,
-        "write",
-        new MinikeyError("OVERLOADED", "too many writes are waiting for this partition"),
-      );
+    const refusal = this.#refusalOfMore();
+    if (refusal !== undefined) {
+      answer(sink, context, "write", refusal);
       return;
     }
     const weight = this.#weights.weigh(opcode, args);
-    if (!this.#building.takes(args, weight, level)) this.#cutBatch();
-    if (this.#building.isEmpty) {
-      this.#building.begin(level, this.#requestClock.newDeadlineMs());
-      this.#host.wakeWriter(this);
+    this.#makeRoom(args.bytesUsed, weight, level);
+    this.#add(opcode, args, weight, new Command(sink, context));
+    context?.order?.noteWrite(this.group, this.#places.given);
+    if (this.#building.isFull) this.#cutBatch();
+  }
+
+  /** Light commands at level `majority`, in one batch and with no other between them. `logged`: what is written for each. */
+  submitTogether(commands: readonly LightCommand[], logged: (i: number) => LoggedCommand): void {
+    const refusal = this.#refusalOfMore();
+    if (refusal !== undefined) {
+      for (const command of commands) command.onReply(refusal);
+      return;
     }
+    const sizeBytes = commands.reduce((sum, { args }) => sum + args.bytesUsed, 0);
+    this.#makeRoom(
+      sizeBytes,
+      commands.reduce((sum, { weight }) => sum + weight, 0),
+      "majority",
+    );
+    for (const [i, command] of commands.entries()) {
+      const { opcode, args } = logged(i);
+      this.#add(opcode, args, command.weight, new Command(command, undefined));
+    }
+  }
+
+  #refusalOfMore(): MinikeyError | undefined {
+    if (this.#isLeaving) return MOVED;
+    if (this.#cutBytes + this.#inFlightBytes + this.#building.sizeBytes <= WAITING_BYTES_MAX)
+      return undefined;
+    return new MinikeyError("OVERLOADED", "too many writes are waiting for this partition");
+  }
+
+  #makeRoom(sizeBytes: number, weight: number, level: BatchLevel): void {
+    if (!this.#building.takes(sizeBytes, weight, level)) this.#cutBatch();
+    if (!this.#building.isEmpty) return;
+    this.#building.begin(level, this.#requestClock.newDeadlineMs());
+    this.#host.wakeWriter(this);
+  }
+
+  #add(opcode: number, args: Args, weight: number, command: Command): void {
     this.#pending += 1;
     this.#places.given += 1;
-    context?.order?.noteWrite(this.group, this.#places.given);
-    this.#building.add(opcode, args, weight, new Command(sink, context));
-    if (this.#building.isFull) this.#cutBatch();
+    this.#building.add(opcode, args, weight, command);
   }
 
   /** At the end of a turn: cuts what has gathered and sends what the window has room for. */

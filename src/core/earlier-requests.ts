@@ -15,6 +15,11 @@ export class EarlierRequests {
   #first = newStretch();
   #last = this.#first;
 
+  /** None is under way. */
+  get isEmpty(): boolean {
+    return this.#first === this.#last && this.#first.open === 0;
+  }
+
   /** A request is under way. `end` takes what is returned. */
   begin(): Stretch {
     this.#last.open += 1;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EarlierRequests } from "../../../src/client/earlier-requests.js";
+import { EarlierRequests } from "../../../src/core/earlier-requests.js";
 
 test("what waits runs in order, each when all requests before it have ended", () => {
   const requests = new EarlierRequests();

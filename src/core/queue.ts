@@ -33,6 +33,11 @@ export class Queue<T> {
     return item;
   }
 
+  /** The first so many. */
+  drop(count: number): void {
+    for (let i = 0; i < count; i += 1) this.shift();
+  }
+
   /** Puts `items` before what is there, in their order. */
   prepend(items: readonly T[]): void {
     this.#items = (items as readonly (T | undefined)[]).concat(this.#items.slice(this.#head));
@@ -45,6 +50,10 @@ export class Queue<T> {
     this.#items = [];
     this.#head = 0;
     return items;
+  }
+
+  *[Symbol.iterator](): IterableIterator<T> {
+    for (let i = this.#head; i < this.#items.length; i += 1) yield this.#items[i] as T;
   }
 
   forEach(visit: (item: T) => void): void {

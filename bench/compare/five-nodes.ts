@@ -1,0 +1,74 @@
+/**
+ * One ioredis connection to a cluster of five nodes, whose node lacks two in five partitions, in turns with one to a cluster
+ * of three. Each has three replicas of a key. There are no targets.
+ */
+import type { Redis } from "ioredis";
+import { type Cluster, withCluster } from "../../test/support/cluster.js";
+import { fill, measureRequests, openIoredis, type Request, readsAndWrites } from "./one-connection.js";
+import { VALUE_BYTES } from "./redis.js";
+import { Figures, perSecond, type Row } from "./report.js";
+
+const COMMAND = "npm run bench -- compare --only five-nodes";
+const SECONDS = 1.5;
+/** They let the nodes compile, and do not count. */
+const WARM_UP_ROUNDS = 2;
+const KEYS = 10_000;
+const WRITES = 0.2;
+const VALUE = "v".repeat(VALUE_BYTES);
+
+/** As Zipf's law has it: the second is asked for half as often as the first. */
+const popularKey = (): string => `app:${Math.floor(KEYS ** Math.random())}`;
+
+function inTurns(client: Redis): Request {
+  let sent = 0;
+  return () => {
+    const key = `app:${(sent >> 8) % KEYS}`;
+    sent += 1;
+    return sent % 2 === 1 ? client.set(key, VALUE) : client.get(key);
+  };
+}
+
+const LOADS: Readonly<Record<string, (client: Redis) => Request>> = {
+  "20 % writes": (client) => readsAndWrites(client, WRITES),
+  "reads of popular keys": (client) => () => client.get(popularKey()),
+  "the same with 20 % writes": (client) => () =>
+    Math.random() < WRITES ? client.set(popularKey(), VALUE) : client.get(popularKey()),
+  "`SET` and `GET` of one key in turns": inTurns,
+};
+
+async function compare(five: Cluster, three: Cluster, rounds: number, seconds: number): Promise<Row[]> {
+  const clients = [five, three].map((cluster) => openIoredis(cluster.node("n1").respPort).client);
+  const figures = new Figures();
+  try {
+    for (const client of clients) await fill(client, 200);
+    for (let round = -WARM_UP_ROUNDS; round < rounds; round += 1) {
+      for (const [what, load] of Object.entries(LOADS)) {
+        for (const [i, client] of clients.entries()) {
+          const measured = await measureRequests(load(client), seconds);
+          if (round >= 0) figures.add(`${what} ${i}`, measured);
+        }
+      }
+    }
+  } finally {
+    for (const client of clients) client.disconnect();
+  }
+  return Object.keys(LOADS).map((what) => ({
+    what: `five nodes, ${what}`,
+    ours: perSecond(figures.of(`${what} 0`)),
+    theirs: `three nodes: ${perSecond(figures.of(`${what} 1`))}`,
+    ratio: figures.ratio(`${what} 0`, `${what} 1`),
+    bound: "",
+    kept: true,
+    command: COMMAND,
+  }));
+}
+
+export async function measureFiveNodes({ rounds, scale }: { rounds: number; scale: number }): Promise<Row[]> {
+  const rows: Row[] = [];
+  await withCluster({ nodes: 5, replicas: 3 }, async (five) => {
+    await withCluster({}, async (three) => {
+      rows.push(...(await compare(five, three, rounds, SECONDS * scale)));
+    });
+  });
+  return rows;
+}
