@@ -19,6 +19,11 @@ const VALUE = "v".repeat(VALUE_BYTES);
 /** As Zipf's law has it: the second is asked for half as often as the first. */
 const popularKey = (): string => `app:${Math.floor(KEYS ** Math.random())}`;
 
+const popular =
+  (client: Redis, shareOfWrites: number): Request =>
+  () =>
+    Math.random() < shareOfWrites ? client.set(popularKey(), VALUE) : client.get(popularKey());
+
 function inTurns(client: Redis): Request {
   let sent = 0;
   return () => {
@@ -28,23 +33,36 @@ function inTurns(client: Redis): Request {
   };
 }
 
-const LOADS: Readonly<Record<string, (client: Redis) => Request>> = {
-  "20 % writes": (client) => readsAndWrites(client, WRITES),
-  "reads of popular keys": (client) => () => client.get(popularKey()),
-  "the same with 20 % writes": (client) => () =>
-    Math.random() < WRITES ? client.set(popularKey(), VALUE) : client.get(popularKey()),
-  "`SET` and `GET` of one key in turns": inTurns,
+interface Keyspaces {
+  readonly strong: Redis;
+  readonly eventual: Redis;
+}
+
+const LOADS: Readonly<Record<string, (keyspaces: Keyspaces) => Request>> = {
+  "20 % writes": ({ strong }) => readsAndWrites(strong, WRITES),
+  "reads of popular keys": ({ strong }) => popular(strong, 0),
+  "the same with 20 % writes": ({ strong }) => popular(strong, WRITES),
+  "`SET` and `GET` of one key in turns": ({ strong }) => inTurns(strong),
+  "eventual keyspace, 20 % writes": ({ eventual }) => readsAndWrites(eventual, WRITES),
 };
 
+async function openKeyspaces(cluster: Cluster): Promise<Keyspaces> {
+  const { respPort } = cluster.node("n1");
+  const strong = openIoredis(respPort).client;
+  await strong.call("KEYSPACE", "CREATE", "sessions", "CONSISTENCY", "eventual");
+  return { strong, eventual: openIoredis(respPort, 1).client };
+}
+
 async function compare(five: Cluster, three: Cluster, rounds: number, seconds: number): Promise<Row[]> {
-  const clients = [five, three].map((cluster) => openIoredis(cluster.node("n1").respPort).client);
+  const sides = [await openKeyspaces(five), await openKeyspaces(three)];
+  const clients = sides.flatMap(({ strong, eventual }) => [strong, eventual]);
   const figures = new Figures();
   try {
     for (const client of clients) await fill(client, 200);
     for (let round = -WARM_UP_ROUNDS; round < rounds; round += 1) {
       for (const [what, load] of Object.entries(LOADS)) {
-        for (const [i, client] of clients.entries()) {
-          const measured = await measureRequests(load(client), seconds);
+        for (const [i, side] of sides.entries()) {
+          const measured = await measureRequests(load(side), seconds);
           if (round >= 0) figures.add(`${what} ${i}`, measured);
         }
       }

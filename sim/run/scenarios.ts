@@ -378,6 +378,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       durationMs: 12_000,
     },
   },
+  "eventual-runs": {
+    about:
+      "connections that pipeline reads and writes, mostly to nodes without a replica, through moves and splits",
+    options: {
+      workloads: ["eventual-pipelines", "eventual-splits"],
+      faults: ["move", "drain", "crash", "stop", "pause", "partition", "reset", "late", "slow-disk"],
+      reads: "quorum",
+      nodes: 5,
+      replicas: 2,
+      durationMs: 6_000,
+    },
+  },
   "eventual-races": {
     about: "keys set and deleted in several places at once, then left alone; slow disks and late messages",
     options: {

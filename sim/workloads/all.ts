@@ -12,6 +12,7 @@ import { EventualCounters } from "./eventual-counters.js";
 import { EventualDeletes } from "./eventual-deletes.js";
 import { EventualExpiring } from "./eventual-expiring.js";
 import { EventualHomes } from "./eventual-homes.js";
+import { EventualPipelines } from "./eventual-pipelines.js";
 import { EventualRaces } from "./eventual-races.js";
 import { EventualStalls } from "./eventual-stalls.js";
 import { EventualWrites } from "./eventual-writes.js";
@@ -104,6 +105,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "eventual-expiring", isEventual: true, make: () => new EventualExpiring() },
   { name: "eventual-scans", isEventual: true, isSpecial: true, make: () => new EventualScans() },
   { name: "eventual-splits", isEventual: true, isSpecial: true, make: () => new Splits("eventual") },
+  { name: "eventual-pipelines", isEventual: true, isSpecial: true, make: () => new EventualPipelines() },
   { name: "eventual-races", isEventual: true, isSpecial: true, make: () => new EventualRaces() },
   { name: "eventual-stalls", isEventual: true, isSpecial: true, make: () => new EventualStalls() },
   {

@@ -157,6 +157,10 @@ export class ContextOrder {
     return this.#writes > 0;
   }
 
+  get hasWideReads(): boolean {
+    return this.#wideReads > 0;
+  }
+
   get hasWideWrites(): boolean {
     return this.#wideWrites > 0;
   }
@@ -164,6 +168,11 @@ export class ContextOrder {
   /** Whether commands wait for their turn. */
   get hasWaiting(): boolean {
     return this.#head < this.#waiting.length;
+  }
+
+  /** The one that came last. */
+  get lastWaiting(): DeferredCommand | undefined {
+    return this.#waiting.at(-1);
   }
 
   /** It has a write under way, or many reads: one more read is hardly answered later when it waits for company. */

@@ -30,8 +30,8 @@ export const TRANSACTIONS = 7;
 export const NOTIFICATIONS = 7;
 /** Forwarded reads that are answered in parts: an earlier node would wait 400 ms before it asks for the next. */
 export const PARTIAL_READS = 7;
-/** Reads among the writes of a batch. */
-export const LOGGED_READS = 8;
+/** Reads and writes that a node without a replica passes on together: into a batch, or to a replica of an eventual keyspace. */
+export const RUNS = 8;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -18,7 +18,7 @@ import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from
 import { answer } from "../protocol/pending.js";
 import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import { LOGGED_READS } from "../replication/log-versions.js";
+import { RUNS } from "../replication/log-versions.js";
 import { Deadlines } from "./deadlines.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
@@ -186,7 +186,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
   }
 
   get mayLogReads(): boolean {
-    return this.#host.versions.mayClientsUse(LOGGED_READS);
+    return this.#host.versions.mayClientsUse(RUNS);
   }
 
   #isEnding({ keys }: CommandSpec, args: Args): boolean {

@@ -21,13 +21,15 @@ import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
-import type { Done } from "../../requests/gather.js";
+import { type Done, gatherAll } from "../../requests/gather.js";
+import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf, OpenCommands } from "./command-parts.js";
 import { ForwardedWrites } from "./forwarded-writes.js";
 import { goesKeyByKey, hasPlaces, startInPlaces } from "./key-by-key.js";
 import { RepairCounts } from "./level-read.js";
 import { PartitionCommands } from "./partition-commands.js";
+import { PartitionRun } from "./partition-run.js";
 import { PeerRequests } from "./peer-requests.js";
 import { ReadWindows } from "./read-windows.js";
 import { RecordReads } from "./record-reads.js";
@@ -66,9 +68,7 @@ export class EventualCoordinator {
     this.#partitions = new PartitionCommands(parts);
     this.#records = new RecordReads(parts);
     this.#wide = new WideCommands(parts, this.#partitions, this.#records, cursors);
-    this.#served = new ServedRequests(host, this.#requests, (group, spec, args, level, deadlineMs, done) =>
-      this.#partitions.writeHere(group, spec, args, { level, deadlineMs, waitsForRoom: false }, done),
-    );
+    this.#served = new ServedRequests(host, this.#requests, this.#partitions);
   }
 
   /** Commands not answered yet. */
@@ -139,6 +139,21 @@ export class EventualCoordinator {
     } else {
       this.#startWrite(spec, args, group, write, kind, context, sink);
     }
+  }
+
+  /** As `Runner` has it (requests/dispatch/waiting-run.ts). */
+  startRun(commands: readonly PlacedCommand[], onEnd: () => void): void {
+    const shares = new Map<GroupId, PlacedCommand[]>();
+    for (const command of commands) {
+      const group = groupOfKey(command.args.key(1), this.#host.currentRoute(command.route));
+      const share = shares.get(group);
+      if (share === undefined) shares.set(group, [command]);
+      else share.push(command);
+    }
+    const finish = gatherAll(shares.size, onEnd);
+    const parts = { host: this.#host, partitions: this.#partitions };
+    for (const [i, [group, share]] of [...shares].entries())
+      new PartitionRun(parts, group, share, () => finish(i, null)).goOn();
   }
 
   /** They may have to wait again, and the replica may be another by then. */

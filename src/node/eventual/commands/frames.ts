@@ -12,6 +12,7 @@
  *   4 fetched   request u48, outcome u8, when it is 0 for each key its record as a blob, empty for none
  *   5 repair    records (eventual/batch.ts) that the replica was seen not to have
  *   6 fetch     request u48, view u32, keys: of a partition that has been moved
+ *   7 run       as 1, with commands to the end; the reply is the list of those to the first ones. From version 8 of the log on
  * ```
  * `left`: what the asker still waits. Outcomes: 0 done; 1 there is no complete replica here, and nothing was done;
  * 2 the node has too much to do, and nothing was done; 3 the records are too large together (answer-size.ts); 4 the two
@@ -25,6 +26,7 @@ import { encodeReply, valueBytesOf } from "../../../commands/reply-encoding.js";
 import { Args } from "../../../commands/types.js";
 import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../../core/bytes.js";
 import type { EventualLevel } from "../../protocol/levels.js";
+import type { KeyCommand } from "./run-on-replica.js";
 
 export const RUN = 1;
 export const RAN = 2;
@@ -32,6 +34,7 @@ export const FETCH = 3;
 export const FETCHED = 4;
 export const REPAIR = 5;
 export const FETCH_IN_VIEW = 6;
+export const RUN_SEVERAL = 7;
 
 export const DONE = 0;
 export const NOT_HERE = 1;
@@ -50,13 +53,25 @@ const LEFT_MAX_MS = 0xffff_ffff;
 
 /** To be sent with a number and a time: `numberRun`. */
 export function encodeRun(level: EventualLevel, opcode: number, args: Args): Bytes {
-  const writer = new ByteWriter(32 + args.bytesUsed + 4 * args.count);
-  writer.u8(RUN);
+  const writer = beginRun(RUN, level, args.bytesUsed + 4 * args.count);
+  encodeCommand(writer, opcode, args);
+  return writer.toBytes();
+}
+
+/** The same of several commands, at level `one`. */
+export function encodeRunOfSeveral(commands: readonly KeyCommand[]): Bytes {
+  const writer = beginRun(RUN_SEVERAL, "one", 64 * commands.length);
+  for (const { spec, args } of commands) encodeCommand(writer, spec.opcode, args);
+  return writer.toBytes();
+}
+
+function beginRun(kind: number, level: EventualLevel, commandBytes: number): ByteWriter {
+  const writer = new ByteWriter(32 + commandBytes);
+  writer.u8(kind);
   writer.u48(0);
   writer.u8(LEVELS.indexOf(level));
   writer.u32(0);
-  encodeCommand(writer, opcode, args);
-  return writer.toBytes();
+  return writer;
 }
 
 /** The same command as another request: in memory of its own, as what was sent before may not have left yet. */
@@ -129,6 +144,22 @@ export function readRun(reader: ByteReader): {
   const opcode = decodeCommandFrom(reader, args);
   reader.expectEnd();
   return { request, level, leftMs, opcode, args };
+}
+
+/** The same of `encodeRunOfSeveral`. Nothing in it waits, so its time does not matter. */
+export function readRunOfSeveral(reader: ByteReader): {
+  readonly request: number;
+  readonly commands: readonly { readonly opcode: number; readonly args: Args }[];
+} {
+  const request = reader.u48();
+  if (readLevel(reader) !== "one") throw reader.error("several commands at another level than one");
+  reader.u32();
+  const commands = [];
+  while (reader.remaining > 0) {
+    const args = new Args(EMPTY_BYTES);
+    commands.push({ opcode: decodeCommandFrom(reader, args), args });
+  }
+  return { request, commands };
 }
 
 function readLevel(reader: ByteReader): EventualLevel {

@@ -9,6 +9,7 @@ import { runCommand } from "../../../commands/run.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
+import type { Bytes } from "../../../core/bytes.js";
 import type { GroupId } from "../../../core/ids.js";
 import { groupIn, type Route } from "../../cluster/router.js";
 import { innerArgs } from "../../partition/node-commands.js";
@@ -19,11 +20,16 @@ import type { Done } from "../../requests/gather.js";
 import { MOVED } from "../../requests/moved-commands.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf, newDeadlineMs, tooManyWait } from "./command-parts.js";
-import { ForwardedCommand } from "./forwarded.js";
-import { encodeRun, readKind, readRun } from "./frames.js";
+import { ForwardedCommand, type Forwarding } from "./forwarded.js";
+import { encodeRun, encodeRunOfSeveral, readKind, readRun } from "./frames.js";
 import { askByPartition } from "./key-by-key.js";
 import { LevelWrite, type WriteTerms } from "./level-write.js";
 import { OnceMemory } from "./once-memory.js";
+import { type KeyCommand, runOnReplica } from "./run-on-replica.js";
+
+type Forwarded = Pick<Forwarding, "group" | "level" | "isWrite" | "run">;
+/** What carries it out when no other node is to be asked after all. */
+type OtherMeans = (done: Done, deadlineMs: number) => Pick<Forwarding, "runHere" | "runAnew">;
 
 export class PartitionCommands {
   readonly #parts: CommandParts;
@@ -90,32 +96,57 @@ export class PartitionCommands {
     this.write(spec, inner, group, level, first);
   }
 
+  /** At level `one`. `done` gets an error, or the list of the replies to the first of them: perhaps to none. */
+  askTogether(commands: readonly KeyCommand[], group: GroupId, done: Done): void {
+    if (this.#host.successorsOf(group).length > 0) done([]);
+    else if (this.#host.replica(group)?.isComplete === true) this.runTogetherHere(commands, group, done);
+    else {
+      const isWrite = commands.some(({ spec }) => spec.access === "write");
+      this.#forward({ group, level: "one", isWrite, run: encodeRunOfSeveral(commands) }, done, (onDone) => ({
+        runHere: () => this.runTogetherHere(commands, group, onDone),
+        runAnew: () => onDone([]),
+      }));
+    }
+  }
+
+  runTogetherHere(commands: readonly KeyCommand[], group: GroupId, done: Done): void {
+    const { open } = this.#parts;
+    const replica = open.isFull ? undefined : this.takerOf(group);
+    if (replica === undefined) done([]);
+    else runOnReplica(replica, commands, open.track(done));
+  }
+
   forward(spec: CommandSpec, args: Args, group: GroupId, level: EventualLevel, done: Done): void {
-    if (this.#parts.open.isFull) {
+    const isWrite = spec.access === "write";
+    this.#forward(
+      { group, level, isWrite, run: encodeRun(level, spec.opcode, args) },
+      done,
+      (onDone, deadlineMs) => ({
+        runHere: (run) => {
+          if (isWrite)
+            this.writeHere(group, spec, argsOf(run), { level, deadlineMs, waitsForRoom: true }, onDone);
+          else onDone(this.#readHere(group, spec, argsOf(run)));
+        },
+        runAnew: (run) => this.runAnew(spec, argsOf(run), group, level, onDone),
+      }),
+    );
+  }
+
+  #forward({ group, level, isWrite, run }: Forwarded, done: Done, otherMeans: OtherMeans): void {
+    const { host, open, requests, retryQueue, forwarded } = this.#parts;
+    if (open.isFull) {
       done(tooManyWait());
       return;
     }
-    const { host, open, requests, retryQueue, forwarded } = this.#parts;
     const onDone = open.track(done);
-    const parts = { host, requests, retryQueue, line: forwarded.lineOf(group, level) };
-    const deadlineMs = newDeadlineMs(this.#host);
-    const command = new ForwardedCommand(parts, {
-      group,
-      isWrite: spec.access === "write",
-      level,
-      run: encodeRun(level, spec.opcode, args),
-      deadlineMs,
-      done: onDone,
-      runHere: (run) => {
-        const { args: kept } = readRun(readKind(run).reader);
-        const terms = { level, deadlineMs, waitsForRoom: true };
-        if (spec.access === "write") this.writeHere(group, spec, kept, terms, onDone);
-        else onDone(this.#readHere(group, spec, kept));
-      },
-      runAnew: (run) => this.runAnew(spec, readRun(readKind(run).reader).args, group, level, onDone),
-    });
+    const deadlineMs = newDeadlineMs(host);
+    const { runHere, runAnew } = otherMeans(onDone, deadlineMs);
+    const command = new ForwardedCommand(
+      { host, requests, retryQueue, line: forwarded.lineOf(group, level) },
+      { group, isWrite, level, run, deadlineMs, done: onDone, runHere, runAnew },
+    );
     // Writes in the order in which they came: some wait for a replica.
-    const isBehind = spec.access === "write" && retryQueue.follow(group, () => command.start());
+    const isBehind = isWrite && retryQueue.follow(group, () => command.start());
     if (!isBehind) command.start();
   }
 
@@ -150,3 +181,5 @@ export class PartitionCommands {
     askByPartition({ spec, args, route }, ask, done);
   }
 }
+
+const argsOf = (run: Bytes): Args => readRun(readKind(run).reader).args;

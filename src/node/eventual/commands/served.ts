@@ -7,6 +7,7 @@ import type { ByteReader } from "../../../codec/byte-reader.js";
 import { checkPassedOn } from "../../../commands/check.js";
 import { eventualRefusal } from "../../../commands/eventual.js";
 import { commonPartition } from "../../../commands/plan.js";
+import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import { runCommand } from "../../../commands/run.js";
 import { COMMANDS } from "../../../commands/table.js";
@@ -17,10 +18,8 @@ import { type GroupId, type NodeId, partitionOf } from "../../../core/ids.js";
 import { BatchReader, checkBatch } from "../../../eventual/batch.js";
 import { slotOfBytes } from "../../../sharding/slots.js";
 import type { Route } from "../../cluster/router.js";
-import type { EventualLevel } from "../../protocol/levels.js";
 import { encodeEventualFrame } from "../../protocol/peer-frames.js";
 import { checkKeysInside } from "../../requests/dispatch/admission.js";
-import type { Done } from "../../requests/gather.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { ANSWER_BYTES_MAX, answerTooLarge, storedRecords } from "./answer-size.js";
 import {
@@ -37,32 +36,28 @@ import {
   REPAIR,
   type Refused,
   RUN,
+  RUN_SEVERAL,
   readKeys,
   readKind,
   readRun,
+  readRunOfSeveral,
   TOO_LARGE,
 } from "./frames.js";
+import type { PartitionCommands } from "./partition-commands.js";
 import type { PeerRequests } from "./peer-requests.js";
+import { RUN_VALUE_BYTES_MAX } from "./run-on-replica.js";
 
-/** Carries a write out on this node's replica. */
-export type WriteHere = (
-  group: GroupId,
-  spec: CommandSpec,
-  args: Args,
-  level: EventualLevel,
-  deadlineMs: number,
-  done: Done,
-) => void;
+type Here = Pick<PartitionCommands, "runTogetherHere" | "writeHere">;
 
 export class ServedRequests {
   readonly #host: EventualHost;
   readonly #requests: PeerRequests;
-  readonly #writeHere: WriteHere;
+  readonly #here: Here;
 
-  constructor(host: EventualHost, requests: PeerRequests, writeHere: WriteHere) {
+  constructor(host: EventualHost, requests: PeerRequests, here: Here) {
     this.#host = host;
     this.#requests = requests;
-    this.#writeHere = writeHere;
+    this.#here = here;
   }
 
   /** Throws `MinikeyError` for what cannot be meant. */
@@ -71,6 +66,9 @@ export class ServedRequests {
     switch (kind) {
       case RUN:
         this.#onRun(from, group, reader);
+        break;
+      case RUN_SEVERAL:
+        this.#onRunOfSeveral(from, group, reader);
         break;
       case FETCH:
         this.#onFetch(from, group, reader.u48(), 0, reader);
@@ -109,10 +107,31 @@ export class ServedRequests {
       if (!isSent) this.#send(from, group, encodeRan(request, null, BUSY));
       return;
     }
-    this.#writeHere(group, spec, args, level, this.#host.clock.monotonicMs() + leftMs, (reply) => {
+    const terms = { level, deadlineMs: this.#host.clock.monotonicMs() + leftMs, waitsForRoom: false };
+    this.#here.writeHere(group, spec, args, terms, (reply) => {
       const isBusy = reply instanceof MinikeyError && reply.code === "OVERLOADED";
       this.#send(from, group, encodeRan(request, reply, isBusy ? BUSY : DONE));
     });
+  }
+
+  #onRunOfSeveral(from: NodeId, group: GroupId, reader: ByteReader): void {
+    const { request, commands } = readRunOfSeveral(reader);
+    const route = this.#host.routeOf(group);
+    const answer = (reply: Reply, outcome: typeof DONE | Refused) =>
+      this.#send(from, group, encodeRan(request, reply, outcome));
+    if (route === undefined || this.#completeReplica(group) === undefined) {
+      answer(null, this.#whyNotHere(group));
+      return;
+    }
+    const checked = commands.map(({ opcode, args }) => {
+      const spec = COMMANDS.byOpcode(opcode);
+      checkRun(spec, opcode, args, group, route);
+      if (spec.keys.first !== 1) throw unusable(`${spec.name} does not begin with its key`);
+      return { spec, args };
+    });
+    if (this.#hasRoom(from, RUN_VALUE_BYTES_MAX))
+      this.#here.runTogetherHere(checked, group, (replies) => answer(replies, DONE));
+    else answer([], DONE);
   }
 
   #onFetch(from: NodeId, group: GroupId, request: number, view: number, reader: ByteReader): void {

@@ -22,6 +22,7 @@ import { releasing } from "../../protocol/pending.js";
 import { settleNumber } from "../../protocol/select-number.js";
 import { NO_SLOTS } from "../../protocol/taken-slots.js";
 import type { Homes } from "../../replication/homes.js";
+import { RUNS } from "../../replication/log-versions.js";
 import type { Coordinator } from "../coordinator.js";
 import type { Requests } from "../requests.js";
 import { carriedOutAs, partitionFor } from "./admission.js";
@@ -34,6 +35,7 @@ import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ScriptCompany } from "./script-company.js";
 import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
 import { WaitingCommand } from "./waiting-command.js";
+import { beginsRun, mayJoinRun, type Runner, WaitingRun } from "./waiting-run.js";
 
 export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
@@ -47,7 +49,8 @@ export interface DispatchParts extends CommandGateParts {
   /** For the commands of eventual keyspaces. */
   readonly eventual: CommandGateParts["eventual"] &
     CommandKindsParts["eventual"] &
-    CommandStarterParts["eventual"];
+    CommandStarterParts["eventual"] &
+    Runner;
 }
 
 export class CommandDispatch {
@@ -122,7 +125,19 @@ export class CommandDispatch {
 
   #defer(command: PlacedCommand, order: ContextOrder): void {
     if (!order.hasWaiting) this.#parts.requests.hurry();
-    order.defer(new WaitingCommand(command, this.#starter, this.#company));
+    const run = mayJoinRun(command) ? this.#runFor(command, order) : undefined;
+    if (run === undefined) order.defer(new WaitingCommand(command, this.#starter, this.#company));
+    else run.add(command);
+  }
+
+  #runFor(command: PlacedCommand, order: ContextOrder): WaitingRun | undefined {
+    const { eventual, versions } = this.#parts;
+    const last = order.lastWaiting;
+    if (last instanceof WaitingRun && last.hasRoom) return last;
+    if (!beginsRun(command, order) || !versions.mayClientsUse(RUNS)) return undefined;
+    const run = new WaitingRun(order, eventual);
+    order.defer(run);
+    return run;
   }
 
   /** For a number that no keyspace had when it was selected; otherwise the keyspace is gone. */

@@ -1,0 +1,89 @@
+/**
+ * The commands of a run (requests/dispatch/waiting-run.ts) that are about one partition. A replica gets them all in one request,
+ * and carries out the first ones. Where it takes none, as of a large value or in a split, the next command goes the usual way, alone.
+ */
+import { malformedAnswer } from "../../../commands/errors.js";
+import type { Reply } from "../../../commands/reply.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { GroupId } from "../../../core/ids.js";
+import { tooFewAnswered } from "../../protocol/levels.js";
+import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
+import type { EventualHost } from "../parts.js";
+import type { PartitionCommands } from "./partition-commands.js";
+
+export class PartitionRun {
+  readonly #host: Pick<EventualHost, "holdersOf" | "successorsOf">;
+  readonly #partitions: PartitionCommands;
+  readonly #group: GroupId;
+  readonly #onEnd: () => void;
+  /** Not answered yet. */
+  #commands: readonly PlacedCommand[];
+  #isDue = false;
+  #isGoingOn = false;
+
+  constructor(
+    { host, partitions }: { readonly host: EventualHost; readonly partitions: PartitionCommands },
+    group: GroupId,
+    commands: readonly PlacedCommand[],
+    onEnd: () => void,
+  ) {
+    this.#host = host;
+    this.#partitions = partitions;
+    this.#group = group;
+    this.#commands = commands;
+    this.#onEnd = onEnd;
+  }
+
+  /** What is answered at once comes back here: this loop goes on, and no other begins inside it. */
+  goOn(): void {
+    this.#isDue = true;
+    if (this.#isGoingOn) return;
+    this.#isGoingOn = true;
+    while (this.#isDue) {
+      this.#isDue = false;
+      if (this.#commands.length === 0) this.#onEnd();
+      else this.#partitions.askTogether(this.#commands, this.#group, (answer) => this.#onAnswer(answer));
+    }
+    this.#isGoingOn = false;
+  }
+
+  #onAnswer(answer: Reply): void {
+    if (answer instanceof MinikeyError) this.#onFailure(answer);
+    else if (!Array.isArray(answer) || answer.length > this.#commands.length)
+      this.#onFailure(malformedAnswer());
+    else if (answer.length > 0) this.#answerFirst(answer);
+    else this.#askAlone(this.#commands[0]);
+  }
+
+  #askAlone({ spec, args, route }: PlacedCommand): void {
+    const done = (reply: Reply): void => this.#answerFirst([reply]);
+    const group = this.#group;
+    if (this.#host.successorsOf(group).length > 0) this.#partitions.runAnew(spec, args, group, "one", done);
+    else this.#partitions.ask(spec, args, group, route, done);
+  }
+
+  #answerFirst(replies: readonly Reply[]): void {
+    const commands = this.#commands;
+    this.#commands = commands.slice(replies.length);
+    replies.forEach((reply, i) => commands[i].sink.onReply(reply));
+    this.goOn();
+  }
+
+  /** Where writes may have been taken, reads are asked of another replica: but for those that could show a later one. */
+  #onFailure(error: MinikeyError): void {
+    const commands = this.#commands;
+    const lastWrites = new Map<string, number>();
+    commands.forEach(({ spec, args }, i) => {
+      if (spec.access === "write") lastWrites.set(args.key(1), i);
+    });
+    const isUnknown = error.outcome === "unknown";
+    const isAskedAgain = ({ spec, args }: PlacedCommand, i: number): boolean =>
+      isUnknown && spec.access === "read" && i > (lastWrites.get(args.key(1)) ?? -1);
+    const unread = isUnknown ? tooFewAnswered("one", this.#host.holdersOf(this.#group).length, 0) : error;
+    this.#commands = commands.filter(isAskedAgain);
+    commands.forEach((command, i) => {
+      if (!isAskedAgain(command, i)) command.sink.onReply(command.spec.access === "read" ? unread : error);
+    });
+    this.goOn();
+  }
+}

@@ -1,0 +1,109 @@
+/** Reads and writes that one connection sends to a node without a replica: they keep their order, and do not take a round each. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { newContext } from "../../../../../sim/cluster/client.js";
+import { MinikeyError } from "../../../../../src/core/errors.js";
+import { listOf } from "../../../../../src/core/lists.js";
+import { ForwardedCommand } from "../../../../../src/node/eventual/commands/forwarded.js";
+import { PartitionCommands } from "../../../../../src/node/eventual/commands/partition-commands.js";
+import type { Done } from "../../../../../src/node/requests/gather.js";
+import { runFirstRelease } from "../../first-release.js";
+import { ask, keysApart, outcomeOf, partitionOfKey, pass, until } from "../../scenario.js";
+import { eventualCluster } from "../eventual-cluster.js";
+
+/** The outsider has no replica of the keys with the tag `{k}`. */
+async function start(t: TestContext, replicas = 1) {
+  const { cluster, keyspace } = await eventualCluster(replicas);
+  const holders = cluster.newestMap?.keyspaces[1].placement[partitionOfKey("k", 3)] ?? [];
+  const outsider = cluster.nodes.find(({ id }) => !holders.includes(id)) ?? assert.fail();
+  await pass(cluster, 1_000);
+  const requests = t.mock.method(ForwardedCommand.prototype, "start").mock;
+  const runs = t.mock.method(PartitionCommands.prototype, "askTogether").mock;
+  const send = (commands: readonly string[]): (() => Promise<unknown[]>) => {
+    const context = newContext({ keyspace });
+    const answers: unknown[] = commands.map(() => undefined);
+    commands.forEach((command, i) => {
+      cluster.submissions.submit(outsider, command.split(" "), context, (answer) => {
+        answers[i] = answer instanceof MinikeyError ? answer.code : answer;
+      });
+    });
+    return async () => {
+      await until(cluster, "all are answered", () => !answers.includes(undefined));
+      return answers;
+    };
+  };
+  const holder = cluster.nodeNamed(holders[0]);
+  return { cluster, keyspace, holder, outsider, requests, runs, send };
+}
+
+const pairs = (keys: readonly string[], count: number): string[] =>
+  listOf(count, (i) => [`SET ${keys[i % keys.length]} ${i}`, `GET ${keys[i % keys.length]}`]).flat();
+const answersToPairs = (count: number): string[] => listOf(count, (i) => ["OK", `${i}`]).flat();
+
+test("SET and GET in turns share their requests, in partitions here and elsewhere", async (t) => {
+  const { send, requests } = await start(t);
+  assert.deepEqual(await send(pairs(["k", ...keysApart(3, 3)], 1_000))(), answersToPairs(1_000));
+  assert(requests.callCount() <= 10, `${requests.callCount()} requests`);
+});
+
+test("a command of several keys keeps its place between them", async (t) => {
+  const { send } = await start(t);
+  const answers = await send([
+    "SET k 1",
+    "GET k",
+    "INCR k",
+    "MGET k other",
+    "INCR k",
+    "GET k",
+    "DEL k other",
+    "GET k",
+  ])();
+  assert.deepEqual(answers, ["OK", "1", 2, ["2", null], 3, "3", 1, null]);
+});
+
+test("large values come in several answers, and show no later write", async (t) => {
+  const { cluster, keyspace, holder, send, runs } = await start(t);
+  const value = "x".repeat(300_000);
+  await ask(cluster, holder, ["SET", "{k}big", value], { keyspace });
+  const answers = await send(["INCR k", ...listOf(10, () => "GET {k}big"), "DEL {k}big", "INCR k"])();
+  assert.deepEqual(
+    answers.map((answer) => (answer === value ? "the value" : answer)),
+    [1, ...listOf(10, () => "the value"), 1, 2],
+  );
+  assert(runs.callCount() >= 4, `${runs.callCount()} answers`);
+});
+
+test("what a replica does not take together goes one by one", async (t) => {
+  const { send } = await start(t);
+  t.mock.method(
+    PartitionCommands.prototype,
+    "runTogetherHere",
+    (_commands: unknown, _group: unknown, done: Done) => done([]),
+  );
+  assert.deepEqual(await send(pairs(["k", ...keysApart(3, 3)], 10))(), answersToPairs(10));
+});
+
+test("when the replica's answer is lost, another answers the reads that no write of their key follows", async (t) => {
+  const { cluster, holder, send, runs } = await start(t, 2);
+  const answered = send(["SET k 1", "GET {k}a", "SET {k}a 1", "GET {k}b"]);
+  await until(cluster, "the run has left", () => runs.callCount() > 0);
+  cluster.crash(holder);
+  assert.deepEqual(await answered(), ["OK", "NO_QUORUM", "OUTCOME_UNKNOWN", null]);
+});
+
+test("they keep their order while the keyspace is split", async (t) => {
+  const { cluster, outsider, send } = await start(t);
+  let isSplit = false;
+  const split = outsider.node?.splitKeyspace("sessions", 6).then(() => (isSplit = true));
+  const isOver = () => isSplit && outsider.node?.keyspaceByName("sessions")?.partitions === 6;
+  while (!isOver()) assert.deepEqual(await send(pairs(["k", ...keysApart(6, 6)], 50))(), answersToPairs(50));
+  await outcomeOf(cluster, "it is split", split);
+});
+
+test("no run is sent while a node runs the first release", async (t) => {
+  const { cluster, holder, outsider, send, runs } = await start(t);
+  runFirstRelease(cluster, holder);
+  await until(cluster, "it is known to be old", () => outsider.node?.status().formats?.older.length === 1);
+  assert.deepEqual(await send(pairs(["k"], 5))(), answersToPairs(5));
+  assert.equal(runs.callCount(), 0);
+});
