@@ -3,6 +3,7 @@ import type { Attack, Mutant } from "./mutant.js";
 
 const LANES: Attack = { scenario: "lanes", options: { storage: "model" }, seedsMax: 200 };
 const SPLITTING: Attack = { scenario: "lanes-splits", options: { storage: "model" }, seedsMax: 400 };
+const EVENTUAL: Attack = { scenario: "eventual-runs", options: { storage: "model" }, seedsMax: 200 };
 
 export const LANE_MUTANTS: readonly Mutant[] = [
   {
@@ -60,5 +61,14 @@ export const LANE_MUTANTS: readonly Mutant[] = [
     text: "return [...left, ...waiting];",
     replacement: "return [...waiting, ...left];",
     attack: SPLITTING,
+  },
+  {
+    name: "run-read-again-behind-write",
+    mistake:
+      "When the answer to a run is lost, each read is asked for again, also one that a write of its key follows.",
+    file: "src/node/eventual/commands/partition-run.ts",
+    text: "i > (lastWrites.get(args.key(1)) ?? -1)",
+    replacement: "i > Math.min(lastWrites.get(args.key(1)) ?? -1, -1)",
+    attack: EVENTUAL,
   },
 ];

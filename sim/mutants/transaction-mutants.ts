@@ -140,8 +140,8 @@ const CONNECTIONS: readonly Mutant[] = [
     name: "transaction-before-own-writes",
     mistake: "A transaction does not wait for what its connection has written before it.",
     file: "src/node/requests/earlier-commands.ts",
-    text: "this.#afterDecided(order, () => order.afterReads(run));",
-    replacement: "order.afterReads(run);",
+    text: "this.#afterDecided(order, () => order.afterReads(run))",
+    replacement: "order.afterReads(run)",
     attack: PUBLICATIONS,
   },
   {
@@ -156,8 +156,8 @@ const CONNECTIONS: readonly Mutant[] = [
     name: "transaction-before-own-reads",
     mistake: "A transaction does not wait for the reads that its connection has sent before it.",
     file: "src/node/requests/earlier-commands.ts",
-    text: "this.#afterDecided(order, () => order.afterReads(run));",
-    replacement: "this.#afterDecided(order, run);",
+    text: "this.#afterDecided(order, () => order.afterReads(run))",
+    replacement: "this.#afterDecided(order, run)",
     attack: CROSSINGS,
   },
   {

@@ -17,7 +17,10 @@ const mayWrite = (command: DeferredCommand): boolean => command.kind === "write"
 
 /** Not a read of one key that waits since it has no replica here: plain commands do not begin to share their outcome. */
 const readsSeveral = ({ kind, slots }: DeferredCommand): boolean =>
-  kind === "slots-read" && typeof slots === "object" && slots.size > 1;
+  kind === "slots-read" && typeof slots === "object";
+
+/** Of such a read. Only commands on its slot wait for one whose keys share a tag. */
+const holdsWrites = ({ slots }: DeferredCommand): boolean => typeof slots === "object" && slots.size > 1;
 
 /** Without such a command nothing goes together. */
 export const bringsCompany = (command: DeferredCommand): boolean =>
@@ -35,7 +38,7 @@ export function countAsScripts(ahead: readonly DeferredCommand[], hasScripts: bo
 /** All up to this one may go with those before. A read of several keys costs a round among writes, and else seldom. */
 function isStop(ahead: readonly DeferredCommand[], at: number, hasWrites: boolean): boolean {
   if (!readsSeveral(ahead[at])) return isTransaction(ahead[at]);
-  return hasWrites || (at <= NEAR && isWaitedFor(ahead, at));
+  return (hasWrites && holdsWrites(ahead[at])) || (at <= NEAR && isWaitedFor(ahead, at));
 }
 
 /** One soon behind it is about its slots. */
@@ -44,7 +47,9 @@ const isWaitedFor = (ahead: readonly DeferredCommand[], at: number): boolean =>
 
 /** Whether the first is waited for, whatever its slots: a slots write by all but its like, a read of several keys by writes. */
 const keepsUpOthers = (run: readonly DeferredCommand[]): boolean =>
-  run[0].kind === "slots-write" ? run.some(({ kind }) => kind !== "slots-write") : run.some(mayWrite);
+  run[0].kind === "slots-write"
+    ? run.some(({ kind }) => kind !== "slots-write")
+    : holdsWrites(run[0]) && run.some(mayWrite);
 
 function meet(first: Slots | undefined, other: Slots | undefined): boolean {
   if (typeof first !== "object" || other === undefined) return false;

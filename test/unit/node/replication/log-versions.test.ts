@@ -73,7 +73,7 @@ test("a node that has said nothing holds up no command that another lets its cli
   const { map, versions } = threeNodes();
   versions.onTold(PEER, LOG_VERSION);
   assert.deepEqual([versions.mayClientsUse(COLLECTIONS), versions.news()], [false, {}]);
-  versions.onNews({ logVersionUsable: COLLECTIONS });
+  versions.onNews({ logVersionUsable: LOG_VERSION });
   assert.equal(versions.mayClientsUse(COLLECTIONS), true);
   assert.deepEqual(versions.news(), { logVersionUsable: LOG_VERSION });
   map.epoch = 0;

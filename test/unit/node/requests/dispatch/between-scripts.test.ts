@@ -113,6 +113,13 @@ const PATTERNS: Record<string, { commands: (i: string) => Pipeline; lastReply: (
     ],
     lastReply: (i) => [i, null],
   },
+  "MGET of keys with one tag, which are written in between": {
+    commands: (i) => [
+      ["SET", A, i],
+      ["MGET", A, `{${A}}other`],
+    ],
+    lastReply: (i) => [i, null],
+  },
   "the steps of a reliable queue": {
     commands: (i) => [
       ["LPUSH", A, i],
