@@ -1,4 +1,4 @@
-/** Large collections that have changed since a split has copied them: each is copied again whole, however little is new. */
+/** Large collections that have changed since a split has copied them: a leader that has not sent one before sends it whole. */
 import { hasPages } from "../../collections/record.js";
 import { estimateBytes } from "../../collections/size.js";
 import type { Key } from "../../core/bytes.js";

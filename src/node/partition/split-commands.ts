@@ -14,6 +14,7 @@
  * | to a new one | |
  * | --- | --- |
  * | `SPLIT.PUT source term steps records` | keys as they are there now |
+ * | `SPLIT.EDIT source term steps edits` | what has changed in large collections that were put (copied-edits.ts) |
  * | `SPLIT.CLEAR source term steps partitions after` | remove the next keys of that partition; replies with the last one looked at |
  * | `SPLIT.SESSIONS source term steps sessions` | what clients were answered there |
  * | `SPLIT.FINISH source term steps time revision` | that was all |
@@ -21,7 +22,7 @@
  *
  * `steps`: how many of that partition's were taken before, at least. The reply is how many it are now, or
  * - `DEPOSED`: a later leader has begun to copy, or a later split, and the step was not taken;
- * - `LACKING`: steps were lost with a majority, and this one was not taken;
+ * - `LACKING`: steps were lost with a majority, and this one was not taken; or what is to be edited is not there;
  * - `FINISHED`: that partition has said its last word already.
  */
 import { type BackedUpRecord, readBackupRecord, writeBackupRecord } from "../../codec/backup-records.js";
@@ -39,6 +40,7 @@ import { partitionOfSlot } from "../../sharding/partitions.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { withOwnBytes } from "./before-images.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "./changed-collections.js";
+import { readCopiedEdits } from "./copied-edits.js";
 import { isPaged, recordsOf } from "./copied-records.js";
 import type { NodeCommandSpec, PartitionState } from "./node-commands.js";
 import { Sessions } from "./sessions.js";
@@ -290,6 +292,26 @@ export const SPLIT_PUT = step(
   },
 );
 
+export const SPLIT_EDIT = step(
+  "SPLIT.EDIT",
+  231,
+  5,
+  (state, args) => {
+    const heard = hear(state, args);
+    const { target } = state.split;
+    if (typeof heard !== "number" || target === undefined) return heard;
+    for (const part of readCopiedEdits(readerAt(args, 4))) {
+      if (!state.view.editCopy(part)) return LACKING;
+      target.revision = Math.max(target.revision, part.version);
+    }
+    return heard;
+  },
+  (args) => {
+    checkNumbers(1, 2, 3)(args);
+    for (const { key } of readCopiedEdits(readerAt(args, 4))) checkKeySize(key.length);
+  },
+);
+
 export const SPLIT_CLEAR = step(
   "SPLIT.CLEAR",
   217,
@@ -366,6 +388,7 @@ export const SPLIT_COMMANDS: readonly NodeCommandSpec[] = [
   SPLIT_GIVEUP,
   SPLIT_ASK,
   SPLIT_PUT,
+  SPLIT_EDIT,
   SPLIT_CLEAR,
   SPLIT_SESSIONS,
   SPLIT_FINISH,

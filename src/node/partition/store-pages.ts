@@ -132,13 +132,10 @@ export class StorePages implements Pages {
   drop(page: number): void {
     if (this.#readers === 0 && this.fresh.remove(page)) return;
     this.#inner.forget(page);
-    if (this.#readers === 0) this.#delete(page);
-    else this.#mark(DROPPED, page);
-  }
-
-  #delete(page: number): void {
+    // Now, though it may be kept: when it goes, it would take the room of readers that have begun since and never need it.
     if (this.#copies.size > 0) this.#copyForReaders(page);
-    this.#store.delete("meta", keyOf(PAGE, page));
+    if (this.#readers === 0) this.#store.delete("meta", keyOf(PAGE, page));
+    else this.#mark(DROPPED, page);
   }
 
   #copyForReaders(page: number): void {
@@ -212,7 +209,8 @@ export class StorePages implements Pages {
     const node = mark.startsWith(DROPPED_TREE) ? this.find(pageOf(mark)) : undefined;
     const below = node === undefined ? [] : childPages(node);
     this.#inner.forget(pageOf(mark));
-    this.#delete(pageOf(mark));
+    if (node !== undefined && this.#copies.size > 0) this.#copyForReaders(pageOf(mark));
+    this.#store.delete("meta", keyOf(PAGE, pageOf(mark)));
     this.#store.delete("meta", mark);
     for (const page of below) this.#mark(DROPPED_TREE, page);
   }

@@ -8,6 +8,7 @@
  * latest revision of each of a few hundred sets of keys: an upper bound for every key in the set, which is safe.
  * So is the revision that a replica opens with, of everything before.
  */
+import { applyEdits } from "../../collections/edits.js";
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
@@ -16,6 +17,7 @@ import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.j
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
+import type { CopiedEdits } from "./copied-edits.js";
 import { dueKeys, expiryKey } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
@@ -233,6 +235,15 @@ export class StoreView implements KeyValueView {
   #lacks(known: Entry | undefined, { type, version }: CopiedValue, after: number): boolean {
     if (known?.version !== version || known.type !== type || !isCollection(type)) return false;
     return itemTree(type, known, this.pages).size === after;
+  }
+
+  /** False, and nothing is changed, when the version that they are edits of is not here. */
+  editCopy({ key, type, from, version, expiresAtMs, edits }: CopiedEdits): boolean {
+    const known = this.peek(key);
+    if (known?.version !== from || known.type !== type) return false;
+    const { bytes, start, end } = applyEdits(type, known, edits, this.pages);
+    this.#write(key, type, bytes, start, end, expiresAtMs, version);
+    return true;
   }
 
   dropCopy(key: Key): void {

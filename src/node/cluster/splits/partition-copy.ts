@@ -10,7 +10,7 @@
  */
 import type { Reply, Slice } from "../../../commands/reply.js";
 import { makeArgs } from "../../../commands/types.js";
-import type { Key } from "../../../core/bytes.js";
+import type { Bytes, Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { type GroupId, groupOf, partitionId, type Term, term } from "../../../core/ids.js";
 import { isCollection } from "../../../core/value-types.js";
@@ -30,6 +30,7 @@ import {
   SPLIT_CLEAR,
   SPLIT_COPIED,
   SPLIT_COPY,
+  SPLIT_EDIT,
   SPLIT_FINISH,
   SPLIT_PUT,
   SPLIT_SEAL,
@@ -39,9 +40,12 @@ import {
 import type { CopyProgress, SplitSource } from "../../partition/split-source.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { KeyspaceSplit } from "../map/split-map.js";
+import type { EditedKey, SentCollections } from "./sent-collections.js";
 
 export interface CopyHost {
   readonly clock: Pick<Clock, "after">;
+  /** Of this split and this term: it outlasts a copy that has come to its end for now. */
+  readonly sent: SentCollections;
   /** The split as the newest map here has it; undefined when there is none any more. */
   splitNow(): KeyspaceSplit | undefined;
   write(group: GroupId, command: NodeCommandSpec, words: Parameters<typeof makeArgs>[0]): Promise<Reply>;
@@ -145,28 +149,23 @@ export class PartitionCopy {
   /** True when another leader copies. */
   async #copy(source: SplitSource): Promise<boolean> {
     const { keys, progress } = this.#nextKeys(source);
-    const byTarget = new Map<number, CopiedKey[]>();
-    for (const one of keys) {
-      const target = partitionOfSlot(slotOfKey(one.key), this.#split.target.partitions);
-      const others = byTarget.get(target);
-      if (others === undefined) byTarget.set(target, [one]);
-      else others.push(one);
-    }
-    const { pages } = this.#group.machine.view;
+    const { pages, revision } = this.#group.machine.view;
+    const step = this.#host.sent.beginStep(keys);
+    const [whole, edited] = [this.#byTarget(step.whole), this.#byTarget(step.edited)];
     const taken = new Map<number, number>();
     const release = pages.keep();
-    const kept = { read: (page: number) => pages.find(page) ?? throwEmptied() };
     const replies = await Promise.all(
-      Array.from(byTarget, async ([target, copied]) => {
+      Array.from(new Set([...whole.keys(), ...edited.keys()]), async (target) => {
         let reply: Reply = source.taken.get(target) ?? 0;
-        for (const records of encodeCopiedKeys(copied, kept)) {
-          reply = await this.#ask(SPLIT_PUT, target, reply, records);
+        for (const [command, bytes] of this.#messagesOf(whole.get(target), edited.get(target))) {
+          reply = await this.#ask(command, target, reply, bytes);
           if (typeof reply !== "number") return reply;
           taken.set(target, reply);
         }
         return reply;
       }),
     ).finally(release);
+    if (replies.every((reply) => typeof reply === "number")) step.onTaken(progress.revision === revision);
     const isLast = progress.isAtEnd && !source.isAtEnd && !source.isSealed;
     if (isLast) replies.push(...(await this.#tellAnswers(source, taken)));
     if (replies.includes(DEPOSED)) return true;
@@ -175,6 +174,32 @@ export class PartitionCopy {
     if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
     if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys);
     return reply === DEPOSED;
+  }
+
+  #byTarget<T extends { readonly key: Key }>(keys: readonly T[]): ReadonlyMap<number, readonly T[]> {
+    const byTarget = new Map<number, T[]>();
+    for (const one of keys) {
+      const target = partitionOfSlot(slotOfKey(one.key), this.#split.target.partitions);
+      const others = byTarget.get(target);
+      if (others === undefined) byTarget.set(target, [one]);
+      else others.push(one);
+    }
+    return byTarget;
+  }
+
+  /** Of one step, to one new partition. The first is to be had before anything else happens, as `encodeCopiedKeys` says. */
+  *#messagesOf(
+    whole: readonly CopiedKey[] = [],
+    edited: readonly EditedKey[] = [],
+  ): IterableIterator<[command: NodeCommandSpec, bytes: Bytes]> {
+    const { pages } = this.#group.machine.view;
+    const kept = { read: (page: number) => pages.find(page) ?? throwEmptied() };
+    if (whole.length > 0) for (const records of encodeCopiedKeys(whole, kept)) yield [SPLIT_PUT, records];
+    const unedited: CopiedKey[] = [];
+    for (const edits of this.#host.sent.encodeEdits(edited, (one) => unedited.push(one))) {
+      yield [SPLIT_EDIT, edits];
+    }
+    if (unedited.length > 0) yield* this.#messagesOf(unedited);
   }
 
   /** What has changed is copied while clients wait, in the end: that must not be much. */
@@ -253,6 +278,7 @@ export class PartitionCopy {
 
   /** All keys were removed here, or are copied anew: so they are removed there. True when another leader copies. */
   async #clear(): Promise<boolean> {
+    this.#host.sent.clear();
     const { revision } = this.#group.machine.view;
     const { partitions } = this.#split.source;
     const taken = new Map<number, number>();

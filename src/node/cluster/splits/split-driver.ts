@@ -19,6 +19,7 @@ import {
   keyspaceOf,
   META_GROUP,
   partitionId,
+  type Term,
 } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
@@ -41,6 +42,7 @@ import {
 import type { MapReconciler } from "../map-reconciler.js";
 import { CopyPace } from "./copy-pace.js";
 import { type CopyHost, PartitionCopy } from "./partition-copy.js";
+import { SentCollections } from "./sent-collections.js";
 
 export interface SplitDriverHost {
   readonly clock: Clock;
@@ -70,6 +72,8 @@ export class SplitDriver {
   readonly #copies = new Map<GroupId, PartitionCopy>();
   /** Partitions whose copies are complete: in which term and when they were found to be. */
   readonly #copied = new Map<GroupId, { readonly term: number; readonly atMs: number }>();
+  /** Of the partitions that are led here: what was sent in which split and term. */
+  readonly #sent = new Map<GroupReplica, { into: KeyspaceId; term: Term; collections: SentCollections }>();
   #isSteering = false;
   #steeredMs = Number.NEGATIVE_INFINITY;
   /** Since when nobody has needed the old partitions, as far as this node knows. */
@@ -85,6 +89,7 @@ export class SplitDriver {
     const { clock, groups, logger, reconciler } = this.#host;
     const splits = splitsIn(reconciler.map).filter(({ source }) => source.consistency === "strong");
     this.#endPartsIn(splits);
+    this.#forgetSentBeside(splits);
     for (const split of splits) this.#copyLed(split);
     const meta = groups.get(META_GROUP);
     const nowMs = clock.monotonicMs();
@@ -141,10 +146,27 @@ export class SplitDriver {
     }
   }
 
+  /** Another leader may have sent something else since. */
+  #forgetSentBeside(splits: readonly KeyspaceSplit[]): void {
+    for (const [group, { into, term, collections }] of this.#sent) {
+      const isLed = group.isLeader && group.core.term === term;
+      if (isLed && splits.some(({ target }) => target.id === into)) continue;
+      collections.clear();
+      this.#sent.delete(group);
+    }
+  }
+
   #copyHost(group: GroupReplica, split: KeyspaceSplit): CopyHost {
     const { clock, groups, logger, reconciler } = this.#host;
+    const sent = this.#sent.get(group) ?? {
+      into: split.target.id,
+      term: group.core.term,
+      collections: new SentCollections(group.machine.view.pages),
+    };
+    this.#sent.set(group, sent);
     return {
       clock,
+      sent: sent.collections,
       splitNow: () => splitsIn(reconciler.map).find(({ target }) => target.id === split.target.id),
       write: async (...step) => await this.#write(...step),
       giveUp: async (key) => {

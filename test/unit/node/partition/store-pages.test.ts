@@ -72,6 +72,13 @@ test("a reader gets copies of the pages that were there when it had its records,
   assert.deepEqual([[...copies.pages.keys()], store.count("meta")], [[early, alone, tree], 0]);
 });
 
+test("a reader gets no copy of a page that was dropped before it began, and kept for another", async () => {
+  const pages = new StorePages(await newStore());
+  dropKept(pages, 5);
+  const copies = pages.copyWhatGoes();
+  assert.deepEqual([pages.removeDropped(8), copies.pages.size], [5, 0]);
+});
+
 test("a page that is not adopted goes with the entry", async () => {
   const store = await newStore();
   const pages = new StorePages(store);

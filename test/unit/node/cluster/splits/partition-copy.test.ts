@@ -2,15 +2,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { plain } from "../../../../../sim/cluster/client.js";
 import { SeededRandom } from "../../../../../sim/world/random.js";
 import { spanOf } from "../../../../../src/collections/node.js";
+import { partAt } from "../../../../../src/collections/parts.js";
 import { latin1ToBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { type GroupId, groupOf, keyspaceId, nodeId, partitionId, term } from "../../../../../src/core/ids.js";
+import { isCollection } from "../../../../../src/core/value-types.js";
 import { foundingMap } from "../../../../../src/node/cluster/map/cluster-map.js";
 import { splitsIn, withSplit } from "../../../../../src/node/cluster/map/split-map.js";
 import { PartitionCopy } from "../../../../../src/node/cluster/splits/partition-copy.js";
+import { SentCollections } from "../../../../../src/node/cluster/splits/sent-collections.js";
 import { checkState, type PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
 import { partitionOfSlot } from "../../../../../src/sharding/partitions.js";
 import { slotOfKey } from "../../../../../src/sharding/slots.js";
@@ -48,13 +52,15 @@ class Copying {
   givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
-  /** The bytes of each `SPLIT.PUT` so far, by the step that it belongs to. */
+  /** The bytes of each `SPLIT.PUT` and `SPLIT.EDIT` so far, by the step that it belongs to. */
   readonly putBytes: number[][] = [[]];
   /** Called when a step that has waited has its turn. */
   onTurn = (): void => {};
   /** What the replica that copies has, when that is not what its partition has. */
   replica: PartitionMachine | undefined;
   #sequence = 0;
+  /** By term. */
+  readonly #sent = new Map<number, SentCollections>();
 
   private constructor(machines: readonly PartitionMachine[]) {
     const groups = [SOURCE, ...[0, 1, 2].map((i) => groupOf(split.target.id, partitionId(i)))];
@@ -80,8 +86,12 @@ class Copying {
 
   /** In a session of its own, so that a lock closes no other. */
   write(machine: PartitionMachine, ...words: Words) {
+    return this.writeAll(machine, [words]);
+  }
+
+  writeAll(machine: PartitionMachine, commands: readonly Words[]) {
     this.#sequence += 1;
-    const batch = { session: this.#sequence, sequence: 1, timeMs: 1_000 + this.#sequence, commands: [words] };
+    const batch = { session: this.#sequence, sequence: 1, timeMs: 1_000 + this.#sequence, commands };
     return apply(machine, batch);
   }
 
@@ -100,7 +110,10 @@ class Copying {
         return isLeader();
       },
     };
+    const sent = this.#sent.get(ownTerm) ?? new SentCollections(this.source.view.pages);
+    this.#sent.set(ownTerm, sent);
     await new PartitionCopy(group, 0, split, {
+      sent,
       clock: {
         after: (_, run) => {
           this.beforeStep("a pause");
@@ -121,7 +134,7 @@ class Copying {
       },
       write: async (id, command, words) => {
         this.beforeStep(command.name);
-        if (command.name === "SPLIT.PUT") this.putBytes.at(-1)?.push(words[4].length);
+        if (["SPLIT.PUT", "SPLIT.EDIT"].includes(command.name)) this.putBytes.at(-1)?.push(words[4].length);
         if (command.name === "SPLIT.COPIED") this.putBytes.push([]);
         await Promise.resolve();
         return this.write(this.machines.get(id)!, ...words).replies[0];
@@ -422,4 +435,115 @@ test("a leader that is deposed in the middle of a large collection sends no more
   };
   await copying.copy();
   assert.deepEqual(steps, ["SPLIT.COPY", "SPLIT.PUT"]);
+});
+
+/** By key: what adds item `i` to it, or changes that. */
+const ADDING: Readonly<Record<string, (i: number, value: number) => Words>> = {
+  hash: (i, value) => ["HSET", "hash", `field ${i}`.padEnd(60), `${value}`],
+  list: (i) => ["RPUSH", "list", `${i}`.padEnd(60)],
+  set: (i) => ["SADD", "set", `${i}`.padEnd(60)],
+  zset: (i, value) => ["ZADD", "zset", `${value}`, `${i}`.padEnd(60)],
+  stream: (i) => ["XADD", "stream", "*", "field", `${i}`.padEnd(60)],
+};
+const ITEMS = 2_000;
+
+async function withEachType(): Promise<Copying> {
+  const copying = await Copying.start();
+  for (const adding of Object.values(ADDING)) {
+    const commands = Array.from({ length: ITEMS }, (_, i) => adding(i, i));
+    copying.writeAll(copying.source, commands);
+  }
+  copying.write(copying.source, "XGROUP", "CREATE", "stream", "group", "0");
+  return copying;
+}
+
+function changeAtRandom(copying: Copying, random: SeededRandom): void {
+  const i = random.below(ITEMS + 500);
+  const member = `${i}`.padEnd(60);
+  const rare: Words[] = [
+    ["LTRIM", "list", "100", "-100"],
+    ["ZREMRANGEBYRANK", "zset", "50", "200"],
+    ["XTRIM", "stream", "MAXLEN", "1500"],
+    ["PEXPIREAT", random.pick(Object.keys(ADDING)), `${10_000_000 + i}`],
+    ["COPY", "list", "other", "REPLACE"],
+    ["RENAME", "other", "list"],
+    ["SUNIONSTORE", "set", "set"],
+  ];
+  const words = random.pick<Words>([
+    ...Object.values(ADDING).map((adding) => adding(i, random.below(ITEMS))),
+    ["HDEL", "hash", `field ${i}`.padEnd(60)],
+    ["LPOP", "list"],
+    ["LSET", "list", `${i}`, "set"],
+    ["LINSERT", "list", "BEFORE", member, "inserted"],
+    ["SREM", "set", member],
+    ["ZREM", "zset", member],
+    ["XREADGROUP", "GROUP", "group", `consumer ${i % 3}`, "COUNT", "2", "STREAMS", "stream", ">"],
+    random.chance(0.1) ? random.pick(rare) : ["LPUSH", "list", "first"],
+  ]);
+  copying.write(copying.source, ...words);
+}
+
+function assertSameCollections(copying: Copying, message: string): void {
+  for (const key of copying.source.view.storedKeys(undefined)) {
+    const [was, is] = [copying.source, copying.targetOf(key)].map((machine) => {
+      const entry = machine.view.peek(key)!;
+      assert(isCollection(entry.type));
+      const { bytes, start, end } = partAt(entry.type, entry, machine.view.pages, 0, 1e9).leaf;
+      // A sorted set has its scores in a second tree, too.
+      const { spec, args } = readOf(
+        "ZMSCORE",
+        key,
+        ...Array.from({ length: ITEMS }, (_, i) => `${i}`.padEnd(60)),
+      );
+      const scores = entry.type === "zset" ? plain(machine.read(spec, args, 0)) : undefined;
+      return [entry.version, entry.expiresAtMs, bytes.latin1Slice(start, end), scores];
+    });
+    assert(isDeepStrictEqual(is, was), `${message}: ${key} differs`);
+  }
+}
+
+test("while clients wait for the new partitions, only what has changed in large collections is sent", async () => {
+  const copying = await withEachType();
+  await copying.copy();
+  for (const adding of Object.values(ADDING)) copying.write(copying.source, ...adding(ITEMS, 7));
+  copying.putBytes.splice(0, copying.putBytes.length, []);
+  copying.isTakenOver = true;
+  await copying.copy();
+  const sentBytes = copying.putBytes.flat().reduce((sum, bytes) => sum + bytes);
+  assert(sentBytes < 3_000, `${sentBytes} bytes for five new items`);
+  assertSameCollections(copying, "in the end");
+});
+
+test("collections of each type arrive as they are, however they change, and whichever step fails", async () => {
+  for (let seed = 1; seed <= 5; seed += 1) {
+    const random = new SeededRandom(seed);
+    const copying = await withEachType();
+    let steps = 0;
+    copying.beforeStep = (name) => {
+      steps += 1;
+      for (let left = random.pick([1, 10, 100]); left > 0; left -= 1) changeAtRandom(copying, random);
+      if (random.chance(0.03)) copying.term = term(copying.term + 1);
+      if (steps > 30) copying.isTakenOver = true;
+      if (name === "SPLIT.EDIT" && random.chance(0.1)) throw new MinikeyError("NOT_READY", "no leader");
+    };
+    while (copying.targets.some(({ split }) => split.target !== undefined)) {
+      await copying.copy();
+      copying.beforeStep("the next look");
+    }
+    assertSameCollections(copying, `seed ${seed}`);
+  }
+});
+
+test("a collection that a leader has left half edited is replaced by the next one", async () => {
+  const copying = await withEachType();
+  await copying.copy();
+  for (let i = 0; i < 900; i += 1) copying.write(copying.source, ...ADDING.hash(2 * i, -1));
+  copying.beforeStep = (name) => {
+    if (name === "SPLIT.EDIT") copying.term = term(2);
+  };
+  await copying.copy();
+  assert.throws(() => assertSameCollections(copying, "after one part"));
+  copying.isTakenOver = true;
+  await copying.copy();
+  assertSameCollections(copying, "in the end");
 });
