@@ -49,6 +49,7 @@ export function balanceLeadership(balancing: LeaderBalancing): void {
     const group = from === balancing.self ? balancing.groups.get(groupIds[partition]) : undefined;
     const replica = balancing.replicaOn(to, groupIds[partition]);
     if (group === undefined || replica === undefined || !mayTakeOver(group, replica)) continue;
+    if (isSendingSnapshot(group)) continue;
     group.core.transferLeadership(replica);
     balancing.groups.wake(group);
     left += 1;
@@ -61,6 +62,10 @@ function preferredOf({ keyspace, home, hasEarlierNodes }: LeaderBalancing): (Nod
   const preferred = hasEarlierNodes ? [] : preferredLeaders(keyspace.placement);
   return keyspace.placement.map((nodes, i) => nodes.find((node) => node === home) ?? preferred.at(i));
 }
+
+/** The next leader would send it from its start. */
+const isSendingSnapshot = ({ core }: GroupReplica): boolean =>
+  core.status().progress.some(({ state, recentlyActive }) => state === "snapshot" && recentlyActive);
 
 /** Not one that learns yet, and not a follower that is behind: it would have to be waited for. */
 function mayTakeOver({ core, isLeader }: GroupReplica, replica: ReplicaId): boolean {
