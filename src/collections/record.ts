@@ -167,16 +167,21 @@ export interface CollectionPart {
  * A whole collection in parts of about `sizeBytes`, or of one item: at least one part. The next may be asked for in a later
  * turn: no page's memory is held meanwhile.
  */
-export function* partsOf(
+export function partsOf(
   type: CollectionType,
   record: NodeBytes,
   pages: PageReader,
   sizeBytes: number,
 ): IterableIterator<CollectionPart> {
-  const shape = SHAPES[type];
+  return partsOfTree(itemTree(type, record, pages), sizeBytes);
+}
+
+/** As `partsOf`, of one of its trees. */
+export function* partsOfTree(tree: Tree, sizeBytes: number): IterableIterator<CollectionPart> {
+  const { shape } = tree;
   let leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
   let after = 0;
-  for (const { bytes, start, end } of itemTree(type, record, pages).leaves()) {
+  for (const { bytes, start, end } of tree.leaves()) {
     const full = leaf.end > LEVEL_BYTES && leaf.end + end - start > sizeBytes ? leaf : undefined;
     if (full !== undefined) leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     const at = leaf.end;

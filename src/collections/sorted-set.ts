@@ -23,7 +23,7 @@ import {
 import { type PageReader, Tree, type Walk } from "./tree.js";
 
 export const ORDER_SHAPE: Shape = { hasKeys: true, hasValues: false, isHashed: false };
-const MEMBERS_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: true };
+export const MEMBERS_SHAPE: Shape = { hasKeys: true, hasValues: true, isHashed: true };
 
 export const SCORE_BYTES = 8;
 /** A set that has become smaller needs no second tree; it is given up late, as the next member may ask for it again. */

@@ -14,6 +14,7 @@
  * | to a new one | |
  * | --- | --- |
  * | `SPLIT.PUT source term steps records` | keys as they are there now |
+ * | `SPLIT.TREE source term steps part` | the next part of a large sorted set (copied-trees.ts) |
  * | `SPLIT.EDIT source term steps edits` | what has changed in large collections that were put (copied-edits.ts) |
  * | `SPLIT.CLEAR source term steps partitions after` | remove the next keys of that partition; replies with the last one looked at |
  * | `SPLIT.SESSIONS source term steps sessions` | what clients were answered there |
@@ -42,6 +43,7 @@ import { withOwnBytes } from "./before-images.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "./changed-collections.js";
 import { readCopiedEdits } from "./copied-edits.js";
 import { isPaged, recordsOf } from "./copied-records.js";
+import { readTreePart } from "./copied-trees.js";
 import type { NodeCommandSpec, PartitionState } from "./node-commands.js";
 import { Sessions } from "./sessions.js";
 import { type CopyProgress, readTaken, writeTaken } from "./split-source.js";
@@ -292,6 +294,25 @@ export const SPLIT_PUT = step(
   },
 );
 
+export const SPLIT_TREE = step(
+  "SPLIT.TREE",
+  232,
+  5,
+  (state, args) => {
+    const heard = hear(state, args);
+    const { target } = state.split;
+    if (typeof heard !== "number" || target === undefined) return heard;
+    const part = readTreePart(readerAt(args, 4));
+    target.revision = Math.max(target.revision, part.version);
+    state.view.putTreeCopy(part);
+    return heard;
+  },
+  (args) => {
+    checkNumbers(1, 2, 3)(args);
+    checkKeySize(readTreePart(readerAt(args, 4)).key.length);
+  },
+);
+
 export const SPLIT_EDIT = step(
   "SPLIT.EDIT",
   231,
@@ -388,6 +409,7 @@ export const SPLIT_COMMANDS: readonly NodeCommandSpec[] = [
   SPLIT_GIVEUP,
   SPLIT_ASK,
   SPLIT_PUT,
+  SPLIT_TREE,
   SPLIT_EDIT,
   SPLIT_CLEAR,
   SPLIT_SESSIONS,

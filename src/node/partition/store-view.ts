@@ -18,6 +18,7 @@ import { type CollectionType, isCollection, type ValueType } from "../../core/va
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import type { CopiedEdits } from "./copied-edits.js";
+import { type TreePart, withTreePart } from "./copied-trees.js";
 import { dueKeys, expiryKey } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
@@ -235,6 +236,19 @@ export class StoreView implements KeyValueView {
   #lacks(known: Entry | undefined, { type, version }: CopiedValue, after: number): boolean {
     if (known?.version !== version || known.type !== type || !isCollection(type)) return false;
     return itemTree(type, known, this.pages).size === after;
+  }
+
+  /** As `putCopy`, for a sorted set that comes tree by tree. */
+  putTreeCopy(part: TreePart): void {
+    const { key, type, version, expiresAtMs, tree, after = 0 } = part;
+    const known = this.peek(key);
+    const isFirst = tree === 0 && after === 0;
+    if (isFirst ? (known?.version ?? 0) >= version : known?.version !== version || known.type !== type)
+      return;
+    if (isFirst) this.#releasePages(key);
+    const record = withTreePart(isFirst ? undefined : known, part, this.pages);
+    if (record !== undefined)
+      this.#write(key, type, record.bytes, record.start, record.end, expiresAtMs, version);
   }
 
   /** False, and nothing is changed, when the version that they are edits of is not here. */

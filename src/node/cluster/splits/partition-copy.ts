@@ -9,7 +9,7 @@
  * and the next leader need not have spoken yet.
  */
 import type { Reply, Slice } from "../../../commands/reply.js";
-import { makeArgs } from "../../../commands/types.js";
+import { type Entry, makeArgs } from "../../../commands/types.js";
 import type { Bytes, Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { type GroupId, groupOf, partitionId, type Term, term } from "../../../core/ids.js";
@@ -17,8 +17,10 @@ import { isCollection } from "../../../core/value-types.js";
 import type { Clock } from "../../../ports/clock.js";
 import { overlappingPartitions, partitionOfSlot } from "../../../sharding/partitions.js";
 import { slotOfKey } from "../../../sharding/slots.js";
+import { withOwnBytes } from "../../partition/before-images.js";
 import { READY_CHANGES_MAX, tooLargeAmong } from "../../partition/changed-collections.js";
 import { estimatePagedBytes } from "../../partition/copied-records.js";
+import { encodeTreeParts, travelsAsTrees } from "../../partition/copied-trees.js";
 import { type NodeCommandSpec } from "../../partition/node-commands.js";
 import {
   type CopiedKey,
@@ -35,6 +37,7 @@ import {
   SPLIT_PUT,
   SPLIT_SEAL,
   SPLIT_SESSIONS,
+  SPLIT_TREE,
   STEP_BYTES,
 } from "../../partition/split-commands.js";
 import type { CopyProgress, SplitSource } from "../../partition/split-source.js";
@@ -194,7 +197,17 @@ export class PartitionCopy {
   ): IterableIterator<[command: NodeCommandSpec, bytes: Bytes]> {
     const { pages } = this.#group.machine.view;
     const kept = { read: (page: number) => pages.find(page) ?? throwEmptied() };
-    if (whole.length > 0) for (const records of encodeCopiedKeys(whole, kept)) yield [SPLIT_PUT, records];
+    const asRecords: CopiedKey[] = [];
+    const asTrees: [Key, Entry][] = [];
+    for (const { key, entry } of whole) {
+      if (entry !== undefined && travelsAsTrees(entry, kept)) asTrees.push([key, withOwnBytes(entry)]);
+      else asRecords.push({ key, entry });
+    }
+    if (asRecords.length > 0)
+      for (const records of encodeCopiedKeys(asRecords, kept)) yield [SPLIT_PUT, records];
+    for (const [key, entry] of asTrees) {
+      for (const part of encodeTreeParts(key, entry, kept, STEP_BYTES)) yield [SPLIT_TREE, part];
+    }
     const unedited: CopiedKey[] = [];
     for (const edits of this.#host.sent.encodeEdits(edited, (one) => unedited.push(one))) {
       yield [SPLIT_EDIT, edits];

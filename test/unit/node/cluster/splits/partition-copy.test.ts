@@ -52,7 +52,7 @@ class Copying {
   givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
-  /** The bytes of each `SPLIT.PUT` and `SPLIT.EDIT` so far, by the step that it belongs to. */
+  /** The bytes of each `SPLIT.PUT`, `SPLIT.TREE` and `SPLIT.EDIT` so far, by the step that it belongs to. */
   readonly putBytes: number[][] = [[]];
   /** Called when a step that has waited has its turn. */
   onTurn = (): void => {};
@@ -134,7 +134,8 @@ class Copying {
       },
       write: async (id, command, words) => {
         this.beforeStep(command.name);
-        if (["SPLIT.PUT", "SPLIT.EDIT"].includes(command.name)) this.putBytes.at(-1)?.push(words[4].length);
+        if (["SPLIT.PUT", "SPLIT.TREE", "SPLIT.EDIT"].includes(command.name))
+          this.putBytes.at(-1)?.push(words[4].length);
         if (command.name === "SPLIT.COPIED") this.putBytes.push([]);
         await Promise.resolve();
         return this.write(this.machines.get(id)!, ...words).replies[0];
@@ -546,4 +547,18 @@ test("a collection that a leader has left half edited is replaced by the next on
   copying.isTakenOver = true;
   await copying.copy();
   assertSameCollections(copying, "in the end");
+});
+
+test("each page of a large sorted set is written about once in the new partition, also under two leaders", async () => {
+  const copying = await Copying.start();
+  const members = Array.from({ length: 10 * ITEMS }, (_, i) => [`${i}`, `${i}`.padEnd(60)]);
+  copying.writeAll(copying.source, [["ZADD", "zset", ...members.flat()]]);
+  copying.beforeStep = () => {
+    if (copying.putBytes[0].length === 8) copying.term = term(2);
+  };
+  await copying.copy();
+  await copying.copy();
+  assertSameCollections(copying, "in the end");
+  const { made } = copying.targetOf("zset").view.pages;
+  assert(made < 4_000, `${made} pages for 2.8 MB`);
 });
