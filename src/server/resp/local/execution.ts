@@ -80,7 +80,8 @@ export class Execution {
 
   /** Of each `INFO`, before it is added. */
   async prepareInfo(queued: QueuedCommand): Promise<void> {
-    (this.#infos ??= new Map()).set(queued, await infoReply(this.#services, queued.args));
+    const reply = await infoReply(this.#services, this.#asker.context, queued.args);
+    (this.#infos ??= new Map()).set(queued, reply);
   }
 
   /** What cannot be carried out gets its error here, and the others go on: so does Redis. */

@@ -7,13 +7,14 @@ import { type Reply, VerbatimReply } from "../../../commands/reply.js";
 import { Args } from "../../../commands/types.js";
 import { latin1ToBytes } from "../../../core/bytes.js";
 import { keyspaceId } from "../../../core/ids.js";
-import type { ClusterStatus, KeyspaceInfo } from "../../../node/protocol/database.js";
+import type { ClusterStatus, KeyspaceInfo, RequestContext } from "../../../node/protocol/database.js";
 import { numbersIn } from "../../public-keyspaces.js";
 import { presentPeers } from "../topology.js";
 import type { LocalHandler, LocalServices } from "./services.js";
+import { countOtherReplicas } from "./wait-command.js";
 
 type Line = readonly [name: string, value: string | number];
-type Section = (services: LocalServices, status: ClusterStatus) => Line[];
+type Section = (services: LocalServices, status: ClusterStatus, context: RequestContext) => Line[];
 
 /** The release of Redis whose commands these are: clients choose by it what they may send. */
 const REDIS_VERSION = "7.0.15";
@@ -126,11 +127,11 @@ function statistics(services: LocalServices): Line[] {
   ];
 }
 
-/** As `ROLE` tells it. */
-function replication(_services: LocalServices, status: ClusterStatus): Line[] {
+/** Clients `WAIT` for as many replicas as are connected. Redisson gives a lock back when none of them confirms it. */
+function replication(_services: LocalServices, status: ClusterStatus, context: RequestContext): Line[] {
   return [
     ["role", "master"],
-    ["connected_slaves", presentPeers(status).length],
+    ["connected_slaves", Math.min(presentPeers(status).length, countOtherReplicas(status, context))],
   ];
 }
 
@@ -196,16 +197,21 @@ const EVENTUAL_TITLE = "Eventual";
 const KEYSPACE_TITLE = "Keyspace";
 
 /** `INFO [section …]` */
-export const infoCommand: LocalHandler = (services, _client, args) => infoReply(services, args);
+export const infoCommand: LocalHandler = (services, { session }, args) =>
+  infoReply(services, session.context, args);
 
-export function infoReply(services: LocalServices, args: Args): Reply | Promise<Reply> {
+export function infoReply(
+  services: LocalServices,
+  context: RequestContext,
+  args: Args,
+): Reply | Promise<Reply> {
   const wanted = new Set<string>();
   for (let i = 1; i < args.count; i += 1) wanted.add(args.text(i).toLowerCase());
   const all = wanted.size === 0 || ["all", "default", "everything"].some((word) => wanted.has(word));
   const isWanted = (title: string): boolean => all || wanted.has(title.toLowerCase());
   const status = services.database.status();
   const sections = SECTIONS.filter(([title]) => isWanted(title)).map(([title, lines]) =>
-    sectionText(title, lines(services, status)),
+    sectionText(title, lines(services, status, context)),
   );
   const eventualLines = isWanted(EVENTUAL_TITLE) ? eventual(status) : [];
   if (eventualLines.length > 0) sections.push(sectionText(EVENTUAL_TITLE, eventualLines));

@@ -13,7 +13,12 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { KeyspaceId } from "../../../core/ids.js";
 import { parseInt64 } from "../../../core/int64.js";
 import { within } from "../../../core/within.js";
-import { type ClusterStatus, DEFAULT_LEVELS } from "../../../node/protocol/database.js";
+import {
+  type ClusterStatus,
+  DEFAULT_LEVELS,
+  type KeyspaceInfo,
+  type RequestContext,
+} from "../../../node/protocol/database.js";
 import { presentId } from "../../public-keyspaces.js";
 import type { Session, Written } from "../session.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
@@ -111,15 +116,23 @@ function copiesOf({ database }: LocalServices, { context, written }: Session): C
   return copies.length > 0 ? copies : find([context]);
 }
 
-/** Undefined when there is no such keyspace. */
-function copiesIn(
-  status: ClusterStatus,
-  { keyspace, unusedNumber, writeLevel }: Written,
-): Copies | undefined {
+/** The most that `WAIT` can answer where the connection would write. */
+export function countOtherReplicas(status: ClusterStatus, context: RequestContext): number {
+  const found = findKeyspace(status, context);
+  return found === undefined ? 0 : fewestReplicas(status, found.id) - 1;
+}
+
+function findKeyspace(status: ClusterStatus, { keyspace, unusedNumber }: Written): KeyspaceInfo | undefined {
   const present = presentId(status, keyspace);
-  const found = status.keyspaces.find(({ id, number }) => id === present || number === unusedNumber);
+  return status.keyspaces.find(({ id, number }) => id === present || number === unusedNumber);
+}
+
+/** Undefined when there is no such keyspace. */
+function copiesIn(status: ClusterStatus, written: Written): Copies | undefined {
+  const found = findKeyspace(status, written);
   if (found === undefined) return undefined;
   const { id, consistency } = found;
+  const { writeLevel } = written;
   const level = writeLevel === "default" ? DEFAULT_LEVELS[consistency].write : writeLevel;
   const replicas = fewestReplicas(status, id);
   const atLevel = consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);

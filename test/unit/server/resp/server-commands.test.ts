@@ -288,6 +288,41 @@ test("WAIT says how many other replicas certainly have the connection's writes",
   assert.equal(await ask("WAIT 1 0"), 1);
 });
 
+/** A keyspace lies on as many of the nodes as it is to have replicas. */
+class FewReplicas extends MemoryDatabase {
+  override status(): ClusterStatus {
+    const status = super.status();
+    const partitions = status.partitions.map((partition) => ({
+      ...partition,
+      replicas: partition.replicas.slice(0, this.keyspaceById(partition.keyspace)!.replicas),
+    }));
+    return { ...status, partitions };
+  }
+}
+
+test("INFO counts no more connected replicas than WAIT can, since Redisson's locks wait for them", async () => {
+  const database = new FewReplicas({ clock: systemClock() });
+  const { ask } = await connect(await startServer(database));
+  database.respAddresses = [1, 2, 3, 4, 5].map((port) => `127.0.0.1:${port}`);
+  const connectedIn = (info: unknown): number => Number(/^connected_slaves:(\d+)/m.exec(String(info))![1]);
+  for (const replicas of [1, 3, 5]) {
+    await ask(`KEYSPACE ALTER default replicas ${replicas}`);
+    const connected = connectedIn(await ask("INFO ALL"));
+    assert.equal(connected, replicas - 1);
+    assert.deepEqual(await ask(`WAITAOF 1 ${connected} 1000`), [1, connected]);
+  }
+  database.gone.add(4);
+  assert.equal(connectedIn(await ask("INFO replication")), 3, "a node that is gone is not connected");
+
+  await database.createKeyspace({ name: "lone", consistency: "strong", storage: "disk" });
+  await ask("KEYSPACE ALTER lone replicas 1");
+  await ask(`SELECT ${database.keyspaceByName("lone")!.number}`);
+  assert.equal(connectedIn(await ask("INFO replication")), 0, "of the connection's keyspace");
+  await ask("MULTI");
+  await ask("INFO replication");
+  assert.equal(connectedIn(await ask("EXEC")), 0);
+});
+
 for (const write of ["SET k v", "EVAL return 0", "BLPOP k 0.01", "FLUSHALL"]) {
   test(`WAIT goes by the level that ${write} was sent at`, async () => {
     const database = new MemoryDatabase({ clock: systemClock() });
