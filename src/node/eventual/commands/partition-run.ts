@@ -56,7 +56,10 @@ export class PartitionRun {
   }
 
   #askAlone({ spec, args, route }: PlacedCommand): void {
-    const done = (reply: Reply): void => this.#answerFirst([reply]);
+    const done = (reply: Reply): void => {
+      if (isUnserved(reply)) this.#refuseAlike(reply);
+      else this.#answerFirst([reply]);
+    };
     const group = this.#group;
     if (this.#host.successorsOf(group).length > 0) this.#partitions.runAnew(spec, args, group, "one", done);
     else this.#partitions.ask(spec, args, group, route, done);
@@ -69,6 +72,23 @@ export class PartitionRun {
     this.goOn();
   }
 
+  /** The first has failed alone, and so do the other writes, or reads: each would wait as long in its turn. */
+  #refuseAlike(error: MinikeyError): void {
+    const [first, ...others] = this.#commands;
+    const isAlike = ({ spec }: PlacedCommand): boolean => spec.access === first.spec.access;
+    const refusal = this.#refusalBeside(error);
+    this.#commands = others.filter((command) => !isAlike(command));
+    first.sink.onReply(error);
+    for (const { sink } of others.filter(isAlike)) sink.onReply(refusal);
+    this.goOn();
+  }
+
+  /** For a command that has certainly changed nothing. */
+  #refusalBeside(error: MinikeyError): MinikeyError {
+    if (error.outcome !== "unknown") return error;
+    return tooFewAnswered("one", this.#host.holdersOf(this.#group).length, 0);
+  }
+
   /** Where writes may have been taken, reads are asked of another replica: but for those that could show a later one. */
   #onFailure(error: MinikeyError): void {
     const commands = this.#commands;
@@ -79,7 +99,7 @@ export class PartitionRun {
     const isUnknown = error.outcome === "unknown";
     const isAskedAgain = ({ spec, args }: PlacedCommand, i: number): boolean =>
       isUnknown && spec.access === "read" && i > (lastWrites.get(args.key(1)) ?? -1);
-    const unread = isUnknown ? tooFewAnswered("one", this.#host.holdersOf(this.#group).length, 0) : error;
+    const unread = this.#refusalBeside(error);
     this.#commands = commands.filter(isAskedAgain);
     commands.forEach((command, i) => {
       if (!isAskedAgain(command, i)) command.sink.onReply(command.spec.access === "read" ? unread : error);
@@ -87,3 +107,7 @@ export class PartitionRun {
     this.goOn();
   }
 }
+
+/** No replica has taken the command, or answered it, in time. */
+const isUnserved = (reply: Reply): reply is MinikeyError =>
+  reply instanceof MinikeyError && ["OVERLOADED", "NO_QUORUM", "OUTCOME_UNKNOWN"].includes(reply.code);

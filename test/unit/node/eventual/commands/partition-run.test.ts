@@ -6,6 +6,7 @@ import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { ForwardedCommand } from "../../../../../src/node/eventual/commands/forwarded.js";
 import { PartitionCommands } from "../../../../../src/node/eventual/commands/partition-commands.js";
+import { EventualReplica } from "../../../../../src/node/eventual/replicas/replica.js";
 import type { Done } from "../../../../../src/node/requests/gather.js";
 import { runFirstRelease } from "../../first-release.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, until } from "../../scenario.js";
@@ -106,4 +107,15 @@ test("no run is sent while a node runs the first release", async (t) => {
   await until(cluster, "it is known to be old", () => outsider.node?.status().formats?.older.length === 1);
   assert.deepEqual(await send(pairs(["k"], 5))(), answersToPairs(5));
   assert.equal(runs.callCount(), 0);
+});
+
+test("writes that a replica has no room for do not each wait a request's time, and reads go on", async (t) => {
+  const { cluster, send } = await start(t);
+  await send(["SET k old"])();
+  t.mock.getter(EventualReplica.prototype, "hasRoom", () => false);
+  const startMs = cluster.world.nowMs;
+  const answers = await send(["GET k", ...pairs(["k"], 8)])();
+  assert.deepEqual(answers, ["old", ...listOf(8, () => ["OVERLOADED", "old"]).flat()]);
+  const tookMs = cluster.world.nowMs - startMs;
+  assert(tookMs < 2 * cluster.requestTimeoutMs, `${tookMs} ms`);
 });
