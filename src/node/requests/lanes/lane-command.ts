@@ -29,6 +29,8 @@ export class LaneCommand implements ReplySink {
   readonly weight: number;
   /** Whether it may be part of a run. */
   mayJoin: boolean;
+  /** Of one that has to wait in the lane, by the partition's `RequestClock`. */
+  deadlineMs = 0;
   readonly #order: ContextOrder;
   readonly #stretch: Stretch;
   readonly #onReply: (command: LaneCommand, reply: Reply) => void;

@@ -12,6 +12,8 @@
  * Invariants:
  * - Reads are asked of the leader only when the writes before them are decided, and no write leaves before they are answered.
  * - Nothing leaves while a run is under way: what the partition leaves out of it (partition/logged-read.ts) comes next.
+ *
+ * Each step has a request's time. When one fails for want of a leader, what has waited that long behind it is refused.
  */
 import type { Reply } from "../../../commands/reply.js";
 import { BATCH_WEIGHT_MAX } from "../../../commands/weight.js";
@@ -19,7 +21,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import { Queue } from "../../../core/queue.js";
 import { isLeftOut } from "../../partition/logged-read.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
-import { asErrorOfRead } from "../../protocol/refusal.js";
+import { asErrorOfRead, refusalError } from "../../protocol/refusal.js";
 import { type Asked, LaneCommand } from "./lane-command.js";
 
 /** The partition, as a lane sees it. */
@@ -29,6 +31,9 @@ export interface LaneHost {
   /** Whether a read from now on sees what has become of the connection's writes. */
   isDecided(order: ContextOrder): boolean;
   whenDecided(order: ContextOrder, run: () => void): void;
+  /** Of a command that comes in this turn. */
+  newDeadlineMs(): number;
+  isOver(deadlineMs: number): boolean;
   sendRead(command: LaneCommand, order: ContextOrder): void;
   /** It is answered without the lane. */
   sendWrite(command: LaneCommand): void;
@@ -54,6 +59,8 @@ export class Lane {
   /** Twice what the last run got through, where it was cut short: else the same commands would be sent again and again. */
   #runLengthMax = BATCH_WEIGHT_MAX;
   #awaitsWrites = false;
+  /** No leader has answered the last step. */
+  #hasFailed = false;
 
   constructor(order: ContextOrder, host: LaneHost) {
     this.#order = order;
@@ -73,6 +80,7 @@ export class Lane {
       this.#sendRead(command);
       return false;
     }
+    command.deadlineMs = this.#host.newDeadlineMs();
     this.#waiting.push(command);
     this.#host.wake(this, false);
     return true;
@@ -80,6 +88,7 @@ export class Lane {
 
   /** Sends what may leave. */
   step(): void {
+    if (this.#hasFailed) this.#refuseOverdue();
     while (this.#inRun === 0 && this.#waiting.length > 0) {
       const joining = this.#joining();
       if (!this.#isWorthRun(joining)) {
@@ -88,6 +97,16 @@ export class Lane {
       else return;
     }
     this.#tellIfEmpty();
+  }
+
+  #refuseOverdue(): void {
+    this.#hasFailed = false;
+    const refusal = refusalError("unreachable");
+    for (let next = this.#waiting.peek(); next !== undefined; next = this.#waiting.peek()) {
+      if (!this.#host.isOver(next.deadlineMs)) return;
+      this.#waiting.shift();
+      this.#answer(next, refusal);
+    }
   }
 
   /** The first of those that wait, as many as may be one run. */
@@ -153,6 +172,7 @@ export class Lane {
     const isInRun = this.#inRun > 0;
     const comesAgain = isInRun && isLeftOut(reply);
     if (comesAgain) this.#leftOut.push(command);
+    this.#hasFailed = isUnanswered(reply);
     if (!isInRun) this.#reads -= 1;
     else if (--this.#inRun === 0) this.#endRun();
     if (this.#reads + this.#inRun === 0 && this.#waiting.length > 0) this.#host.wake(this, true);
@@ -194,5 +214,8 @@ export class Lane {
     for (const command of this.takeWaiting()) this.#answer(command, refusal);
   }
 }
+
+const isUnanswered = (reply: Reply): boolean =>
+  reply instanceof MinikeyError && (reply.code === "NO_QUORUM" || reply.code === "OUTCOME_UNKNOWN");
 
 const isRead = ({ read }: LaneCommand): boolean => read !== undefined;

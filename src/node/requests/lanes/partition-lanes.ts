@@ -29,6 +29,8 @@ export class PartitionLanes implements TurnWork, LaneHost {
   readonly #lanes = new Map<ContextOrder, Lane>();
   #awake = new Set<Lane>();
   readonly #scratch = new ByteWriter();
+  /** Of the commands that have come since the last flush. */
+  #deadlineMs: number | undefined;
   /** Other partitions have taken over, or the node stops: nothing leaves any more. */
   #isLeaving = false;
 
@@ -69,6 +71,7 @@ export class PartitionLanes implements TurnWork, LaneHost {
   flush(): void {
     const awake = this.#awake;
     this.#awake = new Set();
+    this.#deadlineMs = undefined;
     for (const lane of awake) if (!this.#isLeaving) lane.step();
     this.#reader.flush();
   }
@@ -86,6 +89,14 @@ export class PartitionLanes implements TurnWork, LaneHost {
 
   whenDecided(order: ContextOrder, run: () => void): void {
     this.#reader.writes.afterWrite(order.openWrite(this.#reader.group), false, run);
+  }
+
+  newDeadlineMs(): number {
+    return (this.#deadlineMs ??= this.#reader.clock.newDeadlineMs());
+  }
+
+  isOver(deadlineMs: number): boolean {
+    return this.#reader.clock.isOver(deadlineMs);
   }
 
   /** A replica may have come here that lacks the connection's writes. */

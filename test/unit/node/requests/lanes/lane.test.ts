@@ -136,3 +136,21 @@ test("no read goes into the log while a node runs the first release", async (t) 
   assert.deepEqual(await run("GET k", ...pairs(5)), [null, ...answersToPairs(5)]);
   assert.equal(loggedReads.callCount(), 0);
 });
+
+const MANY_STEPS = [
+  ["reads that cannot go into the log", listOf(200, (i) => [`SET k ${i}`, "HSCAN h 0"]).flat()],
+  ["many runs", listOf(30, () => [`SET k ${"x".repeat(100_000)}`, "STRLEN k"]).flat()],
+] as const;
+
+for (const [what, commands] of MANY_STEPS) {
+  for (const fault of ["the leader's answers are lost", "the majority is lost"] as const) {
+    test(`${what} do not each wait a request's time when ${fault}`, async (t) => {
+      const { cluster, leader, follower, outsider } = await start(t);
+      if (fault === "the majority is lost") for (const sim of [leader, follower]) cluster.crash(sim);
+      else cluster.world.network.stall(leader.id, outsider.id);
+      const answers = send(cluster, outsider, ...commands);
+      await untilAnswered(cluster, answers, 2 * cluster.requestTimeoutMs + 500);
+      assert(answers.every((answer) => answer instanceof MinikeyError));
+    });
+  }
+}
