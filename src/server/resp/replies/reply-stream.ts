@@ -194,8 +194,10 @@ export class ReplyStream implements ReplyQueue {
   push(bytes: Bytes): void {
     const { socket } = this.#recipient;
     if (this.isClosed || !socket.writable) return;
-    if (this.#long !== undefined) this.#heldBytes += this.#long.putBehind(bytes);
-    else if (bytes.length <= COPIED_PUSH_BYTES_MAX) {
+    if (this.#long !== undefined) {
+      this.#host.outputBudget.add(bytes.length);
+      this.#heldBytes += this.#long.putBehind(bytes);
+    } else if (bytes.length <= COPIED_PUSH_BYTES_MAX) {
       this.#host.outputBudget.add(bytes.length);
       this.#writer().raw(bytes, 0, bytes.length);
     } else {

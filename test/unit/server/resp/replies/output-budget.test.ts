@@ -33,14 +33,14 @@ async function start() {
     (await reader.call(...words)).toString("latin1");
   const info = async (name: string): Promise<number> =>
     Number(new RegExp(`${name}:(\\d+)`).exec(await call("INFO"))?.[1]);
-  const sendAndReadNothing = (...words: string[]): void => {
+  const sendAndReadNothing = (...commands: string[][]): void => {
     const deaf = connect(server.port, "127.0.0.1").pause();
     open.push({ stop: () => deaf.destroy() });
     deaf.on("error", () => undefined);
-    deaf.write(encodeRequest(words));
+    for (const words of commands) deaf.write(encodeRequest(words));
   };
   const subscribe = async (channels: readonly string[]): Promise<void> => {
-    for (const channel of channels) sendAndReadNothing("SUBSCRIBE", channel);
+    for (const channel of channels) sendAndReadNothing(["SUBSCRIBE", channel]);
     const listening = async () => (await call("CLIENT", "LIST")).match(/ sub=1 /g)?.length;
     await waitFor("all listen", async () => (await listening()) === channels.length);
   };
@@ -93,7 +93,19 @@ test("replies that are not read count, too", async () => {
   const node = await start();
   await node.call("SET", "big", "x".repeat(MIB));
   const keys = Array.from({ length: SENT_BYTES / MIB }, () => "big");
-  for (let i = 0; i < CLIENTS; i += 1) node.sendAndReadNothing("MGET", ...keys);
+  for (let i = 0; i < CLIENTS; i += 1) node.sendAndReadNothing(["MGET", ...keys]);
   await waitFor("all are read", async () => (await node.info("keyspace_hits")) === CLIENTS * keys.length);
   await node.assertEvicted();
+});
+
+test("so do messages that wait behind a long reply", async () => {
+  const node = await start();
+  await node.call("RPUSH", "list", ...Array.from({ length: 10_000 }, () => "x".repeat(1_000)));
+  const channels = Array.from({ length: 2 }, (_, i) => `news:${i}`);
+  for (const channel of channels)
+    node.sendAndReadNothing(["HELLO", "3"], ["SUBSCRIBE", channel], ["LRANGE", "list", "0", "-1"]);
+  await waitFor("all are read", async () => (await node.info("keyspace_hits")) === channels.length);
+  const body = "x".repeat(MIB);
+  for (let i = 0; i < 13; i += 1) for (const channel of channels) await node.call("PUBLISH", channel, body);
+  assert.equal(await node.info("evicted_clients"), 1);
 });
