@@ -33,9 +33,9 @@ export const LANE_MUTANTS: readonly Mutant[] = [
   {
     name: "left-out-alone",
     mistake: "The commands behind a read that is left out of its batch are carried out.",
-    file: "src/node/partition/partition-machine.ts",
-    text: "toLeaveOut = loggedReadIn(args).followers;",
-    replacement: "toLeaveOut = 0 * loggedReadIn(args).followers;",
+    file: "src/node/partition/logged-read.ts",
+    text: "this.#followers = loggedReadIn(logged).followers;",
+    replacement: "this.#followers = 0 * loggedReadIn(logged).followers;",
     attack: LANES,
   },
   {

@@ -27,10 +27,13 @@ import { retainReply } from "./retain-reply.js";
 /** Of the value, and of the reply. */
 const SIZE_BYTES_MAX = 128 * 1024;
 /** Once a batch has answered more, its reads are left out. */
-export const READING_BATCH_BYTES_MAX = 1024 * 1024;
+const READING_BATCH_BYTES_MAX = 1024 * 1024;
 
 /** The reply to each command that is left out. No client gets it. */
 export const LEFT_OUT = new MinikeyError("NOT_READY", "left out");
+
+/** In its place, from a read whose reply was made and is too large: that may take long, so its batch makes no other. */
+const MADE_IN_VAIN = new MinikeyError(LEFT_OUT.code, LEFT_OUT.message);
 
 export const isLeftOut = (reply: Reply): boolean =>
   reply instanceof MinikeyError && reply.code === LEFT_OUT.code && reply.message === LEFT_OUT.message;
@@ -68,12 +71,36 @@ export const LOGGED_READ: NodeCommandSpec = {
     const entry = view.get(args.key(1));
     if (entry !== undefined && !isCheap(entry, isShort)) return LEFT_OUT;
     const reply = runCommand(spec, view, args);
-    return valueBytesOf(reply) > SIZE_BYTES_MAX ? LEFT_OUT : retainReply(reply);
+    return valueBytesOf(reply) > SIZE_BYTES_MAX ? MADE_IN_VAIN : retainReply(reply);
   },
 };
 
 const isCheap = (entry: Entry, isShort: boolean): boolean =>
   isCollection(entry.type) && hasPages(entry) ? isShort : entry.end - entry.start <= SIZE_BYTES_MAX;
+
+/** Which commands of one batch are left out. */
+export class LeavingOut {
+  #followers = 0;
+  #hasMadeInVain = false;
+
+  /** Whether the next command follows one that was left out. It then counts as left out. */
+  takeFollower(): boolean {
+    if (this.#followers === 0) return false;
+    this.#followers -= 1;
+    return true;
+  }
+
+  /** `replyBytes`: what the batch has answered so far. */
+  mayRead(replyBytes: number): boolean {
+    return replyBytes <= READING_BATCH_BYTES_MAX && !this.#hasMadeInVain;
+  }
+
+  /** Of a `READ`. */
+  onReply(logged: Args, reply: Reply): void {
+    if (reply === MADE_IN_VAIN) this.#hasMadeInVain = true;
+    if (isLeftOut(reply)) this.#followers = loggedReadIn(logged).followers;
+  }
+}
 
 /** The arguments of `READ`; valid as long as nothing else is written to `writer`. */
 export function loggedReadArgs({ spec, args, followers, isShort }: LoggedRead, writer: ByteWriter): Args {

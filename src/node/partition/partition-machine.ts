@@ -34,7 +34,7 @@ import {
   timeCorrectionIn,
 } from "./batch.js";
 import type { InnerPageRoom } from "./inner-pages.js";
-import { LEFT_OUT, LOGGED_READ, loggedReadIn, READING_BATCH_BYTES_MAX } from "./logged-read.js";
+import { LEFT_OUT, LeavingOut, LOGGED_READ } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { type Precomputation, precomputationOf } from "./precomputation.js";
 import { retainReply } from "./retain-reply.js";
@@ -331,7 +331,7 @@ export class PartitionMachine {
     const reader = commandsOf(entry.data);
     const writtenBefore = this.writtenBytes;
     let replyBytes = 0;
-    let toLeaveOut = 0;
+    const leavingOut = new LeavingOut();
     const spans = this.#spans;
     const { fresh } = this.view.pages;
     const count = findFirstArguments(commandsOf(entry.data), spans);
@@ -346,8 +346,7 @@ export class PartitionMachine {
       const opcode = decodeCommandFrom(reader, args);
       const spec = this.#lookup(opcode);
       assert(spec !== undefined, "group %: entry % has opcode %", this.#store.group, entry.index, opcode);
-      if (toLeaveOut > 0) {
-        toLeaveOut -= 1;
+      if (leavingOut.takeFollower()) {
         replies.push(LEFT_OUT);
         continue;
       }
@@ -355,9 +354,9 @@ export class PartitionMachine {
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
       if (isFollowed) fresh.hold();
       const reply =
-        refusalOf(spec, replyBytes, this.writtenBytes - writtenBefore) ??
+        refusalOf(spec, replyBytes, this.writtenBytes - writtenBefore, leavingOut) ??
         this.#run(spec, args, i === 0 ? precomputed : undefined);
-      if (reply === LEFT_OUT) toLeaveOut = loggedReadIn(args).followers;
+      if (spec === LOGGED_READ) leavingOut.onReply(args, reply);
       if (!isFollowed) fresh.release();
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
@@ -406,8 +405,9 @@ function refusalOf(
   spec: CommandSpec | NodeCommandSpec,
   replyBytes: number,
   writtenBytes: number,
+  leavingOut: LeavingOut,
 ): MinikeyError | undefined {
-  if (spec === LOGGED_READ) return replyBytes > READING_BATCH_BYTES_MAX ? LEFT_OUT : undefined;
+  if (spec === LOGGED_READ) return leavingOut.mayRead(replyBytes) ? undefined : LEFT_OUT;
   if (replyBytes <= BATCH_REPLY_BYTES_MAX && writtenBytes <= BATCH_WRITTEN_BYTES_MAX) return undefined;
   return "apply" in spec && spec !== ONCE ? undefined : tooMuchAtOnce();
 }

@@ -154,3 +154,15 @@ for (const [what, commands] of MANY_STEPS) {
     });
   }
 }
+
+test("a replica makes one reply of a batch in vain, however many connections ask for too much", async (t) => {
+  const { cluster, outsider, run, loggedReads } = await start(t);
+  const item = "x".repeat(20_000);
+  await run(`RPUSH list ${listOf(20, () => item).join(" ")}`);
+  const connections = listOf(30, () => send(cluster, outsider, "SET a 1", "LRANGE list 0 19"));
+  for (const answers of connections) {
+    await untilAnswered(cluster, answers);
+    assert.deepEqual(answers, ["OK", listOf(20, () => item)]);
+  }
+  assert(loggedReads.callCount() <= 3, `made ${loggedReads.callCount()} times`);
+});
