@@ -11,6 +11,7 @@ import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { releasing } from "../../protocol/pending.js";
 import type { MovedCommand } from "../moved-commands.js";
+import { searchesDocument } from "./short-reads.js";
 
 /** A read has a guarantee, a write a level. */
 export interface Asked extends Omit<MovedCommand, "place"> {
@@ -44,7 +45,7 @@ export class LaneCommand implements ReplySink {
     const isUsual =
       this.read === undefined
         ? level === "majority" && sink.onOverdue === undefined
-        : guarantee === "linearizable" && mayBeLogged(this.read);
+        : guarantee === "linearizable" && mayBeLogged(this.read) && !searchesDocument(this.read, this.args);
     this.mayJoin = isUsual && this.weight <= WEIGHT_MAX;
     this.#order = order;
     this.#stretch = order.inLanes.begin();

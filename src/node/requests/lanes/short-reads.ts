@@ -9,6 +9,12 @@ export function isShortRead(spec: CommandSpec, args: Args): boolean {
   return itemsAsked(spec, args) <= ITEMS_MAX;
 }
 
+/** Whether it may match many places of a document, or lay one out: that can take tenths of a second, also in a small one. */
+export function searchesDocument({ name }: CommandSpec, args: Args): boolean {
+  if (!name.startsWith("JSON.") || args.count === 2) return false;
+  return args.count > 3 || /\.\.|[*?:,]/.test(args.key(2));
+}
+
 /** At most; `NaN` where that can't be told. */
 function itemsAsked({ name }: CommandSpec, args: Args): number {
   if (name === "LINDEX") return 1;

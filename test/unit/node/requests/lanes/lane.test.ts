@@ -166,3 +166,20 @@ test("a replica makes one reply of a batch in vain, however many connections ask
   }
   assert(loggedReads.callCount() <= 3, `made ${loggedReads.callCount()} times`);
 });
+
+test("a read that searches a document, or lays it out, stays out of the log", async (t) => {
+  const { run, loggedReads } = await start(t);
+  await run('JSON.SET d $ {"a":[1]}');
+  for (const read of [
+    "GET d $..x",
+    "TYPE d $.a[*]",
+    "GET d $.a[?(@>1)]",
+    "GET d INDENT x",
+    "GET d $.a $.b",
+  ]) {
+    await run("SET a 1", `JSON.${read}`);
+    assert.equal(loggedReads.callCount(), 0, read);
+  }
+  assert.deepEqual(await run("SET a 1", "JSON.GET d $.a[0]"), ["OK", "[1]"]);
+  assert(loggedReads.callCount() > 0);
+});
