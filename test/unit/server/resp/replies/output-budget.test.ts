@@ -107,5 +107,8 @@ test("so do messages that wait behind a long reply", async () => {
   await waitFor("all are read", async () => (await node.info("keyspace_hits")) === channels.length);
   const body = "x".repeat(MIB);
   for (let i = 0; i < 13; i += 1) for (const channel of channels) await node.call("PUBLISH", channel, body);
-  assert.equal(await node.info("evicted_clients"), 1);
+  const evicted = await node.info("evicted_clients");
+  // The clock stands, so a long reply never ends, and the server would wait for it when it stops.
+  await node.call("CLIENT", "KILL", "TYPE", "pubsub");
+  assert.equal(evicted, 1);
 });
