@@ -170,7 +170,7 @@ export class Lane {
 
   readonly #onReply = (command: LaneCommand, reply: Reply): void => {
     const isInRun = this.#inRun > 0;
-    const comesAgain = isInRun && isLeftOut(reply);
+    const comesAgain = isInRun && (isLeftOut(reply) || (isRead(command) && hasNoRoom(reply)));
     if (comesAgain) this.#leftOut.push(command);
     this.#hasFailed = isUnanswered(reply);
     if (!isInRun) this.#reads -= 1;
@@ -214,6 +214,9 @@ export class Lane {
     for (const command of this.takeWaiting()) this.#answer(command, refusal);
   }
 }
+
+/** Then nothing of the run is carried out from here on, and its reads need no room. */
+const hasNoRoom = (reply: Reply): boolean => reply instanceof MinikeyError && reply.code === "OVERLOADED";
 
 const isUnanswered = (reply: Reply): boolean =>
   reply instanceof MinikeyError && (reply.code === "NO_QUORUM" || reply.code === "OUTCOME_UNKNOWN");

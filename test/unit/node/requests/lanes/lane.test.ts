@@ -6,6 +6,7 @@ import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { LOGGED_READ } from "../../../../../src/node/partition/logged-read.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
+import { Proposals } from "../../../../../src/node/requests/writes/proposals.js";
 import { runFirstRelease } from "../../first-release.js";
 import { ask, pass, until } from "../../scenario.js";
 import { lock, send, startRoles, untilAnswered } from "../roles.js";
@@ -126,6 +127,17 @@ test("a read in a run whose outcome is unknown is refused", async (t) => {
   assert.deepEqual(
     answers.map((answer) => answer instanceof MinikeyError && answer.code),
     ["OUTCOME_UNKNOWN", "NO_QUORUM", "OUTCOME_UNKNOWN"],
+  );
+});
+
+test("the reads of a run are answered when the leader has no room for its writes", async (t) => {
+  const { run } = await start(t);
+  await run("SET k v");
+  t.mock.method(Proposals.prototype, "propose", () => "overloaded");
+  const answers = await run("SET k 1", "GET k", "SET k 2", "GET k");
+  assert.deepEqual(
+    answers.map((answer) => (answer instanceof MinikeyError ? answer.code : answer)),
+    ["OVERLOADED", "v", "OVERLOADED", "v"],
   );
 });
 
