@@ -157,7 +157,7 @@ export class PartitionCopy {
     const [whole, edited] = [this.#byTarget(step.whole), this.#byTarget(step.edited)];
     const taken = new Map<number, number>();
     const release = pages.keep();
-    const replies = await Promise.all(
+    const replies = await allEnded(
       Array.from(new Set([...whole.keys(), ...edited.keys()]), async (target) => {
         let reply: Reply = source.taken.get(target) ?? 0;
         for (const [command, bytes] of this.#messagesOf(whole.get(target), edited.get(target))) {
@@ -375,6 +375,15 @@ export class PartitionCopy {
       this.#host.clock.after(delayMs, resolve);
     });
   }
+}
+
+/**
+ * As `Promise.all`, but a failure waits for the others. What they still have to send would arrive behind the next step's, and
+ * bring back a key that this one deletes.
+ */
+async function allEnded<T>(promises: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(promises);
+  return await Promise.all(promises);
 }
 
 /** Pages are kept through all but that. The step is taken again. */

@@ -52,6 +52,8 @@ class Copying {
   givenUpFor: string | undefined;
   /** Called before each step that reaches a log, and before each pause. */
   beforeStep = (_name: string): void => {};
+  /** A step reaches that group's log when this has resolved; never when it rejects. */
+  travel = async (_group: GroupId): Promise<void> => {};
   /** The bytes of each `SPLIT.PUT`, `SPLIT.TREE` and `SPLIT.EDIT` so far, by the step that it belongs to. */
   readonly putBytes: number[][] = [[]];
   /** Called when a step that has waited has its turn. */
@@ -137,7 +139,7 @@ class Copying {
         if (["SPLIT.PUT", "SPLIT.TREE", "SPLIT.EDIT"].includes(command.name))
           this.putBytes.at(-1)?.push(words[4].length);
         if (command.name === "SPLIT.COPIED") this.putBytes.push([]);
-        await Promise.resolve();
+        await this.travel(id);
         return this.write(this.machines.get(id)!, ...words).replies[0];
       },
     }).run();
@@ -561,4 +563,35 @@ test("each page of a large sorted set is written about once in the new partition
   assertSameCollections(copying, "in the end");
   const { made } = copying.targetOf("zset").view.pages;
   assert(made < 4_000, `${made} pages for 2.8 MB`);
+});
+
+test("a step that fails in one new partition does not bring a deleted key back to another", async () => {
+  const copying = await Copying.start();
+  await copying.copy();
+  const [failing, slow] = keysApart(3, 2);
+  const [long, deleted] = [`{${slow}}long`, `{${slow}}deleted`];
+  pushToAll(copying, [failing, long, long, long, long, long, deleted]);
+  let failure: MinikeyError | undefined = new MinikeyError("NOT_READY", "no leader");
+  // Each log takes its steps in the order in which they were sent.
+  let queue = Promise.resolve();
+  copying.travel = async (group) => {
+    const machine = copying.machines.get(group);
+    if (machine === copying.targetOf(failing) && failure !== undefined) {
+      const error = failure;
+      failure = undefined;
+      copying.write(copying.source, "DEL", deleted);
+      throw error;
+    }
+    if (machine !== copying.targetOf(slow)) return;
+    queue = queue.then(async () => await new Promise(setImmediate));
+    await queue;
+  };
+  await copying.copy();
+  for (let turn = 0; turn < 20; turn += 1) await new Promise(setImmediate);
+  copying.isTakenOver = true;
+  await copying.copy();
+  assert.deepEqual(
+    everything(copying.targets).map(({ key }) => key),
+    [failing, long],
+  );
 });
