@@ -11,8 +11,8 @@ import type { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { EditableTree, EMPTY_ROOT, type Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, countOf, type NodeBytes } from "../../collections/node.js";
-import { itemsOfWhole, partsOfTree, recordOf, rootsOf } from "../../collections/record.js";
-import { MEMBERS_SHAPE, ORDER_SHAPE } from "../../collections/sorted-set.js";
+import { dropPages, itemsOfWhole, partsOfTree, recordOf, rootsOf } from "../../collections/record.js";
+import { EditableSortedSet, MEMBERS_SHAPE, ORDER_SHAPE } from "../../collections/sorted-set.js";
 import { type PageReader, Tree } from "../../collections/tree.js";
 import type { Entry } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
@@ -63,6 +63,20 @@ export function readTreePart(reader: ByteReader): TreePart {
   if (tree >= TREES.length || record.type !== "zset") throw reader.error(`tree ${tree} of a ${record.type}`);
   reader.expectEnd();
   return { ...record, tree };
+}
+
+/** Whether it is a sorted set whose last part has not come: its second tree lacks members. */
+export function lacksTreeParts(entry: Entry): boolean {
+  if (entry.type !== "zset") return false;
+  const [listed, indexed = listed] = rootsOf(entry).map((root, tree) => countOf(root, TREES[tree]));
+  return listed !== indexed;
+}
+
+/** The record of such a one with a second tree that is made from the first. */
+export function withSecondTreeAnew(record: NodeBytes, pages: Pages): NodeBytes {
+  const [order, members] = rootsOf(copyOfSpan(record));
+  dropPages(members, pages);
+  return recordOf(new EditableSortedSet([order], pages).finish());
 }
 
 /** The record with the part at the end of its tree; undefined when it does not belong there. Without one: of an empty set. */

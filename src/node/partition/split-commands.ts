@@ -391,7 +391,9 @@ export const SPLIT_FINISH = step(
 
 export const SPLIT_OPEN = step("SPLIT.OPEN", 220, 1, (state) => {
   const { target } = state.split;
-  if (target !== undefined) openTarget(state, target);
+  if (target === undefined) return OK;
+  state.view.endTreeCopies();
+  openTarget(state, target);
   return OK;
 });
 

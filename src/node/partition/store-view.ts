@@ -18,7 +18,7 @@ import { type CollectionType, isCollection, type ValueType } from "../../core/va
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import type { CopiedEdits } from "./copied-edits.js";
-import { type TreePart, withTreePart } from "./copied-trees.js";
+import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from "./copied-trees.js";
 import { dueKeys, expiryKey } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
@@ -249,6 +249,21 @@ export class StoreView implements KeyValueView {
     const record = withTreePart(isFirst ? undefined : known, part, this.pages);
     if (record !== undefined)
       this.#write(key, type, record.bytes, record.start, record.end, expiresAtMs, version);
+  }
+
+  /** No more parts will come: a sorted set that has come in part keeps the members that are here. Looks at every key. */
+  endTreeCopies(): void {
+    if (this.pages.made === 0) return;
+    const unfinished: Key[] = [];
+    for (const [key, stored] of this.#store.range("data", {})) {
+      if (lacksTreeParts(readRecord(stored))) unfinished.push(key);
+    }
+    for (const key of unfinished) {
+      const known = this.peek(key);
+      if (known === undefined) continue;
+      const { bytes, start, end } = withSecondTreeAnew(known, this.pages);
+      this.#write(key, known.type, bytes, start, end, known.expiresAtMs, known.version);
+    }
   }
 
   /** False, and nothing is changed, when the version that they are edits of is not here. */

@@ -595,3 +595,26 @@ test("a step that fails in one new partition does not bring a deleted key back t
     [failing, long],
   );
 });
+
+test("a new partition that has to open in the middle of a sorted set finds each member that it lists", async () => {
+  for (const parts of [1, 4]) {
+    const copying = await Copying.start();
+    const members = Array.from({ length: 5 * ITEMS }, (_, i) => [`${i}`, `${i}`.padEnd(60)]);
+    copying.writeAll(copying.source, [["ZADD", "zset", ...members.flat()]]);
+    copying.beforeStep = () => {
+      if (copying.putBytes[0].length === parts - 1 && copying.source.split.source) copying.term = term(2);
+    };
+    await copying.copy();
+    const target = copying.targetOf("zset");
+    copying.write(target, "SPLIT.OPEN");
+    const read = (...words: string[]) => {
+      const { spec, args } = readOf(...words);
+      return plain(target.read(spec, args, 0));
+    };
+    const listed = read("ZRANGE", "zset", "0", "-1") as string[];
+    assert(listed.length > 0);
+    const scores = read("ZMSCORE", "zset", ...listed) as unknown[];
+    assert.equal(scores.filter((score) => score === null).length, 0, `without scores after ${parts} parts`);
+    assert.deepEqual(copying.write(target, "ZADD", "zset", "-1", listed[0]).replies, [0]);
+  }
+});
