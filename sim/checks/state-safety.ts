@@ -2,8 +2,7 @@
  * State machine safety where it shows: every version is one write, the same key and the same bytes on every replica
  * that carries it out, before and after restarts; and on each replica a key's versions only grow.
  */
-import assert from "node:assert/strict";
-import { childPages, itemTree, rootsOf } from "../../src/collections/record.js";
+import { childPages, rootsOf } from "../../src/collections/record.js";
 import type { Entry } from "../../src/commands/types.js";
 import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
@@ -19,12 +18,6 @@ const WRITTEN = 21;
 const DELETED = 22;
 const CLEARED = 23;
 
-/** A root counts all items by itself. */
-const NO_PAGES = { read: () => assert.fail("a page was read for a count") };
-
-const itemsIn = (entry: Entry): number =>
-  isCollection(entry.type) ? itemTree(entry.type, entry, NO_PAGES).size : 0;
-
 /** The newest that its roots lead to; 0 for none. */
 const lastPageOf = (entry: Entry): number =>
   isCollection(entry.type) ? Math.max(0, ...rootsOf(entry).flatMap(childPages)) : 0;
@@ -37,7 +30,7 @@ interface Reserved {
   readonly room: StoredValue;
   /** Of the record that it replaces; 0 for none. */
   readonly versionBefore: number;
-  readonly itemsBefore: number;
+  readonly lastPageBefore: number;
 }
 
 export class StateSafety {
@@ -75,9 +68,10 @@ export class StateSafety {
       this.lookBack();
       const before = table === "data" ? store.get(table, key) : undefined;
       const entry = before && readRecord(before);
-      const [versionBefore, itemsBefore] = entry === undefined ? [0, 0] : [entry.version, itemsIn(entry)];
+      const [versionBefore, lastPageBefore] =
+        entry === undefined ? [0, 0] : [entry.version, lastPageOf(entry)];
       const room = reserve(table, key, sizeBytes);
-      if (table === "data") this.#reserved = { node, group, key, room, versionBefore, itemsBefore };
+      if (table === "data") this.#reserved = { node, group, key, room, versionBefore, lastPageBefore };
       return room;
     };
     store.delete = (table, key) => {
@@ -109,7 +103,7 @@ export class StateSafety {
     this.#onWritten(record);
   }
 
-  #onWritten({ node, group, key, room, versionBefore, itemsBefore }: Reserved): void {
+  #onWritten({ node, group, key, room, versionBefore, lastPageBefore }: Reserved): void {
     const entry = readRecord(room);
     const { version } = entry;
     this.#refusedWrites.onWritten(node, key, entry);
@@ -117,19 +111,22 @@ export class StateSafety {
     const hash = crc32c(room.bytes, room.start, room.end, keyHash);
     this.#trace.note(WRITTEN, group, hash);
     if (this.#trace.isWritten) this.#trace.say(node, `applies   ${group}: ${key} gets version ${version}`);
-    // A large collection is copied part by part, all with the version that it has where it comes from.
-    const isNextPart = version === versionBefore && this.#isSplit(group) && itemsIn(entry) > itemsBefore;
+    // A large collection is copied, and edited, part by part, and keeps its version meanwhile.
+    const lastPage = lastPageOf(entry);
+    const isNextPart = version === versionBefore && this.#isSplit(group) && lastPage + lastPageBefore > 0;
     if (version <= versionBefore && !isNextPart) {
       const text = `${node}: group ${group}: ${key} goes from version ${versionBefore} to ${version}`;
       this.#report("versions grow", text);
     }
+    // Edits that make no page leave nothing by which to tell the record from the one before.
+    if (isNextPart && lastPage <= lastPageBefore) return;
     let versions = this.#written.get(group);
     if (versions === undefined) {
       versions = new Map();
       this.#written.set(group, versions);
     }
     // Each part, and each copy that is made again, has pages of its own.
-    const name = this.#isSplit(group) ? `${version} ${keyHash} ${lastPageOf(entry)}` : version;
+    const name = this.#isSplit(group) ? `${version} ${keyHash} ${lastPage}` : version;
     const known = versions.get(name);
     if (known === undefined) versions.set(name, hash);
     else if (known !== hash) {
