@@ -9,9 +9,9 @@ export const LANE_MUTANTS: readonly Mutant[] = [
   {
     name: "lane-read-past-write",
     mistake: "A read is asked of the leader while a write before it may not be committed.",
-    file: "src/node/requests/lanes/lane.ts",
-    text: "if (this.#host.isDecided(this.#order)) return true;",
-    replacement: "if (this.#host.isDecided(this.#order) || !this.#awaitsWrites) return true;",
+    file: "src/node/requests/lanes/partition-lanes.ts",
+    text: "isDecided(order.openWrite(this.#reader.group))",
+    replacement: "isDecided(0 * order.openWrite(this.#reader.group))",
     attack: LANES,
   },
   {
