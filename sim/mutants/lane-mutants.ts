@@ -1,8 +1,18 @@
 /** Mistakes in the order of a connection to a node that has no replica of its keys. */
 import type { Attack, Mutant } from "./mutant.js";
 
-const LANES: Attack = { scenario: "lanes", options: { storage: "model" }, seedsMax: 200 };
-const SPLITTING: Attack = { scenario: "lanes-splits", options: { storage: "model" }, seedsMax: 400 };
+/** With one replica most commands go through lanes, and lives are quick. */
+const ONE_REPLICA = { storage: "model", nodes: 4, replicas: 1, faults: ["delay"] } as const;
+const LANES: Attack = {
+  scenario: "lanes",
+  options: { ...ONE_REPLICA, workloads: ["pipelines"], durationMs: 2_000 },
+  seedsMax: 200,
+};
+const SPLITTING: Attack = {
+  scenario: "lanes-splits",
+  options: { ...ONE_REPLICA, workloads: ["pipelines", "splits"], durationMs: 3_000 },
+  seedsMax: 400,
+};
 const EVENTUAL: Attack = { scenario: "eventual-runs", options: { storage: "model" }, seedsMax: 200 };
 
 export const LANE_MUTANTS: readonly Mutant[] = [
