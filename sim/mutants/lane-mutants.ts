@@ -6,8 +6,9 @@ const ONE_REPLICA = { storage: "model", nodes: 4, replicas: 1, faults: ["delay"]
 const LANES: Attack = {
   scenario: "lanes",
   options: { ...ONE_REPLICA, workloads: ["pipelines"], durationMs: 2_000 },
-  seedsMax: 200,
+  seedsMax: 400,
 };
+const LOCKED: Attack = { ...LANES, options: { ...LANES.options, workloads: ["handoffs"] } };
 const SPLITTING: Attack = {
   scenario: "lanes-splits",
   options: { ...ONE_REPLICA, workloads: ["pipelines", "splits"], durationMs: 3_000 },
@@ -46,7 +47,7 @@ export const LANE_MUTANTS: readonly Mutant[] = [
     file: "src/node/partition/logged-read.ts",
     text: "this.#followers = loggedReadIn(logged).followers;",
     replacement: "this.#followers = 0 * loggedReadIn(logged).followers;",
-    attack: LANES,
+    attack: LOCKED,
   },
   {
     name: "logged-read-past-lock",
@@ -54,7 +55,7 @@ export const LANE_MUTANTS: readonly Mutant[] = [
     file: "src/node/partition/logged-read.ts",
     text: "if (transactions.blocks(spec, args)) return LEFT_OUT;",
     replacement: "if (transactions.blocks(spec, args) && transactions.isClosed) return LEFT_OUT;",
-    attack: LANES,
+    attack: LOCKED,
   },
   {
     name: "several-past-lane",

@@ -256,16 +256,26 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       replicas: 3,
       partitions: 3,
       durationMs: 4_000,
-      workloads: ["pipelines", "crossings"],
+      workloads: ["pipelines", "crossings", "handoffs"],
     },
   },
   "lanes-moves": {
     about: "the same while replicas come to these nodes, and leave them",
-    options: { ...MOVES, partitions: 3, durationMs: 6_000, workloads: ["pipelines", "crossings"] },
+    options: {
+      ...MOVES,
+      partitions: 3,
+      durationMs: 6_000,
+      workloads: ["pipelines", "crossings", "handoffs"],
+    },
   },
   "lanes-splits": {
     about: "the same while the keyspace gets more partitions",
-    options: { ...SPLITS, nodes: 6, replicas: 3, workloads: ["pipelines", "crossings", "splits"] },
+    options: {
+      ...SPLITS,
+      nodes: 6,
+      replicas: 3,
+      workloads: ["pipelines", "crossings", "handoffs", "splits"],
+    },
   },
   "own-writes": {
     about: "connections read their own writes and transactions, mostly at level stale, under all faults",

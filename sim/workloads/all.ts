@@ -19,6 +19,7 @@ import { EventualWrites } from "./eventual-writes.js";
 import { Expiring } from "./expiring.js";
 import { Fleeting } from "./fleeting.js";
 import { Formulas } from "./formulas.js";
+import { Handoffs } from "./handoffs.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Levels } from "./levels.js";
 import { LibraryMethods } from "./library.js";
@@ -87,6 +88,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "transfers", isSpecial: true, make: () => new Transfers() },
   { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
+  { name: "handoffs", isSpecial: true, make: () => new Handoffs() },
   { name: "crossings", isSpecial: true, make: () => new Crossings() },
   { name: "own-writes", isSpecial: true, make: () => new OwnWrites("own-writes") },
   { name: "messages", isSpecial: true, make: () => new Messages() },
