@@ -3,6 +3,7 @@
  * partition in the keyspace concerned.
  */
 import { assert } from "../core/assert.js";
+import type { Key } from "../core/bytes.js";
 import type { PathList } from "../document/path-list.js";
 import { slotOfBytes } from "../sharding/slots.js";
 import { firstKeyArgument, keyArguments, lastKeyArgument, nextKeyArgument } from "./key-positions.js";
@@ -17,6 +18,10 @@ export function slotOfArg(args: Args, i: number): number {
 
 /** The arguments that hold keys, in order. */
 export const keyIndexes = (spec: CommandSpec, args: Args): number[] => keyArguments(spec.keys, args);
+
+/** In their order, each as often as it is named. */
+export const namedKeys = (spec: CommandSpec, args: Args): Key[] =>
+  keyIndexes(spec, args).map((i) => args.key(i));
 
 /** The partition that holds all of the command's keys, or −1 when they lie in several. The command has keys. */
 export function commonPartition(spec: CommandSpec, args: Args, partitionOf: PartitionOf): number {

@@ -17,7 +17,7 @@ import { slotOfKey } from "../../sharding/slots.js";
 import { encodeCommand } from "../encoding.js";
 import { listsKeys } from "../listing/scan.js";
 import { lookupsOf } from "../look.js";
-import { keyIndexes, planQuery } from "../plan.js";
+import { namedKeys, planQuery } from "../plan.js";
 import type { Reply } from "../reply.js";
 import type { Args, CommandSpec } from "../types.js";
 
@@ -139,7 +139,7 @@ export class Bundle {
 
 /** Every key that the command may be about. */
 function keysOf(spec: CommandSpec, args: Args): Key[] {
-  const keys = keyIndexes(spec, args).map((i) => args.key(i));
+  const keys = namedKeys(spec, args);
   const inside = spec.keysInside?.(args) ?? [];
   for (let i = 0; i < inside.length; i += 2) keys.push(args.bytes.latin1Slice(inside[i], inside[i + 1]));
   if (spec.query !== undefined) {

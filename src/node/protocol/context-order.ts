@@ -17,7 +17,8 @@
  *
  * A script may read and write any keys, declared or not. So it starts beside other scripts alone, which keep their order among
  * themselves (transaction-place.ts). Where scripts or commands over several slots come thick, each would cost a round in which
- * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts).
+ * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts). Reads that would wait
+ * for each other's slots become one command (reads-together.ts).
  *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
  * until the writes before it are committed, and a slots write also until the reads before it are answered. What may pass
@@ -27,6 +28,7 @@
 
 import { EarlierRequests } from "../../core/earlier-requests.js";
 import type { GroupId } from "../../core/ids.js";
+import { readsTogether } from "./reads-together.js";
 import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
 import { ANY_SLOT, type Slots, TakenSlots } from "./taken-slots.js";
 import { TransactionPlace } from "./transaction-place.js";
@@ -71,6 +73,10 @@ export interface DeferredCommand {
   mayBeScript?(last?: DeferredCommand): boolean;
   /** In place of `start`. */
   startAsScript?(): void;
+  /** Whether it is a read that may be under way beside `first` and its like, on whichever keys. Absent: it is not. */
+  mayOverlap?(first: DeferredCommand): boolean;
+  /** One command in the place of such reads, of which this is the first. */
+  overlap?(reads: readonly DeferredCommand[], order: ContextOrder): DeferredCommand;
 }
 
 /** Commands that have started are dropped from the list of those that wait by so many at a time. */
@@ -100,6 +106,8 @@ export class ContextOrder {
   /** Of those that wait: how many bring company, and how many of the first are to count as scripts. */
   #bringingCompany = 0;
   #asScripts = 0;
+  /** The last that had to wait for a read of its slots. */
+  #heldByRead: DeferredCommand | undefined;
   /** It has had commands with places, and is to keep its queries apart from such. */
   #hasHadPlaces = false;
   #isStarting = false;
@@ -221,6 +229,11 @@ export class ContextOrder {
     this.#count(kind, parts - 1);
   }
 
+  /** A read that a command under way carries out for the context. It is finished as any other. */
+  startRead(): void {
+    this.#count("read", 1);
+  }
+
   /** Of a command that has started. */
   claim({ slots, holdsWrites }: Claim): void {
     this.#takenSlots.take(slots);
@@ -312,23 +325,41 @@ export class ContextOrder {
     for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head]) {
       this.#asScripts ||= this.#countAsScripts(next);
       const kind = this.#asScripts > 0 ? "script" : next.kind;
-      if (!this.#commutes(kind, next.slots)) break;
+      if (!this.#commutes(kind, next.slots)) {
+        if (this.#asScripts === 0 && next !== this.#heldByRead) this.#joinReads(next);
+        break;
+      }
       // What it has waited for may have timed out.
       if (kind !== next.kind && next.mayBeScript?.() !== true) {
         this.#asScripts = 0;
         continue;
       }
-      this.#waiting[this.#head] = undefined;
-      this.#keptBytes -= next.sizeBytes;
-      this.#head += 1;
+      this.#takeOff(next);
       if (this.#asScripts > 0) this.#asScripts -= 1;
-      if (bringsCompany(next)) this.#bringingCompany -= 1;
       this.#count(kind, 1);
       if (kind === next.kind) next.start();
       else next.startAsScript?.();
     }
     this.#isStarting = false;
     this.#forgetStarted();
+  }
+
+  #takeOff(first: DeferredCommand): void {
+    this.#waiting[this.#head] = undefined;
+    this.#head += 1;
+    this.#keptBytes -= first.sizeBytes;
+    if (bringsCompany(first)) this.#bringingCompany -= 1;
+  }
+
+  /** When `first` waits for a read, those behind it may well wait for each other. */
+  #joinReads(first: DeferredCommand): void {
+    if (this.#slotsReads === 0 || this.#slotsWrites > 0) return;
+    this.#heldByRead = first;
+    const reads = readsTogether(this.#waiting, this.#head);
+    if (reads.length === 0 || first.overlap === undefined) return;
+    for (const read of reads) this.#takeOff(read);
+    this.#head -= 1;
+    this.#waiting[this.#head] = first.overlap(reads, this);
   }
 
   #countAsScripts(first: DeferredCommand): number {
@@ -346,5 +377,6 @@ export class ContextOrder {
     if (this.#head < this.#waiting.length && this.#head < STARTED_KEPT_MAX) return;
     this.#waiting = this.#waiting.slice(this.#head);
     this.#head = 0;
+    this.#heldByRead = undefined;
   }
 }

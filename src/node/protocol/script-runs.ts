@@ -38,7 +38,9 @@ export function countAsScripts(ahead: readonly DeferredCommand[], hasScripts: bo
 /** All up to this one may go with those before. A read of several keys costs a round among writes, and else seldom. */
 function isStop(ahead: readonly DeferredCommand[], at: number, hasWrites: boolean): boolean {
   if (!readsSeveral(ahead[at])) return isTransaction(ahead[at]);
-  return (hasWrites && holdsWrites(ahead[at])) || (at <= NEAR && isWaitedFor(ahead, at));
+  if (hasWrites && holdsWrites(ahead[at])) return true;
+  const isBetterAsRead = !hasWrites && ahead[at].mayOverlap?.(ahead[at]) === true;
+  return at <= NEAR && !isBetterAsRead && isWaitedFor(ahead, at);
 }
 
 /** One soon behind it is about its slots. */

@@ -194,13 +194,22 @@ export class Coordinator implements KeyLister {
       shares.forEach((share, i) =>
         this.#ask(spec, share.partition, share.args, route, (reply) => finish(i, retain(reply))),
       );
-      return;
-    }
+    } else this.getMany(args, route, done);
+  }
+
+  /** An `MGET` of one moment. `values`: what the reply was made of, in the order of the keys; none with an error. */
+  getMany(
+    args: Args,
+    route: Route,
+    done: (reply: Reply, values: readonly (Resolved | undefined)[]) => void,
+  ): void {
     const { paths } = this.#reads;
     const first = paths.count;
     for (let i = 1; i < args.count; i += 1) paths.addKey(args.bytes, args.start(i), args.end(i));
-    const onResolved: PathSink["onResolved"] = (results, _paths, isKept) =>
-      done(results instanceof MinikeyError ? results : valuesOf(results, isKept === true));
+    const onResolved: PathSink["onResolved"] = (results, _paths, isKept) => {
+      if (results instanceof MinikeyError) done(results, []);
+      else done(valuesOf(results, isKept === true), results);
+    };
     this.#reads.look(first, route, { onResolved });
   }
 

@@ -75,6 +75,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
   readonly #host: RequestsHost;
   readonly #open: OpenPartitions;
   readonly #writerOfSession = new Map<number, PartitionWriter>();
+  readonly #answeredRevisions = new Map<GroupId, number>();
   readonly #asked: AskedRequests<PartitionReader>;
   readonly #allReplicaAcks: AllReplicaAcks;
   readonly #proposals: Proposals;
@@ -193,10 +194,16 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
     return !this.endingKeys.isEmpty && keyArguments(keys, args).some((i) => this.endingKeys.has(args.key(i)));
   }
 
-  /** Writes that this node's replica of the group has applied, all of them committed; undefined without one. */
-  appliedRevision(group: GroupId): number | undefined {
+  /** One that is known to be: what this node's replica has applied, or without one, what the group has answered last. */
+  committedRevision(group: GroupId): number | undefined {
     const machine = this.#host.replica(group)?.machine;
-    return machine?.split.target === undefined ? machine?.view.revision : undefined;
+    if (machine === undefined) return this.#answeredRevisions.get(group);
+    return machine.split.target === undefined ? machine.view.revision : undefined;
+  }
+
+  /** The group has answered a read as of that revision. */
+  noteRevision(group: GroupId, revision: number): void {
+    if (this.#open.readers.has(group)) this.#answeredRevisions.set(group, revision);
   }
 
   currentRoute(route: Route): Route {
@@ -249,6 +256,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
   /** Partitions may have lost what they have answered: what is under way to them is given up. */
   startAnew(): void {
     const lost = refusalError("unreachable");
+    this.#answeredRevisions.clear();
     for (const writer of this.#open.allWriters()) writer.startAnew(lost);
     // What was sent and has not been applied here may never be.
     for (const reader of this.#open.readers.values()) reader.onReplicaRetired();
@@ -260,6 +268,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
       this.leaders.forget(group);
     }
     this.writtenElsewhere.forget(group);
+    this.#answeredRevisions.delete(group);
     this.#open.close(group);
   }
 

@@ -26,7 +26,7 @@ import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf, OpenCommands } from "./command-parts.js";
 import { ForwardedWrites } from "./forwarded-writes.js";
-import { goesKeyByKey, hasPlaces, startInPlaces } from "./key-by-key.js";
+import { askByPartition, goesKeyByKey, hasPlaces, mayGoInParts, startInPlaces } from "./key-by-key.js";
 import { RepairCounts } from "./level-read.js";
 import { PartitionCommands } from "./partition-commands.js";
 import { PartitionRun } from "./partition-run.js";
@@ -142,13 +142,26 @@ export class EventualCoordinator {
   }
 
   /** As `Runner` has it (requests/dispatch/waiting-run.ts). */
+  mayGoInParts(command: PlacedCommand): boolean {
+    return mayGoInParts(this.#host, command);
+  }
+
+  /** As `Runner` has it. */
   startRun(commands: readonly PlacedCommand[], onEnd: () => void): void {
     const shares = new Map<GroupId, PlacedCommand[]>();
-    for (const command of commands) {
-      const group = groupOfKey(command.args.key(1), this.#host.currentRoute(command.route));
+    const add = (command: PlacedCommand, group: GroupId): void => {
       const share = shares.get(group);
       if (share === undefined) shares.set(group, [command]);
       else share.push(command);
+    };
+    for (const command of commands) {
+      const route = this.#host.currentRoute(command.route);
+      if (command.spec.keys.last === 1) add(command, groupOfKey(command.args.key(1), route));
+      else {
+        const addPart = (args: Args, group: GroupId, onReply: Done) =>
+          add({ ...command, args, sink: { onReply } }, group);
+        askByPartition({ ...command, route }, addPart, (reply) => command.sink.onReply(reply));
+      }
     }
     const finish = gatherAll(shares.size, onEnd);
     const parts = { host: this.#host, partitions: this.#partitions };

@@ -43,6 +43,16 @@ export function hasPlaces(
   return sizes.reduce((sum, sizeBytes) => sum + sizeBytes) <= PLACED_BYTES_MAX;
 }
 
+/** In a run. Not what this node would else carry out by itself, over several turns. */
+export function mayGoInParts(
+  host: Pick<EventualHost, "replica">,
+  { spec, args, kind, route }: PlacedCommand,
+): boolean {
+  if (!goesKeyByKey(spec) || args.count > 1 + PLACED_KEYS_MAX * spec.keys.step) return false;
+  const isElsewhere = (i: number) => host.replica(groupOfKey(args.key(i), route))?.isComplete !== true;
+  return kind === "read" || kind === "write" || keyIndexes(spec, args).some(isElsewhere);
+}
+
 /** The parts count one by one in the order of the context, in place of the command. `start` carries one out. */
 export function startInPlaces(command: PlacedCommand, start: (part: PlacedCommand) => void): void {
   const { spec, args, kind, route, context, sink } = command;

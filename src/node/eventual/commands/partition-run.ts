@@ -3,6 +3,7 @@
  * and carries out the first ones. Where it takes none, as of a large value or in a split, the next command goes the usual way, alone.
  */
 import { malformedAnswer } from "../../../commands/errors.js";
+import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
@@ -94,11 +95,13 @@ export class PartitionRun {
     const commands = this.#commands;
     const lastWrites = new Map<string, number>();
     commands.forEach(({ spec, args }, i) => {
-      if (spec.access === "write") lastWrites.set(args.key(1), i);
+      if (spec.access === "write") for (const key of namedKeys(spec, args)) lastWrites.set(key, i);
     });
     const isUnknown = error.outcome === "unknown";
     const isAskedAgain = ({ spec, args }: PlacedCommand, i: number): boolean =>
-      isUnknown && spec.access === "read" && i > (lastWrites.get(args.key(1)) ?? -1);
+      isUnknown &&
+      spec.access === "read" &&
+      namedKeys(spec, args).every((key) => i > (lastWrites.get(key) ?? -1));
     const unread = this.#refusalBeside(error);
     this.#commands = commands.filter(isAskedAgain);
     commands.forEach((command, i) => {

@@ -3,7 +3,7 @@
  * commands above level `one`, and queries.
  */
 
-import { keyIndexes, planQuery } from "../../../commands/plan.js";
+import { namedKeys, planQuery } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runCommand } from "../../../commands/run.js";
 import type { Args, CommandSpec, QueryPlan } from "../../../commands/types.js";
@@ -35,7 +35,7 @@ export class RecordReads {
 
   /** `args` stay as they are until `done` is called. */
   readAtLevel(spec: CommandSpec, args: Args, route: Route, done: Done): void {
-    const keys = new Set(keyIndexes(spec, args).map((i) => args.key(i)));
+    const keys = new Set(namedKeys(spec, args));
     this.#readRecords([...keys], route, (records) => {
       if (records instanceof MinikeyError) done(records);
       else done(runCommand(spec, this.#viewOf(records), args));

@@ -1,4 +1,5 @@
 /** Commands of one connection that a replica carries out one after the other, each on what those before it have written. */
+import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
@@ -8,7 +9,7 @@ import type { CommandReplica } from "../parts.js";
 /** Of the values that the commands find: their replies are made in one turn, and may go into one frame. */
 export const RUN_VALUE_BYTES_MAX = 1024 * 1024;
 
-/** About one key, which is its first argument. */
+/** About keys of one partition. It begins with one. */
 export interface KeyCommand {
   readonly spec: CommandSpec;
   readonly args: Args;
@@ -33,7 +34,7 @@ export function runOnReplica(
   };
   for (let i = 0; i < commands.length && !isRefused; i += 1) {
     const { spec, args } = commands[i];
-    sizeBytes += replica.writtenBytes(args.key(1));
+    for (const key of namedKeys(spec, args)) sizeBytes += replica.writtenBytes(key);
     if (sizeBytes > RUN_VALUE_BYTES_MAX) break;
     open += 1;
     if (spec.access === "read") replica.readWritten(spec, args, (reply) => onReply(i, reply));

@@ -14,7 +14,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Keyspaces } from "../../cluster/keyspaces.js";
 import type { Keyspace } from "../../cluster/map/cluster-map.js";
 import type { MapReconciler } from "../../cluster/map-reconciler.js";
-import type { Router } from "../../cluster/router.js";
+import type { Route, Router } from "../../cluster/router.js";
 import { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { isStaleLevel } from "../../protocol/levels.js";
@@ -30,6 +30,7 @@ import { CommandGate, type CommandGateParts } from "./command-gate.js";
 import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
 import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
+import { askedAsType, countsOneKey } from "./existence.js";
 import type { PlacedCommand } from "./placed-command.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ScriptCompany } from "./script-company.js";
@@ -113,19 +114,25 @@ export class CommandDispatch {
       return;
     }
     this.#parts.homes.count(route.keyspace.id);
-    const spec = carriedOutAs(asked, args, admitted);
-    const partition = this.#kinds.partitionOf(spec, admitted, route);
+    if (countsOneKey(asked, admitted)) {
+      const type = askedAsType(admitted, sink);
+      this.#place(type.spec, type.args, route, context, type.sink);
+    } else this.#place(carriedOutAs(asked, args, admitted), admitted, route, context, sink);
+  }
+
+  #place(spec: CommandSpec, args: Args, route: Route, context: RequestContext, sink: ReplySink): void {
+    const partition = this.#kinds.partitionOf(spec, args, route);
     const order = (context.order ??= new ContextOrder());
-    const kind = this.#kinds.kindOf(spec, admitted, partition, route, order);
-    const command: PlacedCommand = { spec, args: admitted, partition, kind, route, context, sink };
+    const kind = this.#kinds.kindOf(spec, args, partition, route, order);
+    const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
-    if (order.tryStart(kind, needsSlots ? slotsOf(spec, admitted) : NO_SLOTS)) this.#starter.start(command);
+    if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);
     else this.#defer(command, order);
   }
 
   #defer(command: PlacedCommand, order: ContextOrder): void {
     if (!order.hasWaiting) this.#parts.requests.hurry();
-    const run = mayJoinRun(command) ? this.#runFor(command, order) : undefined;
+    const run = mayJoinRun(command, this.#parts.eventual) ? this.#runFor(command, order) : undefined;
     if (run === undefined) order.defer(new WaitingCommand(command, this.#starter, this.#company));
     else run.add(command);
   }

@@ -9,18 +9,21 @@
 import type { Reply } from "../../../commands/reply.js";
 import { copyArgs } from "../../../commands/types.js";
 import { pooledCopy } from "../../../core/bytes.js";
-import { groupIn, type Router } from "../../cluster/router.js";
+import { groupIn, type Route, type Router } from "../../cluster/router.js";
 import { ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
 import { answer } from "../../protocol/pending.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import type { Coordinator } from "../coordinator.js";
+import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
 import type { CommandKinds } from "./command-kinds.js";
 import { claimOf } from "./command-slots.js";
 import { OrderedTransaction } from "./ordered-transaction.js";
+import type { OnShown, ReadStarter } from "./overlapping-reads.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
+import { ABSENT } from "./shown-versions.js";
 
 export interface CommandStarterParts {
   readonly router: Pick<Router, "current">;
@@ -32,7 +35,7 @@ export interface CommandStarterParts {
   readonly eventual: { start(command: PlacedCommand): void };
 }
 
-export class CommandStarter {
+export class CommandStarter implements ReadStarter {
   readonly #parts: CommandStarterParts;
   readonly #requests: Requests;
   readonly #coordinator: Coordinator;
@@ -167,6 +170,44 @@ export class CommandStarter {
     this.#takeovers.whenOver(route, () => {
       this.#requests.earlier.afterWrites(order, this.#parts.router.current(route), read);
     });
+  }
+
+  whenRouted(route: Route, start: () => void): void {
+    this.#takeovers.whenOver(route, start);
+  }
+
+  /** All that came before it is answered, but for other such reads. */
+  startOverlapping(read: PlacedCommand, onReply: OnShown): void {
+    const order = (read.context.order ??= new ContextOrder());
+    const route = this.#parts.router.current(read.route);
+    if (read.kind === "read") {
+      order.startRead();
+      this.#readOneKey(read, route, onReply);
+      return;
+    }
+    this.#requests.earlier.afterWrites(order, route, (isSeen) => {
+      if (!isSeen) onReply(refusalError("unreachable"), { versions: [] });
+      else {
+        this.#coordinator.getMany(read.args, this.#parts.router.current(route), (reply, values) => {
+          onReply(reply, { versions: values.map((value) => value?.version ?? ABSENT) });
+        });
+      }
+    });
+  }
+
+  #readOneKey({ spec, args, context }: PlacedCommand, route: Route, onReply: OnShown): void {
+    const group = groupOfKey(args.key(1), route);
+    const floor = this.#requests.committedRevision(group) ?? 0;
+    // The revisions of a partition say nothing of those that have taken over from it.
+    const shown = () => ({ floor: this.#parts.router.current(route) === route ? floor : 0 });
+    this.#requests.read(
+      group,
+      spec,
+      args,
+      route.guarantee,
+      { onReply: (reply) => onReply(reply, shown()) },
+      context,
+    );
   }
 
   /** It comes after all commands before it. Those that follow wait until it is committed, but for its like. */

@@ -3,7 +3,7 @@
  * Such a command must answer there what it answers alone, and must not drag the others down.
  */
 import { hasPages } from "../../../collections/record.js";
-import { keyIndexes } from "../../../commands/plan.js";
+import { namedKeys } from "../../../commands/plan.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { BundledCommand } from "../../../commands/transactions/bundle.js";
 import { outsideTransactions, visitBundle } from "../../../commands/transactions/transact.js";
@@ -58,7 +58,7 @@ export class ScriptCompany {
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
-    const keys = keysOf(spec, args);
+    const keys = namedKeys(spec, args);
     if (keys.length > KEYS_MAX) return false;
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
@@ -77,7 +77,7 @@ export class ScriptCompany {
     const written = context.order?.lastWrites;
     if (written === undefined || spec.access === "read") return false;
     const route = router.current(asked);
-    const groups = keysOf(spec, args).map((key) => groupOfKey(key, route));
+    const groups = namedKeys(spec, args).map((key) => groupOfKey(key, route));
     return groups.some((group) => written.has(group) && hasGivenUp(group));
   }
 
@@ -105,8 +105,6 @@ export class ScriptCompany {
   }
 }
 
-const keysOf = (spec: CommandSpec, args: Args): Key[] => keyIndexes(spec, args).map((i) => args.key(i));
-
 /** Whether a transaction takes turns with other nodes on these keys in any case. Kept apart, each would need a turn of its own. */
 function awaitsTurnOn(
   keys: readonly Key[],
@@ -115,14 +113,15 @@ function awaitsTurnOn(
 ): boolean {
   if (command.kind === "slots-write") return true;
   if (beside?.kind !== "script" && beside?.kind !== "slots-write") return false;
-  const named = keysOf(beside.spec, beside.args);
+  const named = namedKeys(beside.spec, beside.args);
   return keys.every((key) => named.includes(key));
 }
 
 /** The commands of an `EXEC`; any other command itself. */
 function stepsOf(spec: CommandSpec, args: Args): Step[] {
   const steps: Step[] = [];
-  const add = (step: BundledCommand) => steps.push({ spec: step.spec, keys: keysOf(step.spec, step.args) });
+  const add = (step: BundledCommand) =>
+    steps.push({ spec: step.spec, keys: namedKeys(step.spec, step.args) });
   if (spec.name === "TRANSACT") visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
   else add({ spec, args });
   return steps;

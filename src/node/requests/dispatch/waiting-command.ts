@@ -1,9 +1,11 @@
 /** A client's command that waits for others of its context (protocol/context-order.ts), with arguments of its own. */
 
-import type { CommandKind, DeferredCommand } from "../../protocol/context-order.js";
+import { assert } from "../../../core/assert.js";
+import type { CommandKind, ContextOrder, DeferredCommand } from "../../protocol/context-order.js";
 import { type Slots } from "../../protocol/taken-slots.js";
 import { slotsOf } from "./command-slots.js";
 import type { CommandStarter } from "./command-starter.js";
+import { mayOverlap, OverlappingReads } from "./overlapping-reads.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
 import type { ScriptCompany } from "./script-company.js";
 
@@ -38,5 +40,18 @@ export class WaitingCommand implements DeferredCommand {
 
   startAsScript(): void {
     this.#starter.startAsScript(this.#command);
+  }
+
+  mayOverlap(first: DeferredCommand): boolean {
+    const isOnSameRoute = first instanceof WaitingCommand && first.#command.route === this.#command.route;
+    return isOnSameRoute && mayOverlap(this.#command);
+  }
+
+  overlap(reads: readonly DeferredCommand[], order: ContextOrder): DeferredCommand {
+    const commands = reads.map((read) => {
+      assert(read instanceof WaitingCommand, "only a client's commands may overlap");
+      return read.#command;
+    });
+    return new OverlappingReads(commands, order, this.#starter);
   }
 }

@@ -2,30 +2,36 @@
  * Commands of an eventual keyspace that wait on one connection, and start together (docs/adr/0047). Reads and writes that other
  * nodes carry out would else take turns, a round each.
  */
+import { keyArguments } from "../../../commands/key-positions.js";
 import type { CommandKind, ContextOrder, DeferredCommand } from "../../protocol/context-order.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
 
-const COMMANDS_MAX = 1_024;
+const KEYS_MAX = 1_024;
 const SIZE_BYTES_MAX = 1024 * 1024;
 
 /** Whoever carries runs out. */
 export interface Runner {
+  /** Of a command that may name several keys: whether it can go as one for each partition. */
+  mayGoInParts(command: PlacedCommand): boolean;
   /** Answers the sinks of the commands, and then calls `onEnd`. */
   startRun(commands: readonly PlacedCommand[], onEnd: () => void): void;
 }
 
-/** Of one key, at level `one`. Not a numbered write, which the node that is asked remembers. */
-export function mayJoinRun({ spec, args, route: { eventual } }: PlacedCommand): boolean {
-  if (eventual === undefined || eventual[spec.access === "read" ? "read" : "write"] !== "one") return false;
-  const isOfOneKey = spec.keys.first === 1 && spec.keys.last === 1 && spec.keysInside === undefined;
-  return (
-    isOfOneKey && spec.routing === "single" && spec.run !== undefined && args.bytesUsed <= SIZE_BYTES_MAX
-  );
+/** At level `one`. Not a numbered write, which the node that is asked remembers. */
+export function mayJoinRun(command: PlacedCommand, runner: Runner): boolean {
+  const { spec, args, route } = command;
+  if (route.eventual?.[spec.access === "read" ? "read" : "write"] !== "one") return false;
+  if (spec.keys.first !== 1 || spec.keysInside !== undefined) return false;
+  if (spec.run === undefined || args.bytesUsed > SIZE_BYTES_MAX) return false;
+  return spec.keys.last === 1 ? spec.routing === "single" : runner.mayGoInParts(command);
 }
 
-/** One for another node. Reads that wait only for their like go on as these are answered (eventual/commands/read-windows.ts). */
+/**
+ * One for another node, or a read that waits for such. Reads that wait only for their like go on as these are answered
+ * (eventual/commands/read-windows.ts).
+ */
 export const beginsRun = ({ kind }: PlacedCommand, order: ContextOrder): boolean =>
-  kind === "wide-write" || (kind === "wide-read" && !order.hasWideReads);
+  kind === "wide-write" || kind === "alone" || kind === (order.hasWideReads ? "read" : "wide-read");
 
 export class WaitingRun implements DeferredCommand {
   readonly kind: CommandKind = "alone";
@@ -34,6 +40,7 @@ export class WaitingRun implements DeferredCommand {
   readonly #order: ContextOrder;
   readonly #runner: Runner;
   readonly #commands: PlacedCommand[] = [];
+  #keys = 0;
   #keptBytes = 0;
 
   constructor(order: ContextOrder, runner: Runner) {
@@ -42,12 +49,13 @@ export class WaitingRun implements DeferredCommand {
   }
 
   get hasRoom(): boolean {
-    return this.#commands.length < COMMANDS_MAX && this.#keptBytes < SIZE_BYTES_MAX;
+    return this.#keys < KEYS_MAX && this.#keptBytes < SIZE_BYTES_MAX;
   }
 
   add(command: PlacedCommand): void {
     const kept = keepCommand(command);
     this.#commands.push(kept);
+    this.#keys += keyArguments(kept.spec.keys, kept.args).length;
     this.#keptBytes += kept.args.bytes.length;
     this.#order.keep(kept.args.bytes.length);
   }

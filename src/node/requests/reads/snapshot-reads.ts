@@ -14,8 +14,8 @@
  *   by now. Of what has not changed since, the value does not travel again.
  *
  * The first floors are what this node's own replicas have applied when the command comes. They lag a little behind
- * at most, so one round is enough unless a key is just being written; where there is no replica here there is no
- * floor, and more rounds are needed. A request's moment lies between its arrival and its answer: it is linearizable.
+ * at most, so one round is enough unless a key is just being written. Where there is no replica here, the floor is the
+ * revision of the partition's last answer. A request's moment lies between its arrival and its answer: it is linearizable.
  *
  * Transactions fit in because a partition that holds a part of one does not answer for its keys (`PartitionReader`
  * waits for the lock's end). A transaction shows in an answer, or in a floor, only after it was carried out there;
@@ -83,7 +83,8 @@ export interface SnapshotHost {
     Requests,
     | "requestTimeoutMs"
     | "deadlines"
-    | "appliedRevision"
+    | "committedRevision"
+    | "noteRevision"
     | "read"
     | "localReads"
     | "currentRoute"
@@ -198,7 +199,7 @@ class SnapshotRead {
   }
 
   #newPart(group: GroupId): Part {
-    const floor = this.#host.requests.appliedRevision(group) ?? NO_FLOOR;
+    const floor = this.#host.requests.committedRevision(group) ?? NO_FLOOR;
     const part: Part = {
       group,
       positions: [],
@@ -288,6 +289,7 @@ class SnapshotRead {
   /** Throws `MinikeyError` when another node has answered what is no answer, or the values are too large. */
   #note(part: Part, reply: Reply): void {
     part.revision = revisionOf(reply);
+    this.#host.requests.noteRevision(part.group, part.revision);
     part.changedAt = 0;
     const keeps = this.#copiesValues;
     // A client may name a key many times. Those who keep entries name each once, and have bounds of their own.

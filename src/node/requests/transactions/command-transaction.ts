@@ -1,5 +1,5 @@
 /** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
-import { keyIndexes } from "../../../commands/plan.js";
+import { keyIndexes, namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runCommand, runInSteps } from "../../../commands/run.js";
 import { SlowScript } from "../../../commands/script-runner.js";
@@ -71,7 +71,7 @@ export class CommandTransaction implements Transaction {
 
   namedKeys(): readonly Key[] {
     const { spec, args } = this.#asked;
-    return this.#gatheredKeys ?? distinct(keyIndexes(spec, args).map((i) => args.key(i)));
+    return this.#gatheredKeys ?? distinct(namedKeys(spec, args));
   }
 
   *gatherKeys(): Work {

@@ -87,7 +87,8 @@ class Partitions implements SnapshotHost {
       replyBudget: new ReplyBudget(() => undefined),
       monotonicMs: () => this.clock.monotonicMs(),
       nowMs: () => this.clock.wallMs(),
-      appliedRevision: (group) => this.applied[partitionOf(group)],
+      committedRevision: (group) => this.applied[partitionOf(group)],
+      noteRevision: () => undefined,
       currentRoute: (route) => route,
       read: (group, spec, args, guarantee, sink) => this.#onQuestion(group, spec, args, guarantee, sink),
     };
