@@ -8,6 +8,7 @@ import { LANE_MUTANTS } from "./lane-mutants.js";
 import { MOVE_MUTANTS } from "./move-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { NODE_MUTANTS } from "./node-mutants.js";
+import { OVERLAP_MUTANTS } from "./overlap-mutants.js";
 import { PUBSUB_MUTANTS } from "./pubsub-mutants.js";
 import { RAFT_MUTANTS } from "./raft-mutants.js";
 import { SCRIPT_MUTANTS } from "./script-mutants.js";
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TRANSACTION_MUTANTS,
   ...STALE_READ_MUTANTS,
   ...LANE_MUTANTS,
+  ...OVERLAP_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...BLOCKED_MUTANTS,

@@ -277,6 +277,15 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       workloads: ["pipelines", "crossings", "handoffs", "splits"],
     },
   },
+  overlaps: {
+    about:
+      "connections that pipeline reads of the same keys, to nodes with and without replicas, under all faults",
+    options: { nodes: 4, replicas: 3, partitions: 4, durationMs: 4_000, workloads: ["overlaps", "bundles"] },
+  },
+  "overlaps-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, nodes: 4, replicas: 3, workloads: ["overlaps", "splits"] },
+  },
   "own-writes": {
     about: "connections read their own writes and transactions, mostly at level stale, under all faults",
     options: { partitions: 4, durationMs: 4_000, workloads: ["own-writes"] },

@@ -25,6 +25,7 @@ import { Levels } from "./levels.js";
 import { LibraryMethods } from "./library.js";
 import { Listings } from "./listings.js";
 import { Messages } from "./messages.js";
+import { Overlaps } from "./overlaps.js";
 import { OwnWrites } from "./own-writes.js";
 import { Pipelines } from "./pipelines.js";
 import { Publications } from "./publications.js";
@@ -89,6 +90,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "listings", isSpecial: true, make: () => new Listings() },
   { name: "publications", isSpecial: true, make: () => new Publications() },
   { name: "handoffs", isSpecial: true, make: () => new Handoffs() },
+  { name: "overlaps", isSpecial: true, make: () => new Overlaps() },
   { name: "crossings", isSpecial: true, make: () => new Crossings() },
   { name: "own-writes", isSpecial: true, make: () => new OwnWrites("own-writes") },
   { name: "messages", isSpecial: true, make: () => new Messages() },

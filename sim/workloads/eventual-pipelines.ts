@@ -3,6 +3,7 @@
  * as another replica may answer it. But it never shows a write that was sent after it, nor one that was refused.
  */
 import assert from "node:assert/strict";
+import { listOf } from "../../src/core/lists.js";
 import { isRefused, newContext } from "../cluster/client.js";
 import type { SimNode } from "../cluster/cluster.js";
 import { repeat, type SimLoad, type SimWorkload } from "./workload.js";
@@ -51,23 +52,23 @@ export class EventualPipelines implements SimWorkload {
 
   #send(load: SimLoad, connection: Connection): void {
     const { world, submissions } = load.cluster;
-    const key = `${connection.name}k${world.random.below(KEYS)}`;
+    const count = world.random.chance(0.3) ? 2 : 1;
+    const keys = listOf(count, () => `${connection.name}k${world.random.below(KEYS)}`);
     const isWrite = world.random.chance(0.4);
     if (isWrite) this.#written += 1;
     const last = this.#written;
+    const [write, read] = count === 1 ? ["SET", "GET"] : ["MSET", "MGET"];
+    const words = isWrite ? [write, ...keys.flatMap((key) => [key, `${last}`])] : [read, ...keys];
     connection.open += 1;
-    submissions.submit(
-      connection.sim,
-      isWrite ? ["SET", key, `${last}`] : ["GET", key],
-      connection.context,
-      (answer) => {
-        connection.open -= 1;
-        if (isWrite && isRefused(answer)) this.#refused.add(last);
-        if (isWrite || typeof answer !== "string") return;
-        this.#shown.add(Number(answer));
-        load.expect(Number(answer) <= last, `${key}: ${answer} was sent after the read that shows it`);
-      },
-    );
+    submissions.submit(connection.sim, words, connection.context, (answer) => {
+      connection.open -= 1;
+      if (isWrite && isRefused(answer)) this.#refused.add(last);
+      if (isWrite) return;
+      for (const value of [answer].flat().filter((one) => typeof one === "string")) {
+        this.#shown.add(Number(value));
+        load.expect(Number(value) <= last, `${keys.join()}: ${value} was sent after the read that shows it`);
+      }
+    });
   }
 
   check(): Promise<void> {

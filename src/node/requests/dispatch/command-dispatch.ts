@@ -30,7 +30,7 @@ import { CommandGate, type CommandGateParts } from "./command-gate.js";
 import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
 import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
-import { askedAsType, countsOneKey } from "./existence.js";
+import { hasOneKeyForm, oneKeyForm } from "./one-key-forms.js";
 import type { PlacedCommand } from "./placed-command.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ScriptCompany } from "./script-company.js";
@@ -114,9 +114,9 @@ export class CommandDispatch {
       return;
     }
     this.#parts.homes.count(route.keyspace.id);
-    if (countsOneKey(asked, admitted)) {
-      const type = askedAsType(admitted, sink);
-      this.#place(type.spec, type.args, route, context, type.sink);
+    if (hasOneKeyForm(asked, admitted)) {
+      const form = oneKeyForm(asked, admitted, sink);
+      this.#place(form.spec, form.args, route, context, form.sink);
     } else this.#place(carriedOutAs(asked, args, admitted), admitted, route, context, sink);
   }
 

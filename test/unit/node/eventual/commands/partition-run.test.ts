@@ -20,11 +20,11 @@ async function start(t: TestContext, replicas = 1) {
   await pass(cluster, 1_000);
   const requests = t.mock.method(ForwardedCommand.prototype, "start").mock;
   const runs = t.mock.method(PartitionCommands.prototype, "askTogether").mock;
-  const send = (commands: readonly string[]): (() => Promise<unknown[]>) => {
+  const send = (commands: readonly string[], sim = outsider): (() => Promise<unknown[]>) => {
     const context = newContext({ keyspace });
     const answers: unknown[] = commands.map(() => undefined);
     commands.forEach((command, i) => {
-      cluster.submissions.submit(outsider, command.split(" "), context, (answer) => {
+      cluster.submissions.submit(sim, command.split(" "), context, (answer) => {
         answers[i] = answer instanceof MinikeyError ? answer.code : answer;
       });
     });
@@ -62,6 +62,40 @@ test("a command of several keys keeps its place between them", async (t) => {
   assert.deepEqual(answers, ["OK", "1", 2, ["2", null], 3, "3", 1, null]);
 });
 
+test("reads that are answered here do not take turns with those that are passed on", async (t) => {
+  const { cluster, holder, send } = await start(t);
+  const reads = listOf(200, () => keysApart(3, 3).map((key) => `GET ${key}`)).flat();
+  const tookMs = async (commands: readonly string[]): Promise<number> => {
+    const startMs = cluster.world.nowMs;
+    assert.deepEqual(new Set(await send(commands, holder)()), new Set([null]));
+    return cluster.world.nowMs - startMs;
+  };
+  const [fewMs, allMs] = [await tookMs(reads.slice(0, 3)), await tookMs(reads)];
+  assert(allMs < 10 * fewMs, `${allMs} ms, and ${fewMs} ms for three`);
+});
+
+test("MSET, MGET, EXISTS and DEL over partitions share their requests, too", async (t) => {
+  const { send, requests } = await start(t);
+  const [a, b, c] = keysApart(3, 3);
+  const keys = `${a} ${b} ${c}`;
+  const commands = listOf(100, (i) => [
+    `MSET ${a} ${i} ${c} c`,
+    `MGET ${keys}`,
+    `EXISTS ${keys} ${a}`,
+    `DEL ${keys}`,
+  ]);
+  const expected = listOf(100, (i) => ["OK", [`${i}`, null, "c"], 3, 2]);
+  assert.deepEqual(await send(commands.flat())(), expected.flat());
+  assert(requests.callCount() <= 10, `${requests.callCount()} requests`);
+});
+
+test("an MGET counts with all its values towards what one answer may have", async (t) => {
+  const { cluster, keyspace, holder, send, runs } = await start(t);
+  await ask(cluster, holder, ["SET", "{k}big", "x".repeat(300_000)], { keyspace });
+  await send(["INCR k", ...listOf(10, () => "MGET k {k}big")])();
+  assert(runs.callCount() >= 4, `${runs.callCount()} answers`);
+});
+
 test("large values come in several answers, and show no later write", async (t) => {
   const { cluster, keyspace, holder, send, runs } = await start(t);
   const value = "x".repeat(300_000);
@@ -90,6 +124,14 @@ test("when the replica's answer is lost, another answers the reads that no write
   await until(cluster, "the run has left", () => runs.callCount() > 0);
   cluster.crash(holder);
   assert.deepEqual(await answered(), ["OK", "NO_QUORUM", "OUTCOME_UNKNOWN", null]);
+});
+
+test("an MGET whose answer is lost is refused when a write of any of its keys follows it", async (t) => {
+  const { cluster, holder, send, runs } = await start(t, 2);
+  const answered = send(["SET k 1", "MGET {k}c {k}a", "MSET {k}d 1 {k}a 1", "MGET {k}b {k}c"]);
+  await until(cluster, "the run has left", () => runs.callCount() > 0);
+  cluster.crash(holder);
+  assert.deepEqual(await answered(), ["OK", "NO_QUORUM", "OUTCOME_UNKNOWN", [null, null]]);
 });
 
 test("they keep their order while the keyspace is split", async (t) => {
