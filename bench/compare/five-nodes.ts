@@ -3,8 +3,16 @@
  * of three. Each has three replicas of a key. There are no targets.
  */
 import type { Redis } from "ioredis";
+import { listOf } from "../../src/core/lists.js";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
-import { fill, measureRequests, openIoredis, type Request, readsAndWrites } from "./one-connection.js";
+import {
+  fill,
+  measureRequests,
+  openIoredis,
+  popularKey,
+  type Request,
+  readsAndWrites,
+} from "./one-connection.js";
 import { VALUE_BYTES } from "./redis.js";
 import { Figures, perSecond, type Row } from "./report.js";
 
@@ -15,9 +23,6 @@ const WARM_UP_ROUNDS = 2;
 const KEYS = 10_000;
 const WRITES = 0.2;
 const VALUE = "v".repeat(VALUE_BYTES);
-
-/** As Zipf's law has it: the second is asked for half as often as the first. */
-const popularKey = (): string => `app:${Math.floor(KEYS ** Math.random())}`;
 
 const popular =
   (client: Redis, shareOfWrites: number): Request =>
@@ -43,7 +48,16 @@ const LOADS: Readonly<Record<string, (keyspaces: Keyspaces) => Request>> = {
   "reads of popular keys": ({ strong }) => popular(strong, 0),
   "the same with 20 % writes": ({ strong }) => popular(strong, WRITES),
   "`SET` and `GET` of one key in turns": ({ strong }) => inTurns(strong),
+  "`MGET` of 20 popular keys":
+    ({ strong }) =>
+    () =>
+      strong.mget(listOf(20, popularKey)),
+  "eventual keyspace, reads": ({ eventual }) => readsAndWrites(eventual, 0),
   "eventual keyspace, 20 % writes": ({ eventual }) => readsAndWrites(eventual, WRITES),
+  "eventual keyspace, `MSET` of 3 keys":
+    ({ eventual }) =>
+    () =>
+      eventual.mset(listOf(3, () => [popularKey(), VALUE]).flat()),
 };
 
 async function openKeyspaces(cluster: Cluster): Promise<Keyspaces> {

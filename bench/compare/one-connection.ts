@@ -140,3 +140,6 @@ export async function countBySecond(request: Request, seconds: number): Promise<
   });
   return counts;
 }
+
+/** As Zipf's law has it: the second is asked for half as often as the first. */
+export const popularKey = (): string => `app:${Math.floor(KEYS ** Math.random())}`;

@@ -5,7 +5,7 @@
 import type { ChainableCommander, Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
 import { withCluster } from "../../test/support/cluster.js";
-import { measureRequests, openIoredis } from "./one-connection.js";
+import { measureRequests, openIoredis, popularKey } from "./one-connection.js";
 import { DURABLE, RedisServer, VALUE_BYTES } from "./redis.js";
 import { Figures, perSecond, type Row } from "./report.js";
 
@@ -33,7 +33,20 @@ async function exec(transaction: ChainableCommander): Promise<void> {
   for (const [error] of (await transaction.exec()) ?? []) if (error !== null) throw error;
 }
 
+const setPopular = (client: Redis): Promise<unknown> =>
+  Promise.all(listOf(20_000, () => client.set(popularKey(), VALUE)));
+
 const PATTERNS: readonly Pattern[] = [
+  {
+    what: "`GET`s of popular keys, and 10 % `MGET`s of 20",
+    prepare: setPopular,
+    request: (client) => (any(10) === 0 ? client.mget(listOf(20, popularKey)) : client.get(popularKey())),
+  },
+  {
+    what: "`EXISTS` of popular keys, and 20 % `SET`s",
+    prepare: setPopular,
+    request: (client) => (any(5) === 0 ? client.set(popularKey(), VALUE) : client.exists(popularKey())),
+  },
   {
     what: "`MULTI` of `INCR` and `EXPIRE` on one key",
     request: (client) => {

@@ -78,8 +78,8 @@ export const LANE_MUTANTS: readonly Mutant[] = [
     mistake:
       "When the answer to a run is lost, each read is asked for again, also one that a write of its key follows.",
     file: "src/node/eventual/commands/partition-run.ts",
-    text: "i > (lastWrites.get(args.key(1)) ?? -1)",
-    replacement: "i > Math.min(lastWrites.get(args.key(1)) ?? -1, -1)",
+    text: "i > (lastWrites.get(key) ?? -1)",
+    replacement: "i > Math.min(lastWrites.get(key) ?? -1, -1)",
     attack: EVENTUAL,
   },
 ];
