@@ -86,6 +86,8 @@ const MANY_READS = 8;
 export class ContextOrder {
   /** Of the node's commits (requests/ending-keys.ts), the latest that may be one of the context's. */
   lastCommit = 0;
+  /** Of the values in the last reply to a slots read that others waited behind. Theirs may well be as large. */
+  lastReplyBytes = 0;
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;

@@ -7,6 +7,7 @@
  */
 
 import type { Reply } from "../../../commands/reply.js";
+import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import { copyArgs } from "../../../commands/types.js";
 import { pooledCopy } from "../../../core/bytes.js";
 import { groupIn, type Route, type Router } from "../../cluster/router.js";
@@ -153,6 +154,7 @@ export class CommandStarter implements ReadStarter {
     order.keep(keptBytes);
     const onReply = (reply: Reply) => {
       order.letGo(keptBytes);
+      if (order.hasWaiting) order.lastReplyBytes = valueBytesOf(reply);
       sink.onReply(reply);
       order.release(claim);
     };

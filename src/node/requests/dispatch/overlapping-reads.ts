@@ -16,7 +16,7 @@ import { type Shown, ShownVersions } from "./shown-versions.js";
 
 /** Of one `MGET`. A longer one is worth a round of its own. */
 const KEYS_MAX = 256;
-/** Of replies that wait for earlier ones. Further ones are dropped. */
+/** Of replies that wait for earlier ones: further ones are dropped. A try asks for as many as are expected to fit. */
 const HELD_BYTES_MAX = 4 * 1024 * 1024;
 const AT_ONCE_MIN = 4;
 const TAG_START = "{".charCodeAt(0);
@@ -44,13 +44,14 @@ interface Answer {
   readonly shown: Shown;
 }
 
-/** The reads from `#next` to before `end`, under way together. */
+/** Reads from `#next` on that are under way together. */
 interface Try {
-  readonly end: number;
   readonly versions: ShownVersions;
   /** By the number of their read. */
   readonly held: Map<number, Answer>;
   heldBytes: number;
+  /** Of the values in all its replies. */
+  replyBytes: number;
   open: number;
 }
 
@@ -74,28 +75,38 @@ export class OverlappingReads implements DeferredCommand {
   }
 
   start(): void {
-    this.#try(this.#reads.length);
+    this.#try(this.#reads.length, this.#order.lastReplyBytes);
   }
 
-  #try(count: number): void {
+  /** `expectedBytes`: of the values in one reply. */
+  #try(count: number, expectedBytes: number): void {
     const first = this.#next;
-    const end = Math.min(first + count, this.#reads.length);
+    const fitting = Math.max(1, Math.floor(HELD_BYTES_MAX / expectedBytes));
+    const end = Math.min(first + Math.min(count, fitting), this.#reads.length);
     const open = end - first;
-    const attempt: Try = { end, versions: new ShownVersions(), held: new Map(), heldBytes: 0, open };
+    const attempt: Try = {
+      versions: new ShownVersions(),
+      held: new Map(),
+      heldBytes: 0,
+      replyBytes: 0,
+      open,
+    };
     this.#starter.whenRouted(this.#reads[first].route, () => {
       for (let i = first; i < end; i += 1) {
         this.#starter.startOverlapping(this.#reads[i], (reply, shown) => {
           this.#onAnswer(attempt, i, { reply, shown });
           attempt.open -= 1;
-          if (attempt.open === 0) this.#goOn(this.#next - first);
+          if (attempt.open === 0) this.#goOn(this.#next - first, attempt.replyBytes / (end - first));
         });
       }
     });
   }
 
   #onAnswer(attempt: Try, i: number, answer: Answer): void {
+    const sizeBytes = valueBytesOf(answer.reply);
+    attempt.replyBytes += sizeBytes;
     if (i > this.#next) {
-      attempt.heldBytes += valueBytesOf(answer.reply);
+      attempt.heldBytes += sizeBytes;
       if (attempt.heldBytes <= HELD_BYTES_MAX)
         attempt.held.set(i, { ...answer, reply: retainReply(answer.reply) });
       return;
@@ -109,9 +120,9 @@ export class OverlappingReads implements DeferredCommand {
   }
 
   /** Where keys change all the time, few are asked in vain: twice as many as the last try has answered. */
-  #goOn(answered: number): void {
+  #goOn(answered: number, meanBytes: number): void {
     if (this.#next < this.#reads.length) {
-      this.#try(Math.max(2 * answered, AT_ONCE_MIN));
+      this.#try(Math.max(2 * answered, AT_ONCE_MIN), meanBytes);
       return;
     }
     this.#order.letGo(this.#keptBytes);

@@ -1,13 +1,14 @@
 /** Reads of one connection that have keys in common: they share their rounds, and a later one shows nothing older. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import type { RequestContext } from "../../../../../src/node/protocol/database.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
-import { ask, keysApart, partitionOfKey, pass, startedCluster } from "../../scenario.js";
+import { ask, keysApart, mostInOneTurn, partitionOfKey, pass, startedCluster } from "../../scenario.js";
 import { untilAnswered } from "../roles.js";
 
 const [A, B, C] = keysApart(3, 3);
@@ -116,6 +117,30 @@ test("large replies that come before their turn are not all kept, and none is lo
   assert.equal(answers.filter((answer) => answer === large).length, 20);
   assert(node.starts.callCount() > 22, `${node.starts.callCount()} were asked`);
 });
+
+for (const [replicas, readLevel] of [
+  [3, "linearizable"],
+  [1, "linearizable"],
+  [1, "stale"],
+] as const) {
+  test(`${readLevel} MGETs of large values take turns, with ${replicas} of 3 replicas`, async (t) => {
+    const { cluster, sim, starts } = await start(t, replicas);
+    const large = "x".repeat(512 * 1024);
+    const context = newContext({ readLevel });
+    await sendTogether({ cluster, sim }, [["MSET", A, large, B, large]], context);
+    await pass(cluster, 100);
+    const onAnswer = t.mock.fn((_isRight: boolean) => undefined);
+    for (const words of times(60, [["MGET", ...MANY]])) {
+      cluster.submissions.submit(sim, words, context, (answer) => {
+        onAnswer(isDeepStrictEqual(answer, valuesOfMany(large, large)));
+      });
+    }
+    const [most] = await mostInOneTurn(cluster, [onAnswer.mock], () => onAnswer.mock.callCount() === 60);
+    assert(onAnswer.mock.calls.every(({ arguments: [isRight] }) => isRight));
+    assert(most <= 8, `${most} in one turn`);
+    assert(starts.callCount() > 50 && starts.callCount() < 180, `${starts.callCount()} were asked`);
+  });
+}
 
 test("an MGET of keys with a tag goes with no other: it orders reads of other keys, too", async (t) => {
   const node = await start(t);
