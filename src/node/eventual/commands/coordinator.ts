@@ -9,6 +9,7 @@
  */
 
 import type { ScanCursors } from "../../../commands/listing/scan-cursor.js";
+import { namedKeys } from "../../../commands/plan.js";
 import { runCommand } from "../../../commands/run.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
 import type { Bytes } from "../../../core/bytes.js";
@@ -26,7 +27,14 @@ import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf, OpenCommands } from "./command-parts.js";
 import { ForwardedWrites } from "./forwarded-writes.js";
-import { askByPartition, goesKeyByKey, hasPlaces, mayGoInParts, startInPlaces } from "./key-by-key.js";
+import {
+  askByPartition,
+  goesKeyByKey,
+  hasPlaces,
+  mayGoInParts,
+  startInPlaces,
+  valueBytesHere,
+} from "./key-by-key.js";
 import { RepairCounts } from "./level-read.js";
 import { PartitionCommands } from "./partition-commands.js";
 import { PartitionRun } from "./partition-run.js";
@@ -144,6 +152,11 @@ export class EventualCoordinator {
   /** As `Runner` has it (requests/dispatch/waiting-run.ts). */
   mayGoInParts(command: PlacedCommand): boolean {
     return mayGoInParts(this.#host, command);
+  }
+
+  /** As `Runner` has it. */
+  gatheredBytes({ spec, args, route }: PlacedCommand): number {
+    return spec.routing === "gather" ? valueBytesHere(this.#host, namedKeys(spec, args), route) : 0;
   }
 
   /** As `Runner` has it. */

@@ -8,9 +8,10 @@
 import { keyIndexes, type Share, slotOfArg, splitByPartition } from "../../../commands/plan.js";
 import { OK, type Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
+import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
-import { groupIn } from "../../cluster/router.js";
+import { groupIn, type Route } from "../../cluster/router.js";
 import { newReadRetainer, retainReply } from "../../partition/retain-reply.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import { type Done, gatherAll, inOrder, sumOf } from "../../requests/gather.js";
@@ -39,8 +40,16 @@ export function hasPlaces(
   const keys = indexes.map((i) => args.key(i));
   // Writes that wait before it are not measured. The pause of their connection bounds them, unless a key is read many times.
   if (new Set(keys).size < keys.length) return false;
-  const sizes = keys.map((key) => host.replica(groupOfKey(key, route))?.writtenBytes(key) ?? 0);
-  return sizes.reduce((sum, sizeBytes) => sum + sizeBytes) <= PLACED_BYTES_MAX;
+  return valueBytesHere(host, keys, route) <= PLACED_BYTES_MAX;
+}
+
+/** Of what this node's replicas have under these keys. */
+export function valueBytesHere(
+  host: Pick<EventualHost, "replica">,
+  keys: readonly Key[],
+  route: Route,
+): number {
+  return keys.reduce((sum, key) => sum + (host.replica(groupOfKey(key, route))?.writtenBytes(key) ?? 0), 0);
 }
 
 /** In a run. Not what this node would else carry out by itself, over several turns. */

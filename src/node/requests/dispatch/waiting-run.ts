@@ -13,6 +13,8 @@ const SIZE_BYTES_MAX = 1024 * 1024;
 export interface Runner {
   /** Of a command that may name several keys: whether it can go as one for each partition. */
   mayGoInParts(command: PlacedCommand): boolean;
+  /** Of the values that an `MGET` finds on this node: they are kept until its other partitions have answered. */
+  gatheredBytes(command: PlacedCommand): number;
   /** Answers the sinks of the commands, and then calls `onEnd`. */
   startRun(commands: readonly PlacedCommand[], onEnd: () => void): void;
 }
@@ -42,6 +44,7 @@ export class WaitingRun implements DeferredCommand {
   readonly #commands: PlacedCommand[] = [];
   #keys = 0;
   #keptBytes = 0;
+  #gatheredBytes = 0;
 
   constructor(order: ContextOrder, runner: Runner) {
     this.#order = order;
@@ -49,7 +52,7 @@ export class WaitingRun implements DeferredCommand {
   }
 
   get hasRoom(): boolean {
-    return this.#keys < KEYS_MAX && this.#keptBytes < SIZE_BYTES_MAX;
+    return this.#keys < KEYS_MAX && this.#keptBytes + this.#gatheredBytes < SIZE_BYTES_MAX;
   }
 
   add(command: PlacedCommand): void {
@@ -57,6 +60,7 @@ export class WaitingRun implements DeferredCommand {
     this.#commands.push(kept);
     this.#keys += keyArguments(kept.spec.keys, kept.args).length;
     this.#keptBytes += kept.args.bytes.length;
+    this.#gatheredBytes += this.#runner.gatheredBytes(kept);
     this.#order.keep(kept.args.bytes.length);
   }
 

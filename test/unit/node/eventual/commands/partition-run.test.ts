@@ -9,7 +9,7 @@ import { PartitionCommands } from "../../../../../src/node/eventual/commands/par
 import { EventualReplica } from "../../../../../src/node/eventual/replicas/replica.js";
 import type { Done } from "../../../../../src/node/requests/gather.js";
 import { runFirstRelease } from "../../first-release.js";
-import { ask, keysApart, outcomeOf, partitionOfKey, pass, until } from "../../scenario.js";
+import { ask, keysApart, mostInOneTurn, outcomeOf, partitionOfKey, pass, until } from "../../scenario.js";
 import { eventualCluster } from "../eventual-cluster.js";
 
 /** The outsider has no replica of the keys with the tag `{k}`. */
@@ -94,6 +94,20 @@ test("an MGET counts with all its values towards what one answer may have", asyn
   await ask(cluster, holder, ["SET", "{k}big", "x".repeat(300_000)], { keyspace });
   await send(["INCR k", ...listOf(10, () => "MGET k {k}big")])();
   assert(runs.callCount() >= 4, `${runs.callCount()} answers`);
+});
+
+test("large values that MGETs find here do not pile up while their other keys are asked for", async (t) => {
+  const { cluster, keyspace, holder, send } = await start(t);
+  const holderOf = (key: string) => cluster.newestMap?.keyspaces[1].placement[partitionOfKey(key, 3)][0];
+  const here = keysApart(3, 3).find((key) => holderOf(key) !== holder.id) ?? assert.fail();
+  const sim = cluster.nodeNamed(holderOf(here) ?? assert.fail());
+  const value = "x".repeat(300_000);
+  await ask(cluster, sim, ["SET", here, value], { keyspace });
+  const reads = t.mock.method(EventualReplica.prototype, "readWritten").mock;
+  const answered = send(["INCR k", ...listOf(100, () => `MGET k ${here}`)], sim);
+  const [most] = await mostInOneTurn(cluster, [reads], () => reads.callCount() >= 200);
+  assert.deepEqual(await answered(), [1, ...listOf(100, () => ["1", value])]);
+  assert(most <= 8, `${most} in one turn`);
 });
 
 test("large values come in several answers, and show no later write", async (t) => {
