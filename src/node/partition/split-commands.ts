@@ -46,7 +46,7 @@ import { isPaged, recordsOf } from "./copied-records.js";
 import { readTreePart } from "./copied-trees.js";
 import type { NodeCommandSpec, PartitionState } from "./node-commands.js";
 import { Sessions } from "./sessions.js";
-import { type CopyProgress, readTaken, writeTaken } from "./split-source.js";
+import { type CopyProgress, readEdited, readTaken, writeEdited, writeTaken } from "./split-source.js";
 import type { SplitTarget } from "./split-target.js";
 
 export const DEPOSED = "DEPOSED";
@@ -102,6 +102,8 @@ export const SPLIT_COPY = step(
     const term = numberAt(args, 2);
     if (source === undefined || term < source.term) return DEPOSED;
     source.term = term;
+    // It has nothing to compare them with, or no longer.
+    source.edited = new Set();
     return OK;
   },
   checkNumbers(1, 2),
@@ -114,12 +116,13 @@ function sourceFor({ split }: PartitionState, args: Args) {
   return isHeard ? source : undefined;
 }
 
-export function encodeProgress({ revision, copiedTo, isAtEnd, taken }: CopyProgress): Bytes {
+export function encodeProgress({ revision, copiedTo, isAtEnd, taken, edited = [] }: CopyProgress): Bytes {
   const writer = new ByteWriter(64);
   writer.u48(revision);
-  writer.u8((isAtEnd ? 1 : 0) | (copiedTo === undefined ? 0 : 2));
+  writer.u8((isAtEnd ? 1 : 0) | (copiedTo === undefined ? 0 : 2) | (edited.length === 0 ? 0 : 4));
   writer.latin1(copiedTo ?? "");
   writeTaken(taken, writer);
+  if (edited.length > 0) writeEdited(edited, writer);
   return writer.toBytes();
 }
 
@@ -129,8 +132,15 @@ function decodeProgress(args: Args): CopyProgress {
   const flags = reader.u8();
   const copiedTo = reader.latin1();
   const taken = readTaken(reader);
+  const edited = (flags & 4) === 0 ? [] : readEdited(reader);
   reader.expectEnd();
-  return { revision, copiedTo: (flags & 2) === 0 ? undefined : copiedTo, isAtEnd: (flags & 1) !== 0, taken };
+  return {
+    revision,
+    copiedTo: (flags & 2) === 0 ? undefined : copiedTo,
+    isAtEnd: (flags & 1) !== 0,
+    taken,
+    edited,
+  };
 }
 
 const readerAt = (args: Args, i: number): ByteReader =>
@@ -208,7 +218,9 @@ function stageOf({ split: { source, target }, transactions, view }: PartitionSta
   if (source.isSealed) return transactions.hasOpen ? "BUSY" : "SEALED";
   if (source.isBehind) return "BEHIND";
   const isReady = source.isAtEnd && source.clearedAt === 0 && source.changed.size <= READY_CHANGES_MAX;
-  return isReady && tooLargeAmong(source.changed.keys(), view) === undefined ? "READY" : "COPYING";
+  if (!isReady) return "COPYING";
+  const whole = [...source.changed.keys()].filter((key) => !source.edited.has(key));
+  return tooLargeAmong(whole, view) === undefined ? "READY" : "COPYING";
 }
 
 // --- To a new one ---

@@ -24,6 +24,8 @@ export interface CopyProgress {
   readonly isAtEnd: boolean;
   /** Of the new partitions that took part, how many steps each has taken by now. */
   readonly taken: ReadonlyMap<number, number>;
+  /** The large collections of which the step has sent edits. Absent for none. */
+  readonly edited?: readonly Key[];
 }
 
 /**
@@ -54,6 +56,8 @@ export class SplitSource {
   #changedBytes = 0;
   /** How many steps each new partition has taken: one that knows of fewer has lost some. */
   readonly taken = new Map<number, number>();
+  /** Large collections of which the leader has just sent edits, and can again: their changes take little time to copy. */
+  edited: ReadonlySet<Key> = new Set();
   /**
    * The new partitions know what clients were answered up to `Sessions.noteCopied`. Only the replica knows that whose node
    * has told them: any other one tells them all again.
@@ -77,6 +81,7 @@ export class SplitSource {
   noteCleared(revision: number): void {
     this.changed.clear();
     this.taken.clear();
+    this.edited = new Set();
     this.hasToldAnswers = false;
     this.#changedBytes = 0;
     this.clearedAt = revision;
@@ -84,12 +89,13 @@ export class SplitSource {
     this.isAtEnd = false;
   }
 
-  onCopied({ revision, copiedTo, isAtEnd, taken }: CopyProgress): void {
+  onCopied({ revision, copiedTo, isAtEnd, taken, edited }: CopyProgress): void {
     // It was sent before all keys were removed: the copy begins anew.
     if (revision < this.clearedAt) return;
     this.clearedAt = 0;
     this.copiedTo = copiedTo;
     this.isAtEnd = isAtEnd;
+    this.edited = new Set(edited);
     for (const [target, steps] of taken) this.taken.set(target, steps);
     for (const [key, changedAt] of this.changed) {
       if (changedAt > revision) break;
@@ -107,9 +113,8 @@ export class SplitSource {
     writer.varint(this.into);
     writer.varint(this.term);
     const hasCopied = this.copiedTo !== undefined;
-    writer.u8(
-      (this.isAtEnd ? 1 : 0) | (this.isSealed ? 2 : 0) | (hasCopied ? 4 : 0) | (this.isBehind ? 8 : 0),
-    );
+    const flags = [this.isAtEnd, this.isSealed, hasCopied, this.isBehind, this.edited.size > 0];
+    writer.u8(flags.reduce((bits, isSet, i) => (isSet ? bits | (1 << i) : bits), 0));
     writer.latin1(this.copiedTo ?? "");
     writer.u48(this.clearedAt);
     writeTaken(this.taken, writer);
@@ -118,6 +123,7 @@ export class SplitSource {
       writer.latin1(key);
       writer.u48(revision);
     }
+    if (this.edited.size > 0) writeEdited([...this.edited], writer);
   }
 
   static decode(reader: ByteReader): SplitSource {
@@ -136,6 +142,7 @@ export class SplitSource {
       source.changed.set(key, reader.u48());
       source.#changedBytes += key.length;
     }
+    if ((flags & 16) !== 0) source.edited = new Set(readEdited(reader));
     return source;
   }
 }
@@ -150,3 +157,10 @@ export function writeTaken(taken: CopyProgress["taken"], writer: ByteWriter): vo
 
 export const readTaken = (reader: ByteReader): CopyProgress["taken"] =>
   new Map(reader.list(() => [reader.varint(), reader.varint()] as const));
+
+export function writeEdited(keys: readonly Key[], writer: ByteWriter): void {
+  writer.varint(keys.length);
+  for (const key of keys) writer.latin1(key);
+}
+
+export const readEdited = (reader: ByteReader): Key[] => reader.list(() => reader.latin1());

@@ -39,8 +39,9 @@ export function countAsScripts(ahead: readonly DeferredCommand[], hasScripts: bo
 function isStop(ahead: readonly DeferredCommand[], at: number, hasWrites: boolean): boolean {
   if (!readsSeveral(ahead[at])) return isTransaction(ahead[at]);
   if (hasWrites && holdsWrites(ahead[at])) return true;
-  const isBetterAsRead = !hasWrites && ahead[at].mayOverlap?.(ahead[at]) === true;
-  return at <= NEAR && !isBetterAsRead && isWaitedFor(ahead, at);
+  if (at > NEAR || !isWaitedFor(ahead, at)) return false;
+  // Among reads alone it needs no commit (reads-together.ts).
+  return hasWrites || ahead[at].mayOverlap?.(ahead[at]) !== true;
 }
 
 /** One soon behind it is about its slots. */

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 8;
+export const LOG_VERSION = 9;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -16,9 +16,7 @@ export const KEYSPACE_NUMBERS = 2;
 export const SECRETS = 2;
 /** Partitions whose nodes change, members that join and leave. */
 export const MOVES = 3;
-/** Keyspaces that are split into more partitions. */
-export const SPLITS = 4;
-/** Eventual keyspaces that are. */
+/** Eventual keyspaces that are split into more partitions. */
 export const EVENTUAL_SPLITS = 5;
 /** Backups: what nodes ask each other for one, and keyspaces that are filled from one. */
 export const BACKUPS = 6;
@@ -32,6 +30,8 @@ export const NOTIFICATIONS = 7;
 export const PARTIAL_READS = 7;
 /** Reads and writes that a node without a replica passes on together: into a batch, or to a replica of an eventual keyspace. */
 export const RUNS = 8;
+/** Strong keyspaces that are split, with their large collections sent as trees and edits. */
+export const SPLITS = 9;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -8,6 +8,7 @@
  * Nothing is read or said by a replica that leads no more: while it waited it may have been deleted, and would find no keys,
  * and the next leader need not have spoken yet.
  */
+import { hasPages } from "../../../collections/record.js";
 import type { Reply, Slice } from "../../../commands/reply.js";
 import { type Entry, makeArgs } from "../../../commands/types.js";
 import type { Bytes, Key } from "../../../core/bytes.js";
@@ -43,7 +44,7 @@ import {
 import type { CopyProgress, SplitSource } from "../../partition/split-source.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { KeyspaceSplit } from "../map/split-map.js";
-import type { EditedKey, SentCollections } from "./sent-collections.js";
+import type { EditedKey, SentCollections, SortedStep } from "./sent-collections.js";
 
 export interface CopyHost {
   readonly clock: Pick<Clock, "after">;
@@ -77,8 +78,15 @@ const SEALED_MS = 2;
 const RETRY_MS = 50;
 /** More changes that wait are copied without a rest. */
 const URGENT_CHANGES = 250;
-/** So many steps in a row, large collections may change while they are copied. Then it is taken never to end. */
+/** So many steps in a row, large collections may change while they are copied whole. Then it is taken never to end. */
 const OUTRUN_MAX = 3;
+
+/** Filled in while a step is sent. */
+interface StepOutcome {
+  readonly taken: Map<number, number>;
+  /** Of large collections. */
+  readonly sentWhole: Set<Key>;
+}
 
 export class PartitionCopy {
   readonly #group: CopiedGroup;
@@ -154,29 +162,38 @@ export class PartitionCopy {
     const { keys, progress } = this.#nextKeys(source);
     const { pages, revision } = this.#group.machine.view;
     const step = this.#host.sent.beginStep(keys);
-    const [whole, edited] = [this.#byTarget(step.whole), this.#byTarget(step.edited)];
     const taken = new Map<number, number>();
+    const sentWhole = new Set<Key>();
     const release = pages.keep();
-    const replies = await allEnded(
+    const replies = await this.#send(source, step, { taken, sentWhole }).finally(release);
+    if (replies.every((reply) => typeof reply === "number")) step.onTaken(progress.revision === revision);
+    const isLast = progress.isAtEnd && !source.isAtEnd && !source.isSealed;
+    if (isLast) replies.push(...(await this.#tellAnswers(source, taken)));
+    if (replies.includes(DEPOSED)) return true;
+    if (replies.includes(LACKING)) return (await this.#tell(SPLIT_ANEW)) === DEPOSED;
+    const edited = step.edited.map(({ key }) => key).filter((key) => !sentWhole.has(key));
+    const reply = await this.#tell(SPLIT_COPIED, encodeProgress({ ...progress, taken, edited }));
+    if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
+    if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys, sentWhole);
+    return reply === DEPOSED;
+  }
+
+  /** Resolves with the last reply of each new partition that takes part. */
+  async #send(source: SplitSource, step: SortedStep, { taken, sentWhole }: StepOutcome): Promise<Reply[]> {
+    const [whole, edited] = [this.#byTarget(step.whole), this.#byTarget(step.edited)];
+    return await allEnded(
       Array.from(new Set([...whole.keys(), ...edited.keys()]), async (target) => {
         let reply: Reply = source.taken.get(target) ?? 0;
-        for (const [command, bytes] of this.#messagesOf(whole.get(target), edited.get(target))) {
+        for (const [command, bytes] of this.#messagesOf(sentWhole, whole.get(target), edited.get(target))) {
+          // That may take long: the new partitions are not to take over meanwhile.
+          if ([...source.edited].some((key) => sentWhole.has(key))) await this.#tell(SPLIT_COPY);
           reply = await this.#ask(command, target, reply, bytes);
           if (typeof reply !== "number") return reply;
           taken.set(target, reply);
         }
         return reply;
       }),
-    ).finally(release);
-    if (replies.every((reply) => typeof reply === "number")) step.onTaken(progress.revision === revision);
-    const isLast = progress.isAtEnd && !source.isAtEnd && !source.isSealed;
-    if (isLast) replies.push(...(await this.#tellAnswers(source, taken)));
-    if (replies.includes(DEPOSED)) return true;
-    if (replies.includes(LACKING)) return (await this.#tell(SPLIT_ANEW)) === DEPOSED;
-    const reply = await this.#tell(SPLIT_COPIED, encodeProgress({ ...progress, taken }));
-    if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
-    if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys);
-    return reply === DEPOSED;
+    );
   }
 
   #byTarget<T extends { readonly key: Key }>(keys: readonly T[]): ReadonlyMap<number, readonly T[]> {
@@ -192,6 +209,7 @@ export class PartitionCopy {
 
   /** Of one step, to one new partition. The first is to be had before anything else happens, as `encodeCopiedKeys` says. */
   *#messagesOf(
+    sentWhole: Set<Key>,
     whole: readonly CopiedKey[] = [],
     edited: readonly EditedKey[] = [],
   ): IterableIterator<[command: NodeCommandSpec, bytes: Bytes]> {
@@ -200,6 +218,7 @@ export class PartitionCopy {
     const asRecords: CopiedKey[] = [];
     const asTrees: [Key, Entry][] = [];
     for (const { key, entry } of whole) {
+      if (entry !== undefined && isCollection(entry.type) && hasPages(entry)) sentWhole.add(key);
       if (entry !== undefined && travelsAsTrees(entry, kept)) asTrees.push([key, withOwnBytes(entry)]);
       else asRecords.push({ key, entry });
     }
@@ -212,16 +231,21 @@ export class PartitionCopy {
     for (const edits of this.#host.sent.encodeEdits(edited, (one) => unedited.push(one))) {
       yield [SPLIT_EDIT, edits];
     }
-    if (unedited.length > 0) yield* this.#messagesOf(unedited);
+    if (unedited.length > 0) yield* this.#messagesOf(sentWhole, unedited);
   }
 
   /** What has changed is copied while clients wait, in the end: that must not be much. */
-  async #giveUpIfOutrun({ changed }: SplitSource, copied: readonly CopiedKey[]): Promise<void> {
+  async #giveUpIfOutrun(
+    { changed }: SplitSource,
+    copied: readonly CopiedKey[],
+    sentWhole: ReadonlySet<Key>,
+  ): Promise<void> {
     const { view } = this.#group.machine;
     const again = copied.filter(({ key, entry }) => entry && isCollection(entry.type) && changed.has(key));
     // Among many changes, the others are on their way out.
     const keys = changed.size <= READY_CHANGES_MAX ? changed.keys() : again.map(({ key }) => key);
-    const key = again.length === 0 ? undefined : tooLargeAmong(keys, view);
+    const goesWhole = (key: Key) => sentWhole.has(key) || !this.#host.sent.has(key);
+    const key = again.length === 0 ? undefined : tooLargeAmong([...keys].filter(goesWhole), view);
     this.#outrun = key === undefined ? 0 : this.#outrun + 1;
     if (key !== undefined && this.#outrun >= OUTRUN_MAX) await this.#host.giveUp(key);
   }

@@ -92,6 +92,11 @@ export class SentCollections {
     if (message.writer.length > 0) yield message.writer.toBytes();
   }
 
+  /** Whether a change of it would be sent as edits, as far as can be told. */
+  has(key: Key): boolean {
+    return this.#sent.has(key);
+  }
+
   /** The new partitions have none of them any more, or this replica does not copy any more. */
   clear(): void {
     this.#sent.clear();

@@ -7,9 +7,9 @@ import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/c
 import { addKeyspace } from "../../../../src/node/cluster/map/new-keyspace.js";
 import { splitsIn } from "../../../../src/node/cluster/map/split-map.js";
 import { Router } from "../../../../src/node/cluster/router.js";
-import { SPLITS } from "../../../../src/node/replication/log-versions.js";
+import { EVENTUAL_SPLITS } from "../../../../src/node/replication/log-versions.js";
 
-test("a node that can split strong keyspaces alone holds up the split of an eventual one", async () => {
+test("a node that can split eventual keyspaces alone holds up the split of a strong one", async () => {
   const members = ["n1", "n2"].map((id) => ({ id: nodeId(id), peerAddress: `${id}:1` }));
   const founded = foundingMap({ members, replicas: 2, partitions: 3, valueBytesMax: 1 });
   const eventual = {
@@ -26,7 +26,7 @@ test("a node that can split strong keyspaces alone holds up the split of an even
     clock: { monotonicMs: () => 0 },
     requestTimeoutMs: 0,
     router,
-    versions: { olderThan: (version: number) => (version > SPLITS ? [nodeId("n2")] : []) },
+    versions: { olderThan: (version: number) => (version > EVENTUAL_SPLITS ? [nodeId("n2")] : []) },
     splitRoom: { check: async () => await Promise.resolve() },
     awayNodes: () => [],
     reconciler: {
@@ -41,10 +41,10 @@ test("a node that can split strong keyspaces alone holds up the split of an even
     },
   } as unknown as KeyspacesParts;
   const keyspaces = new Keyspaces(parts);
-  await assert.rejects(keyspaces.split("seen", 4), /upgrade n2 first/);
-  await keyspaces.split("default", 4);
+  await assert.rejects(keyspaces.split("default", 4), /upgrade n2 first/);
+  await keyspaces.split("seen", 4);
   assert.deepEqual(
     splitsIn(map).map(({ source }) => source.name),
-    ["default"],
+    ["seen"],
   );
 });

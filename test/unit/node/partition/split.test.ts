@@ -121,3 +121,13 @@ test("a new partition that has lost steps takes no others, until all is copied a
   assert.deepEqual(write("SPLIT.ASK").replies, ["OPEN"]);
   assert.equal(machine.view.revision, 9);
 });
+
+test("which collections were sent as edits outlasts a restart", async () => {
+  const { machine, write } = await newPartition();
+  write("SPLIT.COPY", "5", "1");
+  const progress = { revision: 0, copiedTo: undefined, isAtEnd: true, taken: new Map(), edited: ["a", "b"] };
+  machine.split.source?.onCopied(progress);
+  const again = await newMachine();
+  again.restore(machine.capture());
+  assert.deepEqual(again.split.source?.edited, new Set(["a", "b"]));
+});

@@ -151,16 +151,73 @@ test("a queue that changes with every step takes no more than half of the copy",
   assertCopiedInSmallPuts(copying);
 });
 
-test("clients never wait for a very large collection to be copied again: one that keeps changing ends the split", async () => {
+/** Of 35 MB: too much to be copied whole while clients wait. It changes during each step, and then `onChange` is called. */
+async function withBusyList(onChange: (copying: Copying, count: number) => void): Promise<Copying> {
   const copying = await withList(350);
   const change = () => void copying.write(copying.source, "RPUSH", "list", "more");
   await copying.copy();
   assert.equal(stageOf(copying), "READY");
   change();
   assert.equal(stageOf(copying), "COPYING");
+  let count = 0;
   copying.beforeStep = (name) => {
-    if (name === "SPLIT.COPIED") change();
+    if (name !== "SPLIT.COPIED" || copying.isTakenOver) return;
+    change();
+    count += 1;
+    onChange(copying, count);
   };
+  return copying;
+}
+
+test("a very large collection that keeps changing is followed by edits, and the new partitions take over", async () => {
+  const copying = await withBusyList((one, count) => {
+    if (count > 1) assert.equal(stageOf(one), "READY");
+    one.isTakenOver = count === 10;
+  });
+  const stepsBefore = copying.putBytes.length;
+  await copying.copy();
+  assert.equal(copying.givenUpFor, undefined);
+  const sentBytes = copying.putBytes
+    .slice(stepsBefore - 1)
+    .flat()
+    .reduce((sum, bytes) => sum + bytes);
+  assert(sentBytes < 3 * ITEM_BYTES, `${sentBytes} bytes`);
+  const { spec, args } = readOf("LLEN", "list");
+  assert.equal(copying.targetOf("list").read(spec, args, 0), 361);
+});
+
+for (const [when, disturb] of [
+  ["after a step has failed", (copying: Copying) => failOnce(copying)],
+  ["by a new leader", (copying: Copying) => (copying.term = term(2))],
+] as const) {
+  test(`clients do not wait while it is sent whole again, ${when}`, async () => {
+    const stages = new Set<unknown>();
+    const copying = await withBusyList((one, count) => {
+      if (count === 3) disturb(one);
+      one.isTakenOver = count === 6;
+    });
+    const { beforeStep } = copying;
+    copying.beforeStep = (name) => {
+      if (name === "SPLIT.PUT" || name === "SPLIT.TREE") stages.add(stageOf(copying));
+      beforeStep(name);
+    };
+    while (!copying.isTakenOver) await copying.copy();
+    assert.deepEqual(stages, new Set(["COPYING"]));
+  });
+}
+
+/** The next step that is sent to a new partition. */
+function failOnce(copying: Copying): void {
+  const { travel } = copying;
+  copying.travel = async (group) => {
+    if (group === SOURCE) return;
+    copying.travel = travel;
+    await Promise.reject(new MinikeyError("NO_QUORUM", "no leader"));
+  };
+}
+
+test("one that has to be sent whole again and again ends the split", async () => {
+  const copying = await withBusyList((one) => failOnce(one));
   await copying.copy();
   assert.equal(copying.givenUpFor, "list");
 });
