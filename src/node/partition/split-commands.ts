@@ -6,6 +6,7 @@
  * | --- | --- |
  * | `SPLIT.COPY into term` | note what changes: a leader is about to copy |
  * | `SPLIT.COPIED into term progress` | the new partitions have what is there up to here |
+ * | `SPLIT.WHOLE into term keys` | these large collections are no longer sent as edits |
  * | `SPLIT.SEAL into term` | carry out nothing more but the end of transactions |
  * | `SPLIT.ANEW into term` | a new partition has lost what was copied: begin again |
  * | `SPLIT.GIVEUP into` | the split is not to be |
@@ -102,8 +103,8 @@ export const SPLIT_COPY = step(
     const term = numberAt(args, 2);
     if (source === undefined || term < source.term) return DEPOSED;
     source.term = term;
-    // It has nothing to compare them with, or no longer.
-    source.edited = new Set();
+    // A new leader has nothing to compare them with.
+    source.edited.clear();
     return OK;
   },
   checkNumbers(1, 2),
@@ -159,6 +160,35 @@ export const SPLIT_COPIED = step(
   (args) => {
     checkNumbers(1, 2)(args);
     decodeProgress(args);
+  },
+);
+
+export function encodeWhole(keys: readonly Key[]): Bytes {
+  const writer = new ByteWriter(64);
+  writeEdited(keys, writer);
+  return writer.toBytes();
+}
+
+function decodeWhole(args: Args): Key[] {
+  const reader = readerAt(args, 3);
+  const keys = readEdited(reader);
+  reader.expectEnd();
+  return keys;
+}
+
+export const SPLIT_WHOLE = step(
+  "SPLIT.WHOLE",
+  233,
+  4,
+  (state, args) => {
+    const source = sourceFor(state, args);
+    if (source === undefined) return DEPOSED;
+    for (const key of decodeWhole(args)) source.edited.delete(key);
+    return OK;
+  },
+  (args) => {
+    checkNumbers(1, 2)(args);
+    decodeWhole(args);
   },
 );
 
@@ -418,6 +448,7 @@ function openTarget(state: PartitionState, target: SplitTarget): void {
 export const SPLIT_COMMANDS: readonly NodeCommandSpec[] = [
   SPLIT_COPY,
   SPLIT_COPIED,
+  SPLIT_WHOLE,
   SPLIT_SEAL,
   SPLIT_ANEW,
   SPLIT_GIVEUP,

@@ -24,7 +24,7 @@ export interface CopyProgress {
   readonly isAtEnd: boolean;
   /** Of the new partitions that took part, how many steps each has taken by now. */
   readonly taken: ReadonlyMap<number, number>;
-  /** The large collections of which the step has sent edits. Absent for none. */
+  /** Large collections that are added to `SplitSource.edited`. Absent for none. */
   readonly edited?: readonly Key[];
 }
 
@@ -56,8 +56,11 @@ export class SplitSource {
   #changedBytes = 0;
   /** How many steps each new partition has taken: one that knows of fewer has lost some. */
   readonly taken = new Map<number, number>();
-  /** Large collections of which the leader has just sent edits, and can again: their changes take little time to copy. */
-  edited: ReadonlySet<Key> = new Set();
+  /**
+   * Large collections that the leader has last sent as edits, and still remembers: their changes take little time to copy.
+   * `SentCollections` bounds how many they are.
+   */
+  readonly edited = new Set<Key>();
   /**
    * The new partitions know what clients were answered up to `Sessions.noteCopied`. Only the replica knows that whose node
    * has told them: any other one tells them all again.
@@ -81,7 +84,7 @@ export class SplitSource {
   noteCleared(revision: number): void {
     this.changed.clear();
     this.taken.clear();
-    this.edited = new Set();
+    this.edited.clear();
     this.hasToldAnswers = false;
     this.#changedBytes = 0;
     this.clearedAt = revision;
@@ -89,13 +92,13 @@ export class SplitSource {
     this.isAtEnd = false;
   }
 
-  onCopied({ revision, copiedTo, isAtEnd, taken, edited }: CopyProgress): void {
+  onCopied({ revision, copiedTo, isAtEnd, taken, edited = [] }: CopyProgress): void {
     // It was sent before all keys were removed: the copy begins anew.
     if (revision < this.clearedAt) return;
     this.clearedAt = 0;
     this.copiedTo = copiedTo;
     this.isAtEnd = isAtEnd;
-    this.edited = new Set(edited);
+    for (const key of edited) this.edited.add(key);
     for (const [target, steps] of taken) this.taken.set(target, steps);
     for (const [key, changedAt] of this.changed) {
       if (changedAt > revision) break;
@@ -142,7 +145,7 @@ export class SplitSource {
       source.changed.set(key, reader.u48());
       source.#changedBytes += key.length;
     }
-    if ((flags & 16) !== 0) source.edited = new Set(readEdited(reader));
+    if ((flags & 16) !== 0) for (const key of readEdited(reader)) source.edited.add(key);
     return source;
   }
 }

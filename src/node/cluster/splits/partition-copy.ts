@@ -28,6 +28,7 @@ import {
   DEPOSED,
   encodeCopiedKeys,
   encodeProgress,
+  encodeWhole,
   LACKING,
   SPLIT_ANEW,
   SPLIT_CLEAR,
@@ -39,6 +40,7 @@ import {
   SPLIT_SEAL,
   SPLIT_SESSIONS,
   SPLIT_TREE,
+  SPLIT_WHOLE,
   STEP_BYTES,
 } from "../../partition/split-commands.js";
 import type { CopyProgress, SplitSource } from "../../partition/split-source.js";
@@ -171,7 +173,11 @@ export class PartitionCopy {
     if (isLast) replies.push(...(await this.#tellAnswers(source, taken)));
     if (replies.includes(DEPOSED)) return true;
     if (replies.includes(LACKING)) return (await this.#tell(SPLIT_ANEW)) === DEPOSED;
-    const edited = step.edited.map(({ key }) => key).filter((key) => !sentWhole.has(key));
+    const forgotten = [...source.edited].filter((key) => !this.#host.sent.has(key));
+    if (!source.isSealed && forgotten.length > 0) await this.#tell(SPLIT_WHOLE, encodeWhole(forgotten));
+    const edited = step.edited
+      .map(({ key }) => key)
+      .filter((key) => !sentWhole.has(key) && !source.edited.has(key));
     const reply = await this.#tell(SPLIT_COPIED, encodeProgress({ ...progress, taken, edited }));
     if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
     if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys, sentWhole);
@@ -186,7 +192,8 @@ export class PartitionCopy {
         let reply: Reply = source.taken.get(target) ?? 0;
         for (const [command, bytes] of this.#messagesOf(sentWhole, whole.get(target), edited.get(target))) {
           // That may take long: the new partitions are not to take over meanwhile.
-          if ([...source.edited].some((key) => sentWhole.has(key))) await this.#tell(SPLIT_COPY);
+          const unedited = source.isSealed ? [] : [...sentWhole].filter((key) => source.edited.has(key));
+          if (unedited.length > 0) await this.#tell(SPLIT_WHOLE, encodeWhole(unedited));
           reply = await this.#ask(command, target, reply, bytes);
           if (typeof reply !== "number") return reply;
           taken.set(target, reply);

@@ -206,6 +206,52 @@ for (const [when, disturb] of [
   });
 }
 
+test("very large collections that change in turns do not keep the new partitions from taking over", async () => {
+  const copying = await withList(350);
+  for (let i = 0; i < 350; i += 1) copying.write(copying.source, "RPUSH", "other", `${i}`.padEnd(ITEM_BYTES));
+  await copying.copy();
+  let count = 0;
+  const change = () => copying.write(copying.source, "RPUSH", count % 2 === 0 ? "list" : "other", "more");
+  const stages: unknown[] = [];
+  copying.onTurn = () => void stages.push(stageOf(copying));
+  copying.beforeStep = (name) => {
+    if (name !== "SPLIT.COPIED" || count === 4) return;
+    count += 1;
+    change();
+  };
+  change();
+  await copying.copy();
+  assert.deepEqual(stages, ["COPYING", "COPYING", "READY", "READY", "READY"]);
+});
+
+test("a collection that is deleted no longer counts as one that is sent as edits", async () => {
+  const copying = await withList(20);
+  await copying.copy();
+  copying.write(copying.source, "RPUSH", "list", "more");
+  await copying.copy();
+  assert.deepEqual(copying.source.split.source?.edited, new Set(["list"]));
+  copying.write(copying.source, "DEL", "list");
+  await copying.copy();
+  assert.deepEqual(copying.source.split.source?.edited, new Set());
+});
+
+test("one that is rewritten all the time ends the split, and clients do not wait for it", async () => {
+  const stages = new Set<unknown>();
+  const copying = await withBusyList((one, count) => {
+    assert(count < 10, "the split goes on");
+    if (count < 2) return;
+    for (let i = 0; i < 350; i += 1)
+      one.write(one.source, "LSET", "list", `${i}`, `${count}`.padEnd(ITEM_BYTES));
+  });
+  const { beforeStep } = copying;
+  copying.beforeStep = (name) => {
+    if (name === "SPLIT.PUT") stages.add(stageOf(copying));
+    beforeStep(name);
+  };
+  await copying.copy();
+  assert.deepEqual([copying.givenUpFor, stages], ["list", new Set(["COPYING"])]);
+});
+
 /** The next step that is sent to a new partition. */
 function failOnce(copying: Copying): void {
   const { travel } = copying;
