@@ -251,7 +251,9 @@ export class PartitionCopy {
     const again = copied.filter(({ key, entry }) => entry && isCollection(entry.type) && changed.has(key));
     // Among many changes, the others are on their way out.
     const keys = changed.size <= READY_CHANGES_MAX ? changed.keys() : again.map(({ key }) => key);
-    const goesWhole = (key: Key) => sentWhole.has(key) || !this.#host.sent.has(key);
+    const { sent } = this.#host;
+    // One that is yet to be sent goes whole only once, if there is room to remember it.
+    const goesWhole = (key: Key) => sentWhole.has(key) || (sent.isFull && !sent.has(key));
     const key = again.length === 0 ? undefined : tooLargeAmong([...keys].filter(goesWhole), view);
     this.#outrun = key === undefined ? 0 : this.#outrun + 1;
     if (key !== undefined && this.#outrun >= OUTRUN_MAX) await this.#host.giveUp(key);

@@ -97,6 +97,11 @@ export class SentCollections {
     return this.#sent.has(key);
   }
 
+  /** For each further one, another is forgotten. */
+  get isFull(): boolean {
+    return this.#sent.size >= REMEMBERED_MAX;
+  }
+
   /** The new partitions have none of them any more, or this replica does not copy any more. */
   clear(): void {
     this.#sent.clear();

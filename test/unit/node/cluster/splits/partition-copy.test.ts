@@ -8,6 +8,7 @@ import { spanOf } from "../../../../../src/collections/node.js";
 import { latin1ToBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { keyspaceId, term } from "../../../../../src/core/ids.js";
+import { SentCollections } from "../../../../../src/node/cluster/splits/sent-collections.js";
 import { checkState } from "../../../../../src/node/partition/partition-machine.js";
 import {
   apply,
@@ -250,6 +251,46 @@ test("one that is rewritten all the time ends the split, and clients do not wait
   };
   await copying.copy();
   assert.deepEqual([copying.givenUpFor, stages], ["list", new Set(["COPYING"])]);
+});
+
+test("a new leader does not count on the edits of the last one", async () => {
+  const copying = await withBusyList((one, count) => {
+    if (count === 3) one.term = term(2);
+  });
+  await copying.copy();
+  assert.equal(stageOf(copying), "READY");
+  copying.write(copying.source, "SPLIT.COPY", `${split.target.id}`, "2");
+  assert.equal(stageOf(copying), "COPYING");
+});
+
+/** In each of five steps a small queue changes, and a very large collection that the leader has not sent yet. */
+async function changeUnsentLists(copying: Copying): Promise<void> {
+  await copying.copy();
+  let count = 0;
+  const change = () => {
+    copying.write(copying.source, "RPUSH", "queue", "more");
+    copying.write(copying.source, "RENAME", count === 0 ? "list" : `{list}${count - 1}`, `{list}${count}`);
+    count += 1;
+  };
+  copying.beforeStep = (name) => {
+    if (name === "SPLIT.COPIED" && count <= 4) change();
+  };
+  change();
+  await copying.copy();
+}
+
+test("very large collections that are sent for the first time do not end the split", async () => {
+  const copying = await withList(350);
+  await changeUnsentLists(copying);
+  assert.equal(copying.givenUpFor, undefined);
+  assert.equal(stageOf(copying), "READY");
+});
+
+test("they do when there are more collections than the leader can remember", async (t) => {
+  const copying = await withList(350);
+  t.mock.getter(SentCollections.prototype, "isFull", () => true);
+  await changeUnsentLists(copying);
+  assert.equal(copying.givenUpFor, "{list}3");
 });
 
 /** The next step that is sent to a new partition. */
