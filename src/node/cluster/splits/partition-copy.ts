@@ -174,7 +174,7 @@ export class PartitionCopy {
     if (replies.includes(DEPOSED)) return true;
     if (replies.includes(LACKING)) return (await this.#tell(SPLIT_ANEW)) === DEPOSED;
     const forgotten = [...source.edited].filter((key) => !this.#host.sent.has(key));
-    if (!source.isSealed && forgotten.length > 0) await this.#tell(SPLIT_WHOLE, encodeWhole(forgotten));
+    if (forgotten.length > 0) await this.#tellWhole(source, forgotten);
     const edited = step.edited
       .map(({ key }) => key)
       .filter((key) => !sentWhole.has(key) && !source.edited.has(key));
@@ -191,9 +191,8 @@ export class PartitionCopy {
       Array.from(new Set([...whole.keys(), ...edited.keys()]), async (target) => {
         let reply: Reply = source.taken.get(target) ?? 0;
         for (const [command, bytes] of this.#messagesOf(sentWhole, whole.get(target), edited.get(target))) {
-          // That may take long: the new partitions are not to take over meanwhile.
-          const unedited = source.isSealed ? [] : [...sentWhole].filter((key) => source.edited.has(key));
-          if (unedited.length > 0) await this.#tell(SPLIT_WHOLE, encodeWhole(unedited));
+          const unedited = [...sentWhole].filter((key) => source.edited.has(key));
+          if (unedited.length > 0) await this.#tellWhole(source, unedited);
           reply = await this.#ask(command, target, reply, bytes);
           if (typeof reply !== "number") return reply;
           taken.set(target, reply);
@@ -201,6 +200,11 @@ export class PartitionCopy {
         return reply;
       }),
     );
+  }
+
+  /** To send them whole may take long: the new partitions are not to take over while they have changes. */
+  async #tellWhole({ isSealed }: SplitSource, keys: readonly Key[]): Promise<void> {
+    if (!isSealed) await this.#tell(SPLIT_WHOLE, encodeWhole(keys));
   }
 
   #byTarget<T extends { readonly key: Key }>(keys: readonly T[]): ReadonlyMap<number, readonly T[]> {
