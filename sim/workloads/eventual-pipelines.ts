@@ -1,5 +1,5 @@
 /**
- * Connections that pipeline reads and writes of their own keys to any node of an eventual keyspace, at `one`. A read may be old,
+ * Connections that pipeline reads and writes of their own keys to any node of an eventual keyspace, mostly at `one`. A read may be old,
  * as another replica may answer it. But it never shows a write that was sent after it, nor one that was refused.
  */
 import assert from "node:assert/strict";
@@ -46,7 +46,8 @@ export class EventualPipelines implements SimWorkload {
   #connect({ cluster, eventual }: SimLoad): Connection {
     const sim = cluster.world.random.pick(cluster.nodes);
     this.#connections += 1;
-    const context = newContext({ keyspace: eventual.id });
+    const level = () => (cluster.world.random.chance(0.25) ? "quorum" : "one");
+    const context = newContext({ keyspace: eventual.id, readLevel: level(), writeLevel: level() });
     return { name: `c${this.#connections}`, sim, process: sim.process, context, open: 0 };
   }
 

@@ -3,6 +3,7 @@ import { assert } from "../../../core/assert.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Route } from "../../cluster/router.js";
 import type { EventualLevels } from "../../protocol/levels.js";
+import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { EventualHost } from "../parts.js";
 import type { ForwardedWrites } from "./forwarded-writes.js";
 import type { RepairCounts } from "./level-read.js";
@@ -53,3 +54,7 @@ export function levelsOf(route: Route): EventualLevels {
   assert(eventual !== undefined, "the keyspace % is eventual", route.keyspace.name);
   return eventual;
 }
+
+/** Whether one replica is enough for it. */
+export const isAtOne = ({ spec, route }: Pick<PlacedCommand, "spec" | "route">): boolean =>
+  levelsOf(route)[spec.access === "read" ? "read" : "write"] === "one";

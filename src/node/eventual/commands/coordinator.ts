@@ -21,11 +21,12 @@ import type { CommandKind } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
+import { partitionFor } from "../../requests/dispatch/admission.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import { type Done, gatherAll } from "../../requests/gather.js";
 import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
-import { type CommandParts, levelsOf, OpenCommands } from "./command-parts.js";
+import { type CommandParts, isAtOne, levelsOf, OpenCommands } from "./command-parts.js";
 import { ForwardedWrites } from "./forwarded-writes.js";
 import {
   askByPartition,
@@ -38,6 +39,7 @@ import {
 import { RepairCounts } from "./level-read.js";
 import { PartitionCommands } from "./partition-commands.js";
 import { PartitionRun } from "./partition-run.js";
+import { PartitionTurns } from "./partition-turns.js";
 import { PeerRequests } from "./peer-requests.js";
 import { ReadWindows } from "./read-windows.js";
 import { RecordReads } from "./record-reads.js";
@@ -98,8 +100,7 @@ export class EventualCoordinator {
    * its context on the same partition, nor they for it.
    */
   isDirect(spec: CommandSpec, group: GroupId, route: Route): boolean {
-    const { read, write } = levelsOf(route);
-    if ((spec.access === "read" ? read : write) !== "one" || spec.opcode === ONCE.opcode) return false;
+    if (!isAtOne({ spec, route }) || spec.opcode === ONCE.opcode) return false;
     return this.#host.replica(group)?.isComplete === true && !this.#retryQueue.isWaiting(group);
   }
 
@@ -178,9 +179,27 @@ export class EventualCoordinator {
     }
     const finish = gatherAll(shares.size, onEnd);
     const parts = { host: this.#host, partitions: this.#partitions };
-    for (const [i, [group, share]] of [...shares].entries())
-      new PartitionRun(parts, group, share, () => finish(i, null)).goOn();
+    for (const [i, [group, share]] of [...shares].entries()) {
+      const onShareEnd = () => finish(i, null);
+      if (share.every(isAtOne)) new PartitionRun(parts, group, share, onShareEnd).goOn();
+      else new PartitionTurns(share, this.#startInTurn, onShareEnd).goOn();
+    }
   }
+
+  /** By the map of now, and outside the order of its context: its run counts there. */
+  readonly #startInTurn = ({ spec, args, route: asked, context }: PlacedCommand, onReply: Done): void => {
+    const route = this.#host.currentRoute(asked);
+    const { keyspace, readLevel, writeLevel } = context;
+    this.start({
+      spec,
+      args,
+      route,
+      partition: partitionFor(spec, args, route),
+      kind: spec.access === "read" ? "wide-read" : "wide-write",
+      context: { keyspace, readLevel, writeLevel },
+      sink: { onReply },
+    });
+  };
 
   /** They may have to wait again, and the replica may be another by then. */
   #readAfterWaiting(

@@ -5,7 +5,7 @@
  * Where this node's replicas carry out all parts as they come, each has its place among the commands of its connection. Then the
  * command waits for none before it, nor those behind it for the command.
  */
-import { keyIndexes, type Share, slotOfArg, splitByPartition } from "../../../commands/plan.js";
+import { keyIndexes, namedKeys, type Share, slotOfArg, splitByPartition } from "../../../commands/plan.js";
 import { OK, type Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
@@ -17,6 +17,7 @@ import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import { type Done, gatherAll, inOrder, sumOf } from "../../requests/gather.js";
 import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { EventualHost } from "../parts.js";
+import { isAtOne } from "./command-parts.js";
 
 /** A read with places takes one turn. Larger ones wait, and are spread over turns (values-read.ts). */
 const PLACED_KEYS_MAX = 256;
@@ -53,13 +54,11 @@ export function valueBytesHere(
 }
 
 /** In a run. Not what this node would else carry out by itself, over several turns. */
-export function mayGoInParts(
-  host: Pick<EventualHost, "replica">,
-  { spec, args, kind, route }: PlacedCommand,
-): boolean {
+export function mayGoInParts(host: Pick<EventualHost, "replica">, command: PlacedCommand): boolean {
+  const { spec, args, kind, route } = command;
   if (!goesKeyByKey(spec) || args.count > 1 + PLACED_KEYS_MAX * spec.keys.step) return false;
-  const isElsewhere = (i: number) => host.replica(groupOfKey(args.key(i), route))?.isComplete !== true;
-  return kind === "read" || kind === "write" || keyIndexes(spec, args).some(isElsewhere);
+  if (kind === "read" || kind === "write" || !isAtOne(command)) return true;
+  return namedKeys(spec, args).some((key) => host.replica(groupOfKey(key, route))?.isComplete !== true);
 }
 
 /** The parts count one by one in the order of the context, in place of the command. `start` carries one out. */

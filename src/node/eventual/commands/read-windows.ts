@@ -17,9 +17,7 @@ export class ReadWindows {
     const window = this.#windowOf(order);
     order.limitWideReads(window.size);
     const onReply = (reply: Reply): void => {
-      // Else those that wait would run out of time one window after the other.
-      if (isUnanswered(reply)) window.open();
-      else window.onAnswer(valueBytesOf(reply), order.hasWaiting);
+      resize(window, reply, order.hasWaiting);
       order.limitWideReads(window.size);
       sink.onReply(reply);
     };
@@ -34,6 +32,13 @@ export class ReadWindows {
     }
     return window;
   }
+}
+
+/** By the reply to one of its reads. */
+export function resize(window: ReadWindow, reply: Reply, areOthersWaiting: boolean): void {
+  // Else those that wait would run out of time one window after the other.
+  if (isUnanswered(reply)) window.open();
+  else window.onAnswer(valueBytesOf(reply), areOthersWaiting);
 }
 
 const isUnanswered = (reply: Reply): boolean =>

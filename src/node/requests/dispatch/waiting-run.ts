@@ -1,6 +1,6 @@
 /**
- * Commands of an eventual keyspace that wait on one connection, and start together (docs/adr/0047). Reads and writes that other
- * nodes carry out would else take turns, a round each.
+ * Commands of an eventual keyspace that wait on one connection, and start together (docs/adr/0047). Reads and writes that need
+ * other nodes would else take turns, a round each.
  */
 import { keyArguments } from "../../../commands/key-positions.js";
 import type { CommandKind, ContextOrder, DeferredCommand } from "../../protocol/context-order.js";
@@ -19,10 +19,10 @@ export interface Runner {
   startRun(commands: readonly PlacedCommand[], onEnd: () => void): void;
 }
 
-/** At level `one`. Not a numbered write, which the node that is asked remembers. */
+/** Not a numbered write, which the node that is asked remembers. */
 export function mayJoinRun(command: PlacedCommand, runner: Runner): boolean {
   const { spec, args, route } = command;
-  if (route.eventual?.[spec.access === "read" ? "read" : "write"] !== "one") return false;
+  if (route.eventual === undefined) return false;
   if (spec.keys.first !== 1 || spec.keysInside !== undefined) return false;
   if (spec.run === undefined || args.bytesUsed > SIZE_BYTES_MAX) return false;
   return spec.keys.last === 1 ? spec.routing === "single" : runner.mayGoInParts(command);

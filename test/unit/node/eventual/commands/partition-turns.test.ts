@@ -1,0 +1,84 @@
+/** Reads and writes of one connection that need several replicas: they take turns in each partition, and not in all together. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type ClientLevels, newContext } from "../../../../../sim/cluster/client.js";
+import { listOf } from "../../../../../src/core/lists.js";
+import { RecordReads } from "../../../../../src/node/eventual/commands/record-reads.js";
+import { untilAnswered } from "../../requests/roles.js";
+import { keysApart, outcomeOf, pass } from "../../scenario.js";
+import { eventualCluster } from "../eventual-cluster.js";
+
+const QUORUM = { readLevel: "quorum", writeLevel: "quorum" } as const;
+const KEYS = keysApart(3, 3);
+
+async function start(levels: ClientLevels) {
+  const { cluster, keyspace } = await eventualCluster(3, { storage: "model", distanceMs: 5 });
+  await pass(cluster, 1_000);
+  const send = async (commands: readonly string[]) => {
+    const [context, startMs] = [newContext({ keyspace, ...levels }), cluster.world.nowMs];
+    const answers: unknown[] = commands.map(() => undefined);
+    commands.forEach((command, i) => {
+      cluster.submissions.submit(cluster.nodes[0], command.split(" "), context, (answer) => {
+        answers[i] = answer;
+      });
+    });
+    await untilAnswered(cluster, answers);
+    assert.equal(context.order?.keptBytes, 0);
+    return { answers, tookMs: cluster.world.nowMs - startMs };
+  };
+  return { cluster, send };
+}
+
+const pairs = (keys: readonly string[], count: number): string[] =>
+  listOf(count, (i) => [`SET ${keys[i % keys.length]} ${i}`, `GET ${keys[i % keys.length]}`]).flat();
+const answersToPairs = (count: number): string[] => listOf(count, (i) => ["OK", `${i}`]).flat();
+
+for (const readLevel of ["quorum", "one"] as const) {
+  test(`with reads at ${readLevel}, three partitions take their turns side by side`, async () => {
+    const { send } = await start({ ...QUORUM, readLevel });
+    const [one, three] = [await send(pairs([KEYS[0]], 60)), await send(pairs(KEYS, 60))];
+    assert.deepEqual([one.answers, three.answers], [answersToPairs(60), answersToPairs(60)]);
+    assert(three.tookMs < one.tookMs / 2, `${three.tookMs} ms, and ${one.tookMs} ms in one`);
+  });
+}
+
+test("MSETs over partitions do not wait for each other, and an MGET finds what is before it", async () => {
+  const { send } = await start(QUORUM);
+  const mset = (i: number) => `MSET ${KEYS.map((key) => `${key} ${i}`).join(" ")}`;
+  const one = await send([mset(0)]);
+  const { answers, tookMs } = await send([...listOf(50, mset), `MGET ${KEYS.join(" ")}`, mset(50)]);
+  assert.deepEqual(answers, [...listOf(50, () => "OK"), ["49", "49", "49"], "OK"]);
+  assert(tookMs < 15 * one.tookMs, `${tookMs} ms, and ${one.tookMs} ms for one`);
+});
+
+test("few reads of large values are under way at a time", async (t) => {
+  const { send } = await start(QUORUM);
+  const { readAtLevel } = RecordReads.prototype;
+  let [open, most] = [0, 0];
+  t.mock.method(
+    RecordReads.prototype,
+    "readAtLevel",
+    function (this: RecordReads, ...[spec, args, route, done]: Parameters<typeof readAtLevel>) {
+      open += 1;
+      most = Math.max(most, open);
+      readAtLevel.call(this, spec, args, route, (reply) => {
+        open -= 1;
+        done(reply);
+      });
+    },
+  );
+  const value = "x".repeat(600_000);
+  const { answers } = await send([`SET k ${value}`, ...listOf(20, () => "GET k")]);
+  assert.equal(answers.filter((answer) => answer === value).length, 20);
+  assert(most <= 4, `${most} at a time`);
+});
+
+test("they keep their order while the keyspace is split", async () => {
+  const { cluster, send } = await start(QUORUM);
+  const [{ node }] = cluster.nodes;
+  let isSplit = false;
+  const split = node?.splitKeyspace("sessions", 6).then(() => (isSplit = true));
+  const isOver = () => isSplit && node?.keyspaceByName("sessions")?.partitions === 6;
+  while (!isOver()) assert.deepEqual((await send(pairs(keysApart(6, 6), 30))).answers, answersToPairs(30));
+  await outcomeOf(cluster, "it is split", split);
+});
