@@ -51,26 +51,19 @@ test("MSETs over partitions do not wait for each other, and an MGET finds what i
   assert(tookMs < 15 * one.tookMs, `${tookMs} ms, and ${one.tookMs} ms for one`);
 });
 
-test("few reads of large values are under way at a time", async (t) => {
-  const { send } = await start(QUORUM);
-  const { readAtLevel } = RecordReads.prototype;
-  let [open, most] = [0, 0];
-  t.mock.method(
-    RecordReads.prototype,
-    "readAtLevel",
-    function (this: RecordReads, ...[spec, args, route, done]: Parameters<typeof readAtLevel>) {
-      open += 1;
-      most = Math.max(most, open);
-      readAtLevel.call(this, spec, args, route, (reply) => {
-        open -= 1;
-        done(reply);
-      });
-    },
-  );
+test("of the reads behind a write few start at first, as their values may be large", async (t) => {
+  const { cluster, send } = await start(QUORUM);
+  const reads = t.mock.method(RecordReads.prototype, "readAtLevel").mock;
   const value = "x".repeat(600_000);
+  let atFirst = 0;
+  const look = (): void => {
+    atFirst = reads.callCount();
+    if (atFirst === 0) cluster.world.schedule(0.1, look);
+  };
+  look();
   const { answers } = await send([`SET k ${value}`, ...listOf(20, () => "GET k")]);
   assert.equal(answers.filter((answer) => answer === value).length, 20);
-  assert(most <= 4, `${most} at a time`);
+  assert.equal(atFirst, 4);
 });
 
 test("they keep their order while the keyspace is split", async () => {
