@@ -6,7 +6,7 @@
  * command waits for none before it, nor those behind it for the command.
  */
 import { keyIndexes, namedKeys, type Share, slotOfArg, splitByPartition } from "../../../commands/plan.js";
-import { OK, type Reply } from "../../../commands/reply.js";
+import { LongList, OK, type Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
@@ -95,7 +95,11 @@ function gatherParts(
     done(spec.routing === "gather" ? inOrder(shares, replies) : replyOfParts(spec, replies));
   });
   const retain = spec.access === "read" ? newReadRetainer() : retainReply;
-  return (i, reply) => finish(i, retain(reply));
+  // A part of an `MGET` with large values may come as a long list (values-read.ts).
+  return (i, reply) => {
+    const kept = retain(reply);
+    finish(i, kept instanceof LongList ? kept.toArray() : kept);
+  };
 }
 
 /** Of a command that was carried out in parts, and answers a count or `OK`. */

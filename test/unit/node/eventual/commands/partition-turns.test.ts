@@ -75,3 +75,12 @@ test("they keep their order while the keyspace is split", async () => {
   while (!isOver()) assert.deepEqual((await send(pairs(keysApart(6, 6), 30))).answers, answersToPairs(30));
   await outcomeOf(cluster, "it is split", split);
 });
+
+test("an MGET at one finds large values behind writes at quorum", async () => {
+  const { send } = await start({ ...QUORUM, readLevel: "one" });
+  const value = "x".repeat(600_000);
+  const { answers } = await send([`SET {k}a ${value}`, "GET k", `SET {k}b ${value}`, "MGET {k}a {k}b"]);
+  const found = answers.at(-1);
+  assert(Array.isArray(found), String(found));
+  assert(found.length === 2 && found.every((one) => one === value), "both are the value");
+});
