@@ -112,8 +112,8 @@ export class EventualCoordinator {
   readonly isSliced = isSliced;
 
   /** Whether a write to the partition would overtake some that were passed on. */
-  hasWritesLeft(group: GroupId): boolean {
-    return this.#forwarded.hasLeftFor(group);
+  hasWritesLeft(group: GroupId, route: Route): boolean {
+    return this.#forwarded.hasLeftFor(group, levelsOf(route).write);
   }
 
   /** Carries out a command that is not refused. */

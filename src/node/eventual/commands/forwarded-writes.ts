@@ -92,6 +92,8 @@ export class WriteLine {
   }
 }
 
+const LEVELS: readonly EventualLevel[] = ["one", "quorum", "all"];
+
 type Lines = Readonly<Record<EventualLevel, WriteLine>>;
 
 export class ForwardedWrites {
@@ -117,14 +119,18 @@ export class ForwardedWrites {
     return this.#lines.get(group)?.one.lastTaker;
   }
 
-  /** Whether some are left that a new write would overtake: the partition has taken over from theirs, or got a replica here. */
-  hasLeftFor(group: GroupId): boolean {
+  /**
+   * Whether some are left that a new write at `level` would overtake: they are of another level, or the partition has taken over
+   * from theirs, or got a replica here.
+   */
+  hasLeftFor(group: GroupId, level: EventualLevel): boolean {
+    if (this.#has(group, level)) return true;
     if (this.#has(group) && this.#host.replica(group)?.isComplete === true) return true;
     return this.#host.predecessorsOf(group).some((before) => this.#has(before));
   }
 
-  #has(group: GroupId): boolean {
+  #has(group: GroupId, except?: EventualLevel): boolean {
     const lines = this.#lines.get(group);
-    return lines !== undefined && !(lines.one.isEmpty && lines.quorum.isEmpty && lines.all.isEmpty);
+    return lines !== undefined && LEVELS.some((level) => level !== except && !lines[level].isEmpty);
   }
 }

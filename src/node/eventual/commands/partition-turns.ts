@@ -1,10 +1,12 @@
 /**
  * The commands of a run (requests/dispatch/waiting-run.ts) that are about one partition, where some need several replicas. Reads
- * and writes take turns: those of one kind that follow each other start together, once all before them are answered.
+ * and writes take turns: those of one kind that follow each other start together, once all before them are answered. Writes of
+ * another level have a turn of their own: those that are passed on keep their order only within a level (forwarded-writes.ts).
  */
 import { ReadWindow } from "../../../core/read-window.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { Done } from "../../requests/gather.js";
+import { levelsOf } from "./command-parts.js";
 import { resize } from "./read-windows.js";
 
 /** Carries a command out that waits for no other. */
@@ -36,10 +38,13 @@ export class PartitionTurns {
   }
 
   get #mayStartNext(): boolean {
-    const access = this.#commands.at(this.#next)?.spec.access;
-    if (access === undefined || this.#open === 0) return access !== undefined;
-    if (access !== this.#commands[this.#next - 1].spec.access) return false;
-    return access === "write" || this.#open < this.#window.size;
+    const next = this.#commands.at(this.#next);
+    if (next === undefined) return false;
+    if (this.#open === 0) return true;
+    const last = this.#commands[this.#next - 1];
+    if (next.spec.access !== last.spec.access) return false;
+    if (next.spec.access === "write") return levelsOf(next.route).write === levelsOf(last.route).write;
+    return this.#open < this.#window.size;
   }
 
   #startNext(): void {

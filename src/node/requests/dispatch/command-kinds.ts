@@ -17,7 +17,7 @@ export interface CommandKindsParts {
     /** Whether a command in several partitions takes many turns, in which no other of its context may run. */
     isSliced(spec: CommandSpec, args: Args): boolean;
     /** Whether a write to the partition would overtake some that were passed on. */
-    hasWritesLeft(group: GroupId): boolean;
+    hasWritesLeft(group: GroupId, route: Route): boolean;
   };
 }
 
@@ -74,11 +74,12 @@ export class CommandKinds {
   }
 
   /** Writes of the context may be among those that are left, and nothing waits for them so far. */
-  #mayOvertake(partition: number, { keyspace }: Route, order: ContextOrder): boolean {
+  #mayOvertake(partition: number, route: Route, order: ContextOrder): boolean {
     if (!order.hasWideWrites || order.hasWaiting) return false;
+    const { keyspace } = route;
     const [first, last] = partition === -1 ? [0, keyspace.partitions - 1] : [partition, partition];
     for (let i = first; i <= last; i += 1) {
-      if (this.#parts.eventual.hasWritesLeft(groupIn(keyspace, i))) return true;
+      if (this.#parts.eventual.hasWritesLeft(groupIn(keyspace, i), route)) return true;
     }
     return false;
   }

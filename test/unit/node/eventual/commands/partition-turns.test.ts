@@ -5,22 +5,24 @@ import { type ClientLevels, newContext } from "../../../../../sim/cluster/client
 import { listOf } from "../../../../../src/core/lists.js";
 import { RecordReads } from "../../../../../src/node/eventual/commands/record-reads.js";
 import { untilAnswered } from "../../requests/roles.js";
-import { keysApart, outcomeOf, pass } from "../../scenario.js";
+import { keysApart, outcomeOf, partitionOfKey, pass } from "../../scenario.js";
 import { eventualCluster } from "../eventual-cluster.js";
 
 const QUORUM = { readLevel: "quorum", writeLevel: "quorum" } as const;
+const EVENTUAL_LEVELS = ["one", "quorum", "all"] as const;
 const KEYS = keysApart(3, 3);
 
-async function start(levels: ClientLevels) {
-  const { cluster, keyspace } = await eventualCluster(3, { storage: "model", distanceMs: 5 });
+/** `WRITE level` among the commands stands for `CONSISTENCY WRITE level`, and is answered `OK`. */
+async function start(levels: ClientLevels, replicas = 3) {
+  const { cluster, keyspace } = await eventualCluster(replicas, { storage: "model", distanceMs: 5 });
   await pass(cluster, 1_000);
-  const send = async (commands: readonly string[]) => {
+  const send = async (commands: readonly string[], sim = cluster.nodes[0]) => {
     const [context, startMs] = [newContext({ keyspace, ...levels }), cluster.world.nowMs];
     const answers: unknown[] = commands.map(() => undefined);
     commands.forEach((command, i) => {
-      cluster.submissions.submit(cluster.nodes[0], command.split(" "), context, (answer) => {
-        answers[i] = answer;
-      });
+      const level = EVENTUAL_LEVELS.find((one) => command === `WRITE ${one}`);
+      if (level !== undefined) [context.writeLevel, answers[i]] = [level, "OK"];
+      else cluster.submissions.submit(sim, command.split(" "), context, (answer) => (answers[i] = answer));
     });
     await untilAnswered(cluster, answers);
     assert.equal(context.order?.keptBytes, 0);
@@ -84,3 +86,17 @@ test("an MGET at one finds large values behind writes at quorum", async () => {
   assert(Array.isArray(found), String(found));
   assert(found.length === 2 && found.every((one) => one === value), "both are the value");
 });
+
+for (const [how, before] of [
+  ["behind a read", ["GET k"]],
+  ["with nothing before them", []],
+] as const) {
+  test(`a node without a replica keeps writes in order whose level changes, ${how}`, async () => {
+    const { cluster, send } = await start(QUORUM, 2);
+    const holders = cluster.newestMap?.keyspaces[1].placement[partitionOfKey("k", 3)] ?? [];
+    const outsider = cluster.nodes.find(({ id }) => !holders.includes(id)) ?? assert.fail();
+    const writes = ["WRITE one", "SET k 1", "SET k 2", "WRITE quorum", "SET k 3"];
+    const { answers } = await send([...before, ...writes, "GET k"], outsider);
+    assert.equal(answers.at(-1), "3");
+  });
+}
