@@ -17,7 +17,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId, NodeId } from "../../../core/ids.js";
 import { groupIn, type Route } from "../../cluster/router.js";
 import { ONCE } from "../../partition/node-commands.js";
-import type { CommandKind } from "../../protocol/context-order.js";
+import type { CommandKind, ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
@@ -161,7 +161,7 @@ export class EventualCoordinator {
   }
 
   /** As `Runner` has it. */
-  startRun(commands: readonly PlacedCommand[], onEnd: () => void): void {
+  startRun(commands: readonly PlacedCommand[], order: ContextOrder, onEnd: () => void): void {
     const shares = new Map<GroupId, PlacedCommand[]>();
     const add = (command: PlacedCommand, group: GroupId): void => {
       const share = shares.get(group);
@@ -179,10 +179,15 @@ export class EventualCoordinator {
     }
     const finish = gatherAll(shares.size, onEnd);
     const parts = { host: this.#host, partitions: this.#partitions };
+    const turns = {
+      start: this.#startInTurn,
+      window: this.#windows.windowOf(order),
+      partitions: shares.size,
+    };
     for (const [i, [group, share]] of [...shares].entries()) {
       const onShareEnd = () => finish(i, null);
       if (share.every(isAtOne)) new PartitionRun(parts, group, share, onShareEnd).goOn();
-      else new PartitionTurns(share, this.#startInTurn, onShareEnd).goOn();
+      else new PartitionTurns(turns, share, onShareEnd).goOn();
     }
   }
 

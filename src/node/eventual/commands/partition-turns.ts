@@ -3,7 +3,7 @@
  * and writes take turns: those of one kind that follow each other start together, once all before them are answered. Writes of
  * another level have a turn of their own: those that are passed on keep their order only within a level (forwarded-writes.ts).
  */
-import { ReadWindow } from "../../../core/read-window.js";
+import type { ReadWindow } from "../../../core/read-window.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { Done } from "../../requests/gather.js";
 import { levelsOf } from "./command-parts.js";
@@ -12,19 +12,27 @@ import { resize } from "./read-windows.js";
 /** Carries a command out that waits for no other. */
 type Start = (command: PlacedCommand, done: Done) => void;
 
+/** What the partitions of one run have in common. */
+export interface TurnsParts {
+  readonly start: Start;
+  /** Of the connection. */
+  readonly window: ReadWindow;
+  /** Each has an equal part of the window, and one read at least. */
+  readonly partitions: number;
+}
+
 export class PartitionTurns {
+  readonly #parts: TurnsParts;
   readonly #commands: readonly PlacedCommand[];
-  readonly #start: Start;
   readonly #onEnd: () => void;
-  readonly #window = new ReadWindow();
   /** The first that has not started. */
   #next = 0;
   #open = 0;
   #isStarting = false;
 
-  constructor(commands: readonly PlacedCommand[], start: Start, onEnd: () => void) {
+  constructor(parts: TurnsParts, commands: readonly PlacedCommand[], onEnd: () => void) {
+    this.#parts = parts;
     this.#commands = commands;
-    this.#start = start;
     this.#onEnd = onEnd;
   }
 
@@ -44,15 +52,16 @@ export class PartitionTurns {
     const last = this.#commands[this.#next - 1];
     if (next.spec.access !== last.spec.access) return false;
     if (next.spec.access === "write") return levelsOf(next.route).write === levelsOf(last.route).write;
-    return this.#open < this.#window.size;
+    return this.#open < this.#parts.window.size / this.#parts.partitions;
   }
 
   #startNext(): void {
     const command = this.#commands[this.#next];
     this.#next += 1;
     this.#open += 1;
-    this.#start(command, (reply) => {
-      if (command.spec.access === "read") resize(this.#window, reply, true);
+    this.#parts.start(command, (reply) => {
+      const areReadsWaiting = this.#commands.at(this.#next)?.spec.access === "read";
+      if (command.spec.access === "read") resize(this.#parts.window, reply, areReadsWaiting);
       command.sink.onReply(reply);
       this.#open -= 1;
       this.goOn();

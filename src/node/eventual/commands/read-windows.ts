@@ -14,7 +14,7 @@ export class ReadWindows {
 
   /** A wide read of that order starts. Returns what is to be told its answer in place of `sink`. */
   enter(order: ContextOrder, sink: ReplySink): ReplySink {
-    const window = this.#windowOf(order);
+    const window = this.windowOf(order);
     order.limitWideReads(window.size);
     const onReply = (reply: Reply): void => {
       resize(window, reply, order.hasWaiting);
@@ -24,7 +24,7 @@ export class ReadWindows {
     return { onReply };
   }
 
-  #windowOf(order: ContextOrder): ReadWindow {
+  windowOf(order: ContextOrder): ReadWindow {
     let window = this.#windows.get(order);
     if (window === undefined) {
       window = new ReadWindow();

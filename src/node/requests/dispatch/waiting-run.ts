@@ -16,7 +16,7 @@ export interface Runner {
   /** Of the values that an `MGET` finds on this node: they are kept until its other partitions have answered. */
   gatheredBytes(command: PlacedCommand): number;
   /** Answers the sinks of the commands, and then calls `onEnd`. */
-  startRun(commands: readonly PlacedCommand[], onEnd: () => void): void;
+  startRun(commands: readonly PlacedCommand[], order: ContextOrder, onEnd: () => void): void;
 }
 
 /** Not a numbered write, which the node that is asked remembers. */
@@ -65,7 +65,7 @@ export class WaitingRun implements DeferredCommand {
   }
 
   start(): void {
-    this.#runner.startRun(this.#commands, () => {
+    this.#runner.startRun(this.#commands, this.#order, () => {
       this.#order.letGo(this.#keptBytes);
       this.#order.finish(this.kind);
     });

@@ -1,6 +1,6 @@
 /** Reads and writes of one connection that need several replicas: they take turns in each partition, and not in all together. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../../sim/cluster/client.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { RecordReads } from "../../../../../src/node/eventual/commands/record-reads.js";
@@ -53,7 +53,8 @@ test("MSETs over partitions do not wait for each other, and an MGET finds what i
   assert(tookMs < 15 * one.tookMs, `${tookMs} ms, and ${one.tookMs} ms for one`);
 });
 
-test("of the reads behind a write few start at first, as their values may be large", async (t) => {
+/** How many of the `GET`s of large values that wait behind a write start together. */
+async function readsAtFirst(t: TestContext, keys: readonly string[]): Promise<number> {
   const { cluster, send } = await start(QUORUM);
   const reads = t.mock.method(RecordReads.prototype, "readAtLevel").mock;
   const value = "x".repeat(600_000);
@@ -63,9 +64,18 @@ test("of the reads behind a write few start at first, as their values may be lar
     if (atFirst === 0) cluster.world.schedule(0.1, look);
   };
   look();
-  const { answers } = await send([`SET k ${value}`, ...listOf(20, () => "GET k")]);
+  const gets = listOf(20, (i) => `GET ${keys[i % keys.length]}`);
+  const { answers } = await send([...keys.map((key) => `SET ${key} ${value}`), ...gets]);
   assert.equal(answers.filter((answer) => answer === value).length, 20);
-  assert.equal(atFirst, 4);
+  return atFirst;
+}
+
+test("of the reads behind a write few start at first, as their values may be large", async (t) => {
+  assert.equal(await readsAtFirst(t, ["k"]), 4);
+});
+
+test("the partitions share that window", async (t) => {
+  assert.equal(await readsAtFirst(t, KEYS.slice(0, 2)), 4);
 });
 
 test("they keep their order while the keyspace is split", async () => {
@@ -100,3 +110,10 @@ for (const [how, before] of [
     assert.equal(answers.at(-1), "3");
   });
 }
+
+test("the window of a connection's reads lasts from one run to the next", async () => {
+  const { send } = await start(QUORUM);
+  const reads = (count: number) => ["SET k 1", ...listOf(count, () => "GET k")];
+  const [one, three] = [await send(reads(1_000)), await send(reads(3_000))];
+  assert(three.tookMs < 2 * one.tookMs, `${three.tookMs} ms, and ${one.tookMs} ms for one run`);
+});
