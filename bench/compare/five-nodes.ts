@@ -41,6 +41,8 @@ function inTurns(client: Redis): Request {
 interface Keyspaces {
   readonly strong: Redis;
   readonly eventual: Redis;
+  /** The same keyspace, read and written at that level. */
+  readonly quorum: Redis;
 }
 
 const LOADS: Readonly<Record<string, (keyspaces: Keyspaces) => Request>> = {
@@ -54,6 +56,7 @@ const LOADS: Readonly<Record<string, (keyspaces: Keyspaces) => Request>> = {
       strong.mget(listOf(20, popularKey)),
   "eventual keyspace, reads": ({ eventual }) => readsAndWrites(eventual, 0),
   "eventual keyspace, 20 % writes": ({ eventual }) => readsAndWrites(eventual, WRITES),
+  "the same at `quorum`": ({ quorum }) => readsAndWrites(quorum, WRITES),
   "eventual keyspace, `MSET` of 3 keys":
     ({ eventual }) =>
     () =>
@@ -64,12 +67,14 @@ async function openKeyspaces(cluster: Cluster): Promise<Keyspaces> {
   const { respPort } = cluster.node("n1");
   const strong = openIoredis(respPort).client;
   await strong.call("KEYSPACE", "CREATE", "sessions", "CONSISTENCY", "eventual");
-  return { strong, eventual: openIoredis(respPort, 1).client };
+  const [eventual, quorum] = listOf(2, () => openIoredis(respPort, 1).client);
+  for (const access of ["READ", "WRITE"]) await quorum.call("CONSISTENCY", access, "quorum");
+  return { strong, eventual, quorum };
 }
 
 async function compare(five: Cluster, three: Cluster, rounds: number, seconds: number): Promise<Row[]> {
   const sides = [await openKeyspaces(five), await openKeyspaces(three)];
-  const clients = sides.flatMap(({ strong, eventual }) => [strong, eventual]);
+  const clients = sides.flatMap(({ strong, eventual, quorum }) => [strong, eventual, quorum]);
   const figures = new Figures();
   try {
     for (const client of clients) await fill(client, 200);
