@@ -42,7 +42,7 @@ const MINUTES = 2;
 const LIFE_SECONDS = 30;
 
 export function helpText(): string {
-  const faults = ALL_FAULTS.map(({ name, about }) => `  ${name.padEnd(15)}${about}`);
+  const faults = ALL_FAULTS.map(({ name, about }) => `  ${name.padEnd(18)}${about}`);
   return `npm run torture -- [options]
 
 Runs clusters of real processes, one life after the other, under faults drawn from a seed, while clients of all kinds

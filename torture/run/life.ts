@@ -132,7 +132,7 @@ export class Life {
     const storm = strikeAsPlanned(plan, this.#cluster, (name, text, isAlone) => {
       this.#struck.set(name, (this.#struck.get(name) ?? 0) + 1);
       this.#probes.onStrike(name, isAlone);
-      this.#say(`${time(this.#world.nowMs - startMs)}  ${name.padEnd(13)}${text}`);
+      this.#say(`${time(this.#world.nowMs - startMs)}  ${name.padEnd(18)}${text}`);
     });
     const isBroken = await this.#world.run(durationMs, () => this.#isBroken);
     this.#eventual.end();

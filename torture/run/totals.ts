@@ -43,7 +43,7 @@ export class Totals {
     return [...this.#faults.keys()].sort().map((name) => {
       const count = this.#faults.get(name) ?? 0;
       const timesMs = [...(this.#recoveriesMs.get(name) ?? [])].sort((a, b) => a - b);
-      return `  ${name.padEnd(15)}${`× ${count}`.padEnd(7)}${medianAndWorst(timesMs)}`;
+      return `  ${name.padEnd(18)}${`× ${count}`.padEnd(7)}${medianAndWorst(timesMs)}`;
     });
   }
 }

@@ -3,13 +3,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { Coordinator } from "../../../../../src/node/requests/coordinator.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { ask } from "../../scenario.js";
 import { send, startRoles, untilAnswered } from "../roles.js";
 
-test("among writes of their key they take no round each, with a replica and without", async (t) => {
+test("among writes of their key they take no round each, and no commit, with a replica and without", async (t) => {
   const { cluster, leader, follower, outsider = assert.fail() } = await startRoles(4);
   const batches = t.mock.method(Requests.prototype, "sendBatch").mock;
+  const transactions = t.mock.method(Coordinator.prototype, "transact").mock;
   for (const sim of [leader, follower, outsider]) {
     batches.resetCalls();
     const commands = listOf(50, (i) => [`SET k ${i}`, "EXISTS k", "MGET k", "DEL k", "TOUCH k", "MGET k"]);
@@ -17,6 +19,7 @@ test("among writes of their key they take no round each, with a replica and with
     await untilAnswered(cluster, answers);
     assert.deepEqual(answers, listOf(50, (i) => ["OK", 1, [`${i}`], 1, 0, [null]]).flat());
     assert(batches.callCount() <= 5, `${batches.callCount()} batches`);
+    assert.equal(transactions.callCount(), 0);
   }
 });
 

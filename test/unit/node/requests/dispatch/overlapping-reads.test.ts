@@ -14,7 +14,7 @@ import { untilAnswered } from "../roles.js";
 const [A, B, C] = keysApart(3, 3);
 const DISTANCE_MS = 5;
 
-/** The node that is asked leads the partition of `A`. `elsewhere`: how many of the three it does not lead. */
+/** The node that is asked leads the partition of `A`. */
 async function start(t: TestContext, replicas = 3) {
   const options = { replicas, partitions: 3, storage: "model", skewMs: 0, distanceMs: DISTANCE_MS } as const;
   const cluster = await startedCluster(options);
@@ -22,7 +22,7 @@ async function start(t: TestContext, replicas = 3) {
   const starts = t.mock.method(CommandStarter.prototype, "startOverlapping").mock;
   const leaders = cluster.nodes[0].node?.status().partitions.map(({ leader }) => leader) ?? [];
   const sim = cluster.nodeNamed(leaders[partitionOfKey(A, 3)] ?? assert.fail());
-  return { cluster, sim, starts, elsewhere: leaders.filter((id) => id !== sim.id).length };
+  return { cluster, sim, starts, leaders };
 }
 
 async function sendTogether(
@@ -155,12 +155,14 @@ test("an MGET of keys with a tag goes with no other: it orders reads of other ke
 });
 
 test("an MGET asks a partition elsewhere once, when that has answered since its keys were written", async (t) => {
-  const node = await start(t, 1);
+  const { cluster, leaders } = await start(t, 1);
+  const elsewhere = ({ id }: SimNode): number => leaders.filter((leader) => leader !== id).length;
+  // One partition that may have changed is not asked again in any case.
+  const node = { cluster, sim: cluster.nodes.find((sim) => elsewhere(sim) > 1) ?? assert.fail() };
   await sendTogether(node, [["MSET", A, "a", B, "b", C, "c"]]);
   await sendTogether(node, [["MGET", A, B, C]]);
   const requests = t.mock.method(Requests.prototype, "sendReads").mock;
   const { answers } = await sendTogether(node, [["MGET", A, B, C]]);
   assert.deepEqual(answers, [["a", "b", "c"]]);
-  assert(node.elsewhere > 0);
-  assert.equal(requests.callCount(), node.elsewhere);
+  assert.equal(requests.callCount(), elsewhere(node.sim));
 });
