@@ -26,7 +26,14 @@ const BEHIND: Fault = {
   name: "disk-behind",
   about: "a disk has more to save than its node may hold, again and again, so that writes wait",
   isSpecial: true,
-  strike({ cluster: { world }, sim, random, lengthMs, heal }) {
+  strike(strike) {
+    const {
+      cluster: { world },
+      sim,
+      random,
+      lengthMs,
+      heal,
+    } = strike;
     const { diskEngine } = sim;
     if (diskEngine === undefined) return `${sim.id} has nothing to save`;
     const unsavedBytes = diskEngine.unsavedBytes.bind(diskEngine);
@@ -37,7 +44,8 @@ const BEHIND: Fault = {
     heal(() => {
       untilMs = 0;
     });
-    return `the disk of ${sim.id} is behind every ${2 * periodMs} ms`;
+    // A write that has waited is then on its way for long, and the next command meets it there.
+    return `${SLOW.strike(strike)}, and is behind every ${2 * periodMs} ms`;
   },
 };
 

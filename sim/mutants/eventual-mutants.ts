@@ -1,6 +1,12 @@
 /** Mistakes in eventual keyspaces: what replicas tell, take, merge, number, drop and count. */
 import type { Attack, Mutant } from "./mutant.js";
 
+const BEHIND: Attack = {
+  scenario: "eventual-behind",
+  options: { storage: "model", workloads: ["eventual-trickle"], faults: ["disk-behind"] },
+  seedsMax: 400,
+};
+
 const EVENTUAL: Attack = { scenario: "eventual", seedsMax: 100 };
 const AWAY: Attack = { scenario: "eventual-away", seedsMax: 100 };
 const FAR: Attack = { scenario: "eventual-far", seedsMax: 100 };
@@ -46,7 +52,7 @@ const REPLICAS: readonly Mutant[] = [
     file: "src/node/eventual/commands/coordinator.ts",
     text: 'kind === "write" ? "wide-write" : kind;',
     replacement: "kind;",
-    attack: { scenario: "eventual-behind", seedsMax: 400 },
+    attack: BEHIND,
   },
   {
     name: "eventual-waiting-write-overtaken",
@@ -54,7 +60,7 @@ const REPLICAS: readonly Mutant[] = [
     file: "src/node/eventual/commands/partition-commands.ts",
     text: "return isReady && !this.#parts.retryQueue.isWaiting(group) ? replica : undefined;",
     replacement: "return isReady ? replica : undefined;",
-    attack: { scenario: "eventual-behind", seedsMax: 400 },
+    attack: BEHIND,
   },
   {
     name: "eventual-numbers-again",
