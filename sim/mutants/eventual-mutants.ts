@@ -1,18 +1,17 @@
 /** Mistakes in eventual keyspaces: what replicas tell, take, merge, number, drop and count. */
 import type { Attack, Mutant } from "./mutant.js";
 
-const BEHIND: Attack = {
-  scenario: "eventual-behind",
-  options: { storage: "model", workloads: ["eventual-trickle"], faults: ["disk-behind"] },
-  seedsMax: 400,
-};
-
 const EVENTUAL: Attack = { scenario: "eventual", seedsMax: 100 };
 const AWAY: Attack = { scenario: "eventual-away", seedsMax: 100 };
 const FAR: Attack = { scenario: "eventual-far", seedsMax: 100 };
 const MOVES: Attack = { scenario: "eventual-moves", seedsMax: 30 };
 const RACES: Attack = { scenario: "eventual-races", seedsMax: 5_000 };
 const CLOCKS: Attack = { scenario: "eventual-clocks", seedsMax: 100 };
+const BEHIND: Attack = {
+  scenario: "eventual-behind",
+  options: { storage: "model", workloads: ["eventual-trickle"], faults: ["disk-behind"] },
+  seedsMax: 400,
+};
 
 const REPLICAS: readonly Mutant[] = [
   {
