@@ -12,6 +12,7 @@ import { FIRST_RELEASE, skipWithoutRelease } from "../../test/support/release.js
 import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
+import { measureExpiry } from "./expiry.js";
 import { measureFiveNodes } from "./five-nodes.js";
 import { measureLarge } from "./large.js";
 import { measureLongWrites } from "./long-writes.js";
@@ -38,6 +39,7 @@ const PARTS = [
   "bulk",
   "combining",
   "keys",
+  "expiry",
   "eventual",
   "large",
   "prefix",
@@ -120,6 +122,7 @@ async function main(): Promise<void> {
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
   for (const only of ["transactions", "bulk", "combining", "keys"] as const)
     if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));
+  if (wants("expiry", withServer, "no redis-server")) rows.push(...(await measureExpiry(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));

@@ -114,7 +114,7 @@ export class ClientServices {
       epoch: () => context.map().epoch,
       groupOf: (request, key) => groupForWaiting(router, versions, request, key),
     });
-    this.expiry = new Expiry(groups, requests, context.time);
+    this.expiry = new Expiry(groups, requests, context.time, context.clock);
   }
 }
 

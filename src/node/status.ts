@@ -104,6 +104,8 @@ export function mapInfos(
 
 /** Partitions whose times to live are looked at: keys are spread over them by chance. */
 const SAMPLED_PARTITIONS = 4;
+/** One with so many expiries stands for all. To read it may take a look at each that has changed since the last checkpoint. */
+const TYPICAL_KEYS_MIN = 256;
 
 /** From the replicas that this node holds. */
 export function expiryInfo(source: StatusSource, keyspace: KeyspaceId, nowMs: number): ExpiryInfo {
@@ -114,7 +116,9 @@ export function expiryInfo(source: StatusSource, keyspace: KeyspaceId, nowMs: nu
   const here = stores.filter((store) => store !== undefined);
   const keys = here.reduce((sum, store) => sum + store.count("expiry"), 0);
   if (keys === 0) return { keys: 0, averageTtlMs: 0 };
-  const sampled = here.filter((store) => store.count("expiry") > 0).slice(0, SAMPLED_PARTITIONS);
+  const expiring = here.filter((store) => store.count("expiry") > 0);
+  const typical = expiring.find((store) => store.count("expiry") >= TYPICAL_KEYS_MIN);
+  const sampled = typical === undefined ? expiring.slice(0, SAMPLED_PARTITIONS) : [typical];
   const sumMs = sampled.reduce((sum, store) => sum + averageTimeToLive(store, nowMs), 0);
   return {
     keys: Math.round((keys * partitions) / here.length),

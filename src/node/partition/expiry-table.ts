@@ -8,6 +8,11 @@ export function expiryKey(expiresAtMs: number, key: Key): Key {
   return dueTime(expiresAtMs) + key;
 }
 
+/** Of a key that has no line. It is brief: a session gets another due time with each request, and a lock is deleted before its own. */
+export function addExpiry(store: Pick<GroupStore, "reserveBrief">, expiresAtMs: number, key: Key): void {
+  store.reserveBrief("expiry", expiryKey(expiresAtMs, key), 0);
+}
+
 /** What every line is smaller than that is due before `nowMs`. */
 export function dueTime(nowMs: number): Key {
   const high = Math.floor(nowMs / 2 ** 32);

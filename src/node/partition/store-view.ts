@@ -13,18 +13,16 @@ import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
 import type { Collections, Entry, EventRecorder, KeyRange, KeyValueView } from "../../commands/types.js";
-import { type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
-import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
+import type { GroupStore } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import type { CopiedEdits } from "./copied-edits.js";
 import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from "./copied-trees.js";
-import { dueKeys, expiryKey } from "./expiry-table.js";
+import { addExpiry, dueKeys, expiryKey } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
-
-const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
 /** A value as it is in another partition. Of a collection, the whole, or a part as a leaf. */
 export interface CopiedValue extends NodeBytes {
@@ -369,7 +367,7 @@ export class StoreView implements KeyValueView {
     if (formerMs !== 0 && formerMs <= this.nowMs) this.events?.noteExpired(key);
     if (formerMs === dueMs) return;
     if (formerMs !== 0) this.#store.delete("expiry", expiryKey(formerMs, key));
-    if (dueMs !== 0) this.#store.put("expiry", expiryKey(dueMs, key), NO_VALUE);
+    if (dueMs !== 0) addExpiry(this.#store, dueMs, key);
   }
 }
 

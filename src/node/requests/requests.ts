@@ -5,7 +5,7 @@ import type { Reply } from "../../commands/reply.js";
 import type { Scripts } from "../../commands/script-runner.js";
 import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
@@ -468,7 +468,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
       if (reply === 1) this.expiredKeys += 1;
       done(reply);
     };
-    this.writeOwn(group, PURGE, makeArgs([PURGE.name, key]), "majority", { onReply });
+    this.writeOwn(group, PURGE, makeArgs([PURGE.name, key], allocUnsafeBytes), "majority", { onReply });
   }
 
   wakeWriter(writer: PartitionWriter): void {

@@ -13,8 +13,8 @@
  * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
  * until the overlay is dropped, and is read where it lies.
  *
- * A brief key is one that nothing below has and that will soon go, like a collection's page. When it is deleted it needs no
- * tombstone, and its record is used again: if that is small, and no range has listed the key.
+ * A brief key is one that nothing below has and that may soon go, like a collection's page or the due time of a session. A small
+ * one leaves no tombstone when it is deleted. Its record is used again, unless a range has listed the key.
  *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
  * notes whether the levels below have it, when the writer happens to know; the others are asked about once,
@@ -38,6 +38,7 @@ import {
   BRIEF,
   briefRecordBytes,
   DELETED,
+  FORGOTTEN,
   OUTDATED,
   type RecordBlock,
   Records,
@@ -211,8 +212,7 @@ export class Overlay {
     if (position < 0) return false;
     const flags = this.#records.flags(position);
     if ((flags & DELETED) === 0) this.#live -= 1;
-    // A key that `#sorted` lists must keep its record.
-    if ((flags & BRIEF) !== 0 && position >= this.#sortedEnd) this.#forget(key, position);
+    if ((flags & BRIEF) !== 0) this.#forget(key, position);
     else this.#records.setFlags(position, flags | DELETED);
     return true;
   }
@@ -235,7 +235,10 @@ export class Overlay {
   /** As if the key had never been written. */
   #forget(key: Key, position: number): void {
     this.#vacate(this.#placeOf(this.#hash.of(key), position));
-    this.#records.free(position, key);
+    this.#records.setFlags(position, FORGOTTEN);
+    // A new key in a record before that end would never be sorted.
+    if (position < this.#sortedEnd) this.#sorted.delete(key);
+    else this.#records.free(position, key);
     this.#remember(key, -1);
     this.#size -= 1;
   }

@@ -32,6 +32,8 @@ export const OUTDATED = 2;
 export const AGAIN = 4;
 /** Nothing below has the key, which will soon go: then the record is free for another such. */
 export const BRIEF = 8;
+/** Of a brief record whose key has gone: every walk skips it. */
+export const FORGOTTEN: number = OUTDATED | AGAIN;
 
 const HEADER_BYTES = 12;
 const FLAGS_SHIFT = 16;
@@ -45,10 +47,14 @@ const BLOCKS_MAX = 1 << 16;
 
 /** Brief records take a multiple of this, so that one fits many values. */
 const BRIEF_STEP_BYTES = 128;
+/** Those without a value. */
+const BARE_STEP_BYTES = 8;
 
 /** What a brief record takes. */
-export const briefRecordBytes = (key: Key, sizeBytes: number): number =>
-  Math.ceil((HEADER_BYTES + key.length + sizeBytes) / BRIEF_STEP_BYTES) * BRIEF_STEP_BYTES;
+export function briefRecordBytes(key: Key, sizeBytes: number): number {
+  const stepBytes = sizeBytes === 0 ? BARE_STEP_BYTES : BRIEF_STEP_BYTES;
+  return Math.ceil((HEADER_BYTES + key.length + sizeBytes) / stepBytes) * stepBytes;
+}
 
 /** A block, filled up to `length`. */
 export interface RecordBlock {
@@ -63,7 +69,7 @@ export class Records {
   #words: Int32Array[] = [];
   #lengths: number[] = [];
   #nextBlockBytes = FIRST_BLOCK_BYTES;
-  /** Positions of free records, by their size in steps. */
+  /** Positions of free records, by their size in the smaller steps. */
   #free: (number[] | undefined)[] = [];
   /** Memory taken. */
   sizeBytes = 0;
@@ -81,14 +87,13 @@ export class Records {
   /** As `add`, of a `BRIEF` record: in the place of a free one, if there is one of its size. */
   addBrief(key: Key, room: number): number {
     const sizeBytes = briefRecordBytes(key, room);
-    const free = this.#free[sizeBytes / BRIEF_STEP_BYTES]?.pop();
+    const free = this.#free[sizeBytes / BARE_STEP_BYTES]?.pop();
     return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
   }
 
-  /** Frees the brief record of that key. Its flags make every walk skip it. */
+  /** Frees the `FORGOTTEN` record of that key for another. */
   free(position: number, key: Key): void {
-    this.setFlags(position, OUTDATED | AGAIN);
-    const steps = (HEADER_BYTES + key.length + this.room(position)) / BRIEF_STEP_BYTES;
+    const steps = (HEADER_BYTES + key.length + this.room(position)) / BARE_STEP_BYTES;
     this.#free[steps] ??= [];
     this.#free[steps].push(position);
   }

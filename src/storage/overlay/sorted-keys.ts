@@ -1,94 +1,100 @@
 /**
- * Keys in order: sorted runs, as in a log-structured merge tree, held in memory. Keys that are added become a
- * run of their own; then the last two runs are merged while the older is less than twice as long as the newer,
- * so a key is merged O(log n) times over the life of the collection.
+ * Keys in order, in chunks: a tree of two levels. To add or delete a key takes two binary searches, and moves a part of one chunk.
  *
- * Invariant: every run is strictly ascending, and each key is in one run.
+ * Invariant: no chunk is empty, and all of them one after the other are strictly ascending.
  */
 import type { Key } from "../../core/bytes.js";
 
-/** Where reading starts in a sorted run: at the first key after `start`, or at `start` itself. */
-function lowerBound(run: readonly Key[], start: Key, exclusive: boolean): number {
+/** A chunk with more is cut in two. */
+const CHUNK_KEYS_MAX = 128;
+
+/** Of the first key that is not smaller. */
+function placeIn(chunk: readonly Key[], key: Key): number {
   let low = 0;
-  let high = run.length;
+  let high = chunk.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const key = run[middle];
-    if (key < start || (exclusive && key === start)) low = middle + 1;
+    if (chunk[middle] < key) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-function mergeRuns(older: readonly Key[], newer: readonly Key[]): Key[] {
-  const merged: Key[] = [];
-  let i = 0;
-  let j = 0;
-  while (i < older.length && j < newer.length) {
-    if (older[i] < newer[j]) merged.push(older[i++]);
-    else merged.push(newer[j++]);
-  }
-  while (i < older.length) merged.push(older[i++]);
-  while (j < newer.length) merged.push(newer[j++]);
-  return merged;
-}
-
 export class SortedKeys {
-  readonly #runs: Key[][] = [];
+  readonly #chunks: Key[][] = [];
 
   clear(): void {
-    this.#runs.length = 0;
+    this.#chunks.length = 0;
   }
 
   /** Takes keys that are not in the collection yet, in any order. */
   add(keys: Key[]): void {
-    if (keys.length === 0) return;
-    const runs = this.#runs;
-    runs.push(keys.sort());
-    while (runs.length > 1 && runs.at(-2)!.length < 2 * runs.at(-1)!.length) {
-      const newer = runs.pop()!;
-      const older = runs.pop()!;
-      runs.push(mergeRuns(older, newer));
+    for (const key of keys.sort()) {
+      const last = this.#chunks.at(-1);
+      if (last !== undefined && key < last[last.length - 1]) this.#insert(key);
+      else if (last !== undefined && last.length < CHUNK_KEYS_MAX) last.push(key);
+      else this.#chunks.push([key]);
     }
   }
 
-  /** The keys from `start` on, in order; valid until the next ones are added. */
+  /** A larger one is there. */
+  #insert(key: Key): void {
+    const at = this.#chunkFor(key);
+    const chunk = this.#chunks[at];
+    chunk.splice(placeIn(chunk, key), 0, key);
+    if (chunk.length > CHUNK_KEYS_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_KEYS_MAX / 2));
+  }
+
+  /** Of a key that is in the collection. */
+  delete(key: Key): void {
+    const at = this.#chunkFor(key);
+    const chunk = this.#chunks[at];
+    if (chunk.length === 1) this.#chunks.splice(at, 1);
+    else chunk.splice(placeIn(chunk, key), 1);
+  }
+
+  /** The keys from `start` on, in order; valid until one is added or deleted. */
   from(start: Key, exclusive: boolean): SortedKeysCursor {
-    return new SortedKeysCursor(this.#runs, start, exclusive);
+    const at = this.#chunkFor(start);
+    const cursor = new SortedKeysCursor(this.#chunks, at, placeIn(this.#chunks.at(at) ?? [], start));
+    if (exclusive && cursor.key === start) cursor.advance();
+    return cursor;
+  }
+
+  /** The first whose last key is not smaller; behind all where there is none. */
+  #chunkFor(key: Key): number {
+    let low = 0;
+    let high = this.#chunks.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const chunk = this.#chunks[middle];
+      if (chunk[chunk.length - 1] < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 
-/** Merges the runs while they are read. */
 export class SortedKeysCursor {
-  readonly #runs: readonly (readonly Key[])[];
-  readonly #positions: number[];
-  #smallest = -1;
+  readonly #chunks: readonly (readonly Key[])[];
+  #chunk: number;
+  #place: number;
 
-  constructor(runs: readonly (readonly Key[])[], start: Key, exclusive: boolean) {
-    this.#runs = runs;
-    this.#positions = runs.map((run) => lowerBound(run, start, exclusive));
-    this.#findSmallest();
+  constructor(chunks: readonly (readonly Key[])[], chunk: number, place: number) {
+    this.#chunks = chunks;
+    this.#chunk = chunk;
+    this.#place = place;
   }
 
   /** The current key, or undefined at the end. */
   get key(): Key | undefined {
-    return this.#smallest < 0 ? undefined : this.#runs[this.#smallest][this.#positions[this.#smallest]];
+    return this.#chunk < this.#chunks.length ? this.#chunks[this.#chunk][this.#place] : undefined;
   }
 
   advance(): void {
-    this.#positions[this.#smallest] += 1;
-    this.#findSmallest();
-  }
-
-  #findSmallest(): void {
-    this.#smallest = -1;
-    let smallest: Key | undefined;
-    for (let i = 0; i < this.#runs.length; i += 1) {
-      const key = this.#runs[i][this.#positions[i]];
-      if (key !== undefined && (smallest === undefined || key < smallest)) {
-        smallest = key;
-        this.#smallest = i;
-      }
-    }
+    this.#place += 1;
+    if (this.#place < this.#chunks[this.#chunk].length) return;
+    this.#chunk += 1;
+    this.#place = 0;
   }
 }

@@ -5,6 +5,7 @@ import { HybridClock } from "../../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { WriteAheadLog } from "../../../storage/log/types.js";
+import { ExpiryPasses } from "../../partition/expiry-passes.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";
@@ -34,9 +35,6 @@ export interface ReplicasParts {
   scheduleTurn(): void;
 }
 
-/** Values that expire in one round of one partition. */
-const EXPIRED_AT_ONCE = 1_000;
-
 /** What cannot be written now is asked for again in the next round. */
 const ignore = (): void => undefined;
 
@@ -49,6 +47,7 @@ export class EventualReplicas implements ReplicaHost {
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
+  readonly #expiry: ExpiryPasses<EventualReplica>;
   #awake: EventualReplica[] = [];
 
   constructor(parts: ReplicasParts) {
@@ -58,6 +57,10 @@ export class EventualReplicas implements ReplicaHost {
     this.notifications = parts.notifications;
     this.hintsMax = parts.hintsMax;
     this.#pace = new LogPace(parts.clock, () => parts.log.flush());
+    // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
+    this.#expiry = new ExpiryPasses(parts.clock, ({ state }, countMax) =>
+      parts.isTimeSure() ? state.expire(parts.nowMs(), countMax) : 0,
+    );
     parts.log.gatherFrom((isWriting) => {
       if (isWriting || !this.#pace.mustWait()) this.flush();
     });
@@ -104,13 +107,10 @@ export class EventualReplicas implements ReplicaHost {
 
   /** From time to time: what has expired loses its value, and what nobody needs any more goes. */
   sweep(): void {
-    const nowMs = this.#parts.nowMs();
-    // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
-    const isSure = this.#parts.isTimeSure();
-    if (isSure) this.stamps.letGo(nowMs);
+    if (this.#parts.isTimeSure()) this.stamps.letGo(this.#parts.nowMs());
+    this.#expiry.begin(this.all());
     for (const replica of this.#replicas.values()) {
       const { state } = replica;
-      if (isSure) state.expire(nowMs, EXPIRED_AT_ONCE);
       state.hints.sweep();
       // There is nothing to take over from any more: the others fill it.
       if (replica.isFilling && !this.#parts.isSplitOff(replica.group)) replica.isFilling = false;
@@ -124,6 +124,7 @@ export class EventualReplicas implements ReplicaHost {
   }
 
   async close(): Promise<void> {
+    this.#expiry.cancel();
     for (const replica of this.#replicas.values()) await replica.close();
   }
 

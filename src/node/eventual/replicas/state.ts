@@ -21,7 +21,7 @@ import { ByteReader } from "../../../codec/byte-reader.js";
 import { ByteWriter } from "../../../codec/byte-writer.js";
 import type { Entry } from "../../../codec/raft-types.js";
 import { assert } from "../../../core/assert.js";
-import { allocOwnBytes, type Bytes, EMPTY_BYTES, type Key } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { laterStamp, NO_STAMP, type Stamp } from "../../../core/hybrid-clock.js";
 import { type LogIndex, logIndex, type ReplicaId, term } from "../../../core/ids.js";
@@ -52,7 +52,7 @@ import {
   PREFETCH_KEYS_MAX,
   type StoredValue,
 } from "../../../ports/storage-engine.js";
-import { dueKeys, expiryKey } from "../../partition/expiry-table.js";
+import { addExpiry, dueKeys, expiryKey } from "../../partition/expiry-table.js";
 import { FingerprintSeal, type SealedState } from "./fingerprint-seal.js";
 import { Hints } from "./hints.js";
 import { decodeInheritance } from "./inheritance.js";
@@ -326,13 +326,15 @@ export class EventualState {
 
   // --- What is done beside the log ---
 
-  /** Values whose time has come long enough before `nowMs` go, at most so many; what is left counts as tombstones. */
-  expire(nowMs: number, countMax: number): void {
-    for (const key of dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax)) {
+  /** Values whose time has come long enough before `nowMs` go, at most so many; what is left counts as tombstones. Returns how many. */
+  expire(nowMs: number, countMax: number): number {
+    const due = dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax);
+    for (const key of due) {
       const here = this.#store.get("data", key);
       assert(here !== undefined, "the expiry table leads to a record");
       this.#write(key, here, expired(readEventual(here)));
     }
+    return due.length;
   }
 
   /** A mark in the list of tombstones: those from before it are of now. */
@@ -412,7 +414,7 @@ export class EventualState {
   }
 
   #write(key: Key, here: StoredRecord | undefined, record: EventualRecord): void {
-    const bytes = allocOwnBytes(recordBytes(record));
+    const bytes = allocUnsafeBytes(recordBytes(record));
     writeEventual(bytes, 0, record);
     const stored = { bytes, start: 0, end: bytes.length };
     if (here === undefined) this.#put(key, stored);
@@ -430,7 +432,7 @@ export class EventualState {
     if (!isPlain(record)) this.#composed += 1;
     if (isThere(record)) this.#live += 1;
     const expiresAtMs = isValue(record) ? expiresAtOf(record) : 0;
-    if (expiresAtMs !== 0) this.#store.put("expiry", expiryKey(expiresAtMs, key), NO_VALUE);
+    if (expiresAtMs !== 0) addExpiry(this.#store, expiresAtMs, key);
     if (isTombstone(record)) this.#addTombstone(key);
   }
 

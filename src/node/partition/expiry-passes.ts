@@ -1,0 +1,48 @@
+/**
+ * Goes through a node's partitions for keys whose time has come. Where many are due together, as after a load with one time to
+ * live, a pass takes several turns of the event loop.
+ */
+import type { CancelTimer, Clock } from "../../ports/clock.js";
+
+/** Of one partition in a pass. After so many in all, a turn takes no further partition … */
+const KEYS_MAX = 1_000;
+/** … unless that is less than this part of the time that other work has just had: keys must go as fast as clients bring them. */
+const SHARE = 0.5;
+
+/** Returns how many keys were due. */
+type ExpireIn<Partition> = (partition: Partition, countMax: number) => number;
+
+export class ExpiryPasses<Partition> {
+  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly #expireIn: ExpireIn<Partition>;
+  #cancelRest: CancelTimer | undefined;
+
+  constructor(clock: Pick<Clock, "after" | "monotonicMs">, expireIn: ExpireIn<Partition>) {
+    this.#clock = clock;
+    this.#expireIn = expireIn;
+  }
+
+  /** Unless one is under way. `partitions` leaves out those that go meanwhile, as the iterator of a `Map` does. */
+  begin(partitions: Iterator<Partition>): void {
+    if (this.#cancelRest === undefined) this.#goOn(partitions, 0);
+  }
+
+  /** Ends the pass that is under way. */
+  cancel(): void {
+    this.#cancelRest?.();
+    this.#cancelRest = undefined;
+  }
+
+  #goOn(partitions: Iterator<Partition>, waitedMs: number): void {
+    const clock = this.#clock;
+    const untilMs = clock.monotonicMs() + SHARE * waitedMs;
+    this.#cancelRest = undefined;
+    for (let count = 0; count < KEYS_MAX || clock.monotonicMs() < untilMs; ) {
+      const next = partitions.next();
+      if (next.done === true) return;
+      count += this.#expireIn(next.value, KEYS_MAX);
+    }
+    const pausedMs = clock.monotonicMs();
+    this.#cancelRest = clock.after(0, () => this.#goOn(partitions, clock.monotonicMs() - pausedMs));
+  }
+}
