@@ -9,6 +9,7 @@ import { MinikeyError } from "../core/errors.js";
 import type { ValueType } from "../core/value-types.js";
 import type { Clock } from "../ports/clock.js";
 import { textOf } from "./command-kinds.js";
+import { restoreFastStrings } from "./fast-strings.js";
 import { checkSubscription, requestOf } from "./request.js";
 import {
   expectArray,
@@ -100,6 +101,7 @@ export class Client {
   constructor(channel: Channel, clock: Pick<Clock, "wallMs"> = { wallMs: Date.now }) {
     this.#channel = channel;
     this.#clock = clock;
+    restoreFastStrings();
   }
 
   /** Resolves when a node has answered; rejects with `CONNECTION_LOST` when none does. Calls need not wait for it. */

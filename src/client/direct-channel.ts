@@ -3,6 +3,7 @@
  * order as those of a connection do (server/resp/connection.ts).
  */
 
+import { Buffer } from "node:buffer";
 import { isUint8Array } from "node:util/types";
 import { deriverOf } from "../commands/derived/table.js";
 import {

@@ -3,6 +3,8 @@
  *
  * A value is bytes (from a string, as UTF-8, or a `Uint8Array`) or a document (from any other JSON value).
  */
+
+import { Buffer } from "node:buffer";
 import { inspect } from "node:util";
 import { isUint8Array } from "node:util/types";
 import { holdsCollection } from "../commands/collections/read-by.js";

@@ -4,6 +4,8 @@
  * Timers keep the process alive: an embedded node opens no socket, and must not vanish while somebody waits
  * for its answer. Whoever starts a timer cancels it; a stopped node has none.
  */
+
+import { performance } from "node:perf_hooks";
 import type { CancelTimer, Clock } from "../ports/clock.js";
 
 /** Node.js fires a longer timer at once. */
