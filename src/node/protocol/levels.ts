@@ -46,6 +46,14 @@ export function tooFewAnswered(level: EventualLevel, replicas: number, answered:
   return new MinikeyError("NO_QUORUM", `${needs(level, replicas)}, and ${answered} answered in time`);
 }
 
+/** For a command that is not tried. */
+export const replicasAreSilent = (): MinikeyError =>
+  new MinikeyError("NO_QUORUM", "too few of the key's replicas have answered an earlier command in time");
+
+/** Too few replicas have taken the command, or answered it, in time. */
+export const isUnserved = (reply: unknown): reply is MinikeyError =>
+  reply instanceof MinikeyError && ["OVERLOADED", "NO_QUORUM", "OUTCOME_UNKNOWN"].includes(reply.code);
+
 /** Replicas are there, and have refused what they were asked. */
 export const tooMuchToDo = (): MinikeyError =>
   new MinikeyError("OVERLOADED", "the key's replicas have too much to do");

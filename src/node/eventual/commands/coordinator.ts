@@ -180,6 +180,7 @@ export class EventualCoordinator {
     const finish = gatherAll(shares.size, onEnd);
     const parts = { host: this.#host, partitions: this.#partitions };
     const turns = {
+      host: this.#host,
       start: this.#startInTurn,
       window: this.#windows.windowOf(order),
       partitions: shares.size,

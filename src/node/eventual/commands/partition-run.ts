@@ -7,7 +7,7 @@ import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
-import { tooFewAnswered } from "../../protocol/levels.js";
+import { isUnserved, tooFewAnswered } from "../../protocol/levels.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { EventualHost } from "../parts.js";
 import type { PartitionCommands } from "./partition-commands.js";
@@ -110,7 +110,3 @@ export class PartitionRun {
     this.goOn();
   }
 }
-
-/** No replica has taken the command, or answered it, in time. */
-const isUnserved = (reply: Reply): reply is MinikeyError =>
-  reply instanceof MinikeyError && ["OVERLOADED", "NO_QUORUM", "OUTCOME_UNKNOWN"].includes(reply.code);

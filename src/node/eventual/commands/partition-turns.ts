@@ -2,18 +2,26 @@
  * The commands of a run (requests/dispatch/waiting-run.ts) that are about one partition, where some need several replicas. Reads
  * and writes take turns: those of one kind that follow each other start together, once all before them are answered. Writes of
  * another level have a turn of their own: those that are passed on keep their order only within a level (forwarded-writes.ts).
+ *
+ * When replicas have been silent for a command, later ones that need the same of them are refused: each would wait as long.
  */
 import type { ReadWindow } from "../../../core/read-window.js";
+import { isUnserved, replicasAreSilent } from "../../protocol/levels.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { Done } from "../../requests/gather.js";
+import { type EventualHost } from "../parts.js";
 import { levelsOf } from "./command-parts.js";
 import { resize } from "./read-windows.js";
+
+/** Of a request's time. What fails sooner, as when a connection breaks, says nothing of the next command. */
+const SILENT_SHARE = 0.5;
 
 /** Carries a command out that waits for no other. */
 type Start = (command: PlacedCommand, done: Done) => void;
 
 /** What the partitions of one run have in common. */
 export interface TurnsParts {
+  readonly host: Pick<EventualHost, "clock" | "requestTimeoutMs">;
   readonly start: Start;
   /** Of the connection. */
   readonly window: ReadWindow;
@@ -25,6 +33,8 @@ export class PartitionTurns {
   readonly #parts: TurnsParts;
   readonly #commands: readonly PlacedCommand[];
   readonly #onEnd: () => void;
+  /** Those that replicas have been silent for, one of each kind. */
+  readonly #unserved: PlacedCommand[] = [];
   /** The first that has not started. */
   #next = 0;
   #open = 0;
@@ -58,8 +68,24 @@ export class PartitionTurns {
   #startNext(): void {
     const command = this.#commands[this.#next];
     this.#next += 1;
+    if (this.#isHopeless(command)) command.sink.onReply(replicasAreSilent());
+    else this.#start(command);
+  }
+
+  #isHopeless({ spec: { access }, route }: PlacedCommand): boolean {
+    const kind = access === "read" ? "read" : "write";
+    return this.#unserved.some(
+      (one) => one.spec.access === access && levelsOf(one.route)[kind] === levelsOf(route)[kind],
+    );
+  }
+
+  #start(command: PlacedCommand): void {
+    const { clock, requestTimeoutMs } = this.#parts.host;
+    const silentMs = clock.monotonicMs() + SILENT_SHARE * requestTimeoutMs;
     this.#open += 1;
     this.#parts.start(command, (reply) => {
+      const wereSilent = isUnserved(reply) && clock.monotonicMs() >= silentMs;
+      if (wereSilent && !this.#isHopeless(command)) this.#unserved.push(command);
       const areReadsWaiting = this.#commands.at(this.#next)?.spec.access === "read";
       if (command.spec.access === "read") resize(this.#parts.window, reply, areReadsWaiting);
       command.sink.onReply(reply);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../../sim/cluster/client.js";
+import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { RecordReads } from "../../../../../src/node/eventual/commands/record-reads.js";
 import { untilAnswered } from "../../requests/roles.js";
@@ -116,4 +117,22 @@ test("the window of a connection's reads lasts from one run to the next", async 
   const reads = (count: number) => ["SET k 1", ...listOf(count, () => "GET k")];
   const [one, three] = [await send(reads(1_000)), await send(reads(3_000))];
   assert(three.tookMs < 2 * one.tookMs, `${three.tookMs} ms, and ${one.tookMs} ms for one run`);
+});
+
+test("with silent replicas a long pipeline fails as soon as a short one, and what is refused is not written", async () => {
+  const run = async (count: number) => {
+    const { cluster, send } = await start(QUORUM);
+    const [self, ...others] = cluster.nodes;
+    for (const { id } of others) cluster.world.network.stall(id, self.id);
+    const { answers, tookMs } = await send([...pairs(["k"], count), "WRITE one", "APPEND k !"]);
+    const codes = answers
+      .slice(0, -2)
+      .map((answer) => (answer instanceof MinikeyError ? answer.code : answer));
+    cluster.world.network.healAll();
+    return { codes, tookMs, value: (await send(["GET k"])).answers[0] };
+  };
+  const [short, long] = [await run(2), await run(10)];
+  assert(long.tookMs < 1.1 * short.tookMs, `${long.tookMs} ms, and ${short.tookMs} ms for two pairs`);
+  assert.deepEqual(long.codes, [...short.codes, ...listOf(16, () => "NO_QUORUM")]);
+  assert.equal(long.value, "1!");
 });
