@@ -82,7 +82,9 @@ const latestOf = (replicas: readonly Replica[]): AppliedState =>
 /** Keys that transactions still hold, anywhere. */
 export function lockedKeys(cluster: SimCluster): Key[] {
   return [...replicasOf(cluster).values()].flatMap((replicas) =>
-    [...stateOf(latestOf(replicas)).transactions.allPrepared()].flatMap(({ locked }) => locked),
+    stateOf(latestOf(replicas))
+      .transactions.allPrepared()
+      .flatMap(({ locked }) => locked),
   );
 }
 
@@ -100,7 +102,7 @@ export function findOpenTransaction(cluster: SimCluster, last?: GroupId): GroupI
 
 function openIn(group: GroupId, applied: AppliedState): string[] {
   const { transactions } = stateOf(applied);
-  const prepared = [...transactions.allPrepared()].map(({ id }) => `${id} prepared in ${group}`);
+  const prepared = transactions.allPrepared().map(({ id }) => `${id} prepared in ${group}`);
   const committed = [...transactions.allCommitted()].map(([id]) => `${id} committed in ${group}`);
   return prepared.concat(committed);
 }

@@ -218,8 +218,8 @@ const RECOVERY: readonly Mutant[] = [
     name: "forgotten-before-all-know",
     mistake: "A commit is forgotten when all participants were told, also when not all have confirmed it.",
     file: "src/node/requests/transactions/transaction-commits.ts",
-    text: "if (isTold) {\n        this.#forgetSoon(id, parts);",
-    replacement: "this.#forgetSoon(id, parts);\n      if (isTold) {",
+    text: "if (isTold) {\n        this.#confirmed.add(id, groups);",
+    replacement: "this.#confirmed.add(id, groups);\n      if (isTold) {",
     attack: FAR,
   },
   {

@@ -20,8 +20,15 @@ export function slotOfArg(args: Args, i: number): number {
 export const keyIndexes = (spec: CommandSpec, args: Args): number[] => keyArguments(spec.keys, args);
 
 /** In their order, each as often as it is named. */
-export const namedKeys = (spec: CommandSpec, args: Args): Key[] =>
-  keyIndexes(spec, args).map((i) => args.key(i));
+export function namedKeys({ keys }: CommandSpec, args: Args): Key[] {
+  if (keys.first === 0) return [];
+  const first = firstKeyArgument(keys, args);
+  const last = lastKeyArgument(keys, args);
+  if (first > last) return [];
+  const named = [args.key(first)];
+  for (let i = nextKeyArgument(keys, first); i <= last; i = nextKeyArgument(keys, i)) named.push(args.key(i));
+  return named;
+}
 
 /** The partition that holds all of the command's keys, or −1 when they lie in several. The command has keys. */
 export function commonPartition(spec: CommandSpec, args: Args, partitionOf: PartitionOf): number {

@@ -8,6 +8,7 @@ import { type Bytes, copyBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { SizedCache } from "../core/sized-cache.js";
 import type { Work } from "../core/work.js";
+import { YoungMap } from "../core/young-map.js";
 import type { Logger } from "../ports/logger.js";
 import { noMemoryLeft, unknownScript } from "./compiled-scripts.js";
 import { LuaEngine, RunningScript } from "./engine.js";
@@ -55,7 +56,7 @@ export class LuaScripts implements Scripts {
     sizeBytesMax: SOURCES_BYTES_MAX,
     sizeOf: ({ length }) => length + ENTRY_BYTES,
   });
-  readonly #runs = new Map<number, OpenRun>();
+  readonly #runs = new YoungMap<number, OpenRun>();
   readonly #published = { sizeBytes: 0 };
   #latest = 0;
   #isStopping = false;
@@ -165,7 +166,7 @@ export class LuaScripts implements Scripts {
   }
 
   kill(): boolean {
-    const slow = [...this.#runs.values()].filter(({ isSlow, hasEnded }) => isSlow && !hasEnded);
+    const slow = this.#runs.values().filter(({ isSlow, hasEnded }) => isSlow && !hasEnded);
     for (const run of slow) run.isKilled = true;
     return slow.length > 0;
   }

@@ -65,7 +65,7 @@ export class PartitionCapture {
     this.#clock = clock;
     this.#nowMs = nowMs;
     this.revision = view.revision;
-    this.prepared = [...transactions.allPrepared()];
+    this.prepared = transactions.allPrepared();
     this.#committed = new Set(Array.from(transactions.allCommitted(), ([id]) => id));
     const images = new BeforeImages();
     this.#images = images;

@@ -25,6 +25,8 @@ import { keyArguments } from "../../commands/key-positions.js";
 import type { Args, CommandSpec, KeyPositions } from "../../commands/types.js";
 import { type Key } from "../../core/bytes.js";
 import { type GroupId, groupId, type NodeId } from "../../core/ids.js";
+import { YoungMap } from "../../core/young-map.js";
+import { LockTable } from "./lock-table.js";
 import { EncodedWrites } from "./staged-writes.js";
 
 export type TransactionId = string;
@@ -83,17 +85,17 @@ export class Transactions {
   isClosed = false;
   /** Transactions that have let go of their keys, since this process began. */
   releases = 0;
-  readonly #locks = new Map<Key, TransactionId>();
+  #locks = new LockTable();
   /** No key is guarded twice. */
   readonly #guards = new Map<TransactionId, readonly Key[]>();
-  readonly #prepared = new Map<TransactionId, Prepared>();
+  readonly #prepared = new YoungMap<TransactionId, Prepared>();
   /** Committed here, and perhaps not known to all participants. */
   readonly #committed = new Map<TransactionId, readonly GroupId[]>();
   /** By node: the latest generation of which nothing more is prepared. */
   readonly #fences = new Map<string, number>();
 
   get isIdle(): boolean {
-    return this.#locks.size === 0 && this.#guards.size === 0 && !this.isClosed;
+    return this.#locks.isEmpty && this.#guards.size === 0 && !this.isClosed;
   }
 
   get hasGuards(): boolean {
@@ -101,7 +103,7 @@ export class Transactions {
   }
 
   holderOf(key: Key): TransactionId | undefined {
-    return this.isClosed ? SPLIT : this.#locks.get(key);
+    return this.isClosed ? SPLIT : this.#locks.holderOf(key);
   }
 
   /** Who keeps others from writing the key. */
@@ -137,11 +139,16 @@ export class Transactions {
   /** True when the command must not run now, because a transaction holds a key that it names, or guards one that it writes. */
   blocks(spec: LockingCommand, args: Args): boolean {
     if (this.isIdle || spec.ignoresLocks === true) return false;
-    if (this.isClosed) return true;
+    return this.isClosed || this.#meetsLock(spec, args);
+  }
+
+  /** Apart from `blocks`, which every command comes through: V8 makes room for a closure at each call. */
+  #meetsLock(spec: LockingCommand, args: Args): boolean {
     const isRead = spec.access === "read";
     // A command over all keys of the partition.
     if (spec.keys.first === 0) return !isRead || this.awaitedByListings.length > 0;
-    const isHeld = (key: Key) => this.#locks.has(key) || (!isRead && this.guardOf(key) !== undefined);
+    const isHeld = (key: Key) =>
+      this.holderOf(key) !== undefined || (!isRead && this.guardOf(key) !== undefined);
     for (const position of keyArguments(spec.keys, args)) if (isHeld(args.key(position))) return true;
     const inside = spec.keysInside?.(args) ?? [];
     for (let i = 0; i < inside.length; i += 2) {
@@ -152,7 +159,10 @@ export class Transactions {
 
   /** For whom a read of all keys waits. */
   get awaitedByListings(): readonly TransactionId[] {
-    return [...this.#prepared.values()].filter(holdsUpListings).map(({ id }) => id);
+    return this.#prepared
+      .values()
+      .filter(holdsUpListings)
+      .map(({ id }) => id);
   }
 
   /** Whether that transaction is prepared, and holds a key that begins so. */
@@ -163,7 +173,7 @@ export class Transactions {
   /** Votes yes: holds the keys until the end. The caller has checked that all of them are free. */
   prepare(transaction: Prepared): void {
     this.#prepared.set(transaction.id, transaction);
-    for (const key of transaction.locked) this.#locks.set(key, transaction.id);
+    this.#locks.lock(transaction);
     if (transaction.guarded !== undefined) this.#guards.set(transaction.id, transaction.guarded);
   }
 
@@ -171,7 +181,7 @@ export class Transactions {
     return this.#prepared.get(id);
   }
 
-  allPrepared(): IterableIterator<Prepared> {
+  allPrepared(): readonly Prepared[] {
     return this.#prepared.values();
   }
 
@@ -209,8 +219,7 @@ export class Transactions {
     this.#prepared.delete(id);
     this.#guards.delete(id);
     this.releases += 1;
-    if (this.#prepared.size === 0) this.#locks.clear();
-    else for (const key of transaction.locked) this.#locks.delete(key);
+    this.#locks.unlock(transaction);
     return transaction;
   }
 
@@ -260,7 +269,7 @@ export class Transactions {
   }
 
   decode(reader: ByteReader): void {
-    this.#locks.clear();
+    this.#locks = new LockTable();
     this.#guards.clear();
     this.#prepared.clear();
     this.#committed.clear();

@@ -6,6 +6,7 @@
  * Often nobody asks for a key while its transaction lasts. So keys are put into the table only when somebody does.
  */
 import type { Key } from "../../core/bytes.js";
+import { YoungMap } from "../../core/young-map.js";
 
 /** One transaction. */
 interface Ending {
@@ -20,7 +21,7 @@ export class EndingKeys {
   /** Oldest first. */
   readonly #all = new Set<Ending>();
   /** Oldest first. */
-  readonly #byKey = new Map<Key, Ending[]>();
+  readonly #byKey = new YoungMap<Key, Ending[]>();
   /** Not in the table yet, oldest first. */
   readonly #unlisted = new Set<Ending>();
 

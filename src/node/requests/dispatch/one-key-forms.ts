@@ -7,6 +7,7 @@ import { type Reply, Status } from "../../../commands/reply.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, makeArgs } from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
+import { allocUnsafeBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { ReplySink } from "../../protocol/database.js";
 import type { PlacedCommand } from "./placed-command.js";
@@ -25,7 +26,7 @@ export function oneKeyForm(
   const convert = routing === "sum" ? countOfType : listOfValue;
   return {
     spec,
-    args: makeArgs([spec.name, args.key(1)]),
+    args: makeArgs([spec.name, args.key(1)], allocUnsafeBytes),
     sink: { onReply: (reply) => sink.onReply(convert(reply)) },
   };
 }

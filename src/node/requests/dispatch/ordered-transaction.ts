@@ -1,7 +1,6 @@
 /** A transaction in the order of its connection: it has its place there, and those behind it go on once it is committed. */
 import type { Reply } from "../../../commands/reply.js";
-import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
-import { pooledCopy } from "../../../core/bytes.js";
+import { type Args, type CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Route } from "../../cluster/router.js";
 import type { Claim, ContextOrder } from "../../protocol/context-order.js";
@@ -24,7 +23,7 @@ export class OrderedTransaction implements AskedTransaction {
   readonly #sink: ReplySink;
   #isWaitedFor = true;
 
-  /** `claim`: undefined for one that counts as a script. */
+  /** The command's arguments stay as they are. `claim`: undefined for one that counts as a script. */
   constructor(
     { spec, args, route, context, sink }: PlacedCommand,
     order: ContextOrder,
@@ -32,7 +31,7 @@ export class OrderedTransaction implements AskedTransaction {
     claim?: Claim,
   ) {
     this.spec = spec;
-    this.args = copyArgs(args, pooledCopy);
+    this.args = args;
     this.route = route;
     this.place = order.newTransactionPlace();
     this.context = context;

@@ -19,7 +19,15 @@ export interface PlacedCommand {
 }
 
 /** The same command with arguments of its own, for later. */
-export const keepCommand = (command: PlacedCommand): PlacedCommand => ({
-  ...command,
-  args: copyArgs(command.args, pooledCopy),
-});
+export function keepCommand({
+  spec,
+  args,
+  partition,
+  kind,
+  route,
+  context,
+  sink,
+}: PlacedCommand): PlacedCommand {
+  // Not spread: that is slower, and gives it another shape.
+  return { spec, args: copyArgs(args, pooledCopy), partition, kind, route, context, sink };
+}

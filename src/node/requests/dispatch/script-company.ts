@@ -61,7 +61,7 @@ export class ScriptCompany {
     const keys = namedKeys(spec, args);
     if (keys.length > KEYS_MAX) return false;
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
-    const steps = kind === "slots-write" ? [] : stepsOf(spec, args);
+    const steps = kind === "slots-write" ? [] : stepsOf(spec, args, keys);
     if (!steps.every((step) => isSimple(step.spec))) return false;
     this.#keepOutContended(keys, route);
     const contended = keys.filter((key) => this.#keptOut.hasAny([key]));
@@ -117,13 +117,13 @@ function awaitsTurnOn(
   return keys.every((key) => named.includes(key));
 }
 
-/** The commands of an `EXEC`; any other command itself. */
-function stepsOf(spec: CommandSpec, args: Args): Step[] {
+/** The commands of an `EXEC`; any other command itself, with its `keys`. */
+function stepsOf(spec: CommandSpec, args: Args, keys: readonly Key[]): Step[] {
+  if (spec.name !== "TRANSACT") return [{ spec, keys }];
   const steps: Step[] = [];
   const add = (step: BundledCommand) =>
     steps.push({ spec: step.spec, keys: namedKeys(step.spec, step.args) });
-  if (spec.name === "TRANSACT") visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
-  else add({ spec, args });
+  visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
   return steps;
 }
 

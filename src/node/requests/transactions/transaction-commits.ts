@@ -9,7 +9,7 @@ import { ByteWriter } from "../../../codec/byte-writer.js";
 import { malformedAnswer } from "../../../commands/errors.js";
 import { OK, type Reply, Slice } from "../../../commands/reply.js";
 import { type Args, type Entry, makeArgs, type ValueType } from "../../../commands/types.js";
-import type { Key } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId, NodeId } from "../../../core/ids.js";
 import { within } from "../../../core/within.js";
@@ -36,6 +36,7 @@ import { gatherAll } from "../gather.js";
 import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "../reads/snapshot-reads.js";
 import type { Requests } from "../requests.js";
+import { ConfirmedCommits } from "./confirmed-commits.js";
 import type { Prefixes } from "./guards.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
 
@@ -78,8 +79,6 @@ interface Attempt extends Required<Commit> {
 }
 
 const PAUSE_MS_MAX = 20;
-/** A commit is forgotten together with others: nobody waits for it, and each round costs a write to the log. */
-const FORGET_AFTER_MS = 50;
 /** The replica on this node is waited for so long to have what was committed. */
 const CATCH_UP_MS = 200;
 /** When so much of a transaction is encoded, its other parts wait for the next turn of the event loop. */
@@ -99,9 +98,7 @@ export class TransactionCommits {
   readonly #writer = new ByteWriter(1024);
   /** Keys from when they are prepared until their partitions have heard of the end. */
   readonly #underWay = new EndingKeys();
-  /** Commits that all participants have confirmed, to be forgotten with the next ones. */
-  readonly #confirmed: { readonly id: TransactionId; readonly parts: readonly Part[] }[] = [];
-  #isForgetDue = false;
+  readonly #confirmed: ConfirmedCommits;
 
   constructor(requests: Requests, clock: Clock, random: Random, self: NodeId) {
     this.#requests = requests;
@@ -111,6 +108,7 @@ export class TransactionCommits {
     this.#generation = Math.max(0, Math.floor(clock.wallMs()));
     this.#firstGeneration = this.#generation;
     this.#nextId = random.id48();
+    this.#confirmed = new ConfirmedCommits(clock, (id, group) => this.#send(TXN_FORGET, id, [{ group }]));
   }
 
   /** Whether no transaction of this node has any of these keys. */
@@ -309,7 +307,7 @@ export class TransactionCommits {
     const telling = this.#tell(TXN_COMMIT, id, groups, level).then((isTold) => {
       // Those that could not be told find out by asking the others, who must remember until then.
       if (isTold) {
-        this.#forgetSoon(id, parts);
+        this.#confirmed.add(id, groups);
         this.#requests.unappliedCommits.add(id, groups, onShown);
       } else onShown();
       onOver();
@@ -322,24 +320,6 @@ export class TransactionCommits {
     const isTold = await within(this.#clock, limitMs, telling);
     if (isTold !== true) throw notEverywhere();
     return "committed";
-  }
-
-  #forgetSoon(id: TransactionId, parts: readonly Part[]): void {
-    this.#confirmed.push({ id, parts });
-    if (this.#isForgetDue) return;
-    this.#isForgetDue = true;
-    this.#clock.after(FORGET_AFTER_MS, () => {
-      this.#isForgetDue = false;
-      for (const each of this.#confirmed.splice(0)) this.#send(TXN_FORGET, each.id, each.parts);
-    });
-  }
-
-  /** In a row of transactions on the same partitions each is forgotten with the next, in the same entries of their logs. */
-  #forgetWith(groups: readonly GroupId[]): void {
-    const last = this.#confirmed.at(-1);
-    if (last === undefined || !last.parts.every(({ group }) => groups.includes(group))) return;
-    this.#confirmed.pop();
-    this.#send(TXN_FORGET, last.id, last.parts);
   }
 
   /** Some partition may or may not have voted: it is asked again, and says no unless it has. */
@@ -377,7 +357,7 @@ export class TransactionCommits {
   async #prepare(id: TransactionId, parts: readonly Part[], terms: Terms): Promise<Reply[]> {
     const { wantsValues, hold, guarded } = terms;
     const participants = groupsOf(parts);
-    this.#forgetWith(participants);
+    for (const group of participants) this.#confirmed.forgetIn(group);
     return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
       const holder =
         hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;
@@ -399,8 +379,8 @@ export class TransactionCommits {
   }
 
   /** As `#tell`, without waiting. */
-  #send(command: NodeCommandSpec, id: TransactionId, parts: readonly Part[]): void {
-    const args = makeArgs([command.name, id]);
+  #send(command: NodeCommandSpec, id: TransactionId, parts: readonly Pick<Part, "group">[]): void {
+    const args = makeArgs([command.name, id], allocUnsafeBytes);
     const sink = { onReply: () => undefined };
     for (const { group } of parts) this.#requests.writeOwn(group, command, args, "majority", sink);
   }

@@ -29,9 +29,15 @@ export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route, held?: 
 export function blindParts(writes: readonly StagedWrite[], route: Route): Part[] {
   const parts = new Map<GroupId, Part>();
   for (const write of writes) {
-    const part = partIn(parts, groupOfKey(write.key, route));
-    part.checks.push({ key: write.key, version: ANY_VERSION });
-    part.writes.push(write);
+    const group = groupOfKey(write.key, route);
+    const check = { key: write.key, version: ANY_VERSION };
+    const part = parts.get(group);
+    // Most parts have one key, and a list that grows from empty takes room for seventeen.
+    if (part === undefined) parts.set(group, { group, checks: [check], writes: [write] });
+    else {
+      part.checks.push(check);
+      part.writes.push(write);
+    }
   }
   return [...parts.values()];
 }

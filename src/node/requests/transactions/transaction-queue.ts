@@ -14,6 +14,7 @@
 
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { YoungMap } from "../../../core/young-map.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import { asReply } from "../../protocol/refusal.js";
@@ -90,9 +91,9 @@ export class TransactionQueue implements TurnWork {
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
   /** By how many rounds each is had. */
-  readonly #busy = new Map<Claim, number>();
-  /** Of those that were committed since the last turn. */
-  readonly #moved = new Set<Claim>();
+  readonly #busy = new YoungMap<Claim, number>();
+  /** Of those that were committed since the last turn. Replaced, not cleared: see young-map.ts. */
+  #moved = new Set<Claim>();
   readonly #clients: Gathering;
 
   constructor(host: QueueHost) {
@@ -139,7 +140,7 @@ export class TransactionQueue implements TurnWork {
 
   #wake(): void {
     if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
-    else this.#moved.clear();
+    else this.#moved = new Set();
   }
 
   /** At the end of a turn. The replicas here first apply what they have heard in it, such as the end of the last round. */
@@ -220,7 +221,7 @@ export class TransactionQueue implements TurnWork {
       if (hasClaimIn(this.#busy, queued) || hasClaimIn(awaited, queued)) addClaims(awaited, queued);
       else ready.push(queued);
     }
-    this.#moved.clear();
+    this.#moved = new Set();
     return ready;
   }
 
