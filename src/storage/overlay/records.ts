@@ -47,12 +47,12 @@ const BLOCKS_MAX = 1 << 16;
 
 /** Brief records take a multiple of this, so that one fits many values. */
 const BRIEF_STEP_BYTES = 128;
-/** Those without a value. */
-const BARE_STEP_BYTES = 8;
+/** Those with no value, or one of a few bytes. */
+const SMALL_STEP_BYTES = 8;
 
 /** What a brief record takes. */
 export function briefRecordBytes(key: Key, sizeBytes: number): number {
-  const stepBytes = sizeBytes === 0 ? BARE_STEP_BYTES : BRIEF_STEP_BYTES;
+  const stepBytes = sizeBytes <= SMALL_STEP_BYTES ? SMALL_STEP_BYTES : BRIEF_STEP_BYTES;
   return Math.ceil((HEADER_BYTES + key.length + sizeBytes) / stepBytes) * stepBytes;
 }
 
@@ -87,13 +87,13 @@ export class Records {
   /** As `add`, of a `BRIEF` record: in the place of a free one, if there is one of its size. */
   addBrief(key: Key, room: number): number {
     const sizeBytes = briefRecordBytes(key, room);
-    const free = this.#free[sizeBytes / BARE_STEP_BYTES]?.pop();
+    const free = this.#free[sizeBytes / SMALL_STEP_BYTES]?.pop();
     return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
   }
 
   /** Frees the `FORGOTTEN` record of that key for another. */
   free(position: number, key: Key): void {
-    const steps = (HEADER_BYTES + key.length + this.room(position)) / BARE_STEP_BYTES;
+    const steps = (HEADER_BYTES + key.length + this.room(position)) / SMALL_STEP_BYTES;
     this.#free[steps] ??= [];
     this.#free[steps].push(position);
   }

@@ -408,7 +408,7 @@ export class EventualState {
   }
 
   #replace(key: Key, here: StoredRecord, record: StoredRecord): void {
-    this.#leave(key, here, isTombstone(record));
+    this.#leave(key, here);
     this.#store.put("data", key, record);
     this.#enter(key, record);
   }
@@ -422,7 +422,7 @@ export class EventualState {
   }
 
   #remove(key: Key, here: StoredRecord): void {
-    this.#leave(key, here, false);
+    this.#leave(key, here);
     this.#store.delete("data", key);
     this.#store.delete("meta", leafPrefix(this.#fingerprint.leaf) + key);
   }
@@ -437,7 +437,7 @@ export class EventualState {
   }
 
   /** `here` is no longer the key's record. */
-  #leave(key: Key, here: StoredRecord, staysTombstone: boolean): void {
+  #leave(key: Key, here: StoredRecord): void {
     // First what is read of it, then what is written.
     this.#toggle(key, here);
     const wasPlain = isPlain(here);
@@ -449,12 +449,13 @@ export class EventualState {
     if (expiresAtMs !== 0) this.#store.delete("expiry", expiryKey(expiresAtMs, key));
     if (!wasTombstone) return;
     this.#tombstones -= 1;
-    if (!staysTombstone) this.#store.delete("meta", TOMBSTONE_PREFIX + key);
+    this.#store.delete("meta", TOMBSTONE_PREFIX + key);
   }
 
   #addTombstone(key: Key): void {
     this.#tombstones += 1;
-    const { bytes, start } = this.#store.reserve("meta", TOMBSTONE_PREFIX + key, MARK_BYTES);
+    // Brief: each round would else pass all that have gone since the last checkpoint.
+    const { bytes, start } = this.#store.reserveBrief("meta", TOMBSTONE_PREFIX + key, MARK_BYTES);
     bytes.writeUIntBE(this.#nextMark, start, MARK_BYTES);
     this.#nextMark += 1;
   }
