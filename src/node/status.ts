@@ -20,7 +20,7 @@ import { type ClusterMap, type Keyspace, type Member, partitionReplica } from ".
 import { partitionsOf } from "./cluster/map/members.js";
 import { isPublic, splitsIn } from "./cluster/map/split-map.js";
 import { type EventualSource, eventualReplicaInfo, replicationInfo } from "./eventual/status.js";
-import { averageTimeToLive } from "./partition/expiry-estimate.js";
+import { averageTimeToLive, typicalTables } from "./partition/expiry-estimate.js";
 import { sampleKeys } from "./partition/key-sample.js";
 import { measureIn } from "./partition/record-size.js";
 import type {
@@ -102,11 +102,6 @@ export function mapInfos(
   };
 }
 
-/** Partitions whose times to live are looked at: keys are spread over them by chance. */
-const SAMPLED_PARTITIONS = 4;
-/** One with so many expiries stands for all. To read it may take a look at each that has changed since the last checkpoint. */
-const TYPICAL_KEYS_MIN = 256;
-
 /** From the replicas that this node holds. */
 export function expiryInfo(source: StatusSource, keyspace: KeyspaceId, nowMs: number): ExpiryInfo {
   const partitions = source.map.keyspaces.find(({ id }) => id === keyspace)?.partitions ?? 0;
@@ -116,9 +111,7 @@ export function expiryInfo(source: StatusSource, keyspace: KeyspaceId, nowMs: nu
   const here = stores.filter((store) => store !== undefined);
   const keys = here.reduce((sum, store) => sum + store.count("expiry"), 0);
   if (keys === 0) return { keys: 0, averageTtlMs: 0 };
-  const expiring = here.filter((store) => store.count("expiry") > 0);
-  const typical = expiring.find((store) => store.count("expiry") >= TYPICAL_KEYS_MIN);
-  const sampled = typical === undefined ? expiring.slice(0, SAMPLED_PARTITIONS) : [typical];
+  const sampled = typicalTables(here);
   const sumMs = sampled.reduce((sum, store) => sum + averageTimeToLive(store, nowMs), 0);
   return {
     keys: Math.round((keys * partitions) / here.length),

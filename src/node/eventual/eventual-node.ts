@@ -193,6 +193,7 @@ export class EventualNode {
 
   /** The node stops: nothing is asked of others any more. */
   stop(): void {
+    this.replicas.stop();
     this.splits.close();
     this.commands.close();
   }

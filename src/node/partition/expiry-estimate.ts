@@ -11,8 +11,22 @@ import { dueTime, dueTimeOf } from "./expiry-table.js";
 /** Read at each moment. */
 const SAMPLE = 16;
 const FIRST_SPAN_MS = 1_000;
+const SAMPLED_TABLES_MAX = 4;
+/** A table with so many entries can stand for all. */
+const TYPICAL_ENTRIES_MIN = 256;
 
 type ExpiryTable = Pick<GroupStore, "count" | "range">;
+
+/**
+ * Of the partitions' tables, those that are read: keys are spread over them by chance. Of large ones just one, since it may take a
+ * look at each entry that has gone since the last checkpoint: the median, which no `{tag}` has filled.
+ */
+export function typicalTables(tables: readonly ExpiryTable[]): readonly ExpiryTable[] {
+  const filled = tables.filter((table) => table.count("expiry") > 0);
+  const median = filled.toSorted((a, b) => a.count("expiry") - b.count("expiry")).at(filled.length >>> 1);
+  const isTypical = median !== undefined && median.count("expiry") >= TYPICAL_ENTRIES_MIN;
+  return isTypical ? [median] : filled.slice(0, SAMPLED_TABLES_MAX);
+}
 
 /** The average time until the entries of the `expiry` table are due, in milliseconds; 0 when there are none. */
 export function averageTimeToLive(table: ExpiryTable, nowMs: number): number {

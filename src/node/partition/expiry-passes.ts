@@ -4,8 +4,10 @@
  */
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 
-/** Of one partition in a pass. After so many in all, a turn takes no further partition … */
-const KEYS_MAX = 1_000;
+/** In one pass. */
+const PARTITION_KEYS_MAX = 1_000;
+/** After so many keys a turn takes no further partition … */
+const TURN_KEYS = 500;
 /** … unless that is less than this part of the time that other work has just had: keys must go as fast as clients bring them. */
 const SHARE = 0.5;
 
@@ -37,10 +39,10 @@ export class ExpiryPasses<Partition> {
     const clock = this.#clock;
     const untilMs = clock.monotonicMs() + SHARE * waitedMs;
     this.#cancelRest = undefined;
-    for (let count = 0; count < KEYS_MAX || clock.monotonicMs() < untilMs; ) {
+    for (let count = 0; count < TURN_KEYS || clock.monotonicMs() < untilMs; ) {
       const next = partitions.next();
       if (next.done === true) return;
-      count += this.#expireIn(next.value, KEYS_MAX);
+      count += this.#expireIn(next.value, PARTITION_KEYS_MAX);
     }
     const pausedMs = clock.monotonicMs();
     this.#cancelRest = clock.after(0, () => this.#goOn(partitions, clock.monotonicMs() - pausedMs));

@@ -8,9 +8,16 @@ export function expiryKey(expiresAtMs: number, key: Key): Key {
   return dueTime(expiresAtMs) + key;
 }
 
-/** Of a key that has no line. It is brief: a session gets another due time with each request, and a lock is deleted before its own. */
-export function addExpiry(store: Pick<GroupStore, "reserveBrief">, expiresAtMs: number, key: Key): void {
-  store.reserveBrief("expiry", expiryKey(expiresAtMs, key), 0);
+/** 0 stands for no line. Lines are brief: a session gets another with each request, and a lock is deleted before it is due. */
+export function moveExpiry(
+  store: Pick<GroupStore, "delete" | "reserveBrief">,
+  key: Key,
+  fromMs: number,
+  toMs: number,
+): void {
+  if (fromMs === toMs) return;
+  if (fromMs !== 0) store.delete("expiry", expiryKey(fromMs, key));
+  if (toMs !== 0) store.reserveBrief("expiry", expiryKey(toMs, key), 0);
 }
 
 /** What every line is smaller than that is due before `nowMs`. */

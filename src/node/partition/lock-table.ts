@@ -28,7 +28,7 @@ export class LockTable {
     return this.#holders.get(key);
   }
 
-  /** Its keys are free. */
+  /** Its keys must be free. */
   lock(holder: LockHolder): void {
     if (holder.locked.length === 0) return;
     this.#list();
@@ -38,7 +38,7 @@ export class LockTable {
   /** The same object that has locked them. */
   unlock(holder: LockHolder): void {
     if (holder === this.#unlisted) this.#unlisted = undefined;
-    else if (holder.locked.length > 0) this.#unlist(holder);
+    else if (holder.locked.length > 0) this.#release(holder);
   }
 
   #list(): void {
@@ -49,7 +49,7 @@ export class LockTable {
     this.#listedCount += 1;
   }
 
-  #unlist({ locked }: LockHolder): void {
+  #release({ locked }: LockHolder): void {
     this.#listedCount -= 1;
     if (this.#listedCount === 0) this.#holders.clear();
     else for (const key of locked) this.#holders.delete(key);

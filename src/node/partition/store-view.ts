@@ -19,7 +19,7 @@ import type { GroupStore } from "../../ports/storage-engine.js";
 import type { BeforeImages } from "./before-images.js";
 import type { CopiedEdits } from "./copied-edits.js";
 import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from "./copied-trees.js";
-import { addExpiry, dueKeys, expiryKey } from "./expiry-table.js";
+import { dueKeys, moveExpiry } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
@@ -365,9 +365,7 @@ export class StoreView implements KeyValueView {
   #moveExpiry(key: Key, dueMs: number): void {
     const formerMs = this.#expiryOf(key);
     if (formerMs !== 0 && formerMs <= this.nowMs) this.events?.noteExpired(key);
-    if (formerMs === dueMs) return;
-    if (formerMs !== 0) this.#store.delete("expiry", expiryKey(formerMs, key));
-    if (dueMs !== 0) addExpiry(this.#store, dueMs, key);
+    moveExpiry(this.#store, key, formerMs, dueMs);
   }
 }
 

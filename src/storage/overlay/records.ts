@@ -30,7 +30,7 @@ export const DELETED = 1;
 export const OUTDATED = 2;
 /** The key has an older record. */
 export const AGAIN = 4;
-/** Nothing below has the key, which will soon go: then the record is free for another such. */
+/** Nothing below has the key, which may soon go: it then needs no tombstone. */
 export const BRIEF = 8;
 /** Of a brief record whose key has gone: every walk skips it. */
 export const FORGOTTEN: number = OUTDATED | AGAIN;

@@ -123,8 +123,13 @@ export class EventualReplicas implements ReplicaHost {
     for (const replica of this.#replicas.values()) replica.onCheckpointed();
   }
 
-  async close(): Promise<void> {
+  /** No more sweeps come: what the last has begun is left. */
+  stop(): void {
     this.#expiry.cancel();
+  }
+
+  async close(): Promise<void> {
+    this.stop();
     for (const replica of this.#replicas.values()) await replica.close();
   }
 

@@ -52,7 +52,7 @@ import {
   PREFETCH_KEYS_MAX,
   type StoredValue,
 } from "../../../ports/storage-engine.js";
-import { addExpiry, dueKeys, expiryKey } from "../../partition/expiry-table.js";
+import { dueKeys, moveExpiry } from "../../partition/expiry-table.js";
 import { FingerprintSeal, type SealedState } from "./fingerprint-seal.js";
 import { Hints } from "./hints.js";
 import { decodeInheritance } from "./inheritance.js";
@@ -72,6 +72,9 @@ const TOMBSTONE_PREFIX = "t";
 const MARK_BYTES = 6;
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
+
+/** Of its line in the `expiry` table; 0 when it has none. */
+const dueMsOf = (record: StoredRecord): number => (isValue(record) ? expiresAtOf(record) : 0);
 
 export class EventualState {
   readonly self: ReplicaId;
@@ -402,13 +405,16 @@ export class EventualState {
   // --- Records and what leads to them ---
 
   #put(key: Key, record: StoredRecord): void {
+    moveExpiry(this.#store, key, 0, dueMsOf(record));
     this.#store.put("data", key, record);
     this.#enter(key, record);
     this.#store.put("meta", leafPrefix(this.#fingerprint.leaf) + key, NO_VALUE);
   }
 
   #replace(key: Key, here: StoredRecord, record: StoredRecord): void {
+    const formerMs = dueMsOf(here);
     this.#leave(key, here);
+    moveExpiry(this.#store, key, formerMs, dueMsOf(record));
     this.#store.put("data", key, record);
     this.#enter(key, record);
   }
@@ -422,7 +428,9 @@ export class EventualState {
   }
 
   #remove(key: Key, here: StoredRecord): void {
+    const formerMs = dueMsOf(here);
     this.#leave(key, here);
+    moveExpiry(this.#store, key, formerMs, 0);
     this.#store.delete("data", key);
     this.#store.delete("meta", leafPrefix(this.#fingerprint.leaf) + key);
   }
@@ -431,8 +439,6 @@ export class EventualState {
     this.#toggle(key, record);
     if (!isPlain(record)) this.#composed += 1;
     if (isThere(record)) this.#live += 1;
-    const expiresAtMs = isValue(record) ? expiresAtOf(record) : 0;
-    if (expiresAtMs !== 0) addExpiry(this.#store, expiresAtMs, key);
     if (isTombstone(record)) this.#addTombstone(key);
   }
 
@@ -442,11 +448,9 @@ export class EventualState {
     this.#toggle(key, here);
     const wasPlain = isPlain(here);
     const wasThere = isThere(here);
-    const expiresAtMs = isValue(here) ? expiresAtOf(here) : 0;
     const wasTombstone = isTombstone(here);
     if (!wasPlain) this.#composed -= 1;
     if (wasThere) this.#live -= 1;
-    if (expiresAtMs !== 0) this.#store.delete("expiry", expiryKey(expiresAtMs, key));
     if (!wasTombstone) return;
     this.#tombstones -= 1;
     this.#store.delete("meta", TOMBSTONE_PREFIX + key);

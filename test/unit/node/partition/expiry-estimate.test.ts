@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Key } from "../../../../src/core/bytes.js";
-import { averageTimeToLive } from "../../../../src/node/partition/expiry-estimate.js";
+import { averageTimeToLive, typicalTables } from "../../../../src/node/partition/expiry-estimate.js";
 import { expiryKey } from "../../../../src/node/partition/expiry-table.js";
 import type { GroupStore, StoredValue } from "../../../../src/ports/storage-engine.js";
 
@@ -44,4 +44,13 @@ test("the average time to live is that of the keys, whether they lie evenly or i
     assert.ok(table.reads < 400, `${name}: ${table.reads} reads`);
   }
   assert.equal(averageTimeToLive(tableOf([]), NOW_MS), 0);
+});
+
+test("of large tables the median is read, and of small ones several, whatever one tag has filled", () => {
+  const sampled = (counts: readonly number[]) => {
+    const tables = counts.map((length) => tableOf(Array.from({ length }, (_, i) => i + 1)));
+    return typicalTables(tables).map((table) => table.count("expiry"));
+  };
+  assert.deepEqual(sampled([900, 310, 300]), [310]);
+  assert.deepEqual(sampled([0, 900, 20, 21, 22, 23]), [900, 20, 21, 22]);
 });

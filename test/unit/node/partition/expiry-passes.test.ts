@@ -33,7 +33,7 @@ function startPass(due: readonly number[]) {
 }
 
 test("partitions with few due keys share a turn", () => {
-  assert.equal(startPass(listOf(100, () => 5)).atOnce, 100);
+  assert.equal(startPass(listOf(100, () => 4)).atOnce, 100);
 });
 
 test("one with many has a turn, and several do when clients have taken long", () => {

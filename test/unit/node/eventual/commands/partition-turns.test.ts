@@ -119,7 +119,7 @@ test("the window of a connection's reads lasts from one run to the next", async 
   assert(three.tookMs < 2 * one.tookMs, `${three.tookMs} ms, and ${one.tookMs} ms for one run`);
 });
 
-test("with silent replicas a long pipeline fails as soon as a short one, and what is refused is not written", async () => {
+test("with silent replicas ten pairs fail as soon as two, and what is refused is not written", async () => {
   const run = async (count: number) => {
     const { cluster, send } = await start(QUORUM);
     const [self, ...others] = cluster.nodes;
@@ -135,4 +135,12 @@ test("with silent replicas a long pipeline fails as soon as a short one, and wha
   assert(long.tookMs < 1.1 * short.tookMs, `${long.tookMs} ms, and ${short.tookMs} ms for two pairs`);
   assert.deepEqual(long.codes, [...short.codes, ...listOf(16, () => "NO_QUORUM")]);
   assert.equal(long.value, "1!");
+});
+
+test("a read that fails at once has none behind it refused", async (t) => {
+  const { send } = await start(QUORUM);
+  const failure = new MinikeyError("NO_QUORUM", "a connection broke");
+  const reads = t.mock.method(RecordReads.prototype, "readAtLevel").mock;
+  reads.mockImplementationOnce((_spec, _args, _route, done) => done(failure));
+  assert.deepEqual((await send(pairs(["k"], 3))).answers, ["OK", failure, ...answersToPairs(3).slice(2)]);
 });
