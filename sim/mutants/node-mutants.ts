@@ -132,9 +132,9 @@ const EXPIRY: readonly Mutant[] = [
   {
     name: "expiry-left-behind",
     mistake: "A key that is written anew keeps its old time in the table of what expires.",
-    file: "src/node/partition/store-view.ts",
-    text: 'if (formerMs !== 0) this.#store.delete("expiry", expiryKey(formerMs, key));',
-    replacement: 'if (dueMs === 0) this.#store.delete("expiry", expiryKey(formerMs, key));',
+    file: "src/node/partition/expiry-table.ts",
+    text: 'if (fromMs !== 0) store.delete("expiry"',
+    replacement: 'if (toMs === 0) store.delete("expiry"',
     attack: ANY,
   },
   {
