@@ -249,6 +249,14 @@ export class ContextOrder {
     this.finish(kind);
   }
 
+  /** A read that has started gets no place after all. No write starts until the function is called that this returns. */
+  holdWrites(): () => void {
+    const claim: Claim = { kind: "slots-read", slots: new Set(), holdsWrites: true };
+    this.#count(claim.kind, 1);
+    this.claim(claim);
+    return () => this.release(claim);
+  }
+
   /** For a slots write that has started, beside which no read does: calls `run` once the reads before it are answered. */
   afterReads(run: () => void): void {
     if (this.#reads + this.#slotsReads === 0) run();

@@ -20,7 +20,7 @@ import { ONCE } from "../../partition/node-commands.js";
 import type { CommandKind, ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
-import { answer } from "../../protocol/pending.js";
+import { answer, releasing } from "../../protocol/pending.js";
 import { partitionFor } from "../../requests/dispatch/admission.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import { type Done, gatherAll } from "../../requests/gather.js";
@@ -132,7 +132,7 @@ export class EventualCoordinator {
       const replica = read === "one" ? this.#host.replica(group) : undefined;
       if (replica?.isComplete === true && kind === "read" && this.#retryQueue.isWaiting(group)) {
         // Its turn came late: a write of the context may be among those that wait.
-        this.#readAfterWaiting(spec, copyArgs(args), group, context, sink);
+        this.#readAfterWaiting(spec, copyArgs(args), group, context, holdingWrites(context, sink));
         return;
       }
       const isBehindWrite = (context.order?.lastWrite(group) ?? 0) > (replica?.merged ?? 0);
@@ -141,7 +141,8 @@ export class EventualCoordinator {
       } else if (replica?.isComplete === true) {
         answer(sink, context, kind, runCommand(spec, replica.viewAt(this.#host.nowMs()), args));
       } else {
-        this.#readElsewhere(spec, args, group, route, (reply) => answer(sink, context, kind, reply));
+        const asker = kind === "read" ? holdingWrites(context, sink) : sink;
+        this.#readElsewhere(spec, args, group, route, (reply) => answer(asker, context, kind, reply));
       }
     } else if (spec.opcode === ONCE.opcode) {
       this.#partitions.writeOnce(args, group, write, keeping(args, kind, context, sink));
@@ -313,6 +314,10 @@ export class EventualCoordinator {
     this.#requests.close();
   }
 }
+
+/** For a read that was to have its place on the replica here, and may be asked of another: it could show later writes there. */
+const holdingWrites = ({ order }: RequestContext, sink: ReplySink): ReplySink =>
+  order === undefined ? sink : releasing(sink, order.holdWrites());
 
 /** What answers a command whose arguments are kept until then: its connection pauses when that is much. */
 function keeping({ bytesUsed }: Args, kind: CommandKind, context: RequestContext, sink: ReplySink): Done {

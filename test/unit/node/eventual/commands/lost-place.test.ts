@@ -1,0 +1,27 @@
+/** Commands that came while this node had a replica, and whose turn comes when it has gone. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newContext } from "../../../../../sim/cluster/client.js";
+import { EventualCoordinator } from "../../../../../src/node/eventual/commands/coordinator.js";
+import { PartitionCommands } from "../../../../../src/node/eventual/commands/partition-commands.js";
+import { keysApart, pass, until } from "../../scenario.js";
+import { eventualCluster } from "../eventual-cluster.js";
+
+test("reads that have lost their places are passed on together, and a write waits for their answers", async (t) => {
+  const { cluster, keyspace } = await eventualCluster(1, { storage: "model", distanceMs: 5 });
+  await pass(cluster, 1_000);
+  t.mock.method(EventualCoordinator.prototype, "isDirect", () => true);
+  const forwarded = t.mock.method(PartitionCommands.prototype, "forward").mock;
+  const [key] = keysApart(3, 1);
+  const passedOnByAnswer: string[] = [];
+  for (const sim of cluster.nodes) {
+    forwarded.resetCalls();
+    const context = newContext({ keyspace });
+    const counts: number[] = [];
+    for (const command of [`GET ${key}`, `GET ${key}`, `SET ${key} later`])
+      cluster.submissions.submit(sim, command.split(" "), context, () => counts.push(forwarded.callCount()));
+    await until(cluster, "all are answered", () => counts.length === 3);
+    passedOnByAnswer.push(counts.join());
+  }
+  assert.deepEqual(passedOnByAnswer.sort(), ["0,0,0", "2,2,3", "2,2,3"]);
+});
