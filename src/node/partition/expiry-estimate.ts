@@ -19,11 +19,13 @@ type ExpiryTable = Pick<GroupStore, "count" | "range">;
 
 /**
  * Of the partitions' tables, those that are read: keys are spread over them by chance. Of large ones just one, since it may take a
- * look at each entry that has gone since the last checkpoint: the median, which no `{tag}` has filled.
+ * look at each entry that has gone since the last checkpoint: the median, as a `{tag}` may have filled the largest.
  */
 export function typicalTables(tables: readonly ExpiryTable[]): readonly ExpiryTable[] {
   const filled = tables.filter((table) => table.count("expiry") > 0);
-  const median = filled.toSorted((a, b) => a.count("expiry") - b.count("expiry")).at(filled.length >>> 1);
+  const median = filled
+    .toSorted((a, b) => a.count("expiry") - b.count("expiry"))
+    .at((filled.length - 1) >> 1);
   const isTypical = median !== undefined && median.count("expiry") >= TYPICAL_ENTRIES_MIN;
   return isTypical ? [median] : filled.slice(0, SAMPLED_TABLES_MAX);
 }

@@ -51,6 +51,6 @@ test("of large tables the median is read, and of small ones several, whatever on
     const tables = counts.map((length) => tableOf(Array.from({ length }, (_, i) => i + 1)));
     return typicalTables(tables).map((table) => table.count("expiry"));
   };
-  assert.deepEqual(sampled([900, 310, 300]), [310]);
+  assert.deepEqual(sampled([900, 310, 300, 320]), [310]);
   assert.deepEqual(sampled([0, 900, 20, 21, 22, 23]), [900, 20, 21, 22]);
 });
