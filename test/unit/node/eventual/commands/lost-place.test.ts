@@ -14,13 +14,21 @@ test("reads that have lost their places are passed on together, and a write wait
   const forwarded = t.mock.method(PartitionCommands.prototype, "forward").mock;
   const [key] = keysApart(3, 1);
   const passedOnByAnswer: string[] = [];
+  let before: string | null = null;
   for (const sim of cluster.nodes) {
     forwarded.resetCalls();
     const context = newContext({ keyspace });
     const counts: number[] = [];
-    for (const command of [`GET ${key}`, `GET ${key}`, `SET ${key} later`])
-      cluster.submissions.submit(sim, command.split(" "), context, () => counts.push(forwarded.callCount()));
+    const replies: unknown[] = [];
+    for (const command of [`GET ${key}`, `GET ${key}`, `SET ${key} ${sim.id}`]) {
+      cluster.submissions.submit(sim, command.split(" "), context, (reply) => {
+        replies.push(reply);
+        counts.push(forwarded.callCount());
+      });
+    }
     await until(cluster, "all are answered", () => counts.length === 3);
+    assert.deepEqual(replies, [before, before, "OK"]);
+    before = sim.id;
     passedOnByAnswer.push(counts.join());
   }
   assert.deepEqual(passedOnByAnswer.sort(), ["0,0,0", "2,2,3", "2,2,3"]);
