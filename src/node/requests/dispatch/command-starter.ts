@@ -54,7 +54,7 @@ export class CommandStarter implements ReadStarter {
     if (route.eventual !== undefined) this.#parts.eventual.start(command);
     else if (kind === "slots-read" || kind === "query") this.#startSlotsRead(command, kind);
     else if (kind === "slots-write") this.#startSlotsWrite(keepCommand(command));
-    else if (kind === "script") this.startAsScript(keepCommand(command));
+    else if (kind === "script") this.#startScript(keepCommand(command));
     else if (this.#takeovers.isUnderWay(route)) this.#startAfterTakeover(command);
     else this.#startPlain(command);
   }
@@ -224,8 +224,13 @@ export class CommandStarter implements ReadStarter {
     });
   }
 
-  /** A script, or what counts as one (script-company.ts), that was kept. All before it is answered, but for other scripts. */
+  /** A command that was kept, and counts as a script (script-company.ts). */
   startAsScript(command: PlacedCommand): void {
+    this.#startScript(command);
+  }
+
+  /** All that came before it is answered, but for other scripts. */
+  #startScript(command: PlacedCommand): void {
     const order = (command.context.order ??= new ContextOrder());
     const transaction = new OrderedTransaction(command, order, this.#requests.earlier);
     this.#takeovers.whenOver(command.route, () => this.#coordinator.transact(transaction));

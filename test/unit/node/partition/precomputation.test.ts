@@ -55,8 +55,8 @@ class Replica {
     store.peek = (table, key) => store.get(table, key);
     const reserveBrief = store.reserveBrief.bind(store);
     store.reserveBrief = (table, key, sizeBytes) => {
-      assert.ok(!store.has(table, key), "a new page is not there yet");
-      this.storedAtOnce += 1;
+      assert.ok(!store.has(table, key), "a brief key is not there yet");
+      if (table === "meta") this.storedAtOnce += 1;
       return reserveBrief(table, key, sizeBytes);
     };
     this.#store = store;
