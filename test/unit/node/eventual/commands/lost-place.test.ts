@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import { EventualCoordinator } from "../../../../../src/node/eventual/commands/coordinator.js";
 import { PartitionCommands } from "../../../../../src/node/eventual/commands/partition-commands.js";
+import { RetryQueue } from "../../../../../src/node/eventual/commands/retry-queue.js";
 import { keysApart, pass, until } from "../../scenario.js";
 import { eventualCluster } from "../eventual-cluster.js";
 
@@ -32,4 +33,21 @@ test("reads that have lost their places are passed on together, and a write wait
     passedOnByAnswer.push(counts.join());
   }
   assert.deepEqual(passedOnByAnswer.sort(), ["0,0,0", "2,2,3", "2,2,3"]);
+});
+
+test("a write waits for a read that waits behind retries, after which the replica may have gone", async (t) => {
+  const { cluster, keyspace } = await eventualCluster(1, { nodes: 1, replicas: 1, storage: "model" });
+  await pass(cluster, 1_000);
+  t.mock.method(EventualCoordinator.prototype, "isDirect", () => true);
+  const retries = t.mock.method(RetryQueue.prototype, "isWaiting", () => true).mock;
+  const starts = t.mock.method(EventualCoordinator.prototype, "start").mock;
+  const context = newContext({ keyspace });
+  const replies: unknown[] = [];
+  for (const command of ["GET key", "SET key later"])
+    cluster.submissions.submit(cluster.nodes[0], command.split(" "), context, (reply) => replies.push(reply));
+  await pass(cluster, 100);
+  assert.equal(starts.callCount(), 1);
+  retries.restore();
+  await until(cluster, "both are answered", () => replies.length === 2);
+  assert.deepEqual(replies, [null, "OK"]);
 });
