@@ -132,6 +132,29 @@ describe("storage engine on LMDB: reads", () => {
   });
 });
 
+describe("keys that come and go between two checkpoints on LMDB", () => {
+  for (const [what, life] of [
+    ["locks", ["SET # owner NX PX 30000", "DEL #"]],
+    ["jobs that grow", ["HSET # data 1", `HSET # result ${"r".repeat(50)}`, "DEL #"]],
+  ] as const) {
+    it(`${what} leave nothing for a scan to pass, and their memory to the next`, async (t) => {
+      const engine = await openEngine(t);
+      const store = (await openGroup(engine, 1)) as LmdbGroupStore;
+      const view = new StoreView(store, 1024);
+      const run = (...words: string[]) => runCommand(COMMANDS.byName(words[0])!, view, makeArgs(words));
+      run("SET", "saved", "v");
+      await engine.checkpoint();
+      for (let i = 0; i < 10_000; i += 1) {
+        for (const command of life) run(...command.replace("#", `key:${i}`).split(" "));
+      }
+      assert.equal(view.revision, 1 + 10_000 * life.length);
+      assert.deepEqual([...view.storedKeys(undefined)], ["saved"]);
+      assert.equal(store.tables[0].visits, 1);
+      assert.ok(engine.unsavedBytes() < 20_000, `${engine.unsavedBytes()} bytes`);
+    });
+  }
+});
+
 describe("a queue of many pages on LMDB", () => {
   it("takes no more memory however often it is written, and gives all back", async (t) => {
     const engine = await openEngine(t);

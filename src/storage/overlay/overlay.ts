@@ -13,15 +13,15 @@
  * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
  * until the overlay is dropped, and is read where it lies.
  *
- * A brief key is one that nothing below has and that may soon go, like a collection's page or the due time of a session. A small
- * one leaves no tombstone when it is deleted. Its record is used again, unless a range has listed the key.
+ * A brief key is one that is known to be in no level below, like a lock that was just taken. It leaves no tombstone when it is
+ * deleted. A small record that it leaves is used again, unless a range has listed the key.
  *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
  * notes whether the levels below have it, when the writer happens to know; the others are asked about once,
  * when somebody counts.
  *
  * Invariants:
- * - a key has one record that is not `OUTDATED`, and one that is not `AGAIN`, the first;
+ * - a key has one record that is not `OUTDATED`, and one that is not `AGAIN`, the oldest;
  * - `live` is the number of keys whose newest value is no tombstone;
  * - `below` is the number of keys that the levels below have, without those still in doubt;
  * - a cleared overlay hides everything below, so `below` is 0 and nothing is in doubt.
@@ -36,13 +36,13 @@ import { PrefetchedKeys } from "./prefetched-keys.js";
 import {
   AGAIN,
   BRIEF,
-  briefRecordBytes,
   DELETED,
   FORGOTTEN,
   OUTDATED,
   type RecordBlock,
   Records,
   RecordWalk,
+  roundedRoom,
 } from "./records.js";
 import { SortedKeys, type SortedKeysCursor } from "./sorted-keys.js";
 
@@ -181,8 +181,11 @@ export class Overlay {
       return records.reserve(position, sizeBytes);
     }
     const isSmall = sizeBytes * GROWTH <= IN_PLACE_BYTES_MAX;
-    const newest = records.add(key, isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes, AGAIN);
-    records.setFlags(position, flags | OUTDATED);
+    const newRoom = isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes;
+    const isBrief = (flags & BRIEF) !== 0;
+    const newest = records.add(key, newRoom, isBrief ? BRIEF : AGAIN);
+    if (isBrief) this.#dropRecord(key, position);
+    else records.setFlags(position, flags | OUTDATED);
     this.#places[2 * this.#placeOf(this.#hash.of(key), position) + 1] = newest + 1;
     this.#remember(key, newest);
     return records.reserve(newest, sizeBytes);
@@ -191,17 +194,15 @@ export class Overlay {
   /** Room for the value of a key that is not in the overlay yet. */
   add(key: Key, sizeBytes: number, below: Below): StoredValue {
     this.#live += 1;
-    const position = this.#records.add(key, sizeBytes, 0);
+    const position = this.#records.add(key, sizeBytes, below === BELOW_ABSENT ? BRIEF : 0);
     this.#enter(key, position, below);
     return this.#records.reserve(position, sizeBytes);
   }
 
   /** As `add`, of a key that the levels below do not have, and that is likely to go soon. */
   addBrief(key: Key, sizeBytes: number): StoredValue {
-    // A large value is read where it lies, so its place is never another's.
-    if (briefRecordBytes(key, sizeBytes) > IN_PLACE_BYTES_MAX) return this.add(key, sizeBytes, BELOW_ABSENT);
     this.#live += 1;
-    const position = this.#records.addBrief(key, sizeBytes);
+    const position = this.#records.add(key, roundedRoom(key, sizeBytes), BRIEF);
     this.#enter(key, position, BELOW_ABSENT);
     return this.#records.reserve(position, sizeBytes);
   }
@@ -235,12 +236,19 @@ export class Overlay {
   /** As if the key had never been written. */
   #forget(key: Key, position: number): void {
     this.#vacate(this.#placeOf(this.#hash.of(key), position));
-    this.#records.setFlags(position, FORGOTTEN);
-    // A new key in a record before that end would never be sorted.
-    if (position < this.#sortedEnd) this.#sorted.delete(key);
-    else this.#records.free(position, key);
+    this.#dropRecord(key, position);
     this.#remember(key, -1);
     this.#size -= 1;
+  }
+
+  /** Of a brief key. */
+  #dropRecord(key: Key, position: number): void {
+    const records = this.#records;
+    records.setFlags(position, FORGOTTEN);
+    // A new key in a record before that end would never be sorted.
+    if (position < this.#sortedEnd) this.#sorted.delete(key);
+    // A large value is read where it lies, so its place is never another's.
+    else if (records.room(position) <= IN_PLACE_BYTES_MAX) records.free(position, key);
   }
 
   /** Hides everything below and forgets what was written. */

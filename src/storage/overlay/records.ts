@@ -30,9 +30,9 @@ export const DELETED = 1;
 export const OUTDATED = 2;
 /** The key has an older record. */
 export const AGAIN = 4;
-/** Nothing below has the key, which may soon go: it then needs no tombstone. */
+/** Nothing below has the key, so it needs no tombstone. It has no other record. */
 export const BRIEF = 8;
-/** Of a brief record whose key has gone: every walk skips it. */
+/** Of a brief record whose key has gone, or has outgrown it: every walk skips it. */
 export const FORGOTTEN: number = OUTDATED | AGAIN;
 
 const HEADER_BYTES = 12;
@@ -45,15 +45,15 @@ const BLOCK_BYTES_MAX = 256 * 1024;
 /** 16 GiB. */
 const BLOCKS_MAX = 1 << 16;
 
-/** Brief records take a multiple of this, so that one fits many values. */
-const BRIEF_STEP_BYTES = 128;
-/** Those with no value, or one of a few bytes. */
-const SMALL_STEP_BYTES = 8;
+/** Records take a multiple of this. */
+const STEP_BYTES = 8;
+const COARSE_STEP_BYTES = 128;
 
-/** What a brief record takes. */
-export function briefRecordBytes(key: Key, sizeBytes: number): number {
-  const stepBytes = sizeBytes <= SMALL_STEP_BYTES ? SMALL_STEP_BYTES : BRIEF_STEP_BYTES;
-  return Math.ceil((HEADER_BYTES + key.length + sizeBytes) / stepBytes) * stepBytes;
+/** Room for a value in a record of one of few sizes, which fits many others once it is free. */
+export function roundedRoom(key: Key, sizeBytes: number): number {
+  if (sizeBytes <= STEP_BYTES) return sizeBytes;
+  const frontBytes = HEADER_BYTES + key.length;
+  return Math.ceil((frontBytes + sizeBytes) / COARSE_STEP_BYTES) * COARSE_STEP_BYTES - frontBytes;
 }
 
 /** A block, filled up to `length`. */
@@ -69,7 +69,7 @@ export class Records {
   #words: Int32Array[] = [];
   #lengths: number[] = [];
   #nextBlockBytes = FIRST_BLOCK_BYTES;
-  /** Positions of free records, by their size in the smaller steps. */
+  /** Positions of free records, by their size in steps. */
   #free: (number[] | undefined)[] = [];
   /** Memory taken. */
   sizeBytes = 0;
@@ -78,22 +78,17 @@ export class Records {
     this.#pool = pool;
   }
 
-  /** Appends a record with room for a value of `room` bytes, none yet; returns its position. */
+  /** Makes a record with room for a value of `room` bytes, none yet, in a free one of its size or at the end; returns its position. */
   add(key: Key, room: number, flags: number): number {
     const sizeBytes = (HEADER_BYTES + key.length + room + 7) & ~7;
-    return this.#begin(this.#append(sizeBytes), sizeBytes, key, flags);
-  }
-
-  /** As `add`, of a `BRIEF` record: in the place of a free one, if there is one of its size. */
-  addBrief(key: Key, room: number): number {
-    const sizeBytes = briefRecordBytes(key, room);
-    const free = this.#free[sizeBytes / SMALL_STEP_BYTES]?.pop();
-    return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, BRIEF);
+    const steps = sizeBytes / STEP_BYTES;
+    const free = steps < this.#free.length ? this.#free[steps]?.pop() : undefined;
+    return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, flags);
   }
 
   /** Frees the `FORGOTTEN` record of that key for another. */
   free(position: number, key: Key): void {
-    const steps = (HEADER_BYTES + key.length + this.room(position)) / SMALL_STEP_BYTES;
+    const steps = (HEADER_BYTES + key.length + this.room(position)) / STEP_BYTES;
     this.#free[steps] ??= [];
     this.#free[steps].push(position);
   }

@@ -102,12 +102,19 @@ describe("overlay", () => {
           const overlay = newOverlay();
           let below = new Set(keysBelow);
           const written = new Map<Key, string | undefined>();
+          /** Known not to be below when they were put: these leave no tombstone. */
+          const brief = new Set<Key>();
           for (const call of sequence) {
             switch (call.do) {
               case "put":
+                write(overlay, below, call);
+                if (call.tells && !below.has(call.key) && !written.has(call.key)) brief.add(call.key);
+                written.set(call.key, textOf(call));
+                break;
               case "delete":
                 write(overlay, below, call);
-                written.set(call.key, call.do === "put" ? textOf(call) : undefined);
+                if (brief.delete(call.key)) written.delete(call.key);
+                else written.set(call.key, undefined);
                 break;
               case "read": {
                 const expected = [...written.keys()].filter((key) => {
@@ -131,6 +138,7 @@ describe("overlay", () => {
               case "clear":
                 overlay.clear();
                 written.clear();
+                brief.clear();
                 below = new Set();
                 break;
             }
