@@ -14,7 +14,7 @@
  * until the overlay is dropped, and is read where it lies.
  *
  * A brief key is one that is known to be in no level below, like a lock that was just taken. It leaves no tombstone when it is
- * deleted. A small record that it leaves is used again, unless a range has listed the key.
+ * deleted. A small record that it leaves is used again, unless keys have been sorted for a range since it was made.
  *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
  * notes whether the levels below have it, when the writer happens to know; the others are asked about once,
@@ -199,7 +199,7 @@ export class Overlay {
     return this.#records.reserve(position, sizeBytes);
   }
 
-  /** As `add`, of a key that the levels below do not have, and that is likely to go soon. */
+  /** As `add` of a brief key, in a record that will fit many others. */
   addBrief(key: Key, sizeBytes: number): StoredValue {
     this.#live += 1;
     const position = this.#records.add(key, roundedRoom(key, sizeBytes), BRIEF);

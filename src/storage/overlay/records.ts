@@ -26,7 +26,7 @@ import type { BlockPool } from "./block-pool.js";
 
 /** Deletes the key. */
 export const DELETED = 1;
-/** It does not count: a newer record of the key follows, or the record is free. */
+/** It does not count: the key has a newer record, or the record is free. */
 export const OUTDATED = 2;
 /** The key has an older record. */
 export const AGAIN = 4;

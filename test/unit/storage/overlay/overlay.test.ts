@@ -64,7 +64,7 @@ function savedBy(overlay: Overlay): Map<Key, string | undefined> {
   return saved;
 }
 
-function put(overlay: Overlay, key: Key, text: string, below: Below = BELOW_ABSENT): void {
+function put(overlay: Overlay, key: Key, text: string, below: Below = BELOW_UNKNOWN): void {
   const value = storedValue(text);
   const sizeBytes = value.end - value.start;
   layOut(overlay.replace(key, sizeBytes) ?? overlay.add(key, sizeBytes, below), value);
@@ -278,10 +278,13 @@ describe("brief keys of an overlay", () => {
     it(`leave a value of ${sizeBytes} bytes that was read alone when the next key comes`, () => {
       const overlay = newOverlay();
       putBrief(overlay, "one", "1".repeat(sizeBytes));
-      const read = overlay.get("one");
+      const deleted = overlay.get("one");
       overlay.bury("one");
       putBrief(overlay, "two", "2".repeat(sizeBytes));
-      assert.equal(valueText(read), "1".repeat(sizeBytes));
+      const outgrown = overlay.get("two");
+      putBrief(overlay, "two", "2".repeat(sizeBytes + 200));
+      putBrief(overlay, "six", "6".repeat(sizeBytes));
+      assert.deepEqual([deleted, outgrown].map(valueText), ["1".repeat(sizeBytes), "2".repeat(sizeBytes)]);
     });
   }
 });
