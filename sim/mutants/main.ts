@@ -13,8 +13,8 @@ import { UnfitError, Workshop } from "./workshop.js";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../../..");
 const MESSAGE_CHARACTERS_MAX = 160;
-/** Of the column: as wide as the longest promise. */
-const PROPERTY_CHARACTERS = 41;
+/** Of the column: wider than the longest promise. */
+const PROPERTY_CHARACTERS = 49;
 const NAME_CHARACTERS = 1 + Math.max(...MUTANTS.map(({ name }) => name.length));
 
 const HELP = `npm run mutants -- [options]

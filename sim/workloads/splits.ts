@@ -17,6 +17,8 @@ export class Splits implements SimWorkload {
   #cancels = 0;
   /** Those that may still come to pass, also when their node has died. */
   #openCancels = 0;
+  /** Requests for a split that are not answered. */
+  readonly #open = new Set<{ readonly node: MinikeyNode }>();
   readonly #consistency: "strong" | "eventual";
 
   constructor(consistency: "strong" | "eventual") {
@@ -52,14 +54,17 @@ export class Splits implements SimWorkload {
       return;
     }
     const cancels = this.#cancels;
+    const request = { node };
+    this.#open.add(request);
     process.deliver(() => {
       // It is refused while the last one is under way, and where no majority can be reached.
       node.splitKeyspace(name, partitions).then(
         () => {
+          this.#open.delete(request);
           if (this.#openCancels > 0 || this.#cancels !== cancels) return;
           this.#promised.set(name, Math.max(partitions, this.#promised.get(name) ?? 0));
         },
-        () => undefined,
+        () => this.#open.delete(request),
       );
     });
   }
@@ -75,7 +80,10 @@ export class Splits implements SimWorkload {
   }
 
   async check({ cluster }: SimLoad): Promise<void> {
-    // The last one may have begun when the cluster was whole again.
+    // The last one may have begun when the cluster was whole again, or be yet to begin.
+    const isAnswered = () =>
+      [...this.#open].every(({ node }) => cluster.nodes.every((sim) => sim.node !== node));
+    assert(await cluster.world.run(SPLIT_LIMIT_MS, isAnswered), "a request for a split was never answered");
     const missing = () =>
       (cluster.newestMap?.keyspaces ?? []).filter(
         ({ name, partitions }) => partitions < (this.#promised.get(name) ?? 0),

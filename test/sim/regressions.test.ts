@@ -15,3 +15,17 @@ for (const { seed, scenario, durationMs, workloads, clients = "nodes", about } o
     assertKept(report, replayCommand(options));
   });
 }
+
+test("a split that is asked for as a life ends is over before its partitions are checked", async () => {
+  const options: SimulationOptions = {
+    ...SCENARIOS.splits.options,
+    seed: 3,
+    storage: "model",
+    clients: "nodes",
+    nodes: 3,
+    faults: ["pause", "delay"],
+    durationMs: 5_000,
+    workloads: ["splits", "transactions", "bundles"],
+  };
+  assertKept(await simulate(options), replayCommand(options));
+});
