@@ -6,6 +6,7 @@ const AWAY: Attack = { scenario: "eventual-away", seedsMax: 100 };
 const FAR: Attack = { scenario: "eventual-far", seedsMax: 100 };
 const MOVES: Attack = { scenario: "eventual-moves", seedsMax: 30 };
 const RACES: Attack = { scenario: "eventual-races", seedsMax: 5_000 };
+const REPAIRS: Attack = { scenario: "eventual-repairs", seedsMax: 100 };
 const CLOCKS: Attack = { scenario: "eventual-clocks", seedsMax: 100 };
 const BEHIND: Attack = {
   scenario: "eventual-behind",
@@ -210,7 +211,7 @@ const DELETIONS: readonly Mutant[] = [
     file: "src/node/eventual/replicas/state.ts",
     text: "if (numberOf(incoming) <= this.vector.get(originOf(incoming))) return;",
     replacement: "",
-    attack: RACES,
+    attack: REPAIRS,
   },
   {
     name: "eventual-dropped-beside-vector",
@@ -219,7 +220,7 @@ const DELETIONS: readonly Mutant[] = [
     file: "src/node/eventual/replicas/state.ts",
     text: "if (upTo > laterStamp(now, this.#floor) || !isSettled(record, noted)) return;",
     replacement: "if (upTo > laterStamp(now, this.#floor)) return;",
-    attack: RACES,
+    attack: REPAIRS,
   },
   {
     name: "eventual-given-not-awaited",

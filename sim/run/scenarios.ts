@@ -421,6 +421,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       skewMs: 1_000,
     },
   },
+  "eventual-repairs": {
+    about: "repairs of reads, from a node without a replica, that arrive while deletions are being forgotten",
+    options: {
+      workloads: ["eventual-repairs"],
+      faults: ["slow-disk"],
+      nodes: 4,
+      replicas: 3,
+      durationMs: 20_000,
+    },
+  },
   "eventual-stalls": {
     about: "a key set at one node just after its deletion at another, while the first one's disk stalls",
     options: {

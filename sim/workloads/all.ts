@@ -14,6 +14,7 @@ import { EventualExpiring } from "./eventual-expiring.js";
 import { EventualHomes } from "./eventual-homes.js";
 import { EventualPipelines } from "./eventual-pipelines.js";
 import { EventualRaces } from "./eventual-races.js";
+import { EventualRepairs } from "./eventual-repairs.js";
 import { EventualStalls } from "./eventual-stalls.js";
 import { EventualWrites } from "./eventual-writes.js";
 import { Expiring } from "./expiring.js";
@@ -111,6 +112,7 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "eventual-splits", isEventual: true, isSpecial: true, make: () => new Splits("eventual") },
   { name: "eventual-pipelines", isEventual: true, isSpecial: true, make: () => new EventualPipelines() },
   { name: "eventual-races", isEventual: true, isSpecial: true, make: () => new EventualRaces() },
+  { name: "eventual-repairs", isEventual: true, isSpecial: true, make: () => new EventualRepairs() },
   { name: "eventual-stalls", isEventual: true, isSpecial: true, make: () => new EventualStalls() },
   {
     name: "eventual-own-writes",

@@ -14,10 +14,11 @@ const SPLITS = { name: "eventual-splits", seed: 5, durationMs: 5_000 };
 
 /** Few writes, with long waits between them. */
 const STALLS = { name: "eventual-stalls", seed: 2, durationMs: 16_000 };
+const REPAIRS = { name: "eventual-repairs", seed: 1, durationMs: 30_000 };
 
 const LIVES = NAMES.flatMap((name) => SEEDS.map((seed) => ({ name, seed, durationMs: DURATION_MS })));
 
-for (const { name, seed, durationMs } of [...LIVES, STALLS, SPLITS]) {
+for (const { name, seed, durationMs } of [...LIVES, STALLS, REPAIRS, SPLITS]) {
   const isTwice = seed === SEEDS[0] || name === SPLITS.name;
   const twice = isTwice ? ", the same way twice" : "";
   test(`an eventual keyspace keeps its promises${twice}, ${name}, seed ${seed}`, async () => {
