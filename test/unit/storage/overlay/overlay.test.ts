@@ -171,42 +171,6 @@ describe("overlay", () => {
     assert.deepEqual(asked, ["in doubt"]);
   });
 
-  for (const sizeBytes of [0, 10, 1000, 1152, 1160, 100_000]) {
-    it(`leaves a value of ${sizeBytes} bytes that was read alone while its key is written`, () => {
-      const overlay = newOverlay();
-      const before = "b".repeat(sizeBytes);
-      put(overlay, "key", before);
-      const read = overlay.get("key");
-      put(overlay, "key", "a".repeat(sizeBytes));
-      overlay.bury("key");
-      put(overlay, "key", "c".repeat(sizeBytes));
-      assert.equal(valueText(read), before);
-    });
-  }
-
-  it("finds keys prefetched in any order, repeated, missing, outgrown and deleted meanwhile", () => {
-    const overlay = newOverlay();
-    for (let i = 0; i < 1_000; i += 1) put(overlay, `key ${i}`, "before");
-    prefetch(overlay, ["key 1", "key 1", "missing", "key 2", "key 3", "key 4", "key 5"]);
-    put(overlay, "key 1", "x");
-    put(overlay, "key 1", "y".repeat(2_000));
-    put(overlay, "key 1", "z".repeat(3_000));
-    put(overlay, "missing", "m");
-    put(overlay, "key 3", "3");
-    overlay.bury("key 2");
-    put(overlay, "key 2", "2");
-    put(overlay, "key 5", "5");
-    const found = ["key 1", "missing", "key 2", "key 3", "key 4", "key 5"].map((key) =>
-      valueText(overlay.get(key)),
-    );
-    assert.deepEqual(found, ["z".repeat(3_000), "m", "2", "3", "before", "5"]);
-    assert.equal(overlay.count(0, new Set()), 1_001);
-    overlay.clear();
-    assert.equal(overlay.get("key 5"), undefined);
-    put(overlay, "other", "o");
-    assert.equal(overlay.get("key 5"), undefined);
-  });
-
   it("takes no more memory for a small key written again and again", () => {
     const overlay = newOverlay();
     put(overlay, "key", "0".repeat(64));
@@ -229,6 +193,49 @@ describe("overlay", () => {
     assert.deepEqual([...savedBy(overlay).keys()].sort(), keysInOrder);
   });
 });
+
+for (const [kind, below] of [
+  ["brief keys", BELOW_ABSENT],
+  ["keys in doubt", BELOW_UNKNOWN],
+] as const) {
+  describe(`an overlay of ${kind}`, () => {
+    for (const sizeBytes of [0, 10, 1000, 1152, 1160, 100_000]) {
+      it(`leaves a value of ${sizeBytes} bytes that was read alone while its key is written`, () => {
+        const overlay = newOverlay();
+        const before = "b".repeat(sizeBytes);
+        put(overlay, "key", before, below);
+        const read = overlay.get("key");
+        put(overlay, "key", "a".repeat(sizeBytes), below);
+        overlay.bury("key");
+        put(overlay, "key", "c".repeat(sizeBytes), below);
+        assert.equal(valueText(read), before);
+      });
+    }
+
+    it("finds keys prefetched in any order, repeated, missing, outgrown and deleted meanwhile", () => {
+      const overlay = newOverlay();
+      for (let i = 0; i < 1_000; i += 1) put(overlay, `key ${i}`, "before", below);
+      prefetch(overlay, ["key 1", "key 1", "missing", "key 2", "key 3", "key 4", "key 5"]);
+      put(overlay, "key 1", "x", below);
+      put(overlay, "key 1", "y".repeat(2_000), below);
+      put(overlay, "key 1", "z".repeat(3_000), below);
+      put(overlay, "missing", "m", below);
+      put(overlay, "key 3", "3", below);
+      overlay.bury("key 2");
+      put(overlay, "key 2", "2", below);
+      put(overlay, "key 5", "5", below);
+      const found = ["key 1", "missing", "key 2", "key 3", "key 4", "key 5"].map((key) =>
+        valueText(overlay.get(key)),
+      );
+      assert.deepEqual(found, ["z".repeat(3_000), "m", "2", "3", "before", "5"]);
+      assert.equal(overlay.count(0, new Set()), 1_001);
+      overlay.clear();
+      assert.equal(overlay.get("key 5"), undefined);
+      put(overlay, "other", "o", below);
+      assert.equal(overlay.get("key 5"), undefined);
+    });
+  });
+}
 
 describe("brief keys of an overlay", () => {
   const putBrief = (overlay: Overlay, key: Key, text: string): void =>
