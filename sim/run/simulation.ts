@@ -183,7 +183,9 @@ class Life {
     this.#openedLibrary?.heal();
     this.#connections?.heal();
     this.#isHealing = true;
-    const isHealed = () => !departures.isAnyWanted && this.#cluster.isInPlace && this.#cluster.isReady;
+    const isChanging = () =>
+      departures.isAnyWanted || this.#workloads.some((workload) => workload.isChanging?.(this.#cluster));
+    const isHealed = () => !isChanging() && this.#cluster.isInPlace && this.#cluster.isReady;
     await this.#until(HEAL_LIMIT_MS, isHealed, "the cluster never healed");
     await this.#until(
       QUIET_LIMIT_MS,

@@ -3,6 +3,7 @@
  * for dropping tombstones waits for that node. So a value arrives when its deletion is forgotten, or a deletion is here by a repair
  * while another replica lacks it. The observers of the replicas see what comes of it (`checks/eventual-safety.ts`).
  */
+import assert from "node:assert/strict";
 import { SimClient } from "../cluster/client.js";
 import type { SimNode } from "../cluster/cluster.js";
 import type { SimLoad, SimWorkload } from "./workload.js";
@@ -24,7 +25,6 @@ export class EventualRepairs implements SimWorkload {
     load.world.schedule(6 * STEP_MS + LATE_MS, () => this.start(load));
   }
 
-  /** Nothing happens unless three nodes have the key, and one has not. */
   #repairLate(load: SimLoad, key: string): void {
     const { cluster, eventual } = load;
     const { world } = cluster;
@@ -32,7 +32,10 @@ export class EventualRepairs implements SimWorkload {
     const nodes = world.random.shuffled(cluster.nodes);
     const [writer, early, late] = nodes.filter(({ id }) => holders.includes(id));
     const reader = nodes.find(({ id }) => !holders.includes(id));
-    if (reader === undefined || late === undefined) return;
+    assert(
+      reader !== undefined && late !== undefined,
+      "eventual-repairs needs three replicas, and a node without one",
+    );
 
     const at = (step: number, run: () => void) =>
       world.schedule(step * STEP_MS, () => load.isOver() || run());

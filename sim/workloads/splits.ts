@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import type { MinikeyNode } from "../../src/node/node.js";
+import type { SimCluster } from "../cluster/cluster.js";
 import type { SimLoad, SimWorkload } from "./workload.js";
 
 /** Each split copies everything. */
@@ -79,11 +80,12 @@ export class Splits implements SimWorkload {
     node.cancelSplit(name).then(onOver, onOver);
   }
 
+  /** A node that has ended will not answer. */
+  isChanging({ nodes }: SimCluster): boolean {
+    return [...this.#open].some(({ node }) => nodes.some((sim) => sim.node === node));
+  }
+
   async check({ cluster }: SimLoad): Promise<void> {
-    // The last one may have begun when the cluster was whole again, or be yet to begin.
-    const isAnswered = () =>
-      [...this.#open].every(({ node }) => cluster.nodes.every((sim) => sim.node !== node));
-    assert(await cluster.world.run(SPLIT_LIMIT_MS, isAnswered), "a request for a split was never answered");
     const missing = () =>
       (cluster.newestMap?.keyspaces ?? []).filter(
         ({ name, partitions }) => partitions < (this.#promised.get(name) ?? 0),

@@ -79,7 +79,11 @@ export interface WorkloadOn<L extends Load> {
 }
 
 export type Workload = WorkloadOn<Load>;
-export type SimWorkload = WorkloadOn<SimLoad>;
+
+export interface SimWorkload extends WorkloadOn<SimLoad> {
+  /** Of one that changes the cluster itself: a change that it has asked for is still to come, so the cluster is not whole yet. */
+  isChanging?(cluster: SimCluster): boolean;
+}
 
 /** Does `act` again and again, each time a moment after it has called `next`. */
 export function repeat(load: Load, act: (next: () => void) => void): void {
