@@ -13,7 +13,7 @@
  * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
  * until the overlay is dropped, and is read where it lies.
  *
- * A brief key is one that is known to be in no level below, like a lock that was just taken. It leaves no tombstone when it is
+ * An unsaved key is one that is known to be in no level below, like a lock that was just taken. It leaves no tombstone when it is
  * deleted. A small record that it leaves is used again, unless keys have been sorted for a range since it was made.
  *
  * The overlay knows its effect on the number of entries without asking the base for every write: of each key it
@@ -35,7 +35,6 @@ import type { KeyHash } from "./key-hash.js";
 import { PrefetchedKeys } from "./prefetched-keys.js";
 import {
   AGAIN,
-  BRIEF,
   DELETED,
   FORGOTTEN,
   OUTDATED,
@@ -43,6 +42,7 @@ import {
   Records,
   RecordWalk,
   roundedRoom,
+  UNSAVED,
 } from "./records.js";
 import { SortedKeys, type SortedKeysCursor } from "./sorted-keys.js";
 
@@ -182,9 +182,9 @@ export class Overlay {
     }
     const isSmall = sizeBytes * GROWTH <= IN_PLACE_BYTES_MAX;
     const newRoom = isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes;
-    const isBrief = (flags & BRIEF) !== 0;
-    const newest = records.add(key, newRoom, isBrief ? BRIEF : AGAIN);
-    if (isBrief) this.#dropRecord(key, position);
+    const isUnsaved = (flags & UNSAVED) !== 0;
+    const newest = records.add(key, newRoom, isUnsaved ? UNSAVED : AGAIN);
+    if (isUnsaved) this.#dropRecord(key, position);
     else records.setFlags(position, flags | OUTDATED);
     this.#places[2 * this.#placeOf(this.#hash.of(key), position) + 1] = newest + 1;
     this.#remember(key, newest);
@@ -194,15 +194,15 @@ export class Overlay {
   /** Room for the value of a key that is not in the overlay yet. */
   add(key: Key, sizeBytes: number, below: Below): StoredValue {
     this.#live += 1;
-    const position = this.#records.add(key, sizeBytes, below === BELOW_ABSENT ? BRIEF : 0);
+    const position = this.#records.add(key, sizeBytes, below === BELOW_ABSENT ? UNSAVED : 0);
     this.#enter(key, position, below);
     return this.#records.reserve(position, sizeBytes);
   }
 
-  /** As `add` of a brief key, in a record that will fit many others. */
+  /** As `add` of an unsaved key that is likely to go soon, in a record that will fit many others. */
   addBrief(key: Key, sizeBytes: number): StoredValue {
     this.#live += 1;
-    const position = this.#records.add(key, roundedRoom(key, sizeBytes), BRIEF);
+    const position = this.#records.add(key, roundedRoom(key, sizeBytes), UNSAVED);
     this.#enter(key, position, BELOW_ABSENT);
     return this.#records.reserve(position, sizeBytes);
   }
@@ -213,7 +213,7 @@ export class Overlay {
     if (position < 0) return false;
     const flags = this.#records.flags(position);
     if ((flags & DELETED) === 0) this.#live -= 1;
-    if ((flags & BRIEF) !== 0) this.#forget(key, position);
+    if ((flags & UNSAVED) !== 0) this.#forget(key, position);
     else this.#records.setFlags(position, flags | DELETED);
     return true;
   }
@@ -241,7 +241,7 @@ export class Overlay {
     this.#size -= 1;
   }
 
-  /** Of a brief key. */
+  /** Of an unsaved key. */
   #dropRecord(key: Key, position: number): void {
     const records = this.#records;
     records.setFlags(position, FORGOTTEN);

@@ -31,8 +31,8 @@ export const OUTDATED = 2;
 /** The key has an older record. */
 export const AGAIN = 4;
 /** Nothing below has the key, so it needs no tombstone. It has no other record. */
-export const BRIEF = 8;
-/** Of a brief record whose key has gone, or has outgrown it: every walk skips it. */
+export const UNSAVED = 8;
+/** Of an unsaved record whose key has gone, or has outgrown it: every walk skips it. */
 export const FORGOTTEN: number = OUTDATED | AGAIN;
 
 const HEADER_BYTES = 12;
@@ -280,4 +280,11 @@ export class RecordWalk {
     this.#bytes[block] = bytes;
     this.#words[block] = new Int32Array(bytes.buffer, 0, bytes.length >>> 2);
   }
+}
+
+/** Whether none of its records counts. */
+export function isOutdated(block: RecordBlock): boolean {
+  const walk = new RecordWalk([block]);
+  while (walk.next()) if ((walk.flags & OUTDATED) === 0) return false;
+  return true;
 }

@@ -103,17 +103,17 @@ describe("overlay", () => {
           let below = new Set(keysBelow);
           const written = new Map<Key, string | undefined>();
           /** Known not to be below when they were put: these leave no tombstone. */
-          const brief = new Set<Key>();
+          const unsaved = new Set<Key>();
           for (const call of sequence) {
             switch (call.do) {
               case "put":
                 write(overlay, below, call);
-                if (call.tells && !below.has(call.key) && !written.has(call.key)) brief.add(call.key);
+                if (call.tells && !below.has(call.key) && !written.has(call.key)) unsaved.add(call.key);
                 written.set(call.key, textOf(call));
                 break;
               case "delete":
                 write(overlay, below, call);
-                if (brief.delete(call.key)) written.delete(call.key);
+                if (unsaved.delete(call.key)) written.delete(call.key);
                 else written.set(call.key, undefined);
                 break;
               case "read": {
@@ -138,7 +138,7 @@ describe("overlay", () => {
               case "clear":
                 overlay.clear();
                 written.clear();
-                brief.clear();
+                unsaved.clear();
                 below = new Set();
                 break;
             }
@@ -195,7 +195,7 @@ describe("overlay", () => {
 });
 
 for (const [kind, below] of [
-  ["brief keys", BELOW_ABSENT],
+  ["unsaved keys", BELOW_ABSENT],
   ["keys in doubt", BELOW_UNKNOWN],
 ] as const) {
   describe(`an overlay of ${kind}`, () => {
