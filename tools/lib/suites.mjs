@@ -52,7 +52,14 @@ const LONG = [
   ]),
   ...filesIn("unit/tools", ["build", "test-run"]),
   ...filesIn("contract", ["log-and-engine-crash", "storage-engine-lmdb-crash"]),
-  ...filesIn("sim", ["regressions", "eventual", "command", "mutants"]),
+  ...filesIn("sim", ["regressions", "eventual", "command", "mutants", "scenarios"]),
+  // Large values, collections and replies.
+  ...filesIn("unit/commands/collections", ["reply-size", "cost"]),
+  ...filesIn("unit", ["cli/export/export", "scripts/steps", "node/requests/reads/large-replies"]),
+  // Long stories of simulated clusters.
+  ...filesIn("unit/node", ["starts", "moves", "split-clients", "replication/slow-checkpoints"]),
+  ...filesIn("unit/node/cluster", ["splits/partition-copy", "formation/rebuild"]),
+  ...filesIn("unit/node/requests/transactions", ["long-locks", "listings"]),
   // Installing and starting.
   ...filesIn("setup", ["git-install", "fresh-clone"]),
   ...filesIn("integration", ["deploy", "examples", "other-programs", "bad-start"]),
