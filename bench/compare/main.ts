@@ -15,6 +15,7 @@ import { measureEventual } from "./eventual.js";
 import { measureExpiry } from "./expiry.js";
 import { measureFiveNodes } from "./five-nodes.js";
 import { measureLarge } from "./large.js";
+import { measureLargeValues } from "./large-values.js";
 import { measureLongWrites } from "./long-writes.js";
 import { measureMegabytes } from "./megabytes.js";
 import { measureMset } from "./mset.js";
@@ -40,6 +41,7 @@ const PARTS = [
   "combining",
   "keys",
   "expiry",
+  "large-values",
   "eventual",
   "large",
   "prefix",
@@ -123,6 +125,7 @@ async function main(): Promise<void> {
   for (const only of ["transactions", "bulk", "combining", "keys"] as const)
     if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));
   if (wants("expiry", withServer, "no redis-server")) rows.push(...(await measureExpiry(options)));
+  if (options.only.includes("large-values")) rows.push(...(await measureLargeValues(options)));
   if (wants("eventual", withServer, "no redis-server")) rows.push(...(await measureEventual(options)));
   if (options.only.includes("large"))
     rows.push(...(await measureLarge({ keys: Math.round(1_000_000 * options.scale) })));

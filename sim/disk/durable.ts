@@ -5,7 +5,7 @@
 
 import type { Entry, HardState, SnapshotMeta } from "../../src/codec/raft-types.js";
 import { assert } from "../../src/core/assert.js";
-import { allocOwnBytes, type Bytes, copyBytes, type Key } from "../../src/core/bytes.js";
+import { allocOwnBytes, type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../src/core/bytes.js";
 import { type GroupId, type LogIndex, logIndex, replicaId, term } from "../../src/core/ids.js";
 import type {
   AppliedState,
@@ -406,12 +406,12 @@ export class SimStore implements GroupStore {
   }
 
   *range(table: TableName, options: RangeOptions = {}): IterableIterator<[Key, StoredValue]> {
-    const { start = "", prefix = "", exclusive = false, end } = options;
+    const { start = "", prefix = "", exclusive = false, end, keysOnly = false } = options;
     for (const key of this.#keysInOrder(table)) {
       if (end !== undefined && key >= end) return;
       if (!key.startsWith(prefix) || key < start || (exclusive && key === start)) continue;
       const value = this.get(table, key);
-      if (value !== undefined) yield [key, value];
+      if (value !== undefined) yield [key, keysOnly ? { bytes: EMPTY_BYTES, start: 0, end: 0 } : value];
     }
   }
 

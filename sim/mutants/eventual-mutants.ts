@@ -107,7 +107,7 @@ const REPLICAS: readonly Mutant[] = [
     name: "eventual-deleted-is-listed",
     mistake: "Whoever lists keys forgets that deletions are records, too.",
     file: "src/node/eventual/replicas/view.ts",
-    text: "if (isThereAt(record, this.nowMs)) yield key;",
+    text: "if (isThere) yield key;",
     replacement: "if (record.end > 0) yield key;",
     attack: EVENTUAL,
   },

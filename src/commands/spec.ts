@@ -233,5 +233,7 @@ export function bytesReply(bytes: Bytes): Slice {
 
 /** A key as a bulk string: its bytes, not its characters as UTF-8. */
 export function keyReply(key: Key): Slice {
-  return bytesReply(latin1ToBytes(key));
+  const bytes = allocUnsafeBytes(key.length);
+  writeKey(bytes, 0, key);
+  return bytesReply(bytes);
 }

@@ -13,9 +13,9 @@ import type { Found } from "../document/found.js";
 import type { PathCandidates } from "../document/path-candidates.js";
 import type { PathList } from "../document/path-list.js";
 import type { AdmissionRules } from "./check.js";
+import type { ScanBudget } from "./listing/scan-budget.js";
 import type { Reply } from "./reply.js";
 import type { Scripts } from "./script-runner.js";
-import type { TombstoneBudget } from "./tombstone-budget.js";
 
 export type { ValueType };
 
@@ -162,8 +162,8 @@ export interface KeyRange {
   /** Exclusive. */
   readonly after?: Key | undefined;
   readonly prefix?: Key | undefined;
-  /** What may be passed over: once it is spent, the keys end early. */
-  readonly tombstones?: TombstoneBudget;
+  /** What may be passed over and read: once it is spent, the keys end early. */
+  readonly budget?: ScanBudget;
 }
 
 /** A command's arguments: positions in a buffer that belongs to somebody else and may change after the call. */

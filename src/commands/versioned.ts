@@ -21,9 +21,9 @@ import { checkCanonical } from "./canonical.js";
 import type { AdmissionRules } from "./check.js";
 import { wholeEntry } from "./collections/whole-entry.js";
 import { invalidExpireTime, notAnInteger, syntaxError } from "./errors.js";
+import { ScanBudget } from "./listing/scan-budget.js";
 import { type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
-import { TombstoneBudget } from "./tombstone-budget.js";
 import { Args, type CommandSpec, type EventualRule, type KeyValueView, type ValueType } from "./types.js";
 
 function runKvGet(view: KeyValueView, args: Args): Reply {
@@ -131,12 +131,12 @@ function runKvDelete(view: KeyValueView, args: Args): Reply {
 function runKvList(view: KeyValueView, args: Args): Reply {
   const limit = numberArg(args, 3);
   const keys: Reply[] = [];
-  const tombstones = new TombstoneBudget();
-  for (const key of view.keys({ prefix: args.key(1), after: optionalKeyArg(args, 2), tombstones })) {
+  const budget = new ScanBudget();
+  for (const key of view.keys({ prefix: args.key(1), after: optionalKeyArg(args, 2), budget })) {
     if (keys.length === limit) return [keys, 1];
     keys.push(keyReply(key));
   }
-  return tombstones.spentAt === undefined ? [keys, 0] : [keys, 0, keyReply(tombstones.spentAt)];
+  return budget.spentAt === undefined ? [keys, 0] : [keys, 0, keyReply(budget.spentAt)];
 }
 
 /** A page that is larger is asked for in parts: it would hold up the partition. */

@@ -70,6 +70,8 @@ export const allocOwnBytes = (sizeBytes: number): Bytes => buffers.allocUnsafeSl
 export const allocSharedBytes = (sizeBytes: number): Bytes =>
   buffers.from(new SharedArrayBuffer(sizeBytes), 0, sizeBytes);
 
+export const isShared = ({ buffer }: Uint8Array): boolean => buffer instanceof SharedArrayBuffer;
+
 /** A view, no copy. */
 export function asBytes(array: Uint8Array): Bytes {
   return buffers.from(array.buffer, array.byteOffset, array.byteLength);

@@ -148,7 +148,8 @@ export class MinikeyNode implements Database {
     bootstrap.stop();
     // Whoever started the node is told why that failed.
     await this.#starting?.catch(() => undefined);
-    const isIdle = () => requests.isIdle && coordinator.isIdle && eventual.commands.pending === 0;
+    const isIdle = () =>
+      dispatch.isIdle && requests.isIdle && coordinator.isIdle && eventual.commands.pending === 0;
     logger.info("stopping", await lastHandOver.run(isIdle));
     this.#ticker.stop();
     groups.reserve.stop();

@@ -78,6 +78,8 @@ export interface RangeOptions {
   readonly prefix?: Key;
   /** Start after `start` rather than at it. */
   readonly exclusive?: boolean;
+  /** The values are not wanted: an engine may give empty ones, and leave them on its disk. */
+  readonly keysOnly?: boolean;
 }
 
 export interface GroupStore {

@@ -226,6 +226,11 @@ class Subject {
     } else if (call.do === "range") {
       const found = [...store.range(call.table, call.options)].map(([key, value]) => [key, valueText(value)]);
       assert.deepEqual(found, table.range(call.options));
+      const keysOnly = store.range(call.table, { ...call.options, keysOnly: true });
+      assert.deepEqual(
+        Array.from(keysOnly, ([key]) => key),
+        found.map(([key]) => key),
+      );
     } else {
       assert.equal(valueText(store.get(call.table, call.key)), table.entries.get(call.key));
       assert.equal(valueText(store.peek(call.table, call.key)), table.entries.get(call.key));

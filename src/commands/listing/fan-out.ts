@@ -257,6 +257,8 @@ const WHOLE_PAGE_KEYS = 100;
 interface Reached {
   readonly partition: number;
   readonly key: Key;
+  /** It has a key behind that one for certain; else it has not looked further. */
+  readonly hasMore: boolean;
 }
 
 /**
@@ -301,23 +303,28 @@ class SortedPage implements FanOut {
       for (const key of keys) this.#keys.push(key);
       const key = lookedUpTo === undefined ? keys.at(-1) : keyOf(lookedUpTo);
       const isOpen = hasMore === 1 || lookedUpTo !== undefined;
-      if (isOpen && key !== undefined) this.#open.push({ partition: this.#questions[i].partition, key });
+      const { partition } = this.#questions[i];
+      if (isOpen && key !== undefined) this.#open.push({ partition, key, hasMore: hasMore === 1 });
     }
     // The default order of strings is that of their characters, which here are bytes.
     this.#keys.sort();
   }
 
-  /** Partitions that may have keys of the page behind those that they gave. */
+  /** Of a page that is full. */
+  get #hasMore(): boolean {
+    return this.#keys.length > this.#limit || this.#open.some(({ hasMore }) => hasMore);
+  }
+
+  /** Partitions that may have keys of the page behind those that they gave, or the first key behind the page. */
   #missing(): Question[] {
-    const last = this.#keys.at(this.#limit - 1);
+    const last = this.#hasMore ? this.#keys.at(this.#limit - 1) : undefined;
     return this.#open
       .filter(({ key }) => last === undefined || key < last)
       .map(({ partition, key }) => part(partition, "KV.LIST", this.#prefix, key, this.#share));
   }
 
   #reply(): Reply {
-    const hasMore = this.#open.length > 0 || this.#keys.length > this.#limit;
-    return [this.#keys.slice(0, this.#limit).map(keyReply), hasMore ? 1 : 0];
+    return [this.#keys.slice(0, this.#limit).map(keyReply), this.#hasMore ? 1 : 0];
   }
 }
 

@@ -11,16 +11,16 @@
  * | `COUNT` | | the number of keys |
  * | `ENDKEY` | key | 1 when it had to be written that a counter has expired (docs/adr/0014), else 0 |
  *
- * The last key looked at may be one that was deleted: a part that has passed over many of these ends with fewer keys
- * than it was asked for (`tombstone-budget.ts`).
+ * The last key looked at may be one that was deleted: a part that has passed over many of these, or has read much, ends
+ * with fewer keys than it was asked for (`scan-budget.ts`).
  */
 import type { Key } from "../../core/bytes.js";
 import { Glob } from "../glob/glob.js";
 import { OK, type Reply } from "../reply.js";
 import { command, keyReply, numberArg, optionalKeyArg } from "../spec.js";
-import { TombstoneBudget } from "../tombstone-budget.js";
 import type { Args, CommandSpec, KeyValueView } from "../types.js";
 import { randomKey } from "./random-key.js";
+import { ScanBudget } from "./scan-budget.js";
 import { scanHash } from "./scan-cursor.js";
 
 function runScanPart(view: KeyValueView, args: Args): Reply {
@@ -29,13 +29,18 @@ function runScanPart(view: KeyValueView, args: Args): Reply {
   const type = args.lengthBytes(4) === 0 ? undefined : args.text(4).toLowerCase();
   const keys: Reply[] = [];
   let examined = 0;
-  const tombstones = new TombstoneBudget();
-  for (const key of view.keys({ prefix: glob.prefix, after: optionalKeyArg(args, 1), tombstones })) {
+  const budget = new ScanBudget();
+  const typeOf = (key: Key) => {
+    const entry = view.get(key);
+    if (entry !== undefined) budget.noteRead(entry.end - entry.start);
+    return entry?.type;
+  };
+  for (const key of view.keys({ prefix: glob.prefix, after: optionalKeyArg(args, 1), budget })) {
     examined += 1;
-    if (glob.matches(key) && (type === undefined || view.get(key)?.type === type)) keys.push(keyReply(key));
+    if (glob.matches(key) && (type === undefined || typeOf(key) === type)) keys.push(keyReply(key));
     if (examined >= count) return [keys, keyReply(key), examined];
   }
-  return [keys, optionalKeyReply(tombstones.spentAt), examined];
+  return [keys, optionalKeyReply(budget.spentAt), examined];
 }
 
 /** What all keys begin with that a command about all keys of a partition looks at. */
@@ -46,20 +51,20 @@ function runScanFind(view: KeyValueView, args: Args): Reply {
   const hash = numberArg(args, 1);
   const count = numberArg(args, 3);
   let examined = 0;
-  const tombstones = new TombstoneBudget();
-  for (const key of view.keys({ after: optionalKeyArg(args, 2), tombstones })) {
+  const budget = new ScanBudget();
+  for (const key of view.keys({ after: optionalKeyArg(args, 2), budget })) {
     if (scanHash(key) === hash) return [keyReply(key), null];
     examined += 1;
     if (examined >= count) return [null, keyReply(key)];
   }
-  return [null, optionalKeyReply(tombstones.spentAt)];
+  return [null, optionalKeyReply(budget.spentAt)];
 }
 
 function runRandomPart(view: KeyValueView, args: Args): Reply {
-  const tombstones = new TombstoneBudget();
-  const key = randomKey(view, numberArg(args, 1), tombstones);
-  if (key !== undefined || tombstones.spentAt === undefined) return optionalKeyReply(key);
-  return [[], keyReply(tombstones.spentAt), 0];
+  const budget = new ScanBudget();
+  const key = randomKey(view, numberArg(args, 1), budget);
+  if (key !== undefined || budget.spentAt === undefined) return optionalKeyReply(key);
+  return [[], keyReply(budget.spentAt), 0];
 }
 
 const optionalKeyReply = (key: Key | undefined): Reply => (key === undefined ? null : keyReply(key));

@@ -6,41 +6,41 @@
  * Where so many deletions lie between the keys that one turn cannot pass over them all, those before them are chosen.
  */
 import type { Key } from "../../core/bytes.js";
-import type { TombstoneBudget } from "../tombstone-budget.js";
 import type { KeyRange, KeyValueView } from "../types.js";
+import type { ScanBudget } from "./scan-budget.js";
 
 const CODE_MAX = 0xff;
 
-/** `seed` is an integer from 1 to 2^32 − 1; undefined when there are no keys, or none before `tombstones` are spent. */
-export function randomKey(view: KeyValueView, seed: number, tombstones: TombstoneBudget): Key | undefined {
+/** `seed` is an integer from 1 to 2^32 − 1; undefined when there are no keys, or none before `budget` is spent. */
+export function randomKey(view: KeyValueView, seed: number, budget: ScanBudget): Key | undefined {
   let random = seed >>> 0 || 1;
   let prefix = "";
   let key: Key | undefined;
   for (;;) {
-    const branches = firstKeysOfBranches(view, prefix, tombstones);
+    const branches = firstKeysOfBranches(view, prefix, budget);
     if (branches.length === 0) return key;
     random = nextRandom(random);
     key = branches[random % branches.length];
     if (key.length === prefix.length) return key;
     prefix = key.slice(0, prefix.length + 1);
-    if (firstKey(view, { prefix, after: key, tombstones }) === undefined) return key;
+    if (firstKey(view, { prefix, after: key, budget }) === undefined) return key;
   }
 }
 
 /** The prefix itself when it is a key, and the first key of each longer prefix by one character. */
-function firstKeysOfBranches(view: KeyValueView, prefix: Key, tombstones: TombstoneBudget): Key[] {
+function firstKeysOfBranches(view: KeyValueView, prefix: Key, budget: ScanBudget): Key[] {
   const branches: Key[] = [];
-  let key = firstKey(view, { prefix, tombstones });
+  let key = firstKey(view, { prefix, budget });
   while (key !== undefined) {
     branches.push(key);
     if (key.length === prefix.length) {
-      key = firstKey(view, { prefix, after: key, tombstones });
+      key = firstKey(view, { prefix, after: key, budget });
       continue;
     }
     const code = key.charCodeAt(prefix.length);
     if (code === CODE_MAX) break;
     const next = prefix + String.fromCharCode(code + 1);
-    key = view.has(next) ? next : firstKey(view, { prefix, after: next, tombstones });
+    key = view.has(next) ? next : firstKey(view, { prefix, after: next, budget });
   }
   return branches;
 }

@@ -56,7 +56,7 @@ export function dueKeys(
 ): Key[] {
   const due: Key[] = [];
   if (store.isEmpty("expiry")) return due;
-  for (const [line] of store.range("expiry", { end: dueTime(timeMs + 1) })) {
+  for (const [line] of store.range("expiry", { end: dueTime(timeMs + 1), keysOnly: true })) {
     if (due.length === countMax) break;
     due.push(keyOfExpiry(line));
   }

@@ -21,6 +21,7 @@ import type { CopiedEdits } from "./copied-edits.js";
 import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from "./copied-trees.js";
 import { dueKeys, moveExpiry } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
+import { LiveKeys } from "./live-keys.js";
 import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
 import { StorePages } from "./store-pages.js";
 
@@ -67,6 +68,7 @@ export class StoreView implements KeyValueView {
   readonly pages: StorePages;
   readonly collections: Collections;
   readonly #store: GroupStore;
+  readonly #liveKeys: LiveKeys;
   /** By set of keys, the revision of the latest delete. */
   readonly #deletedAt = new Float64Array(DELETE_SETS);
   /** The largest of these. */
@@ -74,6 +76,7 @@ export class StoreView implements KeyValueView {
 
   constructor(store: GroupStore, valueBytesMax: number, pageRoom?: InnerPageRoom) {
     this.#store = store;
+    this.#liveKeys = new LiveKeys(store);
     this.valueBytesMax = valueBytesMax;
     this.pages = new StorePages(store, pageRoom);
     this.collections = {
@@ -92,6 +95,7 @@ export class StoreView implements KeyValueView {
   resumeAt(revision: number): void {
     this.before?.lose();
     this.#revision = revision;
+    this.#liveKeys.onExpiriesChanged();
     this.#noteAllDeleted();
   }
 
@@ -282,7 +286,7 @@ export class StoreView implements KeyValueView {
 
   /** Those whose time has come, too. */
   *storedKeys(after: Key | undefined): IterableIterator<Key> {
-    const range = after === undefined ? {} : { start: after, exclusive: true };
+    const range = { start: after ?? "", exclusive: true, keysOnly: true };
     for (const [key] of this.#store.range("data", range)) yield key;
   }
 
@@ -339,15 +343,8 @@ export class StoreView implements KeyValueView {
     return this.#store.count("data");
   }
 
-  *keys(options: KeyRange): IterableIterator<Key> {
-    const range = {
-      ...(options.after === undefined ? {} : { start: options.after, exclusive: true }),
-      ...(options.prefix === undefined ? {} : { prefix: options.prefix }),
-    };
-    for (const [key, stored] of this.#store.range("data", range)) {
-      const expiresAtMs = readExpiry(stored);
-      if (expiresAtMs === 0 || expiresAtMs > this.nowMs) yield key;
-    }
+  keys(range: KeyRange): IterableIterator<Key> {
+    return this.#liveKeys.at(this.nowMs, range);
   }
 
   #noteAllDeleted(): void {
@@ -366,6 +363,7 @@ export class StoreView implements KeyValueView {
     const formerMs = this.#expiryOf(key);
     if (formerMs !== 0 && formerMs <= this.nowMs) this.events?.noteExpired(key);
     moveExpiry(this.#store, key, formerMs, dueMs);
+    this.#liveKeys.onExpiriesChanged();
   }
 }
 

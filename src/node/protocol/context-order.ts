@@ -102,6 +102,7 @@ export class ContextOrder {
   #behindReads: (() => void)[] | undefined;
   #scripts = 0;
   #isAlone = false;
+  #isPaused = false;
   /** Those before `#head` have started, and nothing is kept of them. */
   #waiting: (DeferredCommand | undefined)[] = [];
   #head = 0;
@@ -282,9 +283,19 @@ export class ContextOrder {
     if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 
+  /** Nothing starts until `resume`. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
+  }
+
   /** Whether the command may be under way beside those that are. */
   #commutes(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
-    if (this.#isAlone || (this.#scripts > 0 && kind !== "script")) return false;
+    if (this.#isAlone || this.#isPaused || (this.#scripts > 0 && kind !== "script")) return false;
     const wide = this.#wideReads + this.#wideWrites;
     switch (kind) {
       case "read":

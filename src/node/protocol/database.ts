@@ -59,6 +59,8 @@ export interface ReplySink {
    * a refusal, or `OUTCOME_UNKNOWN` when it cannot be learnt.
    */
   readonly onOverdue?: ((error: MinikeyError) => void) | undefined;
+  /** Of a read that is worked out from the records of several replicas: told their size, before the reply. */
+  readonly onFetched?: ((sizeBytes: number) => void) | undefined;
   onReply(reply: Reply): void;
 }
 

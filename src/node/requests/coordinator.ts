@@ -24,6 +24,7 @@ import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection } from "../../core/value-types.js";
+import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
@@ -54,17 +55,19 @@ export interface CoordinatorParts extends TransactionRunnerParts {
 
 export class Coordinator implements KeyLister {
   readonly #requests: Requests;
+  readonly #clock: Clock;
   readonly #random: Random;
   readonly #cursors: ScanCursors;
   readonly #reads: SnapshotReads;
   readonly #transactionHost: CommandTransactionHost;
   readonly transactions: TransactionRunner;
-  /** Commands between two steps of a transaction or of a read under its lock. */
+  /** Commands between two steps of a transaction, a listing, or a read under its lock. */
   #inSteps = 0;
 
   constructor(parts: CoordinatorParts) {
     const { requests, clock, notifications, versions } = parts;
     this.#requests = requests;
+    this.#clock = clock;
     this.#random = parts.random;
     this.#cursors = new ScanCursors();
     this.transactions = new TransactionRunner(parts, this);
@@ -269,7 +272,7 @@ export class Coordinator implements KeyLister {
         done(step.reply);
         return;
       }
-      const finish = gatherAll(step.questions.length, go);
+      const finish = gatherAll(step.questions.length, route.guarantee === "stale" ? goLater : go);
       step.questions.forEach((question, i) => {
         const part = COMMANDS.lookup(question.args.bytes, question.args.start(0), question.args.end(0));
         assert(part !== undefined, "a part of a command is in the table");
@@ -277,7 +280,17 @@ export class Coordinator implements KeyLister {
         this.#ask(part, question.partition, question.args, route, onReply);
       });
     };
+    // Stale parts are answered at once, and there may be any number of steps.
+    const goLater = (answers: readonly Reply[]) => this.#inNextTurn(() => go(answers));
     go([]);
+  }
+
+  #inNextTurn(step: () => void): void {
+    this.#inSteps += 1;
+    this.#clock.after(0, () => {
+      this.#inSteps -= 1;
+      step();
+    });
   }
 }
 

@@ -22,6 +22,11 @@ export interface LmdbRange {
   readonly transaction?: HeldRead;
 }
 
+export interface LmdbEntry {
+  readonly key: Key;
+  readonly value: Bytes;
+}
+
 /** `mdb_stat` of the main database, and `mdb_env_info`. */
 export interface LmdbStats {
   readonly entryCount: number;
@@ -36,7 +41,7 @@ export interface LmdbStats {
 export interface LmdbStore {
   /** The value, valid until the next read; its `length` is the value's, whatever the buffer's size. */
   getBinaryFast(key: Key, options?: { transaction: HeldRead }): Bytes | undefined;
-  getRange(options: LmdbRange): Iterable<{ key: Key; value: Bytes }>;
+  getRange(options: LmdbRange): Iterable<LmdbEntry>;
   getKeys(options: LmdbRange): Iterable<Key>;
   /** Inside a transaction only: done when it returns. */
   put(key: Key, value: Uint8Array): unknown;

@@ -286,7 +286,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
       const trees = this.#treesAfter(group, discarded);
       newTrees.set(group, trees);
       for (const [i, { frozen }] of group.store.tables.entries()) {
-        if (frozen !== undefined) this.#writer.sendBlocks(job, trees[i].tree, frozen.blocks);
+        if (frozen !== undefined) await this.#writer.sendBlocks(job, trees[i].tree, frozen.blocks);
       }
     }
     const held = this.#reader.hold();

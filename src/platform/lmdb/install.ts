@@ -54,7 +54,9 @@ export class LmdbInstall implements GroupInstall {
     assert(!this.#ended, "an installation that has ended takes no chunk");
     const tables = await this.#readChunk(chunk);
     const job = this.#writer.newJob();
-    for (const [i, { blocks }] of tables.entries()) this.#writer.sendBlocks(job, this.#trees[i].tree, blocks);
+    for (const [i, { blocks }] of tables.entries()) {
+      await this.#writer.sendBlocks(job, this.#trees[i].tree, blocks);
+    }
     const { deltas } = await this.#writer.commit({
       job,
       groups: [],

@@ -5,11 +5,11 @@
  */
 
 import type { BlockCopies } from "../../core/block-copies.js";
-import { asBytes, type Bytes, type Key, writeKey } from "../../core/bytes.js";
+import { asBytes, type Bytes, EMPTY_BYTES, type Key, writeKey } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
-import type { HeldRead, KeyEncoder, LmdbStore } from "./binding.js";
+import type { HeldRead, KeyEncoder, LmdbEntry, LmdbStore } from "./binding.js";
 import {
   decodeGroupRecord,
   FORMAT_KEY,
@@ -143,6 +143,8 @@ export interface CursorBounds {
   readonly start: Key;
   readonly exclusive: boolean;
   readonly end: Key | undefined;
+  /** All values are empty: the library copies each that it comes to. */
+  readonly keysOnly?: boolean | undefined;
 }
 
 /** Goes through the keys of one tree. */
@@ -151,14 +153,15 @@ export class TreeCursor {
   readonly #cursors: TurnCursors | undefined;
   readonly #end: Key;
   readonly #held: HeldRead | undefined;
-  #iterator: Iterator<{ key: Key; value: Bytes }> | undefined;
+  readonly #keysOnly: boolean;
+  #iterator: Iterator<Key | LmdbEntry> | undefined;
   #position: Key;
   #exclusive: boolean;
   /** Entries read from the environment. */
   visits = 0;
   #isCurrent = false;
   #key: Key | undefined;
-  #value: Bytes | undefined;
+  #value = EMPTY_BYTES;
 
   constructor(
     store: LmdbStore,
@@ -171,6 +174,7 @@ export class TreeCursor {
     this.#cursors = cursors;
     this.#end = bounds.end === undefined ? treeEnd(tree) : treeKey(tree, bounds.end);
     this.#held = held;
+    this.#keysOnly = bounds.keysOnly === true;
     this.#position = treeKey(tree, bounds.start);
     this.#exclusive = bounds.exclusive;
   }
@@ -183,7 +187,7 @@ export class TreeCursor {
 
   /** The current entry's value, in memory of its own. */
   get value(): StoredValue {
-    const bytes = this.#value as Bytes;
+    const bytes = this.#value;
     return { bytes, start: 0, end: bytes.length };
   }
 
@@ -210,19 +214,18 @@ export class TreeCursor {
       return;
     }
     this.visits += 1;
-    this.#position = step.value.key;
+    const found = step.value;
+    this.#position = typeof found === "string" ? found : found.key;
     this.#exclusive = true;
-    this.#key = step.value.key.slice(TREE_BYTES);
-    this.#value = step.value.value;
+    this.#key = this.#position.slice(TREE_BYTES);
+    if (typeof found !== "string") this.#value = found.value;
   }
 
-  #open(): Iterator<{ key: Key; value: Bytes }> {
+  #open(): Iterator<Key | LmdbEntry> {
     this.#cursors?.add(this);
-    const range = { start: this.#position, end: this.#end, exclusiveStart: this.#exclusive };
-    const entries =
-      this.#held === undefined
-        ? this.#store.getRange(range)
-        : this.#store.getRange({ ...range, transaction: this.#held });
+    const bounds = { start: this.#position, end: this.#end, exclusiveStart: this.#exclusive };
+    const range = this.#held === undefined ? bounds : { ...bounds, transaction: this.#held };
+    const entries = this.#keysOnly ? this.#store.getKeys(range) : this.#store.getRange(range);
     return entries[Symbol.iterator]();
   }
 }

@@ -213,7 +213,9 @@ export class LmdbTable {
     const isFromFront = asked.start < this.#floor || asked.start === "";
     const bounds = isFromFront ? { ...asked, start: this.#floor, exclusive: false } : asked;
     const showsTree = this.#treeCount > 0 && overlays.every((overlay) => !overlay.cleared);
-    const cursor = showsTree ? this.#reader.cursor(this.#tree, bounds) : undefined;
+    const cursor = showsTree
+      ? this.#reader.cursor(this.#tree, { ...bounds, keysOnly: options?.keysOnly })
+      : undefined;
     return new TableRange(this, overlays, cursor, bounds, isFromFront ? this.#raiseFloor : undefined);
   }
 

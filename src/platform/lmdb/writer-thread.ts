@@ -4,7 +4,15 @@
  */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
-import { allocOwnBytes, asBytes, type Bytes, copyBytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
+import {
+  allocOwnBytes,
+  asBytes,
+  type Bytes,
+  copyBytes,
+  copyInto,
+  EMPTY_BYTES,
+  isShared,
+} from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbStore, loadLmdb, openStore } from "./binding.js";
@@ -31,18 +39,19 @@ class WriterThread {
   readonly #waiters: Int32Array;
   readonly #scope = newScope();
   readonly #scratch = allocOwnBytes(SCRATCH_BYTES);
-  /** By job. */
-  readonly #writes = new Map<number, BlocksMessage[]>();
+  /** By job and tree. */
+  readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
 
   constructor(lmdb: LmdbModule, { path, mapBytes, gate }: WriterData) {
     this.#waiters = waitersAt(gate);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
   }
 
-  addBlocks(message: BlocksMessage): void {
-    const known = this.#writes.get(message.job);
-    if (known === undefined) this.#writes.set(message.job, [message]);
-    else known.push(message);
+  addBlocks({ job, tree, blocks }: BlocksMessage): void {
+    const trees = this.#writes.get(job) ?? new Map<number, RecordBlock[]>();
+    const known = trees.get(tree) ?? [];
+    for (const block of blocks) known.push(block);
+    this.#writes.set(job, trees.set(tree, known));
   }
 
   commit(message: CommitMessage): WriterReply {
@@ -52,7 +61,7 @@ class WriterThread {
     const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
     const deltas = store.transactionSync(() => {
       const deltas = new Map<number, number>();
-      for (const { tree, blocks } of writes) deltas.set(tree, this.#apply(tree, blocks, work));
+      for (const [tree, blocks] of writes) deltas.set(tree, this.#apply(tree, blocks, work));
       for (const { group, record } of message.groups) {
         const bytes = asBytes(record);
         addToCounts(bytes, deltas);
@@ -103,7 +112,7 @@ class WriterThread {
 
   /** The same bytes in memory that is not shared, which the library asks for; valid until the next call. */
   #own(value: Bytes): Bytes {
-    if (value.length > this.#scratch.length) return copyBytes(value);
+    if (value.length > this.#scratch.length) return isShared(value) ? copyBytes(value) : value;
     copyInto(this.#scratch, 0, value, 0, value.length);
     return this.#scratch.subarray(0, value.length);
   }

@@ -2,10 +2,12 @@
  * The engine's side of the writer thread: jobs in, promises out, in order. What stops the thread, or keeps it from
  * starting, is told at once, whether or not a job waits for it.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
+import { isShared } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import type { RecordBlock } from "../../storage/overlay/records.js";
+import { isOutdated, type RecordBlock } from "../../storage/overlay/records.js";
 import { THREAD_ADVICE, threadFile } from "../thread-file.js";
 import { guardExit, newGate, waitersAt } from "./gate.js";
 import { hurry } from "./gentle-work.js";
@@ -20,6 +22,9 @@ const YOUNG_GENERATION_MB = 2;
  * replaced by those of another release while it runs.
  */
 const STARTS_WITHIN_MS = 1_000;
+
+/** A few milliseconds. */
+export const TURN_COPIED_BYTES = 4 * 1024 * 1024;
 
 /** Throws `BAD_CONFIG` when it is missing. */
 export const writerThreadFile = (): URL => threadFile("writer-thread.js", import.meta.url);
@@ -51,6 +56,8 @@ export class Writer {
   readonly #startsLatest: NodeJS.Timeout;
   #running: Running | undefined;
   #nextJob = 1;
+  /** For the thread, since the event loop was last left to others. */
+  #copiedBytes = 0;
   #hasAnswered = false;
   #isClosing = false;
   /** Set once a write failed: what is on disk is then no longer known, so nothing is written after it. */
@@ -71,9 +78,26 @@ export class Writer {
     return this.#nextJob++;
   }
 
-  /** Tells of a job's writes to one tree. Their memory is shared: it must not change until the job is done. */
-  sendBlocks(job: number, tree: number, blocks: readonly RecordBlock[]): void {
-    if (blocks.length > 0 && this.#failure === undefined) this.#post({ kind: "blocks", job, tree, blocks });
+  /**
+   * Tells of a job's writes to one tree. Their memory is shared: it must not change until the job is done. That of a large value is
+   * not, so that V8 counts it. Those are copied, a few in each turn.
+   */
+  async sendBlocks(job: number, tree: number, blocks: readonly RecordBlock[]): Promise<void> {
+    const send = (some: readonly RecordBlock[], transferred: ArrayBuffer[] = []): void => {
+      if (some.length === 0 || this.#failure !== undefined) return;
+      this.#post({ kind: "blocks", job, tree, blocks: some }, transferred);
+    };
+    send(blocks.filter(({ bytes }) => isShared(bytes)));
+    for (const block of blocks) {
+      if (isShared(block.bytes) || isOutdated(block)) continue;
+      if (this.#copiedBytes >= TURN_COPIED_BYTES) {
+        await nextTurn();
+        this.#copiedBytes = 0;
+      }
+      const bytes = new Uint8Array(block.bytes);
+      this.#copiedBytes += bytes.length;
+      send([{ bytes, length: block.length }], [bytes.buffer]);
+    }
   }
 
   /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is done then. */
@@ -113,9 +137,9 @@ export class Writer {
     });
   }
 
-  #post(message: WriterMessage): void {
+  #post(message: WriterMessage, transferred: ArrayBuffer[] = []): void {
     this.#start();
-    this.#running?.worker.postMessage(message, []);
+    this.#running?.worker.postMessage(message, transferred);
   }
 
   /** Starts the thread unless there is one; a failure to do so is that of every job. */

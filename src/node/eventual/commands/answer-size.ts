@@ -26,8 +26,13 @@ export interface StoredRecords {
 
 /** Undefined when they are too large for one answer. */
 export function storedRecords(replica: CommandReplica, keys: readonly Key[]): StoredRecords | undefined {
-  const records = keys.map((key) => replica.state.stored(key));
+  const records: (StoredValue | undefined)[] = [];
   let sizeBytes = 0;
-  for (const record of records) if (record !== undefined) sizeBytes += record.end - record.start;
-  return sizeBytes > ANSWER_BYTES_MAX ? undefined : { records, sizeBytes };
+  for (const key of keys) {
+    const record = replica.state.stored(key);
+    if (record !== undefined) sizeBytes += record.end - record.start;
+    if (sizeBytes > ANSWER_BYTES_MAX) return undefined;
+    records.push(record);
+  }
+  return { records, sizeBytes };
 }

@@ -52,6 +52,7 @@ export class EventualCoordinator {
   /** Found and put right by reads. */
   readonly repairs = new RepairCounts();
   readonly #host: EventualHost;
+  readonly #parts: CommandParts;
   readonly #open = new OpenCommands();
   readonly #requests: PeerRequests;
   readonly #retryQueue: RetryQueue;
@@ -75,6 +76,7 @@ export class EventualCoordinator {
       forwarded: this.#forwarded,
       repairs: this.repairs,
     };
+    this.#parts = parts;
     this.#partitions = new PartitionCommands(parts);
     this.#records = new RecordReads(parts);
     this.#wide = new WideCommands(parts, this.#partitions, this.#records, cursors);
@@ -140,10 +142,7 @@ export class EventualCoordinator {
         this.#readWritten(replica, spec, args, group, kind, context, sink);
       } else if (replica?.isComplete === true) {
         answer(sink, context, kind, runCommand(spec, replica.viewAt(this.#host.nowMs()), args));
-      } else {
-        const asker = kind === "read" ? holdingWrites(context, sink) : sink;
-        this.#readElsewhere(spec, args, group, route, (reply) => answer(asker, context, kind, reply));
-      }
+      } else this.#readElsewhere(command, group, sink);
     } else if (spec.opcode === ONCE.opcode) {
       this.#partitions.writeOnce(args, group, write, keeping(args, kind, context, sink));
     } else {
@@ -179,7 +178,6 @@ export class EventualCoordinator {
       }
     }
     const finish = gatherAll(shares.size, onEnd);
-    const parts = { host: this.#host, partitions: this.#partitions };
     const turns = {
       host: this.#host,
       start: this.#startInTurn,
@@ -188,13 +186,14 @@ export class EventualCoordinator {
     };
     for (const [i, [group, share]] of [...shares].entries()) {
       const onShareEnd = () => finish(i, null);
-      if (share.every(isAtOne)) new PartitionRun(parts, group, share, onShareEnd).goOn();
+      if (share.every(isAtOne))
+        new PartitionRun(this.#parts, this.#partitions, group, share, onShareEnd).goOn();
       else new PartitionTurns(turns, share, onShareEnd).goOn();
     }
   }
 
   /** By the map of now, and outside the order of its context: its run counts there. */
-  readonly #startInTurn = ({ spec, args, route: asked, context }: PlacedCommand, onReply: Done): void => {
+  readonly #startInTurn = ({ spec, args, route: asked, context }: PlacedCommand, sink: ReplySink): void => {
     const route = this.#host.currentRoute(asked);
     const { keyspace, readLevel, writeLevel } = context;
     this.start({
@@ -204,7 +203,7 @@ export class EventualCoordinator {
       partition: partitionFor(spec, args, route),
       kind: spec.access === "read" ? "wide-read" : "wide-write",
       context: { keyspace, readLevel, writeLevel },
-      sink: { onReply },
+      sink,
     });
   };
 
@@ -272,20 +271,22 @@ export class EventualCoordinator {
   }
 
   /** Of several replicas, or of none here. */
-  #readElsewhere(spec: CommandSpec, args: Args, group: GroupId, route: Route, done: Done): void {
+  #readElsewhere({ spec, args, kind, route, context }: PlacedCommand, group: GroupId, sink: ReplySink): void {
+    const asker = kind === "read" ? holdingWrites(context, sink) : sink;
+    const done: Done = (reply) => answer(asker, context, kind, reply);
     if (levelsOf(route).read === "one") this.#partitions.forward(spec, args, group, "one", done);
-    else this.#records.readAtLevel(spec, copyArgs(args), route, done);
+    else this.#records.readAtLevel(spec, copyArgs(args), route, done, sink.onFetched);
   }
 
   #startWide({ spec, args, kind, route, context }: PlacedCommand, sink: ReplySink): void {
     if (spec.routing === "query") {
-      this.#records.query(spec, args, route, (reply) => answer(sink, context, kind, reply));
+      this.#records.query(spec, args, route, (reply) => answer(sink, context, kind, reply), sink.onFetched);
       return;
     }
     const kept = copyArgs(args);
     const done = keeping(kept, kind, context, sink);
     if (kind === "alone" && isSliced(spec, kept)) this.#wide.startInSlices(spec, kept, route, done);
-    else this.#wide.start(spec, kept, route, done);
+    else this.#wide.start(spec, kept, route, done, sink.onFetched);
   }
 
   /** From time to time. */

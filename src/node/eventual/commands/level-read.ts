@@ -21,6 +21,7 @@ import { merge } from "../../../eventual/merge.js";
 import { checkRecord, readEventual } from "../../../eventual/record.js";
 import type { EventualRecord } from "../../../eventual/types.js";
 import type { Route } from "../../cluster/router.js";
+import type { ReplySink } from "../../protocol/database.js";
 import {
   type EventualLevel,
   replicasNeeded,
@@ -65,12 +66,15 @@ export interface LevelReadParts {
 /** By key; a key that no replica has is not among them. */
 export type Records = ReadonlyMap<Key, EventualRecord>;
 
+export type OnFetched = ReplySink["onFetched"];
+
 export interface LevelReading {
   /** Each once. */
   readonly keys: readonly Key[];
   readonly route: Route;
   readonly level: EventualLevel;
   readonly deadlineMs: number;
+  readonly onFetched: OnFetched;
   readonly done: (records: Records | MinikeyError) => void;
 }
 
@@ -269,6 +273,7 @@ export class LevelRead {
       });
       if (share.answers.size > 1) this.#repair(share, merged);
     }
+    this.#reading.onFetched?.(sizeOf(records));
     this.#reading.done(records);
   }
 
@@ -294,6 +299,12 @@ export class LevelRead {
       }
     }
   }
+}
+
+function sizeOf(records: Records): number {
+  let sizeBytes = 0;
+  for (const { start, end } of records.values()) sizeBytes += end - start;
+  return sizeBytes;
 }
 
 /** As the replica has them now, in memory of their own. Undefined when they are too large together. */

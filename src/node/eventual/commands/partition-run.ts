@@ -7,13 +7,17 @@ import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
+import { TurnSlices } from "../../../storage/turn-slices.js";
 import { isUnserved, tooFewAnswered } from "../../protocol/levels.js";
+import { nodeStopping } from "../../protocol/refusal.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { EventualHost } from "../parts.js";
+import type { CommandParts } from "./command-parts.js";
 import type { PartitionCommands } from "./partition-commands.js";
 
 export class PartitionRun {
-  readonly #host: Pick<EventualHost, "holdersOf" | "successorsOf">;
+  readonly #parts: CommandParts;
+  readonly #host: Pick<EventualHost, "clock" | "holdersOf" | "successorsOf">;
   readonly #partitions: PartitionCommands;
   readonly #group: GroupId;
   readonly #onEnd: () => void;
@@ -23,12 +27,14 @@ export class PartitionRun {
   #isGoingOn = false;
 
   constructor(
-    { host, partitions }: { readonly host: EventualHost; readonly partitions: PartitionCommands },
+    parts: CommandParts,
+    partitions: PartitionCommands,
     group: GroupId,
     commands: readonly PlacedCommand[],
     onEnd: () => void,
   ) {
-    this.#host = host;
+    this.#parts = parts;
+    this.#host = parts.host;
     this.#partitions = partitions;
     this.#group = group;
     this.#commands = commands;
@@ -40,12 +46,23 @@ export class PartitionRun {
     this.#isDue = true;
     if (this.#isGoingOn) return;
     this.#isGoingOn = true;
-    while (this.#isDue) {
+    const slice = new TurnSlices(this.#host.clock);
+    for (let isFirst = true; this.#isDue; isFirst = false) {
       this.#isDue = false;
       if (this.#commands.length === 0) this.#onEnd();
+      else if (!isFirst && slice.isDue()) this.#goOnLater();
       else this.#partitions.askTogether(this.#commands, this.#group, (answer) => this.#onAnswer(answer));
     }
     this.#isGoingOn = false;
+  }
+
+  #goOnLater(): void {
+    const { open, retryQueue } = this.#parts;
+    // The node may be about to close its replicas by then.
+    const goOn = open.track<void>(() =>
+      retryQueue.isClosed ? this.#onFailure(nodeStopping()) : this.goOn(),
+    );
+    this.#host.clock.after(0, goOn);
   }
 
   #onAnswer(answer: Reply): void {

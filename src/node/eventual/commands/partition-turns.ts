@@ -6,18 +6,19 @@
  * When replicas have been silent for a command, later ones that need the same of them are refused: each would wait as long.
  */
 import type { ReadWindow } from "../../../core/read-window.js";
+import type { ReplySink } from "../../protocol/database.js";
 import { isUnserved, replicasAreSilent } from "../../protocol/levels.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
 import type { Done } from "../../requests/gather.js";
 import { type EventualHost } from "../parts.js";
 import { levelsOf } from "./command-parts.js";
-import { resize } from "./read-windows.js";
+import { fetchingIn, resize } from "./read-windows.js";
 
 /** Of a request's time. What fails sooner, as when a connection breaks, says nothing of the next command. */
 const SILENT_SHARE = 0.5;
 
 /** Carries a command out that waits for no other. */
-type Start = (command: PlacedCommand, done: Done) => void;
+type Start = (command: PlacedCommand, sink: ReplySink) => void;
 
 /** What the partitions of one run have in common. */
 export interface TurnsParts {
@@ -83,7 +84,7 @@ export class PartitionTurns {
     const { clock, requestTimeoutMs } = this.#parts.host;
     const silentMs = clock.monotonicMs() + SILENT_SHARE * requestTimeoutMs;
     this.#open += 1;
-    this.#parts.start(command, (reply) => {
+    const onReply: Done = (reply) => {
       const wereSilent = isUnserved(reply) && clock.monotonicMs() >= silentMs;
       if (wereSilent && !this.#isHopeless(command)) this.#unserved.push(command);
       const areReadsWaiting = this.#commands.at(this.#next)?.spec.access === "read";
@@ -91,6 +92,7 @@ export class PartitionTurns {
       command.sink.onReply(reply);
       this.#open -= 1;
       this.goOn();
-    });
+    };
+    this.#parts.start(command, fetchingIn(this.#parts.window, onReply));
   }
 }

@@ -21,7 +21,7 @@ export class ReadWindows {
       order.limitWideReads(window.size);
       sink.onReply(reply);
     };
-    return { onReply };
+    return fetchingIn(window, onReply);
   }
 
   windowOf(order: ContextOrder): ReadWindow {
@@ -33,6 +33,12 @@ export class ReadWindows {
     return window;
   }
 }
+
+/** Whole records travel between the nodes, however short the reply is. */
+export const fetchingIn = (window: ReadWindow, onReply: ReplySink["onReply"]): ReplySink => ({
+  onReply,
+  onFetched: (sizeBytes) => window.onAnswer(sizeBytes, false),
+});
 
 /** By the reply to one of its reads. */
 export function resize(window: ReadWindow, reply: Reply, areOthersWaiting: boolean): void {

@@ -19,7 +19,7 @@ import type { EventualHost } from "../parts.js";
 import { entryOf } from "../replicas/view.js";
 import { type CommandParts, levelsOf, newDeadlineMs, tooManyWait } from "./command-parts.js";
 import { KeysView } from "./key-views.js";
-import { LevelRead, type LevelReading, type Records } from "./level-read.js";
+import { LevelRead, type LevelReading, type OnFetched, type Records } from "./level-read.js";
 
 /** For paths that are looked through at once. */
 const NOBODY = { onResolved: (): void => undefined };
@@ -34,16 +34,16 @@ export class RecordReads {
   }
 
   /** `args` stay as they are until `done` is called. */
-  readAtLevel(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+  readAtLevel(spec: CommandSpec, args: Args, route: Route, done: Done, onFetched: OnFetched): void {
     const keys = new Set(namedKeys(spec, args));
-    this.#readRecords([...keys], route, (records) => {
+    this.#readRecords([...keys], route, onFetched, (records) => {
       if (records instanceof MinikeyError) done(records);
       else done(runCommand(spec, this.#viewOf(records), args));
     });
   }
 
   /** `args` may be reused as soon as this returns. */
-  query(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+  query(spec: CommandSpec, args: Args, route: Route, done: Done, onFetched: OnFetched): void {
     const turn = new ReadTurn(args.bytesUsed);
     let plan: QueryPlan;
     try {
@@ -63,7 +63,7 @@ export class RecordReads {
     if (levelsOf(route).read === "one" && finish((key) => this.#entryHere(key, route, nowMs))) return;
     const keys = new Set<Key>();
     for (const path of read.allCandidates()) for (let i = 0; i < path.count; i += 1) keys.add(path.keyAt(i));
-    this.#readRecords([...keys], route, (records) => {
+    this.#readRecords([...keys], route, onFetched, (records) => {
       if (records instanceof MinikeyError) {
         done(records);
         return;
@@ -73,7 +73,7 @@ export class RecordReads {
     });
   }
 
-  #readRecords(keys: readonly Key[], route: Route, done: LevelReading["done"]): void {
+  #readRecords(keys: readonly Key[], route: Route, onFetched: OnFetched, done: LevelReading["done"]): void {
     const { read } = levelsOf(route);
     assert(read !== "linearizable", "there are no such reads here");
     if (this.#parts.open.isFull) {
@@ -81,7 +81,7 @@ export class RecordReads {
       return;
     }
     const deadlineMs = newDeadlineMs(this.#host);
-    const reading = { keys, route, level: read, deadlineMs, done: this.#parts.open.track(done) };
+    const reading = { keys, route, level: read, deadlineMs, onFetched, done: this.#parts.open.track(done) };
     new LevelRead(this.#parts, reading).start();
   }
 

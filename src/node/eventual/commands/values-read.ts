@@ -10,6 +10,7 @@ import { runCommand } from "../../../commands/run.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
+import { TurnSlices } from "../../../storage/turn-slices.js";
 import { groupIn, type Route } from "../../cluster/router.js";
 import { retainReply } from "../../partition/retain-reply.js";
 import { type Done, sumOf } from "../../requests/gather.js";
@@ -47,9 +48,11 @@ export class ValuesRead {
   /** `elsewhere` is called in place of `done` when a key has no complete replica here. */
   run(done: Done, elsewhere: () => void): void {
     const nowMs = this.#host.nowMs();
+    // `EXISTS` reads the values that it does not answer.
+    const slice = this.#spec.routing === "sum" ? new TurnSlices(this.#host.clock) : undefined;
     let work = 0;
     while (this.#values.length + 1 < this.#args.count) {
-      if (work >= TURN_BYTES) {
+      if (work >= TURN_BYTES || (work > 0 && slice?.isDue() === true)) {
         this.#host.clock.after(0, () => this.run(done, elsewhere));
         return;
       }

@@ -15,6 +15,7 @@ import { MOVED } from "../../requests/moved-commands.js";
 import type { EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf } from "./command-parts.js";
 import { runFanOut } from "./fan-out-runner.js";
+import type { OnFetched } from "./level-read.js";
 import type { PartitionCommands } from "./partition-commands.js";
 import type { RecordReads } from "./record-reads.js";
 import { writeInSlices } from "./sliced-write.js";
@@ -41,13 +42,13 @@ export class WideCommands {
   }
 
   /** No query. `args` stay as they are until `done` is called. */
-  start(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+  start(spec: CommandSpec, args: Args, route: Route, done: Done, onFetched: OnFetched): void {
     switch (spec.routing) {
       case "sum":
       case "gather":
       case "transaction":
         if (spec.access === "read" && levelsOf(route).read !== "one")
-          this.#records.readAtLevel(spec, args, route, done);
+          this.#records.readAtLevel(spec, args, route, done, onFetched);
         else if (spec.access === "read") this.#readValues(spec, args, route, done);
         else this.#partitions.split(spec, args, route, done);
         break;

@@ -228,7 +228,7 @@ export class EventualState {
   /** Keys of a leaf with a record, in their order, after `after` (`""`: from the first on). */
   *keysOfLeaf(leaf: number, after: Key): IterableIterator<Key> {
     const prefix = leafPrefix(leaf);
-    const range = { prefix, start: prefix + after, exclusive: after !== "" };
+    const range = { prefix, start: prefix + after, exclusive: after !== "", keysOnly: true };
     for (const [indexKey] of this.#store.range("meta", range)) yield indexKey.slice(prefix.length);
   }
 

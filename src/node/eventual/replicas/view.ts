@@ -166,10 +166,12 @@ export class EventualView implements KeyValueView {
     return this.#state.live;
   }
 
-  *keys({ after, prefix, tombstones }: KeyRange): IterableIterator<Key> {
+  *keys({ after, prefix, budget }: KeyRange): IterableIterator<Key> {
     for (const [key, record] of this.#state.records(after, prefix)) {
-      if (isThereAt(record, this.nowMs)) yield key;
-      else if (tombstones?.pass(key) === false) return;
+      const isThere = isThereAt(record, this.nowMs);
+      if (isThere) yield key;
+      budget?.noteRead(record.end - record.start);
+      if (budget?.pass(key, isThere) === false) return;
     }
   }
 

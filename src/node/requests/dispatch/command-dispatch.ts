@@ -32,6 +32,7 @@ import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
 import { hasOneKeyForm, oneKeyForm } from "./one-key-forms.js";
 import type { PlacedCommand } from "./placed-command.js";
+import { ReadBreaks } from "./read-breaks.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ScriptCompany } from "./script-company.js";
 import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
@@ -41,6 +42,8 @@ import { beginsRun, mayJoinRun, type Runner, WaitingRun } from "./waiting-run.js
 export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
   readonly clock: Clock;
+  /** As `NodeOptions` has it. */
+  readonly turnMs?: number | undefined;
   readonly keyspaces: Keyspaces;
   readonly router: Router;
   readonly reconciler: MapReconciler;
@@ -62,6 +65,7 @@ export class CommandDispatch {
   readonly #company: ScriptCompany;
   readonly #starter: CommandStarter;
   readonly #takeovers: ReplacedKeyspaces;
+  readonly #breaks: ReadBreaks;
   readonly #unused: UnusedNumbers;
 
   constructor(parts: DispatchParts) {
@@ -71,7 +75,13 @@ export class CommandDispatch {
     this.#kinds = new CommandKinds(parts);
     this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
-    this.#starter = new CommandStarter({ ...parts, takeovers: this.#takeovers, kinds: this.#kinds });
+    this.#breaks = new ReadBreaks(parts.clock, parts.turnMs);
+    this.#starter = new CommandStarter({
+      ...parts,
+      takeovers: this.#takeovers,
+      kinds: this.#kinds,
+      breaks: this.#breaks,
+    });
     this.#unused = new UnusedNumbers({
       clock: parts.clock,
       rules: parts.rules,
@@ -91,8 +101,14 @@ export class CommandDispatch {
     return this.#takeovers.pending;
   }
 
+  /** No command waits for the next turn. */
+  get isIdle(): boolean {
+    return this.#breaks.count === 0;
+  }
+
   /** The node stops, and its requests are closed next. */
   close(): void {
+    this.#breaks.close();
     this.#takeovers.close();
   }
 

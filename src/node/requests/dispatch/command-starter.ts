@@ -10,6 +10,7 @@ import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import { copyArgs } from "../../../commands/types.js";
 import { pooledCopy } from "../../../core/bytes.js";
+import type { Clock } from "../../../ports/clock.js";
 import { groupIn, type Route, type Router } from "../../cluster/router.js";
 import { ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
 import { answer } from "../../protocol/pending.js";
@@ -23,6 +24,7 @@ import { claimOf } from "./command-slots.js";
 import { OrderedTransaction } from "./ordered-transaction.js";
 import type { OnShown, ReadStarter } from "./overlapping-reads.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
+import type { ReadBreaks } from "./read-breaks.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ABSENT } from "./shown-versions.js";
 
@@ -32,6 +34,8 @@ export interface CommandStarterParts {
   readonly coordinator: Coordinator;
   readonly takeovers: ReplacedKeyspaces;
   readonly kinds: CommandKinds;
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly breaks: ReadBreaks;
   /** Carries out the commands of eventual keyspaces. */
   readonly eventual: { start(command: PlacedCommand): void };
 }
@@ -50,6 +54,15 @@ export class CommandStarter implements ReadStarter {
   }
 
   start(command: PlacedCommand): void {
+    const { spec, route, context } = command;
+    const mayReadAtOnce =
+      spec.access === "read" && (route.eventual !== undefined || route.guarantee === "stale");
+    const beganMs = mayReadAtOnce ? this.#parts.clock.monotonicMs() : 0;
+    this.#handOver(command);
+    if (mayReadAtOnce && context.order !== undefined) this.#parts.breaks.noteRead(context.order, beganMs);
+  }
+
+  #handOver(command: PlacedCommand): void {
     const { kind, route } = command;
     if (route.eventual !== undefined) this.#parts.eventual.start(command);
     else if (kind === "slots-read" || kind === "query") this.#startSlotsRead(command, kind);

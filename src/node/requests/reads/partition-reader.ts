@@ -515,12 +515,12 @@ export class PartitionReader implements BatchPlaces {
     return true;
   }
 
-  /** The command that is loaded. Only a collection can take much longer than its answer shows. */
+  /** The command that is loaded. It may take much longer than its answer shows, unless that is the whole value. */
   #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
     const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
     if (hasNoPlace) return refusalError("unreachable");
     const spec = batch.specs[i];
-    if (spec.needs !== "collections") return machine.read(spec, this.#args, nowMs);
+    if (spec.name === "GET") return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
     const reply = machine.read(spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);

@@ -5,7 +5,7 @@
  * How long an answer is shows when it is read. So whoever has read one in vain is not tried again in that turn, while
  * short answers to others are never put off.
  *
- * Reads that take long, as of a whole collection, are shared out in the same way, by their time.
+ * Reads that take long, as of a whole collection or a field of a large document, are shared out in the same way, by their time.
  */
 import { type Reply, Slice } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";

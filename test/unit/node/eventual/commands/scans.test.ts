@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { World } from "../../../../../sim/world/world.js";
 import { fanOut } from "../../../../../src/commands/listing/fan-out.js";
+import { TOMBSTONES_MAX } from "../../../../../src/commands/listing/scan-budget.js";
 import { ScanCursors } from "../../../../../src/commands/listing/scan-cursor.js";
 import type { Reply } from "../../../../../src/commands/reply.js";
 import { runCommand } from "../../../../../src/commands/run.js";
 import { keyReply } from "../../../../../src/commands/spec.js";
 import { COMMANDS } from "../../../../../src/commands/table.js";
-import { TOMBSTONES_MAX } from "../../../../../src/commands/tombstone-budget.js";
 import type { Args } from "../../../../../src/commands/types.js";
 import { replicaOf } from "../../../../../src/core/ids.js";
 import { runFanOut } from "../../../../../src/node/eventual/commands/fan-out-runner.js";
@@ -144,7 +144,7 @@ describe("among many deletions", () => {
       while (more === 1) {
         const words = ["KV.LIST", "", found.at(-1) ?? "", `${limit}`];
         const [page, hasMore] = scanned.ask(words) as [string[], number];
-        assert.ok(page.length <= limit);
+        assert.ok(page.length > 0 && page.length <= limit, "there was said to be more");
         found.push(...page);
         more = hasMore;
       }

@@ -1,0 +1,100 @@
+/** Large values on disk: what does not need them leaves them there, and a checkpoint does not copy them all in one turn. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Worker } from "node:worker_threads";
+import { ScanBudget, TOMBSTONES_MAX } from "../../src/commands/listing/scan-budget.js";
+import { allocBytes, EMPTY_BYTES } from "../../src/core/bytes.js";
+import { groupId, logIndex, term } from "../../src/core/ids.js";
+import { listOf } from "../../src/core/lists.js";
+import { DUE_KEYS_MAX } from "../../src/node/partition/live-keys.js";
+import { StoreView } from "../../src/node/partition/store-view.js";
+import { systemClock } from "../../src/platform/clock.js";
+import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import type { WriterMessage } from "../../src/platform/lmdb/messages.js";
+import { Reader, TreeCursor } from "../../src/platform/lmdb/reader.js";
+import { TURN_COPIED_BYTES } from "../../src/platform/lmdb/writer.js";
+import { LogRecorder } from "../support/log-recorder.js";
+import { makeTempDir } from "../support/temp-dir.js";
+
+const MIB = 1024 * 1024;
+const KEYS = listOf(12, (i) => `key:${10 + i}`);
+
+async function open(t: TestContext) {
+  const engine = await openLmdbEngine({
+    path: makeTempDir(t),
+    clock: systemClock(),
+    logger: new LogRecorder(),
+  });
+  t.after(() => engine.close());
+  const store = await engine.openGroup(groupId(0));
+  store.onCheckpoint(() => ({ index: logIndex(1), term: term(1), state: EMPTY_BYTES }));
+  const view = new StoreView(store, MIB);
+  const set = (key: string, sizeBytes: number, fill: number, expiresAtMs = 0) =>
+    view.set(key, "string", allocBytes(sizeBytes).fill(fill), 0, sizeBytes, expiresAtMs);
+  return { engine, store, view, set };
+}
+
+test("keys are listed without a look at their values, though they have a time to live", async (t) => {
+  const { engine, view, set } = await open(t);
+  for (const key of KEYS) set(key, 50_000, 1, 1_000);
+  await engine.checkpoint();
+  const listed = t.mock.getter(TreeCursor.prototype, "value").mock;
+  const sought = t.mock.method(Reader.prototype, "get").mock;
+  assert.deepEqual([...view.keys({})], KEYS);
+  assert.deepEqual(
+    listed.calls.map(({ result }) => result?.end),
+    KEYS.map(() => 0),
+  );
+  assert.equal(sought.callCount(), 0);
+});
+
+test("a checkpoint hands the newest large values to its thread, a few in a turn, while writes go on", async (t) => {
+  const { engine, store, set } = await open(t);
+  for (const fill of [1, 2]) for (const key of KEYS) set(key, MIB, fill);
+  set("small", 10, 3);
+  const posted = t.mock.method(Worker.prototype, "postMessage").mock;
+  const takeBlocks = () => {
+    const messages = posted.calls.map((call) => call.arguments[0] as WriterMessage);
+    posted.resetCalls();
+    return messages.flatMap((message) => (message.kind === "blocks" ? message.blocks : []));
+  };
+  const saving = engine.checkpoint().then(() => "saved");
+  const largeByTurn: number[] = [];
+  while ((await Promise.race([saving, nextTurn()])) !== "saved") {
+    largeByTurn.push(takeBlocks().filter(({ length }) => length > MIB).length);
+    set(KEYS[11], 10, 4);
+  }
+  assert.equal(
+    largeByTurn.reduce((a, b) => a + b),
+    KEYS.length,
+  );
+  assert.ok(largeByTurn.every((count) => count * MIB <= 2 * TURN_COPIED_BYTES));
+  await store.close();
+  const saved = await engine.openGroup(groupId(0));
+  assert.equal(saved.count("data"), KEYS.length + 1);
+  const lastBytes = Array.from(saved.range("data"), ([key, { bytes, end }]) => [key, bytes[end - 1]]);
+  assert.deepEqual(lastBytes, [...KEYS.map((key) => [key, 2]), ["small", 3]]);
+});
+
+for (const dueCount of [1, DUE_KEYS_MAX, DUE_KEYS_MAX + 2, 2 * TOMBSTONES_MAX + 1]) {
+  test(`a listing leaves out ${dueCount} keys whose time has come, so many a page`, async (t) => {
+    const { engine, view, set } = await open(t);
+    for (let i = 0; i < dueCount; i += 1) set(`due:${i}`, 1, 1, 100);
+    for (const key of KEYS) set(key, 1, 1, 101);
+    await engine.checkpoint();
+    view.nowMs = 99;
+    assert.equal([...view.keys({})].length, dueCount + KEYS.length);
+    view.nowMs = 100;
+    const pages: string[][] = [];
+    for (let after: string | undefined = ""; after !== undefined; ) {
+      const budget: ScanBudget = new ScanBudget();
+      pages.push([...view.keys({ after, budget })]);
+      after = budget.spentAt;
+    }
+    assert.deepEqual([pages.flat(), pages.length], [KEYS, Math.ceil(dueCount / TOMBSTONES_MAX)]);
+    set(KEYS[0], 1, 1, 50);
+    set("due:0", 1, 1);
+    assert.deepEqual([...view.keys({})], ["due:0", ...KEYS.slice(1)]);
+  });
+}
