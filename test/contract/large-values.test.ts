@@ -51,7 +51,7 @@ test("keys are listed without a look at their values, though they have a time to
 
 test("a checkpoint hands the newest large values to its thread, a few in a turn, while writes go on", async (t) => {
   const { engine, store, set } = await open(t);
-  for (const fill of [1, 2]) for (const key of KEYS) set(key, MIB, fill);
+  for (const key of [...KEYS, "small"]) set(key, MIB, 2);
   set("small", 10, 3);
   const posted = t.mock.method(Worker.prototype, "postMessage").mock;
   const takeBlocks = () => {
@@ -75,6 +75,27 @@ test("a checkpoint hands the newest large values to its thread, a few in a turn,
   assert.equal(saved.count("data"), KEYS.length + 1);
   const lastBytes = Array.from(saved.range("data"), ([key, { bytes, end }]) => [key, bytes[end - 1]]);
   assert.deepEqual(lastBytes, [...KEYS.map((key) => [key, 2]), ["small", 3]]);
+});
+
+test("a large value that is written again and again takes its memory once, and readers keep what they saw", async (t) => {
+  const { engine, store, view, set } = await open(t);
+  const lastByte = (entry = view.get("k")) => entry?.bytes[entry.end - 1];
+  set("k", 1, 1);
+  await engine.checkpoint();
+  set("k", MIB / 2, 1);
+  const first = view.get("k");
+  for (let i = 2; i <= 20; i += 1) {
+    if (i % 5 === 0) view.delete("k");
+    set("k", i % 2 === 0 ? MIB : MIB / 2, i);
+    assert.deepEqual([lastByte(), [...view.keys({})], store.count("data")], [i, ["k"], 1]);
+  }
+  assert.equal(lastByte(first), 1);
+  assert.ok(engine.unsavedBytes() < 1.1 * MIB);
+  set("later", 1, 1);
+  assert.deepEqual([...view.keys({})], ["k", "later"]);
+  await engine.checkpoint();
+  await store.close();
+  assert.equal(lastByte(new StoreView(await engine.openGroup(groupId(0)), MIB).get("k")), 20);
 });
 
 for (const dueCount of [1, DUE_KEYS_MAX, DUE_KEYS_MAX + 2, 2 * TOMBSTONES_MAX + 1]) {

@@ -11,7 +11,7 @@
  * own affair. So is whether it stores the pages of the next entry ahead (precomputation.ts): nothing leads to those, and a replica
  * that finds some in a checkpoint or a snapshot removes them.
  */
-import type { Pages } from "../../collections/editable-tree.js";
+import { PAGE_BYTES_MAX, type Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { childPages } from "../../collections/record.js";
 import { assert } from "../../core/assert.js";
@@ -29,6 +29,8 @@ const BEFORE_MARKS = DROPPED_TREE;
 const MARKS_MAX = 65_536;
 /** Dropped pages that are removed for each new one: so they never pile up. */
 export const SWEPT_A_PAGE = 2;
+/** A page may be one item of megabytes, and is read to find those below it. A sweep reads so much more than usual pages have. */
+export const SWEPT_BYTES_MAX = 4 * 1024 * 1024;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
 export class StorePages implements Pages {
@@ -184,14 +186,15 @@ export class StorePages implements Pages {
     this.removeDropped(countMax);
   }
 
-  /** Removes up to so many pages that were dropped, and returns how many. At any time between two entries. */
+  /** Removes up to so many pages that were dropped, and returns how many; `countMax` also after fewer large ones. At any time between two entries. */
   removeDropped(countMax: number): number {
     if (this.#readers > 0) return 0;
-    for (let count = 0; count < countMax; count += 1) {
+    const bytesMax = SWEPT_BYTES_MAX + countMax * PAGE_BYTES_MAX;
+    for (let count = 0, readBytes = 0; count < countMax && readBytes < bytesMax; count += 1) {
       if (this.#marks.length === 0) this.#listMarks(countMax - count);
       const mark = this.#marks.pop();
       if (mark === undefined) return count;
-      this.#remove(mark);
+      readBytes += this.#remove(mark);
     }
     return countMax;
   }
@@ -205,7 +208,8 @@ export class StorePages implements Pages {
     this.#unlistedAfter = this.#marks.at(-1);
   }
 
-  #remove(mark: Key): void {
+  /** Returns how much it has read. */
+  #remove(mark: Key): number {
     const node = mark.startsWith(DROPPED_TREE) ? this.find(pageOf(mark)) : undefined;
     const below = node === undefined ? [] : childPages(node);
     this.#inner.forget(pageOf(mark));
@@ -213,6 +217,7 @@ export class StorePages implements Pages {
     this.#store.delete("meta", keyOf(PAGE, pageOf(mark)));
     this.#store.delete("meta", mark);
     for (const page of below) this.#mark(DROPPED_TREE, page);
+    return node === undefined ? 0 : node.end - node.start;
   }
 
   /** The replica is gone, and other partitions can have the room of its copies. */

@@ -180,6 +180,8 @@ export class Overlay {
       if ((flags & DELETED) !== 0) records.setFlags(position, flags & ~DELETED);
       return records.reserve(position, sizeBytes);
     }
+    if (records.renew(position, key, sizeBytes, flags & ~DELETED))
+      return records.reserve(position, sizeBytes);
     const isSmall = sizeBytes * GROWTH <= IN_PLACE_BYTES_MAX;
     const newRoom = isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes;
     const isUnsaved = (flags & UNSAVED) !== 0;

@@ -49,6 +49,8 @@ const BLOCKS_MAX = 1 << 16;
 const STEP_BYTES = 8;
 const COARSE_STEP_BYTES = 128;
 
+const recordBytes = (key: Key, room: number): number => (HEADER_BYTES + key.length + room + 7) & ~7;
+
 /** Room for a value in a record of one of few sizes, which fits many others once it is free. */
 export function roundedRoom(key: Key, sizeBytes: number): number {
   if (sizeBytes <= STEP_BYTES) return sizeBytes;
@@ -80,10 +82,25 @@ export class Records {
 
   /** Makes a record with room for a value of `room` bytes, none yet, in a free one of its size or at the end; returns its position. */
   add(key: Key, room: number, flags: number): number {
-    const sizeBytes = (HEADER_BYTES + key.length + room + 7) & ~7;
+    const sizeBytes = recordBytes(key, room);
     const steps = sizeBytes / STEP_BYTES;
     const free = steps < this.#free.length ? this.#free[steps]?.pop() : undefined;
     return this.#begin(free ?? this.#append(sizeBytes), sizeBytes, key, flags);
+  }
+
+  /**
+   * Gives a record that has a block of its own another one, at the same position; the old one goes when nobody reads it any more.
+   * False, and nothing is done, unless both are that large.
+   */
+  renew(position: number, key: Key, room: number, flags: number): boolean {
+    const block = position >>> OFFSET_BITS;
+    const sizeBytes = recordBytes(key, room);
+    if (Math.min(sizeBytes, this.#lengths[block]) <= BLOCK_BYTES_MAX) return false;
+    this.sizeBytes -= this.#lengths[block];
+    this.#setBlock(block, allocOwnBytes(sizeBytes));
+    this.#lengths[block] = sizeBytes;
+    this.#begin(position, sizeBytes, key, flags);
+    return true;
   }
 
   /** Frees the `FORGOTTEN` record of that key for another. */
@@ -196,13 +213,16 @@ export class Records {
     while (this.#nextBlockBytes < Math.min(sizeBytes, BLOCK_BYTES_MAX)) this.#nextBlockBytes *= 2;
     const isLarge = sizeBytes > BLOCK_BYTES_MAX;
     const bytes = isLarge ? allocOwnBytes(sizeBytes) : this.#pool.take(this.#nextBlockBytes);
-    const blockBytes = bytes.length;
     this.#nextBlockBytes = Math.min(2 * this.#nextBlockBytes, BLOCK_BYTES_MAX);
-    this.#bytes.push(bytes);
-    this.#words.push(new Int32Array(bytes.buffer, 0, blockBytes >>> 2));
-    this.#lengths.push(0);
-    this.sizeBytes += blockBytes;
+    this.#setBlock(last + 1, bytes);
     return last + 1;
+  }
+
+  #setBlock(block: number, bytes: Bytes): void {
+    this.#bytes[block] = bytes;
+    this.#words[block] = new Int32Array(bytes.buffer, 0, bytes.length >>> 2);
+    this.#lengths[block] = 0;
+    this.sizeBytes += bytes.length;
   }
 }
 

@@ -6,11 +6,16 @@ import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { BATCH_WEIGHT_MAX, goesByData, weightOn } from "../../../commands/weight.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
+import { RewrittenValues } from "./rewritten-values.js";
 import type { WritePlaces } from "./write-places.js";
+
+/** An entry rewrites about 2 MiB. */
+const REWRITTEN_BYTES_A_WEIGHT = 2 * 1024;
 
 export class WriteWeights {
   readonly #places: Pick<WritePlaces, "given" | "isSettled">;
   readonly #localView: () => WeighedView | undefined;
+  readonly #rewritten: RewrittenValues;
   /** The latest write that may make a large collection of others, or give a group a backlog. Until it is applied, the replica lacks that. */
   #lastHeavy = 0;
 
@@ -18,15 +23,20 @@ export class WriteWeights {
   constructor(places: Pick<WritePlaces, "given" | "isSettled">, localView: () => WeighedView | undefined) {
     this.#places = places;
     this.#localView = localView;
+    this.#rewritten = new RewrittenValues(places, localView);
   }
 
   /** Of the write that is given its place next. */
   weigh(opcode: number, asked: Args): number {
-    const outer = COMMANDS.byOpcode(opcode);
-    if (opcode !== ONCE.opcode)
-      return outer && goesByData(outer) ? this.#weighOnData(outer, asked) : asked.count;
+    if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked);
     const { spec, args } = unwrapped(asked);
-    return spec && goesByData(spec) ? this.#weighOnData(spec, args) : args.count;
+    return this.#weighCommand(spec, args);
+  }
+
+  #weighCommand(spec: CommandSpec | undefined, args: Args): number {
+    if (spec === undefined) return args.count;
+    if (goesByData(spec)) return this.#weighOnData(spec, args);
+    return args.count + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
   }
 
   #weighOnData(spec: CommandSpec, args: Args): number {

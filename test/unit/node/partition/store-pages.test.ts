@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { spanOf } from "../../../../src/collections/node.js";
-import { latin1ToBytes } from "../../../../src/core/bytes.js";
-import { StorePages } from "../../../../src/node/partition/store-pages.js";
+import { allocBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
+import { StorePages, SWEPT_BYTES_MAX } from "../../../../src/node/partition/store-pages.js";
 import { newStore } from "./partition-fixture.js";
 
 /** Pages that are dropped while somebody reads them. */
@@ -40,6 +40,21 @@ test("pages go that were dropped before a restart, or are more than is remembere
   dropKept(pages, 70_000);
   pages.sweep(70_000);
   assert.equal(store.count("meta"), 0);
+});
+
+test("pages of large items go a few megabytes at a time, and use up what the sweep was allowed", async () => {
+  const store = await newStore();
+  const pages = new StorePages(store);
+  for (let i = 0; i < 7; i += 1) {
+    const page = pages.newPage();
+    pages.write(page, spanOf(allocBytes(SWEPT_BYTES_MAX / 2)));
+    pages.dropTree(page);
+  }
+  // A page and its mark.
+  const left = () => store.count("meta") / 2;
+  assert.deepEqual([pages.removeDropped(512), left()], [512, 4]);
+  for (let i = 0; i < 3; i += 1) pages.removeDropped(512);
+  assert.equal(left(), 0);
 });
 
 test("a page that is stored ahead is found by nobody until it is adopted", async () => {
