@@ -43,7 +43,7 @@ export interface NodeOptions extends Silences {
   readonly hintsMax?: number | undefined;
   /** Own writes to eventual keyspaces in a tenth of a second: with more, they are sent together; left out: 500. */
   readonly calmWritesMax?: number;
-  /** That the consensus groups, a heavy transaction or a connection's reads may take of one turn of the event loop at most; left out: 10. */
+  /** That the consensus groups, or a heavy transaction, may take of one turn of the event loop; left out: 10. Also bounds read-breaks.ts. */
   readonly turnMs?: number | undefined;
   readonly version: string;
 }

@@ -103,6 +103,8 @@ export class ContextOrder {
   #scripts = 0;
   #isAlone = false;
   #isPaused = false;
+  #onResumed: (() => void) | undefined;
+  #readsPutOff = 0;
   /** Those before `#head` have started, and nothing is kept of them. */
   #waiting: (DeferredCommand | undefined)[] = [];
   #head = 0;
@@ -146,6 +148,15 @@ export class ContextOrder {
   newTransactionPlace(): TransactionPlace {
     this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0);
     return this.#lastTransaction;
+  }
+
+  /** How many of its reads have been left to later turns so far (requests/reads/reply-budget.ts). */
+  get readsPutOff(): number {
+    return this.#readsPutOff;
+  }
+
+  notePutOff(): void {
+    this.#readsPutOff += 1;
   }
 
   /** The context has written to a partition: which of this node's writes to it that was. */
@@ -288,8 +299,16 @@ export class ContextOrder {
     this.#isPaused = true;
   }
 
+  /** Whether it is paused. If so, `wake` is called when that ends, in place of one that was given before. */
+  isPausedUntil(wake: () => void): boolean {
+    if (this.#isPaused) this.#onResumed = wake;
+    return this.#isPaused;
+  }
+
   resume(): void {
     this.#isPaused = false;
+    this.#onResumed?.();
+    this.#onResumed = undefined;
     if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 

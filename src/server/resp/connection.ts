@@ -304,11 +304,15 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     }
   }
 
+  readonly #wake = (): void => this.flushLater();
+
   #mustPause(): boolean {
+    const { order } = this.session.context;
     return (
       this.#held ||
       this.#replies.isFull ||
-      (this.session.context.order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
+      order?.isPausedUntil(this.#wake) === true ||
+      (order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       this.#host.isOverloaded()
     );
   }

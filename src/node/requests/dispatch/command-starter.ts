@@ -16,6 +16,7 @@ import { ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
 import { answer } from "../../protocol/pending.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import type { Coordinator } from "../coordinator.js";
+import type { Done } from "../gather.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
@@ -24,6 +25,7 @@ import { claimOf } from "./command-slots.js";
 import { OrderedTransaction } from "./ordered-transaction.js";
 import type { OnShown, ReadStarter } from "./overlapping-reads.js";
 import { keepCommand, type PlacedCommand } from "./placed-command.js";
+import { readBehindOthers } from "./read-behind-others.js";
 import type { ReadBreaks } from "./read-breaks.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ABSENT } from "./shown-versions.js";
@@ -171,16 +173,20 @@ export class CommandStarter implements ReadStarter {
       sink.onReply(reply);
       order.release(claim);
     };
-    const read = (isSeen: boolean) => {
+    const readNow = (done: Done) => {
       const now = this.#parts.router.current(route);
       const place = now === route ? partition : partitionFor(spec, kept, now);
-      if (!isSeen) onReply(refusalError("unreachable"));
-      else if (spec.routing === "query") this.#coordinator.query(spec, kept, now, { onReply }, undefined);
-      else if (place === -1) this.#coordinator.run(spec, kept, now, onReply);
+      if (spec.routing === "query") this.#coordinator.query(spec, kept, now, { onReply: done }, undefined);
+      else if (place === -1) this.#coordinator.run(spec, kept, now, done);
       else {
         const group = groupIn(now.keyspace, place);
-        this.#requests.read(group, spec, kept, now.guarantee, { onReply, owner: context }, undefined);
+        this.#requests.read(group, spec, kept, now.guarantee, { onReply: done, owner: context }, undefined);
       }
+    };
+    const read = (isSeen: boolean) => {
+      if (!isSeen) onReply(refusalError("unreachable"));
+      else if (kind === "query" || partition !== -1 || !order.hasOpenReads) readNow(onReply);
+      else readBehindOthers(this.#requests.replyBudget, context, readNow, onReply);
     };
     this.#takeovers.whenOver(route, () => {
       this.#requests.earlier.afterWrites(order, this.#parts.router.current(route), read);

@@ -116,7 +116,10 @@ export class PartitionReader implements BatchPlaces {
     // A stale read needs no leader: what its connection was told of counts only once it is applied here.
     const order = context?.order;
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
-    if (guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp) {
+    const isDue = guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp;
+    // Those that were put off would show more than this one: it takes its place behind them now.
+    const mustQueue = isDue && this.#host.replyBudget.hasPutOff(context ?? sink.owner ?? sink);
+    if (isDue && !mustQueue) {
       const replica = this.#host.replica(this.group);
       if (replica !== undefined && replica.machine.split.target === undefined) {
         answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
@@ -136,7 +139,8 @@ export class PartitionReader implements BatchPlaces {
       this.#gathering = batch;
     }
     batch.add(spec, args, sink, context, this.writes, behind);
-    this.#host.onRead(this, context);
+    if (mustQueue) this.flush();
+    else this.#host.onRead(this, context);
   }
 
   hasPlacedReadOf(order: ContextOrder): boolean {
@@ -321,6 +325,7 @@ export class PartitionReader implements BatchPlaces {
   #putOff(batch: ReadBatch, i: number): void {
     if (batch.late.has(i)) return;
     batch.late.add(i);
+    batch.contexts[i]?.order?.notePutOff();
     this.#host.replyBudget.putOff(batch.ownerOf(i), () => this.#readLate(batch, i));
   }
 

@@ -41,7 +41,11 @@ export class ReplyBudget {
   /** Whether a read of this owner may be carried out in this turn. */
   mayRead(owner: object): boolean {
     if (this.#workMs >= WORK_MS_MAX && this.#workers.has(owner)) return false;
-    return this.#readBytes < READ_BYTES_MAX && (this.#waiting.size === 0 || !this.#waiting.has(owner));
+    return this.#readBytes < READ_BYTES_MAX && !this.hasPutOff(owner);
+  }
+
+  hasPutOff(owner: object): boolean {
+    return this.#waiting.size > 0 && this.#waiting.has(owner);
   }
 
   /** A read of this owner has taken so long. */

@@ -1,6 +1,7 @@
 /** A connection has only so much work under way, however few commands that is. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ContextOrder } from "../../../../src/node/protocol/context-order.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -43,3 +44,39 @@ for (const [name, commands] of [
     }
   });
 }
+
+test("no commands are read during a connection's break, and they are after it though no answer is due", async (t) => {
+  const clock = new HandClock();
+  const limits = { valueBytesMax: 1_024 };
+  const database = new MemoryDatabase({ clock, ...limits });
+  const order = new ContextOrder();
+  const submits = t.mock.method(
+    database,
+    "submit",
+    (...[, context, sink]: Parameters<typeof database.submit>) => {
+      context.order = order;
+      sink.onReply(1);
+      order.pause();
+    },
+  ).mock;
+  const server = await startRespServer({
+    host: "127.0.0.1",
+    port: 0,
+    database,
+    logger: new LogRecorder(),
+    clock,
+    limits,
+  });
+  const client = await RawConnection.open(server.port);
+  t.after(async () => {
+    client.close();
+    await server.stop();
+  });
+  client.send(Buffer.concat(["a", "b", "c"].map((key) => encodeRequest(["STRLEN", key]))));
+  for (const count of [1, 2, 3]) {
+    await waitFor("the next is read", () => submits.callCount() >= count);
+    await client.reply();
+    assert.equal(submits.callCount(), count);
+    order.resume();
+  }
+});

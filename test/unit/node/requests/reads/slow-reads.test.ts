@@ -14,6 +14,7 @@ import {
   partitionOfKey,
   pass,
   startedCluster,
+  until,
 } from "../../scenario.js";
 
 type Commands = readonly (readonly string[])[];
@@ -35,7 +36,7 @@ function send(t: TestContext, cluster: SimCluster, commands: Commands, levels: C
   commands.forEach((words, i) =>
     cluster.submissions.submit(node, words, context, (it) => replies.set(i, it)),
   );
-  return { looks, replies };
+  return { looks, replies, context };
 }
 
 async function sharedReplies(t: TestContext, cluster: SimCluster, commands: Commands, levels: ClientLevels) {
@@ -121,3 +122,27 @@ test("reads of an eventual keyspace that have waited for a write to another node
   const replies = await sharedReplies(t, cluster, commands, { keyspace });
   assert.deepEqual(replies, ["OK", "a", ...listOf(READS, () => 600_000)]);
 });
+
+for (const [when, readLevel, words] of [
+  ["later", "stale", ["GET", "n"]],
+  ["later", "stale", ["MGET", "n", "a", "b", "c"]],
+  ["later", "linearizable", ["MGET", "n", "a", "b", "c"]],
+  ["at once", "linearizable", ["MGET", "n", "a", "b", "c"]],
+] as const) {
+  test(`a ${readLevel} ${words[0]}, sent ${when}, shows nothing older than a GET that was put off before it`, async (t) => {
+    const cluster = await startedCluster({ partitions: 3 });
+    const [node, other] = cluster.nodes;
+    await ask(cluster, node, ["SET", "n", "old"]);
+    await pass(cluster, 1_000);
+    (node.process ?? assert.fail()).turnGapMs = 30;
+    const { replies, context } = send(t, cluster, [...lengthsOf("n"), ["GET", "n"]], {});
+    const areBegun = () => replies.size > 0;
+    if (when === "later") await until(cluster, "the first are answered", areBegun);
+    context.readLevel = readLevel;
+    cluster.submissions.submit(node, words, context, (reply) => replies.set(READS + 1, [reply].flat()[0]));
+    await pass(cluster, 100);
+    await ask(cluster, other, ["SET", "n", "new"]);
+    await until(cluster, "all are answered", () => replies.size === READS + 2);
+    assert.deepEqual([replies.get(READS), replies.get(READS + 1)], ["new", "new"]);
+  });
+}
