@@ -137,6 +137,11 @@ describe("among many deletions", () => {
     assertBounded();
   });
 
+  it("KV.LIST says that there is no more when only deletions follow a full page", () => {
+    assert.deepEqual(scanned.ask(["KV.LIST", "3:", "", "1"]), [[nameOf(3, 5)], 0]);
+    assert.deepEqual(scanned.ask(["KV.LIST", "2:", nameOf(2, 1), "1"]), [[nameOf(2, 2)], 1]);
+  });
+
   it("KV.LIST pages through the keys in order, a few records at a time", () => {
     for (const limit of [1, 2, 3, 100]) {
       const found: string[] = [];
