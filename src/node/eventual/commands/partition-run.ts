@@ -47,11 +47,13 @@ export class PartitionRun {
     if (this.#isGoingOn) return;
     this.#isGoingOn = true;
     const slice = new TurnSlices(this.#host.clock);
-    for (let isFirst = true; this.#isDue; isFirst = false) {
+    let isTimeUp = false;
+    while (this.#isDue) {
       this.#isDue = false;
       if (this.#commands.length === 0) this.#onEnd();
-      else if (!isFirst && slice.isDue()) this.#goOnLater();
+      else if (isTimeUp) this.#goOnLater();
       else this.#partitions.askTogether(this.#commands, this.#group, (answer) => this.#onAnswer(answer));
+      isTimeUp = slice.isDue();
     }
     this.#isGoingOn = false;
   }

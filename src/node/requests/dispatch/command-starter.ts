@@ -18,6 +18,7 @@ import { asReply, refusalError } from "../../protocol/refusal.js";
 import type { Coordinator } from "../coordinator.js";
 import type { Done } from "../gather.js";
 import { groupOfKey } from "../reads/local-reads.js";
+import { isTimed } from "../reads/reply-budget.js";
 import type { Requests } from "../requests.js";
 import { checkKeysInside, partitionFor } from "./admission.js";
 import type { CommandKinds } from "./command-kinds.js";
@@ -57,11 +58,10 @@ export class CommandStarter implements ReadStarter {
 
   start(command: PlacedCommand): void {
     const { spec, route, context } = command;
-    const mayReadAtOnce =
-      spec.access === "read" && (route.eventual !== undefined || route.guarantee === "stale");
-    const beganMs = mayReadAtOnce ? this.#parts.clock.monotonicMs() : 0;
+    const mayHoldUpOthers = (route.eventual !== undefined || route.guarantee === "stale") && isTimed(spec);
+    const beganMs = mayHoldUpOthers ? this.#parts.clock.monotonicMs() : 0;
     this.#handOver(command);
-    if (mayReadAtOnce && context.order !== undefined) this.#parts.breaks.noteRead(context.order, beganMs);
+    if (mayHoldUpOthers && context.order !== undefined) this.#parts.breaks.noteRead(context.order, beganMs);
   }
 
   #handOver(command: PlacedCommand): void {

@@ -33,6 +33,7 @@ import { KeptReplies } from "./kept-replies.js";
 import { ReadBatch } from "./read-batch.js";
 import type { ReaderHost } from "./reader-host.js";
 import { RemoteReads } from "./remote-reads.js";
+import { isTimed } from "./reply-budget.js";
 import { StalledReads } from "./stalled-reads.js";
 
 const RETRY_MS = 10;
@@ -520,12 +521,12 @@ export class PartitionReader implements BatchPlaces {
     return true;
   }
 
-  /** The command that is loaded. It may take much longer than its answer shows, unless that is the whole value. */
+  /** The command that is loaded. */
   #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
     const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
     if (hasNoPlace) return refusalError("unreachable");
     const spec = batch.specs[i];
-    if (spec.name === "GET") return machine.read(spec, this.#args, nowMs);
+    if (!isTimed(spec)) return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
     const reply = machine.read(spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);

@@ -9,6 +9,7 @@
  */
 import { type Reply, Slice } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
+import type { CommandSpec } from "../../../commands/types.js";
 
 /** A millisecond's work, as each byte is copied a few times on its way to the socket. */
 export const ANSWERED_BYTES_MAX = 1024 * 1024;
@@ -20,6 +21,9 @@ const LARGE_BYTES = 4 * 1024;
 const WORK_MS_MAX = 5;
 /** Quicker reads are not counted. */
 const SLOW_MS = 0.1;
+
+/** A read may take much longer than its answer shows, unless that is the whole value. The most frequent one is spared the clock. */
+export const isTimed = ({ access, name }: CommandSpec): boolean => access === "read" && name !== "GET";
 
 export class ReplyBudget {
   /** Of answers that are read and wait for their turn (kept-replies.ts). */
