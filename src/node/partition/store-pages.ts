@@ -29,7 +29,7 @@ const BEFORE_MARKS = DROPPED_TREE;
 const MARKS_MAX = 65_536;
 /** Dropped pages that are removed for each new one: so they never pile up. */
 export const SWEPT_A_PAGE = 2;
-/** A page may be one item of megabytes, and is read to find those below it. A sweep reads so much more than usual pages have. */
+/** A page may be one item of megabytes, and is read to find those below it. A sweep ends once it has read this on top of 1 KiB a page. */
 export const SWEPT_BYTES_MAX = 4 * 1024 * 1024;
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
@@ -186,7 +186,10 @@ export class StorePages implements Pages {
     this.removeDropped(countMax);
   }
 
-  /** Removes up to so many pages that were dropped, and returns how many; `countMax` also after fewer large ones. At any time between two entries. */
+  /**
+   * Removes up to so many pages that were dropped, at any time between two entries. Returns how much of `countMax` it has used:
+   * a few large pages use all of it.
+   */
   removeDropped(countMax: number): number {
     if (this.#readers > 0) return 0;
     const bytesMax = SWEPT_BYTES_MAX + countMax * PAGE_BYTES_MAX;

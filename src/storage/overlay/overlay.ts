@@ -10,8 +10,8 @@
  *     │ hash │ position + 1 │ hash │ 0: free      │ …
  *     └──────┴──────────────┴──────┴──────────────┘
  *
- * A small value is replaced in place, and therefore copied out when it is read; a larger one stays as it is
- * until the overlay is dropped, and is read where it lies.
+ * A small value is replaced in place, and therefore copied out when it is read; the bytes of a larger one
+ * are never written over, and it is read where it lies.
  *
  * An unsaved key is one that is known to be in no level below, like a lock that was just taken. It leaves no tombstone when it is
  * deleted. A small record that it leaves is used again, unless keys have been sorted for a range since it was made.

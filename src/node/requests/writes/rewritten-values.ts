@@ -16,9 +16,12 @@ const REWRITING: ReadonlySet<string> = new Set([
 const ASSUMED_BYTES = 128 * 1024;
 /** Values that are set are remembered from this size on. To look at one may be to read it, so it stands for the next few. */
 const LARGE_BYTES = 32 * 1024;
-const SKIPPED_LOOKS = 7;
+/** Each seventh is looked at: keys that take turns seldom do so in sevens. */
+const SKIPPED_LOOKS = 6;
 /** A pipeline of shorter edits adds little to a value. */
 const GROWTH_BYTES_MIN = 128;
+/** Edits other than `APPEND` may replace as much as they bring. Where they do not, an entry still stays within its limit. */
+const EDIT_GROWTH = 1 / 16;
 
 /** Not a `JSON.SET` of the root, which weighs what it brings. */
 const rewrites = ({ name, group }: CommandSpec, args: Args): boolean =>
@@ -48,7 +51,8 @@ export class RewrittenValues {
     const key = args.key(1);
     const newerBytes = this.#newer.get(key) ?? 0;
     if (args.bytesUsed >= GROWTH_BYTES_MIN) {
-      this.#newer.set(key, args.bytesUsed + (isRewrite ? newerBytes : 0));
+      const addedBytes = args.bytesUsed * (spec.name === "APPEND" ? 1 : EDIT_GROWTH);
+      this.#newer.set(key, isRewrite ? newerBytes + addedBytes : args.bytesUsed);
       this.#newerUpTo = this.#places.given + 1;
     }
     return isRewrite ? this.#storedSizeOf(key) + (this.#older.get(key) ?? 0) + newerBytes : 0;
