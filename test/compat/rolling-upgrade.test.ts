@@ -97,6 +97,14 @@ async function ask(
   }
 }
 
+/** The first release refuses commands while the partitions of a new keyspace have no leaders yet. */
+async function untilServed(cluster: Cluster, number: number): Promise<void> {
+  for (const id of cluster.ids) {
+    const isServed = async () => (await ask(cluster, id, number, "DBSIZE")) === 0;
+    await waitFor(`${id} serves keyspace ${number}`, isServed);
+  }
+}
+
 const CREATE = ["KEYSPACE", "CREATE"] as const;
 const KEYS = Array.from({ length: 12 }, (_, i) => `key:${i}`);
 
@@ -172,6 +180,7 @@ test("a cluster of the first release is upgraded node by node, in use: nothing i
     assert.equal(await ask(cluster, "n1", 0, "KEYSPACE", "DROP", "dropped"), "OK");
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "shared", "CONSISTENCY", "EVENTUAL"), "OK");
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "quick", "STORAGE", "MEMORY"), "OK");
+    for (const number of [0, 2, 3]) await untilServed(cluster, number);
     const options = { timeoutMs: 20_000 };
     const reversed = cluster.addresses.toReversed();
     const clients = [
