@@ -7,7 +7,7 @@ import type { Key } from "../../core/bytes.js";
 
 /** Each takes about a millisecond. */
 export const TOMBSTONES_MAX = 1_000;
-export const READ_BYTES_MAX = 2 * 1024 * 1024;
+const READ_BYTES_MAX = 2 * 1024 * 1024;
 
 export class ScanBudget {
   #tombstones = 0;
