@@ -54,6 +54,8 @@ export interface SimClusterOptions {
   /** Wall clocks are off by up to so much, each its own way, and another after each start. */
   readonly skewMs?: number;
   readonly requestTimeoutMs?: number;
+  /** As `NodeOptions` has it. */
+  readonly batchBudgetBytes?: number | undefined;
   /** As the node's own options. */
   readonly replaceAfterMs?: number | undefined;
   readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;
@@ -409,6 +411,7 @@ export class SimCluster {
         valueBytesMax: VALUE_BYTES_MAX,
         readMode: this.#options.readMode ?? "quorum",
         requestTimeoutMs: this.requestTimeoutMs,
+        batchBudgetBytes: this.#options.batchBudgetBytes,
         replaceAfterMs: this.#options.replaceAfterMs,
         homeRules: this.#options.homeRules,
         ...this.#options.silences,

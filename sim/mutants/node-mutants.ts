@@ -16,6 +16,8 @@ const LEVELS: Attack = {
   seedsMax: 200,
 };
 
+const BUDGETS: Attack = { scenario: "budgets", seedsMax: 300 };
+
 const SESSIONS: readonly Mutant[] = [
   {
     name: "session-lost-on-leader-change",
@@ -83,6 +85,22 @@ const WRITES: readonly Mutant[] = [
     text: "    if (!complete) this.sessions.closeOrigin(id, session);\n",
     replacement: "",
     attack: ANY,
+  },
+  {
+    name: "stopped-session-goes-on",
+    mistake: "What comes after a batch that spent its budget is applied, and so overtakes the rest of it.",
+    file: "src/node/partition/partition-machine.ts",
+    text: "    if (!complete) this.sessions.closeOrigin(id, session);\n",
+    replacement: '    if (status === "blocked") this.sessions.closeOrigin(id, session);\n',
+    attack: BUDGETS,
+  },
+  {
+    name: "closed-session-forgets-early",
+    mistake: "Any later batch of a closed session is taken to acknowledge all of its replies.",
+    file: "src/node/partition/partition-machine.ts",
+    text: "header.budgetBytes !== undefined) forgetReplies(session, acked);",
+    replacement: "header.budgetBytes !== undefined) forgetReplies(session, sequence);",
+    attack: { ...BUDGETS, options: { nodes: 5, replicas: 3 } },
   },
   {
     name: "reply-points-into-store",

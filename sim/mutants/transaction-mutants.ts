@@ -110,7 +110,7 @@ const TRANSACTIONS: readonly Mutant[] = [
     name: "write-past-locks",
     mistake: "A write does not look whether a transaction holds its key.",
     file: "src/node/partition/partition-machine.ts",
-    text: "      if (this.transactions.blocks(spec, args)) return false;\n",
+    text: '      if (this.transactions.blocks(spec, args)) return "blocked";\n',
     replacement: "",
     attack: MANY,
   },

@@ -25,6 +25,8 @@ export interface SimulationOptions {
   readonly reads?: ReadMode;
   /** Hints that a partition of an eventual keyspace keeps at most. */
   readonly hintsMax?: number;
+  /** As `NodeOptions` has it: with few bytes, batches of small values stop, too. */
+  readonly batchBudgetBytes?: number;
   /** Names; of those that the cluster allows. */
   readonly workloads?: readonly string[];
   readonly clients?: ClientKind;

@@ -244,6 +244,14 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "clients that repeat their writes",
     options: { workloads: ["repeats", "pipelines", "counters", "swaps"] },
   },
+  budgets: {
+    about: "pipelines whose batches stop after a few commands, as those on large values do, under all faults",
+    options: {
+      batchBudgetBytes: 8,
+      durationMs: 4_000,
+      workloads: ["pipelines", "crossings", "repeats", "counters"],
+    },
+  },
   crossings: {
     about:
       "connections that write their own keys and read each other's, around commands over several partitions",

@@ -101,6 +101,7 @@ class Life {
       replaceAfterMs,
       homeRules: plan.hasHomes ? RESTLESS_HOMES : undefined,
       eventual: plan.eventual,
+      batchBudgetBytes: options.batchBudgetBytes,
       isSupervised: true,
       ...(options.trace === undefined ? {} : { trace: options.trace }),
     });

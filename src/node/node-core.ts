@@ -148,7 +148,7 @@ export class NodeCore {
   #makeRequests(): Requests {
     const { groups, router } = this;
     const { clock, random, transport, scripts } = this.#parts;
-    const { requestTimeoutMs, valueBytesMax } = this.#options;
+    const { requestTimeoutMs, valueBytesMax, batchBudgetBytes } = this.#options;
     return new Requests({
       self: this.self,
       clock,
@@ -157,6 +157,7 @@ export class NodeCore {
       scripts,
       requestTimeoutMs,
       valueBytesMax,
+      batchBudgetBytes,
       time: this.time,
       versions: this.versions,
       view: this.view,

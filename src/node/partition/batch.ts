@@ -16,8 +16,10 @@
  * when the session was opened, in seconds by the origin's clock: a partition opens none that it may have forgotten
  * (sessions.ts). Integers are little-endian.
  *
+ * Format 3 is a batch with a *budget* of 2ⁿ bytes (batch-limits.ts); n is in the upper seven bits of `level`.
+ *
  * A *correction* of the partition's time is an entry of its own: such a header of format 2, with nothing but the time.
- * Nodes of version 0.1.0 do not know it, and end where they are to apply one (`LogVersions`).
+ * Nodes of version 0.1.0 know neither format, and end where they are to apply one (`LogVersions`).
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { decodeCommandFrom } from "../../commands/encoding.js";
@@ -28,6 +30,7 @@ import { MinikeyError } from "../../core/errors.js";
 export const BATCH_HEADER_BYTES = 22;
 const FORMAT = 1;
 const CORRECTION_FORMAT = 2;
+const BUDGET_FORMAT = 3;
 
 /** `majority`: answered once committed. `all`: answered once every replica has it on disk. */
 export type BatchLevel = "majority" | "all";
@@ -38,6 +41,7 @@ export interface BatchHeader {
   readonly session: number;
   readonly sequence: number;
   readonly acked: number;
+  readonly budgetBytes: number | undefined;
 }
 
 /** A batch of `commands[start, end)`, in memory of its own, without a number yet. */
@@ -55,6 +59,12 @@ export function tagBatch(batch: Bytes, session: number, sequence: number, acked:
   batch.writeUIntLE(session, 8, 6);
   batch.writeUInt32LE(sequence, 14);
   batch.writeUInt32LE(acked, 18);
+}
+
+/** Set by the origin, as the tag is. Rounded down to a power of two. */
+export function budgetBatch(batch: Bytes, budgetBytes: number): void {
+  batch[0] = BUDGET_FORMAT;
+  batch[1] = ((31 - Math.clz32(budgetBytes)) << 1) | (batch[1] & 1);
 }
 
 /** Set by the leader, just before it proposes. */
@@ -76,10 +86,10 @@ export function timeCorrectionIn(data: Bytes): number | undefined {
   return isCorrection ? readU48(data, 2) : undefined;
 }
 
-export const levelOf = (batch: Bytes): BatchLevel => (batch[1] === 1 ? "all" : "majority");
+export const levelOf = (batch: Bytes): BatchLevel => ((batch[1] & 1) === 1 ? "all" : "majority");
 
 export function readBatchHeader(batch: Bytes): BatchHeader {
-  if (batch.length < BATCH_HEADER_BYTES || batch[0] !== FORMAT) {
+  if (batch.length < BATCH_HEADER_BYTES || (batch[0] !== FORMAT && batch[0] !== BUDGET_FORMAT)) {
     throw new MinikeyError(
       "PROTOCOL",
       `malformed batch: ${batch.length} bytes, format ${batch.length === 0 ? "none" : batch[0]}`,
@@ -91,6 +101,7 @@ export function readBatchHeader(batch: Bytes): BatchHeader {
     session: readU48(batch, 8),
     sequence: batch.readUInt32LE(14),
     acked: batch.readUInt32LE(18),
+    budgetBytes: batch[0] === BUDGET_FORMAT ? 2 ** (batch[1] >> 1) : undefined,
   };
 }
 

@@ -7,8 +7,8 @@
  *   and only once every key has been removed that somebody may have been told is gone.
  * - A batch of a session is applied once and in order: number n + 1 after n. Another number is a repeat (its
  *   replies are remembered until acknowledged) or refused without a change.
- * - A batch is applied up to the first command that meets a key locked by a transaction. The session is then
- *   closed, so that nothing that the origin sent after it can overtake; the origin goes on in a new session.
+ * - A batch is applied up to the first command that meets a key locked by a transaction, or finds the batch's budget spent.
+ *   The session is then closed, so that nothing that the origin sent after it can overtake; the origin goes on in a new one.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -33,12 +33,13 @@ import {
   readBatchHeader,
   timeCorrectionIn,
 } from "./batch.js";
+import { refusalOf, stopsAt } from "./batch-limits.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { LEFT_OUT, LeavingOut, LOGGED_READ } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { type Precomputation, precomputationOf } from "./precomputation.js";
 import { retainReply } from "./retain-reply.js";
-import { type OriginSession, Sessions } from "./sessions.js";
+import { forgetReplies, Sessions } from "./sessions.js";
 import { checkSplit, Split } from "./split.js";
 import { SWEPT_A_PAGE } from "./store-pages.js";
 import { StoreView } from "./store-view.js";
@@ -57,6 +58,8 @@ const SWEPT_PAGES_MAX = 65_536;
 /** Finds a command by the number it has in the log. */
 export type OpcodeLookup = (opcode: number) => CommandSpec | NodeCommandSpec | undefined;
 
+type RunStatus = "applied" | "blocked" | "stopped";
+
 /** What became of a batch. */
 export interface AppliedBatch {
   readonly session: number;
@@ -64,13 +67,18 @@ export interface AppliedBatch {
   readonly level: BatchLevel;
   /**
    * `applied`: `replies` has one for each command. `blocked`: for the first commands only, the next met a lock.
+   * `stopped`: as that, but they have spent the batch's budget; a repeat of it is `blocked`.
    * `refused`: nothing was applied, because a number before this one is missing or the session is closed.
    * `acknowledged`: a repeat of a batch whose replies the origin has had. `forgotten`: nothing was applied, as the
    * session is not known and may be a forgotten one; the reply is the second that a new session must be opened after.
    */
-  readonly status: "applied" | "blocked" | "refused" | "acknowledged" | "forgotten";
+  readonly status: RunStatus | "refused" | "acknowledged" | "forgotten";
   readonly replies: readonly Reply[];
 }
+
+/** Only the first commands of the batch were carried out, and its session is closed. */
+export const isCutShort = (status: AppliedBatch["status"]): boolean =>
+  status === "blocked" || status === "stopped";
 
 /** What else is carried out at places within a batch. It changes nothing, and may differ from replica to replica. */
 export interface BatchPlaces {
@@ -94,14 +102,6 @@ const TIME_CORRECTED: AppliedBatch = {
 
 /** Keys removed by one correction of the time: a few milliseconds' work. The same on every replica. */
 const CORRECTION_PURGES_MAX = 4_096;
-
-/**
- * What the commands of one batch may answer and write in all, however little they say themselves (`GETEX`,
- * `SETRANGE`): replies are kept until they are acknowledged, on every replica. Past it the rest of the batch is
- * not carried out. The same on every replica, as it depends on nothing but the batch and the data.
- */
-const BATCH_REPLY_BYTES_MAX = 16 * 1024 * 1024;
-const BATCH_WRITTEN_BYTES_MAX = 64 * 1024 * 1024;
 
 export class PartitionMachine {
   readonly view: StoreView;
@@ -230,6 +230,7 @@ export class PartitionMachine {
       const status = session.closed && sequence === session.lastSequence ? "blocked" : "applied";
       return { session: id, sequence, level, status, replies };
     }
+    if (session.closed && header.budgetBytes !== undefined) forgetReplies(session, acked);
     if (session.closed || sequence !== session.lastSequence + 1) {
       return { session: id, sequence, level, status: "refused", replies: NO_REPLIES };
     }
@@ -239,7 +240,8 @@ export class PartitionMachine {
     const entered = places?.enter(id, sequence) === true ? places : undefined;
     const { pages } = this.view;
     const writtenBefore = pages.writtenAtOnce;
-    const complete = this.#runCommands(entry, replies, entered, precomputed);
+    const status = this.#runCommands(entry, header, replies, entered, precomputed);
+    const complete = status === "applied";
     pages.fresh.release();
     entered?.leave(replies.length, complete);
     pages.sweep(
@@ -247,7 +249,7 @@ export class PartitionMachine {
     );
     session.replies.set(sequence, replies);
     if (!complete) this.sessions.closeOrigin(id, session);
-    return { session: id, sequence, level, status: complete ? "applied" : "blocked", replies };
+    return { session: id, sequence, level, status, replies };
   }
 
   /** The data as of `nowMs` or the time of the latest batch, whichever is later. */
@@ -325,8 +327,14 @@ export class PartitionMachine {
     this.#appliedTerm = entry.term;
   }
 
-  /** Fills `replies`; false when a command met a lock and it and the rest were left out. */
-  #runCommands(entry: Entry, replies: Reply[], places?: BatchPlaces, precomputed?: Run): boolean {
+  /** Fills `replies`. */
+  #runCommands(
+    entry: Entry,
+    { budgetBytes }: BatchHeader,
+    replies: Reply[],
+    places?: BatchPlaces,
+    precomputed?: Run,
+  ): RunStatus {
     const args = this.#args;
     const reader = commandsOf(entry.data);
     const writtenBefore = this.writtenBytes;
@@ -350,18 +358,20 @@ export class PartitionMachine {
         replies.push(LEFT_OUT);
         continue;
       }
-      if (this.transactions.blocks(spec, args)) return false;
+      if (this.transactions.blocks(spec, args)) return "blocked";
+      const writtenBytes = this.writtenBytes - writtenBefore;
+      if (stopsAt(spec, replyBytes + writtenBytes, budgetBytes)) return "stopped";
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
       if (isFollowed) fresh.hold();
       const reply =
-        refusalOf(spec, replyBytes, this.writtenBytes - writtenBefore, leavingOut) ??
+        refusalOf(spec, replyBytes, writtenBytes, leavingOut) ??
         this.#run(spec, args, i === 0 ? precomputed : undefined);
       if (spec === LOGGED_READ) leavingOut.onReply(args, reply);
       if (!isFollowed) fresh.release();
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
     }
-    return true;
+    return "applied";
   }
 
   #run(spec: CommandSpec | NodeCommandSpec, args: Args, precomputed: Run | undefined): Reply {
@@ -399,25 +409,6 @@ const hasKeyOfNext = (bytes: Bytes, spans: readonly number[], i: number): boolea
 
 const mayHaveSteps = (spec: CommandSpec | NodeCommandSpec): boolean =>
   "apply" in spec ? spec === ONCE : spec.steps !== undefined;
-
-/** Of a command whose batch has answered and written so much. A node's own steps must be taken. */
-function refusalOf(
-  spec: CommandSpec | NodeCommandSpec,
-  replyBytes: number,
-  writtenBytes: number,
-  leavingOut: LeavingOut,
-): MinikeyError | undefined {
-  if (spec === LOGGED_READ) return leavingOut.mayRead(replyBytes) ? undefined : LEFT_OUT;
-  if (replyBytes <= BATCH_REPLY_BYTES_MAX && writtenBytes <= BATCH_WRITTEN_BYTES_MAX) return undefined;
-  return "apply" in spec && spec !== ONCE ? undefined : tooMuchAtOnce();
-}
-
-function tooMuchAtOnce(): MinikeyError {
-  return new MinikeyError(
-    "OVERLOADED",
-    "the commands before this one, sent at the same time, have answered or written too much: send it again",
-  );
-}
 
 /** The members as of a captured state, all of which is read. Throws `MinikeyError` when it is malformed. */
 export function checkState(applied: AppliedState): Configuration {
@@ -462,11 +453,3 @@ function openState(applied: AppliedState): { readonly reader: ByteReader; readon
 /** Whether the partition's part in a split follows. */
 const hasSplit = (reader: ByteReader, format: number): boolean =>
   format === SPLIT_STATE_FORMAT || (format === PAGES_STATE_FORMAT && reader.u8() === 1);
-
-function forgetReplies(session: OriginSession, acked: number): void {
-  // Kept in the order of their numbers.
-  for (const sequence of session.replies.keys()) {
-    if (sequence > acked) return;
-    session.replies.delete(sequence);
-  }
-}

@@ -55,10 +55,21 @@ export interface OriginSession {
   /** In seconds, by the origin's clock. */
   readonly opened: number;
   lastSequence: number;
-  /** A command met a lock: the origin goes on in a new session, and nothing more is applied in this one. */
+  /** A batch was cut short: the origin goes on in a new session, and nothing more is applied in this one. */
   closed: boolean;
   lastUsed: number;
   readonly replies: Map<number, readonly Reply[]>;
+}
+
+/** The origin has those of the batches up to `acked`. Of one that was cut short their count stays: it tells how far that came. */
+export function forgetReplies({ replies, closed, lastSequence }: OriginSession, acked: number): void {
+  // Kept in the order of their numbers.
+  for (const sequence of replies.keys()) {
+    if (sequence > acked) return;
+    if (closed && sequence === lastSequence)
+      replies.set(sequence, replies.get(sequence)?.map(() => null) ?? []);
+    else replies.delete(sequence);
+  }
 }
 
 interface ClientSession {

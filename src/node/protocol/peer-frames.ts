@@ -65,6 +65,7 @@ export const WRITE_STATUSES = [
   "not-leader",
   "overloaded",
   "forgotten",
+  "stopped",
 ] as const satisfies readonly (AppliedBatch["status"] | "not-leader" | "overloaded")[];
 export type WriteStatus = (typeof WRITE_STATUSES)[number];
 

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 9;
+export const LOG_VERSION = 10;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -32,6 +32,8 @@ export const PARTIAL_READS = 7;
 export const RUNS = 8;
 /** Strong keyspaces that are split, with their large collections sent as trees and edits. */
 export const SPLITS = 9;
+/** Batches with a budget. */
+export const BUDGETS = 10;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 
@@ -146,7 +148,13 @@ export class LogVersions {
     return version <= this.own && this.#host.map().members.every((node) => this.#canApply(node, version));
   }
 
-  /** The same for what clients ask, which need not wait for every node that has yet to say its version. */
+  /** The same when every node has said so itself: for what all writes would use, though they can do without. */
+  haveAllConfirmed(version: number): boolean {
+    const { epoch, members } = this.#host.map();
+    return epoch > 0 && members.every((node) => (this.#toldBy(node) ?? 0) >= version);
+  }
+
+  /** As `canAllApply`, for what clients ask, which need not wait for every node that has yet to say its version. */
   mayClientsUse(version: number): boolean {
     if (version > this.own) return false;
     return this.#host

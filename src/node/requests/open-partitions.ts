@@ -7,10 +7,11 @@ import { MOVED } from "./moved-commands.js";
 import { PartitionReader } from "./reads/partition-reader.js";
 import type { ReaderHost } from "./reads/reader-host.js";
 import type { RequestsHost } from "./requests-host.js";
-import { PartitionWriter, type WriterHost } from "./writes/partition-writer.js";
+import { PartitionWriter } from "./writes/partition-writer.js";
+import { type WriterHost } from "./writes/writer-host.js";
 
 type Partitions = Pick<RequestsHost, "exists" | "isReplaced">;
-type Host = WriterHost & ReaderHost<PartitionReader> & LanesHost;
+type Host = WriterHost<PartitionWriter> & ReaderHost<PartitionReader> & LanesHost;
 
 /** Where a reader or a writer is undefined, nothing may be asked of the group: `refusalOf` and `ownRefusalOf` say why. */
 export class OpenPartitions {

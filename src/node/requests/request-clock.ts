@@ -3,7 +3,8 @@
  * clients are to see a pause and no errors:
  *
  * - The clock stands while the partition elects a leader (leaderless-groups.ts), or its first (cluster/new-partitions.ts).
- * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041).
+ * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041), or batches spend their budgets
+ *   (docs/adr/0049).
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  *   A transaction keeps its locks while another of its partitions elects, so such an election is waited for, too (deadlines.ts).
@@ -27,6 +28,8 @@ export interface RequestClockHost {
 
 /** A server's 2.5 s become 30. */
 const SLOWDOWN = 12;
+/** After a batch has stopped, the next is expected to within this time. */
+const BUSY_MS = 500;
 /** For the commit that follows a slow transaction's locks. */
 const COMMIT_MS = 1_000;
 
@@ -42,6 +45,7 @@ export class RequestClock {
   #lagMs = 0;
   /** By the node's clock. */
   #readMs: number;
+  #busyUntilMs = 0;
   /** A request's time after a lasting lock was last met: who has waited for it has that long to end. */
   #lockedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -54,8 +58,13 @@ export class RequestClock {
   nowMs(): number {
     const backlogMs = this.#host.applyingReplica(this.#group)?.backlogMs ?? this.#backlogMs;
     const nowMs = this.#host.monotonicMs();
+    const busyMs = Math.max(
+      0,
+      backlogMs - this.#backlogMs,
+      Math.min(nowMs, this.#busyUntilMs) - this.#readMs,
+    );
     if (this.#host.isElecting(this.#group)) this.#lagMs += nowMs - this.#readMs;
-    else this.#lagMs += Math.max(0, backlogMs - this.#backlogMs) * (1 - 1 / SLOWDOWN);
+    else this.#lagMs += busyMs * (1 - 1 / SLOWDOWN);
     this.#backlogMs = backlogMs;
     this.#readMs = nowMs;
     return nowMs - this.#lagMs;
@@ -64,6 +73,12 @@ export class RequestClock {
   /** Of a request that begins now. */
   newDeadlineMs(): number {
     return this.nowMs() + this.#host.requestTimeoutMs;
+  }
+
+  /** A batch has spent its budget. */
+  noteStop(): void {
+    this.nowMs();
+    this.#busyUntilMs = this.#readMs + BUSY_MS;
   }
 
   /** Locks have kept a request out from then on, by this clock, and do again. */

@@ -13,12 +13,14 @@ import type { ProposalsHost } from "./writes/proposals.js";
 
 export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
-  readonly versions: Pick<LogVersions, "mayClientsUse" | "unawareOf">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;
   /** The longest value that a transaction may write. */
   readonly valueBytesMax: number;
+  /** As `NodeOptions` has it. */
+  readonly batchBudgetBytes?: number | undefined;
   readonly scripts?: Scripts | undefined;
   /** The node that leads the group, as far as this one knows. */
   leaderOf(group: GroupId): NodeId | undefined;

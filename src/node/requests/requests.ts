@@ -10,7 +10,7 @@ import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
 import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
-import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
+import { type AppliedBatch, type BatchPlaces, isCutShort } from "../partition/partition-machine.js";
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
@@ -18,7 +18,7 @@ import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from
 import { answer } from "../protocol/pending.js";
 import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
-import { RUNS } from "../replication/log-versions.js";
+import { BUDGETS, RUNS } from "../replication/log-versions.js";
 import { Deadlines } from "./deadlines.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
@@ -40,17 +40,20 @@ import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
 import { UnappliedCommits } from "./unapplied-commits.js";
 import { AllReplicaAcks } from "./writes/all-replica-acks.js";
-import type { PartitionWriter, WriterHost } from "./writes/partition-writer.js";
+import type { PartitionWriter } from "./writes/partition-writer.js";
 import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
+import { type WriterHost } from "./writes/writer-host.js";
 import { WrittenElsewhere } from "./writes/written-elsewhere.js";
 
 type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" | "lull" }>;
 
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
+/** Above what a full batch of ordinary commands spends. */
+const BATCH_BUDGET_BYTES = 4 * 1024 * 1024;
 
-export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesHost {
+export class Requests implements WriterHost<PartitionWriter>, ReaderHost<PartitionReader>, LanesHost {
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly scripts: Scripts | undefined;
@@ -345,7 +348,7 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
     this.#open.writers.get(group.id)?.onApplied();
     this.#rounds.onApplied();
     this.unappliedCommits.onApplied(group);
-    const hasReplies = batch.status === "applied" || batch.status === "blocked";
+    const hasReplies = batch.status === "applied" || isCutShort(batch.status);
     if (batch.level === "majority" || !hasReplies) {
       if (group.isLeader || this.#writerOfSession.has(batch.session)) this.#deliver(group.id, batch);
       return;
@@ -407,6 +410,11 @@ export class Requests implements WriterHost, ReaderHost<PartitionReader>, LanesH
 
   replica(group: GroupId): GroupReplica | undefined {
     return this.#host.replica(group);
+  }
+
+  get batchBudgetBytes(): number | undefined {
+    const { versions, batchBudgetBytes = BATCH_BUDGET_BYTES } = this.#host;
+    return versions.haveAllConfirmed(BUDGETS) ? batchBudgetBytes : undefined;
   }
 
   newSession(): number {

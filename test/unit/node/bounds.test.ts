@@ -5,18 +5,19 @@ import { test } from "node:test";
 import { makeArgs } from "../../../src/commands/types.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { gatherAll, sumOf } from "../../../src/node/requests/gather.js";
-
-import { PartitionWriter, type WriterHost } from "../../../src/node/requests/writes/partition-writer.js";
+import { PartitionWriter } from "../../../src/node/requests/writes/partition-writer.js";
+import { type WriterHost } from "../../../src/node/requests/writes/writer-host.js";
 import { apply, GROUP, newMachine } from "./partition/partition-fixture.js";
 
 const SET_OPCODE = 1;
 const TIMEOUT_MS = 1_000;
 
 /** A node that reaches no leader. */
-function unreachableHost(clock: { nowMs: number }): WriterHost {
+function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> {
   let sessions = 0;
   return {
     requestTimeoutMs: TIMEOUT_MS,
+    batchBudgetBytes: undefined,
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,
     newSession: () => (sessions += 1),

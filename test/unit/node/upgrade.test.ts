@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimNode } from "../../../sim/cluster/cluster.js";
+import { readBatchHeader } from "../../../src/node/partition/batch.js";
 import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
+import { Requests } from "../../../src/node/requests/requests.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
 import { runFirstRelease } from "./first-release.js";
 import { ask, electionsWithin, outcomeOf, pass, startedCluster, until } from "./scenario.js";
@@ -24,6 +26,21 @@ test("what the first release does not know is refused while it runs, also as a n
   old.clear();
   await until(cluster, "all are new", () => formatsOn(first)?.older.length === 0);
   assert.equal(await once("3", "HSET", "hash", "field", "v"), 1);
+});
+
+test("batches have no budget while the first release runs", async (t) => {
+  const cluster = await startedCluster({ nodes: 3, partitions: 1 });
+  const [first, , third] = cluster.nodes;
+  const { mock } = t.mock.method(Requests.prototype, "sendBatch");
+  const budgetWith = async (older: number) => {
+    await until(cluster, `${older} are old`, () => formatsOn(first)?.older.length === older);
+    assert.equal(await ask(cluster, first, ["SET", "k", "v"]), "OK");
+    return readBatchHeader(mock.calls.at(-1)?.arguments[1] ?? assert.fail()).budgetBytes;
+  };
+  const old = runFirstRelease(cluster, third);
+  assert.equal(await budgetWith(1), undefined);
+  old.clear();
+  assert.equal(await budgetWith(0), 4 * 1024 * 1024);
 });
 
 test("a node that dies while the upgrade is held holds up nothing once it is finished", async () => {

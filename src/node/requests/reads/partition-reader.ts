@@ -198,7 +198,7 @@ export class PartitionReader implements BatchPlaces {
     this.writes.onInstalled((id, sequence) => {
       const session = sessions.origin(id);
       if (session === undefined || sequence > session.lastSequence) return 0;
-      // The last batch of a closed session met a lock: its other commands went on in the next.
+      // The last batch of a closed session was cut short: its other commands went on in the next.
       const isCut = session.closed && sequence === session.lastSequence;
       return isCut ? (session.replies.get(sequence)?.length ?? 0) : Number.POSITIVE_INFINITY;
     });

@@ -8,52 +8,30 @@
  * - A batch that no leader can have proposed by its deadline is emptied, answered why, and still sent: its number
  *   is needed. So is one of a group that is known to have no leader, at once. One that may have been proposed is
  *   answered `OUTCOME_UNKNOWN` and sent until its fate is known; a sink may wait for that (overdue-writes.ts).
- * - When a batch is blocked by a transaction's lock, its session is closed for good; what follows goes on, in
+ * - When a batch meets a transaction's lock or spends its budget, its session is closed for good; what follows goes on, in
  *   order, in a new one. So does what certainly was not applied in a session that the partition has forgotten.
  */
 
 import type { Args } from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
-import { type Bytes, copyBytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import { copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
-import { type BatchLevel, makeBatch, readBatchHeader, tagBatch } from "../../partition/batch.js";
-import type { AppliedBatch } from "../../partition/partition-machine.js";
+import { type BatchLevel, budgetBatch, readBatchHeader, tagBatch } from "../../partition/batch.js";
+import { type AppliedBatch, isCutShort } from "../../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
-import { type Refusal, refusalError, type Sending } from "../../protocol/refusal.js";
-import type { GroupReplica } from "../../replication/group-replica.js";
+import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import { MOVED, type MovedCommand } from "../moved-commands.js";
-import { RequestClock, type RequestClockHost } from "../request-clock.js";
+import { RequestClock } from "../request-clock.js";
 import { BatchBuilder } from "./batch-builder.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
-import { type Batch, Command, movedWrites, restOf } from "./write-batch.js";
+import { type Batch, Command, emptyBatch, movedWrites, requirePossible, restOf } from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 import { WriteWeights } from "./write-weights.js";
-
-/** What a writer needs of its node. */
-export interface WriterHost extends RequestClockHost {
-  readonly writtenElsewhere: { add(group: GroupId): void };
-  wallMs(): number;
-  newSession(): number;
-  /** Hands a batch to the leader, here or over the network. */
-  sendBatch(group: GroupId, batch: Bytes): Sending;
-  /** True while this node knows that the group has no leader, and for longer than a fail-over takes. */
-  isLost(group: GroupId): boolean;
-  /** Whether this node applies what the partition's log holds. */
-  hasReplica(group: GroupId): boolean;
-  /** That which requests are carried out by. */
-  replica(group: GroupId): Pick<GroupReplica, "readable"> | undefined;
-  /** Whether the batch's first command would meet a transaction's lock, as far as the replica here knows. */
-  isHeld(group: GroupId, batch: Bytes): boolean;
-  wakeWriter(writer: PartitionWriter): void;
-  /** `writer.flush()` again in a moment. */
-  wakeWriterAfter(writer: PartitionWriter, delayMs: number): void;
-  sessionOpened(session: number, writer: PartitionWriter): void;
-  sessionClosed(session: number): void;
-}
+import { type WriterHost } from "./writer-host.js";
 
 interface LightCommand extends ReplySink {
   readonly args: Args;
@@ -68,7 +46,7 @@ interface LoggedCommand {
 const NOBODY: readonly Command[] = [];
 
 /** Batches under way to one partition. */
-const WINDOW = 64;
+const WINDOW_MAX = 64;
 /** Commands under way and waiting for a place in the window. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** An answer that is so late is not waited for, even if nothing seems to have gone wrong. */
@@ -86,7 +64,7 @@ export class PartitionWriter {
   readonly group: GroupId;
   /** Set while the node has this writer in its list of writers to flush. */
   isAwake = false;
-  readonly #host: WriterHost;
+  readonly #host: WriterHost<PartitionWriter>;
   readonly #places: WritePlaces;
   readonly #hasPlaces: boolean;
   readonly #weights: WriteWeights;
@@ -100,6 +78,8 @@ export class PartitionWriter {
   /** Under way, in order of their numbers. */
   #inFlight: Batch[] = [];
   #inFlightBytes = 0;
+  /** Those behind a batch that stops are logged in vain. So it is 1 after a stop, and grows with each batch that gets through. */
+  #window = WINDOW_MAX;
   /** Applied, not answered yet, in sessions that were closed after them. */
   #lingering: Batch[] = [];
   #session = 0;
@@ -121,7 +101,12 @@ export class PartitionWriter {
   #pending = 0;
 
   /** `places` and `clock`: of the reads that are carried out among these writes, if there are any such. */
-  constructor(group: GroupId, host: WriterHost, places?: WritePlaces, clock = new RequestClock(group, host)) {
+  constructor(
+    group: GroupId,
+    host: WriterHost<PartitionWriter>,
+    places?: WritePlaces,
+    clock = new RequestClock(group, host),
+  ) {
     this.group = group;
     this.#host = host;
     this.#requestClock = clock;
@@ -200,14 +185,14 @@ export class PartitionWriter {
 
   /** At the end of a turn: cuts what has gathered and sends what the window has room for. */
   flush(): void {
-    if (this.#inFlight.length >= WINDOW || this.#isLeaving) return;
+    if (this.#inFlight.length >= this.#window || this.#isLeaving) return;
     this.#cutBatch();
     const nowMs = this.#host.monotonicMs();
     if (this.#lockPause.lastsAt(nowMs)) return;
     // A session that is used up ends before the next begins.
     if (this.#lastSequence >= SEQUENCE_MAX && this.#inFlight.length > 0) return;
     let count = 0;
-    while (count < this.#cut.length && this.#inFlight.length < WINDOW) {
+    while (count < this.#cut.length && this.#inFlight.length < this.#window) {
       const batch = this.#cut[count];
       count += 1;
       this.#cutBytes -= batch.data.length;
@@ -295,14 +280,16 @@ export class PartitionWriter {
       return;
     }
     const { commands } = batch;
-    this.#requirePossible(batch, result);
+    requirePossible(result, batch, this.#inFlight);
     batch.isDone = true;
     if (this.#host.replica(this.group) === undefined) this.#host.writtenElsewhere.add(this.group);
-    if (result.status === "blocked") {
-      this.#goOnAfter(batch, result.replies.length);
+    this.#unacknowledged.add(result.replies);
+    const refusal = result.status === "stopped" ? "overloaded" : "locked";
+    if (isCutShort(result.status)) {
+      this.#goOnAfter(batch, result.replies.length, refusal);
     } else {
       this.#lockPause.onProgress();
-      this.#unacknowledged.add(result.replies);
+      this.#window = Math.min(this.#window + 1, WINDOW_MAX);
       this.#shiftDone();
     }
     // It may stay in line behind one that is not done, but nobody waits for it any more.
@@ -312,24 +299,8 @@ export class PartitionWriter {
     this.#places.onConfirmed(batch.first + result.replies.length - 1);
     for (let i = 0; i < answered; i += 1)
       answer(commands[i].sink, commands[i].context, "write", result.replies[i]);
-    if (batch.overdue.length > 0) answerOverdue(batch, refusalError("locked"), result.replies);
+    if (batch.overdue.length > 0) answerOverdue(batch, refusalError(refusal), result.replies);
     if (this.#cut.length > 0 || !this.#building.isEmpty) this.#host.wakeWriter(this);
-  }
-
-  /** Throws `PROTOCOL` for a result that no state machine gives: another node has sent it. */
-  #requirePossible(batch: Batch, { status, replies }: Pick<AppliedBatch, "status" | "replies">): void {
-    const { commands, count, overdue } = batch;
-    const isWhole = status === "applied" ? replies.length === count : replies.length <= count;
-    // One that was answered already may have been emptied.
-    const isCounted = isWhole || (commands.length === 0 && overdue.length === 0);
-    const isLast =
-      status !== "blocked" ||
-      !this.#inFlight.some((other) => other.isDone && other.sequence > batch.sequence);
-    if (isCounted && isLast) return;
-    throw new MinikeyError(
-      "PROTOCOL",
-      `impossible result of a batch: ${status}, ${replies.length} replies to ${count} commands`,
-    );
   }
 
   // --- When other partitions have taken over from this one (docs/adr/0024) ---
@@ -406,6 +377,8 @@ export class PartitionWriter {
     batch.session = this.#session;
     batch.sequence = this.#lastSequence;
     tagBatch(batch.data, this.#session, batch.sequence, batch.sequence === 1 ? this.#opened : this.#acked);
+    const { batchBudgetBytes } = this.#host;
+    if (batchBudgetBytes !== undefined) budgetBatch(batch.data, batchBudgetBytes);
     // A replica that is yet to be opened here may be the first to tell when it is applied.
     if (this.#hasPlaces) this.#places.onSent(this.#session, batch.sequence, batch.first, batch.count);
     else this.#places.onApplied(batch.first + batch.count - 1);
@@ -499,8 +472,8 @@ export class PartitionWriter {
     for (const done of this.#inFlight.splice(0, count)) this.#inFlightBytes -= done.windowBytes;
   }
 
-  /** `batch` met a lock after `answered` commands: the rest and all after it go on in a new session, in order. */
-  #goOnAfter(batch: Batch, answered: number): void {
+  /** `batch` was cut short after `answered` commands: the rest and all after it go on in a new session, in order. */
+  #goOnAfter(batch: Batch, answered: number, reason: "locked" | "overloaded"): void {
     const at = this.#inFlight.indexOf(batch);
     const later = this.#inFlight.slice(at + 1);
     assert(
@@ -509,14 +482,36 @@ export class PartitionWriter {
       this.group,
     );
     const rest = restOf(batch, answered);
-    rest.lockedSinceMs = (answered > 0 ? undefined : batch.lockedSinceMs) ?? this.#requestClock.nowMs();
-    this.#requestClock.noteLock(rest.lockedSinceMs);
-    this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
+    const unanswered = this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone);
+    this.#lingering.push(...unanswered);
+    if (unanswered.length === 0) this.#acknowledgeLast(batch);
     this.#goOnAnew([rest, ...later]);
     if (answered > 0) this.#lockPause.onProgress();
+    if (reason === "locked") this.#pauseForLock(rest, answered > 0 ? undefined : batch.lockedSinceMs);
+    else this.#slowDown(rest);
+    for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError(reason));
+  }
+
+  /** A closed session has no next batch to say that large replies have arrived. Sent once: if it is lost, replicas keep them longer. */
+  #acknowledgeLast({ session, sequence }: Batch): void {
+    const { batchBudgetBytes } = this.#host;
+    if (batchBudgetBytes === undefined || !this.#unacknowledged.takeLarge()) return;
+    const empty = emptyBatch({ level: "majority", session, sequence: sequence + 1, acked: sequence });
+    budgetBatch(empty, batchBudgetBytes);
+    this.#host.sendBatch(this.group, empty);
+  }
+
+  #pauseForLock(rest: Batch, sinceMs = this.#requestClock.nowMs()): void {
+    rest.lockedSinceMs = sinceMs;
+    this.#requestClock.noteLock(sinceMs);
     const pauseMs = this.#lockPause.begin(this.#host.isHeld(this.group, rest.data), this.#host.monotonicMs());
     this.#host.wakeWriterAfter(this, pauseMs);
-    for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError("locked"));
+  }
+
+  #slowDown(rest: Batch): void {
+    rest.refusal = "overloaded";
+    this.#window = 1;
+    this.#requestClock.noteStop();
   }
 
   /**
@@ -571,11 +566,7 @@ export class PartitionWriter {
     this.#places.onGivenUp(batch.first, batch.count);
     const reply = batch.uncertain > 0 ? unconfirmed() : refusal;
     // A number that is given must be used; without one, the batch is dropped.
-    if (batch.uncertain === 0 && batch.sequence !== 0) {
-      const { acked } = readBatchHeader(batch.data);
-      batch.data = makeBatch(batch.level, EMPTY_BYTES, 0, 0);
-      tagBatch(batch.data, batch.session, batch.sequence, acked);
-    }
+    if (batch.uncertain === 0 && batch.sequence !== 0) batch.data = emptyBatch(readBatchHeader(batch.data));
     this.#pending -= commands.length;
     if (batch.uncertain > 0) markOverdue(batch, commands, reply);
     else for (const { sink, context } of commands) answer(sink, context, "write", reply);

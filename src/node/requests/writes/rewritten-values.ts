@@ -1,6 +1,6 @@
 /**
  * A short command may write a large value anew, or answer all of it: `APPEND`, `EXPIRE`, an edit of a document. Hundreds of those in
- * one entry of the log would hold up every replica, and be refused beyond what an entry may write. So the node that was asked
+ * one entry of the log would hold up every replica, or take many rounds (docs/adr/0049). So the node that was asked
  * estimates the size of each value: what its replica has, and what its own writes are about to add.
  */
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";

@@ -23,9 +23,13 @@ export class UnacknowledgedReplies {
     while (this.#ofBatches.length > 0) this.#ofBatches.pop();
   }
 
-  /** Whether an empty batch is to leave, when none has for so long. True once at most for the same replies. */
+  /** Whether an empty batch is to leave, when none has for so long. */
   needBatch(idleMs: number): boolean {
-    if (this.#ofBatches.length === 0 || idleMs < QUIET_MS) return false;
+    return this.#ofBatches.length > 0 && idleMs >= QUIET_MS && this.takeLarge();
+  }
+
+  /** Whether they are worth an empty batch. True once at most for the same replies. */
+  takeLarge(): boolean {
     return valueBytesOf(this.#ofBatches.splice(0), ITEM_BYTES) > KEPT_BYTES_MAX;
   }
 }

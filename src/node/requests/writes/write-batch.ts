@@ -3,7 +3,15 @@ import { ByteReader } from "../../../codec/byte-reader.js";
 import { decodeCommandFrom } from "../../../commands/encoding.js";
 import { Args } from "../../../commands/types.js";
 import { type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
-import { BATCH_HEADER_BYTES, type BatchLevel, makeBatch } from "../../partition/batch.js";
+import { MinikeyError } from "../../../core/errors.js";
+import {
+  BATCH_HEADER_BYTES,
+  type BatchHeader,
+  type BatchLevel,
+  makeBatch,
+  tagBatch,
+} from "../../partition/batch.js";
+import { type AppliedBatch, isCutShort } from "../../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { Refusal } from "../../protocol/refusal.js";
 import { type MovedCommand, placeOfWrite } from "../moved-commands.js";
@@ -80,6 +88,35 @@ export function newBatch(
     sentMs: 0,
     isDone: false,
   };
+}
+
+/** The bytes of one without commands. */
+export function emptyBatch({
+  level,
+  session,
+  sequence,
+  acked,
+}: Omit<BatchHeader, "timeMs" | "budgetBytes">): Bytes {
+  const data = makeBatch(level, EMPTY_BYTES, 0, 0);
+  tagBatch(data, session, sequence, acked);
+  return data;
+}
+
+/** Throws `PROTOCOL` for a result that no state machine gives: another node has sent it. */
+export function requirePossible(
+  { status, replies }: Pick<AppliedBatch, "status" | "replies">,
+  { commands, count, overdue, sequence }: Batch,
+  inFlight: readonly Batch[],
+): void {
+  const isWhole = status === "applied" ? replies.length === count : replies.length <= count;
+  // One that was answered already may have been emptied.
+  const isCounted = isWhole || (commands.length === 0 && overdue.length === 0);
+  const isLast = !isCutShort(status) || !inFlight.some((other) => other.isDone && other.sequence > sequence);
+  if (isCounted && isLast) return;
+  throw new MinikeyError(
+    "PROTOCOL",
+    `impossible result of a batch: ${status}, ${replies.length} replies to ${count} commands`,
+  );
 }
 
 /** A batch of what is left after the first `skipped` commands. */

@@ -6,6 +6,7 @@ import { asBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import {
   BATCH_HEADER_BYTES,
+  budgetBatch,
   makeBatch,
   readBatchHeader,
   stampBatch,
@@ -23,10 +24,22 @@ test("a header says what was written into it, and the commands stay as they are"
       const commands = asBytes(array);
       const start = Math.min(skipped, commands.length);
       const batch = makeBatch(level, commands, start, commands.length);
-      assert.deepEqual(readBatchHeader(batch), { level, timeMs: 0, session: 0, sequence: 0, acked: 0 });
+      assert.deepEqual(readBatchHeader(batch), {
+        level,
+        timeMs: 0,
+        session: 0,
+        sequence: 0,
+        acked: 0,
+        budgetBytes: undefined,
+      });
       tagBatch(batch, session, sequence, acked);
       stampBatch(batch, timeMs);
-      assert.deepEqual(readBatchHeader(batch), { level, timeMs, session, sequence, acked });
+      const header = { level, timeMs, session, sequence, acked };
+      assert.deepEqual(readBatchHeader(batch), { ...header, budgetBytes: undefined });
+      for (const budgetBytes of [2 ** 31, 1, 4_096]) {
+        budgetBatch(batch, budgetBytes);
+        assert.deepEqual(readBatchHeader(batch), { ...header, budgetBytes });
+      }
       assert(batch.subarray(BATCH_HEADER_BYTES).equals(commands.subarray(start)));
     }),
   );

@@ -10,7 +10,13 @@ import { type Args, makeArgs } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { groupId, logIndex, replicaId, term } from "../../../../src/core/ids.js";
 import { MAP_CHANGE } from "../../../../src/node/cluster/map/cluster-map.js";
-import { type BatchLevel, makeBatch, stampBatch, tagBatch } from "../../../../src/node/partition/batch.js";
+import {
+  type BatchLevel,
+  budgetBatch,
+  makeBatch,
+  stampBatch,
+  tagBatch,
+} from "../../../../src/node/partition/batch.js";
 import {
   NODE_COMMANDS,
   type PreparePart,
@@ -54,12 +60,14 @@ export interface BatchSpec {
   readonly acked?: number;
   readonly timeMs?: number;
   readonly level?: BatchLevel;
+  readonly budgetBytes?: number;
 }
 
 export function batchOf(spec: BatchSpec): Bytes {
   const commands = encodeWords(spec.commands);
   const batch = makeBatch(spec.level ?? "majority", commands, 0, commands.length);
   tagBatch(batch, spec.session, spec.sequence, spec.acked ?? 0);
+  if (spec.budgetBytes !== undefined) budgetBatch(batch, spec.budgetBytes);
   stampBatch(batch, spec.timeMs ?? 0);
   return batch;
 }

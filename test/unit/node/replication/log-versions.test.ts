@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { type NodeId, nodeId } from "../../../../src/core/ids.js";
 import {
   BACKUPS,
+  BUDGETS,
   COLLECTIONS,
   KEYSPACE_NUMBERS,
   LOG_VERSION,
@@ -37,6 +38,17 @@ test("entries of a new kind wait until every node that is there has said that it
   assert.equal(canAll(), false, "n3 is of version 0.1.0");
   versions.onTold(AWAY, 2);
   assert.equal(canAll(), true);
+});
+
+test("what all writes would use waits for a node that is away, and for the end of a held upgrade", () => {
+  const { state, map, versions } = threeNodes();
+  state.nowMs = 60_000;
+  versions.onTold(PEER, BUDGETS);
+  assert.equal(versions.haveAllConfirmed(BUDGETS), false);
+  versions.onTold(AWAY, BUDGETS);
+  assert.equal(versions.haveAllConfirmed(BUDGETS), true);
+  map.formatsMax = 1;
+  assert.equal(versions.haveAllConfirmed(BUDGETS), false);
 });
 
 test("the nodes of an older version are named once all that are connected have said theirs", () => {

@@ -16,11 +16,9 @@ import {
 } from "../../../../../src/node/partition/batch.js";
 import type { AppliedBatch } from "../../../../../src/node/partition/partition-machine.js";
 import type { Sending } from "../../../../../src/node/protocol/refusal.js";
-import {
-  PartitionWriter,
-  type WriterHost,
-} from "../../../../../src/node/requests/writes/partition-writer.js";
+import { PartitionWriter } from "../../../../../src/node/requests/writes/partition-writer.js";
 import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
+import { type WriterHost } from "../../../../../src/node/requests/writes/writer-host.js";
 import { GROUP } from "../../partition/partition-fixture.js";
 
 export const TIMEOUT_MS = 1_000;
@@ -42,7 +40,7 @@ function keysOf(batch: Bytes): string[] {
   return keys;
 }
 
-export class ScriptedHost implements WriterHost {
+export class ScriptedHost implements WriterHost<PartitionWriter> {
   readonly writtenElsewhere = new Set<number>();
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly deadlines = { isOver: () => true };
@@ -50,6 +48,7 @@ export class ScriptedHost implements WriterHost {
   readonly writer: PartitionWriter;
   readonly sent: Sent[] = [];
   readonly openSessions = new Set<number>();
+  batchBudgetBytes: number | undefined;
   nowMs = 0;
   canSend = true;
   refusal: "unreachable" | "overloaded" = "unreachable";

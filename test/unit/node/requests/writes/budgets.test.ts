@@ -1,0 +1,149 @@
+/** Batches that stop when they have spent their budget (docs/adr/0049): on a replica, at their origin, and for clients. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
+import { OK, Slice } from "../../../../../src/commands/reply.js";
+import { allocBytes } from "../../../../../src/core/bytes.js";
+import { listOf } from "../../../../../src/core/lists.js";
+import { PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
+import { apply, type BatchSpec, newMachine } from "../../partition/partition-fixture.js";
+import { ask, pass, pipeline, startedCluster, until } from "../../scenario.js";
+import { codesOf, ScriptedHost, TIMEOUT_MS } from "./writer-fixture.js";
+
+describe("a replica", () => {
+  const FIRST: BatchSpec = {
+    session: 1,
+    sequence: 1,
+    budgetBytes: 8,
+    commands: listOf(6, () => ["APPEND", "k", "ab"]),
+  };
+
+  it("stops behind the command that has spent the budget, and applies nothing else of the session", async () => {
+    const machine = await newMachine();
+    const { status, replies, level } = apply(machine, { ...FIRST, level: "all" });
+    assert.deepEqual([status, replies, level], ["stopped", [2, 4, 6], "all"]);
+    assert.equal(apply(machine, { ...FIRST, sequence: 2 }).status, "refused");
+    const repeat = apply(machine, FIRST);
+    assert.deepEqual([repeat.status, repeat.replies], ["blocked", [2, 4, 6]]);
+  });
+
+  it("counts replies, and carries a first command out however much it spends", async () => {
+    const machine = await newMachine();
+    assert.equal(apply(machine, { ...FIRST, commands: [["SET", "k", "x".repeat(100)]] }).status, "applied");
+    const { status, replies } = apply(machine, {
+      ...FIRST,
+      sequence: 2,
+      commands: listOf(3, () => ["GETEX", "k"]),
+    });
+    assert.deepEqual([status, replies.length], ["stopped", 1]);
+  });
+
+  it("keeps only the count of a closed session's replies once they are acknowledged, by a batch with a budget", async () => {
+    const machine = await newMachine();
+    apply(machine, FIRST);
+    const empty = { session: 1, sequence: 2, acked: 1, commands: [] };
+    apply(machine, empty);
+    assert.deepEqual(machine.sessions.origin(1)?.replies.get(1), [2, 4, 6], "as version 0.1.0 does");
+    apply(machine, { ...empty, budgetBytes: 8 });
+    assert.deepEqual(machine.sessions.origin(1)?.replies.get(1), [null, null, null]);
+  });
+});
+
+describe("an origin", () => {
+  const LARGE_REPLY = new Slice(allocBytes(5_000), 0, 5_000);
+
+  function newHost(): ScriptedHost {
+    const host = new ScriptedHost();
+    host.batchBudgetBytes = 1_024;
+    return host;
+  }
+
+  it("sends the rest alone, at once and in a new session, and more batches as they get through", () => {
+    const host = newHost();
+    const answers = host.send("a", "b");
+    for (const key of "cdef") host.send(key);
+    const sentNext = () => {
+      host.sent.length = 0;
+      host.writer.flush();
+      return host.sent.map(({ session, keys, budgetBytes }) => `${session} ${keys.join()} ${budgetBytes}`);
+    };
+    host.result(host.sent[0], "stopped", 1);
+    assert.deepEqual(sentNext(), ["2 b 1024"]);
+    host.result(host.last);
+    assert.deepEqual(sentNext(), ["2 c 1024", "2 d 1024"]);
+    assert.deepEqual(answers, [OK, OK]);
+  });
+
+  for (const status of ["stopped", "blocked"] as const) {
+    it(`acknowledges the large replies of a batch that was ${status}, unless it lacks earlier ones`, () => {
+      for (const hasEarlier of [true, false]) {
+        const host = newHost();
+        host.send("a");
+        if (hasEarlier) host.result(host.last);
+        host.send("b", "c");
+        host.writer.onResult({ session: 1, sequence: 2, status, replies: [LARGE_REPLY] });
+        const sent = host.sent
+          .slice(2)
+          .map(({ session, sequence, acked, keys }) => [session, sequence, acked, keys]);
+        assert.deepEqual(sent, hasEarlier ? [[1, 3, 2, []]] : []);
+      }
+    });
+  }
+
+  it("gives writes more time while batches stop, and not for long after the last", () => {
+    const host = newHost();
+    const answers = host.send(...listOf(11, String));
+    for (let stops = 0; stops < 10; stops += 1) {
+      host.result(host.last, "stopped", 1);
+      host.at(host.nowMs + 0.3 * TIMEOUT_MS);
+    }
+    assert.deepEqual(
+      answers,
+      listOf(10, () => OK),
+    );
+    host.at(host.nowMs + TIMEOUT_MS);
+    assert.deepEqual(codesOf(answers.slice(10)), ["OUTCOME_UNKNOWN"]);
+  });
+});
+
+describe("clients", () => {
+  const VERSIONS_TOLD_MS = 1_000;
+  const COUNT = 50;
+  const LARGE = "x".repeat(450_000);
+
+  /** A node with the only replica, or one without. */
+  function nodeOf({ newestMap, nodes }: SimCluster, hasReplica: boolean): number {
+    const [holder] = newestMap?.keyspaces[0].placement[0] ?? [];
+    return nodes.findIndex(({ id }) => (id === holder) === hasReplica);
+  }
+
+  for (const hasReplica of [true, false]) {
+    it(`pop 22 MB at once through a node ${hasReplica ? "with" : "without"} a replica: nobody is refused, and no reply stays`, async (t) => {
+      const cluster = await startedCluster({ replicas: 1, partitions: 1 });
+      const node = nodeOf(cluster, hasReplica);
+      await pass(cluster, VERSIONS_TOLD_MS);
+      for (let i = 0; i < COUNT; i += 1)
+        await ask(cluster, cluster.nodes[node], ["RPUSH", "l", `${i}${LARGE}`]);
+      const { mock } = t.mock.method(PartitionMachine.prototype, "apply");
+      const popped = pipeline(
+        cluster,
+        node,
+        listOf(COUNT, () => ["LPOP", "l"]),
+      );
+      const others = pipeline(cluster, node, [
+        ["INCR", "n"],
+        ["GET", "n"],
+        ["INCR", "n"],
+      ]);
+      await until(cluster, "all are answered", () => popped.length + others.length === COUNT + 3);
+      assert.deepEqual(
+        popped.map((item) => String(item).replace(LARGE, "")),
+        listOf(COUNT, String),
+      );
+      assert.deepEqual(new Set(others), new Set([1, "1", 2]));
+      await pass(cluster, 6_000);
+      const machine = mock.calls.find(({ result }) => result?.status === "stopped")?.this;
+      assert.ok(machine instanceof PartitionMachine && machine.capture().state.length < 1_000);
+    });
+  }
+});
