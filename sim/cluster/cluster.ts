@@ -16,7 +16,6 @@ import type { ClusterMap, Keyspace } from "../../src/node/cluster/map/cluster-ma
 import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import { isPlacementSettled } from "../../src/node/cluster/moves/placement-planner.js";
 import { MinikeyNode } from "../../src/node/node.js";
-import type { NodeOptions } from "../../src/node/node-options.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
 import type { Logger } from "../../src/ports/logger.js";
 import { Connections } from "../../src/server/resp/connections.js";
@@ -38,51 +37,12 @@ import type { InspectedEngine } from "../disk/slow-disk.js";
 import { isRaftFrame, isSyncFrame } from "../world/network.js";
 import { SimProcess, World } from "../world/world.js";
 import { Submissions } from "./client.js";
+import type { SimClusterOptions } from "./cluster-options.js";
 import { Departures } from "./departures.js";
-import { EventualKeyspace, type EventualSettings } from "./eventual-keyspace.js";
+import { EventualKeyspace } from "./eventual-keyspace.js";
 import { NodeScripts } from "./node-scripts.js";
 import { isDamage, isDiskFailure, type NodeDisk, openStorage, type StorageKind } from "./node-storage.js";
 import { WallClocks } from "./wall-clocks.js";
-
-export interface SimClusterOptions {
-  readonly seed: number;
-  readonly nodes?: number;
-  /** How many of them, the last ones, join the cluster later. */
-  readonly newcomers?: number;
-  readonly replicas?: number;
-  readonly partitions?: number;
-  /** Wall clocks are off by up to so much, each its own way, and another after each start. */
-  readonly skewMs?: number;
-  readonly requestTimeoutMs?: number;
-  /** As `NodeOptions` has it. */
-  readonly batchBudgetBytes?: number | undefined;
-  /** As the node's own options. */
-  readonly replaceAfterMs?: number | undefined;
-  readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;
-  readonly weighing?: NodeOptions["weighing"];
-  readonly homeRules?: NodeOptions["homeRules"];
-  /** What each message takes longer between two nodes, at most; 0 when absent. */
-  readonly distanceMs?: number;
-  /** Unless given, mostly nothing or little, so that snapshots are sent often. */
-  readonly logBytesKept?: number;
-  /** Default: twice what asks for a checkpoint. */
-  readonly unsavedBytesMax?: number;
-  /** What ends for a disk that failed or was damaged is started again, and rebuilt where it must be. */
-  readonly isSupervised?: boolean;
-  /** Default: `model`. */
-  readonly storage?: StorageKind;
-  readonly readMode?: "quorum" | "lease";
-  /** As the node's own option. */
-  readonly lookAroundMs?: number;
-  /** What a node is told at its start. */
-  readonly zoneOf?: (node: NodeId) => string | undefined;
-  /** The first keyspace that is made is eventual. */
-  readonly eventual?: EventualSettings | undefined;
-  /** Gets the timeline, line by line. */
-  readonly trace?: (line: string) => void;
-  /** Gets what the nodes log. */
-  readonly log?: (line: string) => void;
-}
 
 export interface SimNode extends NodeDisk {
   durable: DurableState;

@@ -252,6 +252,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       workloads: ["pipelines", "crossings", "repeats", "counters"],
     },
   },
+  "budgets-splits": {
+    about: "the same with collections, while the keyspace gets more partitions",
+    options: { ...SPLITS, batchBudgetBytes: 8, pauseMs: 60, workloads: ["pipelines", ...TYPES, "splits"] },
+  },
   crossings: {
     about:
       "connections that write their own keys and read each other's, around commands over several partitions",

@@ -226,7 +226,7 @@ export class PartitionMachine {
       if (replies === undefined) {
         return { session: id, sequence, level, status: "acknowledged", replies: NO_REPLIES };
       }
-      // The last batch of a closed session is the one that met the lock.
+      // The last batch of a closed session was cut short. The state does not say why.
       const status = session.closed && sequence === session.lastSequence ? "blocked" : "applied";
       return { session: id, sequence, level, status, replies };
     }

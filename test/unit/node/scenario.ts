@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type ClientLevels, newContext } from "../../../sim/cluster/client.js";
-import { SimCluster, type SimClusterOptions, type SimNode } from "../../../sim/cluster/cluster.js";
+import { SimCluster, type SimNode } from "../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../sim/cluster/cluster-options.js";
 import { SeededRandom } from "../../../sim/world/random.js";
 import { makeArgs } from "../../../src/commands/types.js";
 import { partitionTable } from "../../../src/sharding/partitions.js";

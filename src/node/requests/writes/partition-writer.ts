@@ -25,6 +25,7 @@ import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import { MOVED, type MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import { BatchBuilder } from "./batch-builder.js";
+import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
@@ -72,6 +73,7 @@ export class PartitionWriter {
   readonly #lockPause = new LockPause();
   readonly #building = new BatchBuilder();
   readonly #unacknowledged = new UnacknowledgedReplies();
+  readonly #closed: ClosedSessions;
   /** Cut, waiting for a place in the window. */
   #cut: Batch[] = [];
   #cutBytes = 0;
@@ -110,6 +112,7 @@ export class PartitionWriter {
     this.group = group;
     this.#host = host;
     this.#requestClock = clock;
+    this.#closed = new ClosedSessions(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
     this.#weights = new WriteWeights(this.#places, () => host.replica(group)?.readable?.view);
@@ -230,6 +233,7 @@ export class PartitionWriter {
         this.#expire(batch, refusalError(this.#refusalOf(batch)));
     }
     this.#forgetExpired(nowMs);
+    this.#closed.acknowledge(this.#lingering);
     this.#resend();
     if (this.isIdle && !this.#isLeaving) this.#acknowledge();
     this.flush();
@@ -289,7 +293,7 @@ export class PartitionWriter {
       this.#goOnAfter(batch, result.replies.length, refusal);
     } else {
       this.#lockPause.onProgress();
-      this.#window = Math.min(this.#window + 1, WINDOW_MAX);
+      this.#widenWindow();
       this.#shiftDone();
     }
     // It may stay in line behind one that is not done, but nobody waits for it any more.
@@ -377,11 +381,21 @@ export class PartitionWriter {
     batch.session = this.#session;
     batch.sequence = this.#lastSequence;
     tagBatch(batch.data, this.#session, batch.sequence, batch.sequence === 1 ? this.#opened : this.#acked);
-    const { batchBudgetBytes } = this.#host;
-    if (batchBudgetBytes !== undefined) budgetBatch(batch.data, batchBudgetBytes);
+    this.#giveBudget(batch);
     // A replica that is yet to be opened here may be the first to tell when it is applied.
     if (this.#hasPlaces) this.#places.onSent(this.#session, batch.sequence, batch.first, batch.count);
     else this.#places.onApplied(batch.first + batch.count - 1);
+  }
+
+  /** Not at level `all`: that answer may wait for a replica that is down, and other batches must not. */
+  #giveBudget({ level, data }: Batch): void {
+    const budgetBytes = level === "all" ? undefined : this.#host.batchBudgetBytes;
+    if (budgetBytes === undefined) this.#widenWindow();
+    else budgetBatch(data, budgetBytes);
+  }
+
+  #widenWindow(): void {
+    this.#window = Math.min(this.#window + 1, WINDOW_MAX);
   }
 
   #openSession(): void {
@@ -482,23 +496,14 @@ export class PartitionWriter {
       this.group,
     );
     const rest = restOf(batch, answered);
-    const unanswered = this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone);
-    this.#lingering.push(...unanswered);
-    if (unanswered.length === 0) this.#acknowledgeLast(batch);
+    this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
+    if (reason === "overloaded" || this.#unacknowledged.takeLarge()) this.#closed.add(batch);
+    this.#closed.acknowledge(this.#lingering);
     this.#goOnAnew([rest, ...later]);
     if (answered > 0) this.#lockPause.onProgress();
     if (reason === "locked") this.#pauseForLock(rest, answered > 0 ? undefined : batch.lockedSinceMs);
     else this.#slowDown(rest);
     for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError(reason));
-  }
-
-  /** A closed session has no next batch to say that large replies have arrived. Sent once: if it is lost, replicas keep them longer. */
-  #acknowledgeLast({ session, sequence }: Batch): void {
-    const { batchBudgetBytes } = this.#host;
-    if (batchBudgetBytes === undefined || !this.#unacknowledged.takeLarge()) return;
-    const empty = emptyBatch({ level: "majority", session, sequence: sequence + 1, acked: sequence });
-    budgetBatch(empty, batchBudgetBytes);
-    this.#host.sendBatch(this.group, empty);
   }
 
   #pauseForLock(rest: Batch, sinceMs = this.#requestClock.nowMs()): void {

@@ -1,7 +1,8 @@
 /** A simulated cluster with an eventual keyspace. */
 import assert from "node:assert/strict";
 import type { ClientLevels } from "../../../../sim/cluster/client.js";
-import type { SimCluster, SimClusterOptions, SimNode } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../sim/cluster/cluster-options.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import type { KeyspaceId } from "../../../../src/core/ids.js";
 import { ask, startedCluster, until } from "../scenario.js";

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../../sim/cluster/client.js";
-import type { SimCluster, SimClusterOptions } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster } from "../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../sim/cluster/cluster-options.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { keyspaceId, META_GROUP } from "../../../../src/core/ids.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
-import type { SimCluster, SimClusterOptions, SimNode } from "../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../sim/cluster/cluster-options.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { LockedReads } from "../../../../src/node/requests/reads/locked-reads.js";

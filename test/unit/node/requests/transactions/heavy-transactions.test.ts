@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { checkAllPages, differences, openTransactions } from "../../../../../sim/checks/replicas.js";
-import type { SimCluster, SimClusterOptions } from "../../../../../sim/cluster/cluster.js";
+import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-options.js";
 import { loadLua, SCRIPT_CLOCK } from "../../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
 import { Tree, Walk } from "../../../../../src/collections/tree.js";

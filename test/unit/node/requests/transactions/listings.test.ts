@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
-import type { SimCluster, SimClusterOptions, SimNode } from "../../../../../sim/cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-options.js";
 import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";

@@ -1,7 +1,8 @@
 /** Scripts that take more than a turn, on whole simulated nodes (docs/adr/0044). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimCluster, SimClusterOptions } from "../../../../../sim/cluster/cluster.js";
+import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
+import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-options.js";
 import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { slowed } from "../../../../../sim/workloads/scripts/slowed.js";

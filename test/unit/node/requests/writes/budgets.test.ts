@@ -74,21 +74,49 @@ describe("an origin", () => {
     assert.deepEqual(answers, [OK, OK]);
   });
 
-  for (const status of ["stopped", "blocked"] as const) {
-    it(`acknowledges the large replies of a batch that was ${status}, unless it lacks earlier ones`, () => {
-      for (const hasEarlier of [true, false]) {
-        const host = newHost();
-        host.send("a");
-        if (hasEarlier) host.result(host.last);
-        host.send("b", "c");
-        host.writer.onResult({ session: 1, sequence: 2, status, replies: [LARGE_REPLY] });
-        const sent = host.sent
-          .slice(2)
-          .map(({ session, sequence, acked, keys }) => [session, sequence, acked, keys]);
-        assert.deepEqual(sent, hasEarlier ? [[1, 3, 2, []]] : []);
-      }
-    });
-  }
+  const acknowledgements = ({ sent }: ScriptedHost) =>
+    sent
+      .filter(({ keys }) => keys.length === 0)
+      .map(({ session, acked, budgetBytes }) => [session, acked, budgetBytes]);
+
+  it("acknowledges the replies of a batch that has met a lock only when they are large", () => {
+    for (const reply of [OK, LARGE_REPLY]) {
+      const host = newHost();
+      host.send("a", "b");
+      host.writer.onResult({ session: 1, sequence: 1, status: "blocked", replies: [reply] });
+      assert.deepEqual(acknowledgements(host), reply === OK ? [] : [[1, 1, 1_024]]);
+    }
+  });
+
+  it("acknowledges a stop once, when it has all earlier replies and reaches a leader", () => {
+    const host = newHost();
+    host.send("a");
+    host.send("b", "c");
+    host.result(host.last, "stopped", 1);
+    host.at(1);
+    assert.deepEqual(acknowledgements(host), []);
+    host.canSend = false;
+    host.result(host.sent[0]);
+    host.at(2);
+    host.canSend = true;
+    for (const nowMs of [3, 4]) host.at(nowMs);
+    assert.deepEqual(acknowledgements(host), [[1, 2, 1_024]]);
+  });
+
+  it("lets batches of level `all` neither stop nor fill the window after a stop", () => {
+    const host = newHost();
+    host.send("a", "b");
+    host.result(host.last, "stopped", 1);
+    host.writer.flush();
+    host.result(host.last);
+    for (const key of "cde") {
+      host.set([key], "all");
+      host.writer.flush();
+      assert.deepEqual([host.last.keys, host.last.budgetBytes], [[key], undefined]);
+    }
+    host.send("f");
+    assert.deepEqual(host.last.keys, ["f"]);
+  });
 
   it("gives writes more time while batches stop, and not for long after the last", () => {
     const host = newHost();
