@@ -56,8 +56,18 @@ const LONG = [
   // Large values, collections and replies.
   ...filesIn("unit/commands/collections", ["reply-size", "cost"]),
   ...filesIn("unit", ["cli/export/export", "scripts/steps", "node/requests/reads/large-replies"]),
+  ...filesIn("unit/commands/collections", ["repeats", "scan-items"]),
+  ...filesIn("unit", ["cli/load/collection-parts", "node/cluster/splits/sent-collections"]),
+  // Many random cases.
+  ...filesIn("unit", ["eventual/counter", "commands/transactions/draft", "node/eventual/links/links"]),
   // Long stories of simulated clusters.
-  ...filesIn("unit/node", ["starts", "moves", "split-clients", "replication/slow-checkpoints"]),
+  ...filesIn("unit/node", [
+    "starts",
+    "moves",
+    "split-clients",
+    "replication/slow-checkpoints",
+    "backup/cluster",
+  ]),
   ...filesIn("unit/node/cluster", ["splits/partition-copy", "formation/rebuild"]),
   ...filesIn("unit/node/requests/transactions", ["long-locks", "listings"]),
   // Installing and starting.
