@@ -8,10 +8,12 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseOptions, UsageError, wholeNumber } from "../command/arguments.js";
 import { MUTANTS } from "./all.js";
+import { KnownSeeds } from "./known-seeds.js";
 import type { Mutant } from "./mutant.js";
 import { UnfitError, Workshop } from "./workshop.js";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../../..");
+const KNOWN_SEEDS = "sim/mutants/known-seeds.json";
 const MESSAGE_CHARACTERS_MAX = 160;
 /** Of the column: wider than the longest promise. */
 const PROPERTY_CHARACTERS = 49;
@@ -24,6 +26,7 @@ Makes mutants, small mistakes, in a copy of the product, and shows that the simu
   --only A,B       these mutants
   --seeds-max N    no more seeds a mutant than that
   --jobs J         so many at a time (default 1)
+  --record         keep the seeds that catch them in ${KNOWN_SEEDS}: these are tried first
   --list           what mutants there are
   --help
 
@@ -33,6 +36,7 @@ const OPTIONS = {
   only: { type: "string" },
   "seeds-max": { type: "string" },
   jobs: { type: "string" },
+  record: { type: "boolean" },
   list: { type: "boolean" },
   help: { type: "boolean", short: "h" },
 } as const;
@@ -41,17 +45,19 @@ interface Asked {
   readonly mutants: readonly Mutant[];
   readonly seedsMax: number;
   readonly jobs: number;
+  readonly isRecording: boolean;
   readonly isList: boolean;
   readonly isHelp: boolean;
 }
 
 function parseUsage(args: readonly string[]): Asked {
-  const { only, list, help, jobs, "seeds-max": seedsMax } = parseOptions(args, OPTIONS);
+  const { only, record, list, help, jobs, "seeds-max": seedsMax } = parseOptions(args, OPTIONS);
   const names = only?.split(",") ?? MUTANTS.map(({ name }) => name);
   return {
     mutants: names.map(mutantNamed),
     seedsMax: seedsMax === undefined ? Number.POSITIVE_INFINITY : wholeNumber("--seeds-max", seedsMax),
     jobs: jobs === undefined ? 1 : wholeNumber("--jobs", jobs),
+    isRecording: record === true,
     isList: list === true,
     isHelp: help === true,
   };
@@ -73,7 +79,8 @@ interface Outcome {
 
 async function hunt(
   mutant: Mutant,
-  seedsMax: number,
+  { seedsMax, isRecording }: Asked,
+  known: KnownSeeds,
   workshop: Workshop,
   product: Workshop,
 ): Promise<Outcome> {
@@ -90,7 +97,7 @@ async function hunt(
     if (!(error instanceof UnfitError)) throw error;
     return told(false, `does not fit: ${error.message}`);
   }
-  const { seeds, broken } = await workshop.attack(attack, 1, Math.min(attack.seedsMax, seedsMax));
+  const { seeds, broken } = await known.search(mutant, Math.min(attack.seedsMax, seedsMax), workshop);
   const seconds = `${((performance.now() - startMs) / 1000).toFixed(0)} s`;
   if (broken === undefined) return told(false, `LIVES after ${seeds} seeds, ${seconds}: ${mistake}`);
   const { property, seed, message } = broken;
@@ -98,6 +105,7 @@ async function hunt(
   if (blame !== undefined) {
     return told(false, `proves nothing: the product itself breaks "${blame.property}" at seed ${seed}`);
   }
+  if (isRecording) known.record(mutant, seed);
   const says = message.replace(/\s+/g, " ").slice(0, MESSAGE_CHARACTERS_MAX);
   return told(
     true,
@@ -106,7 +114,8 @@ async function hunt(
 }
 
 async function run(asked: Asked): Promise<number> {
-  const { mutants, seedsMax, jobs } = asked;
+  const { mutants, jobs } = asked;
+  const known = new KnownSeeds(join(ROOT, KNOWN_SEEDS));
   const opened: Workshop[] = [];
   const remove = () => {
     for (const workshop of opened) workshop.remove();
@@ -132,7 +141,7 @@ async function run(asked: Asked): Promise<number> {
     const outcomes: Outcome[] = [];
     const work = async (workshop: Workshop) => {
       for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-        const outcome = await hunt(mutant, seedsMax, workshop, product);
+        const outcome = await hunt(mutant, asked, known, workshop, product);
         say(outcome.row);
         outcomes.push(outcome);
       }
