@@ -46,3 +46,12 @@ test("a recorded seed is tried first, and all others when it catches nothing or 
   assert.deepEqual(await searched(9, 10), ["7..7", "1..10", 9]);
   assert.deepEqual(await searched(7, 5), ["1..5", undefined]);
 });
+
+test("each known seed is of a mutant, and within its attack", () => {
+  const text = readFileSync(join(repositoryRoot, "sim/mutants/known-seeds.json"), "utf8");
+  for (const [name, seed] of Object.entries(JSON.parse(text) as Record<string, number>))
+    assert(
+      MUTANTS.some((mutant) => mutant.name === name && seed <= mutant.attack.seedsMax),
+      name,
+    );
+});

@@ -1,9 +1,9 @@
 /**
  * A session whose batch was cut short has no next batch to say that its replies have arrived, and all replicas would keep them.
- * So an empty batch says it, once a leader can be reached. That is not sent again if it is lost (docs/adr/0049).
+ * Where they may be large, an empty batch says it, once a leader can be reached. It is not sent again (docs/adr/0049).
  */
 import type { GroupId } from "../../../core/ids.js";
-import { budgetBatch } from "../../partition/batch.js";
+import { budgetBatch, readBatchHeader } from "../../partition/batch.js";
 import { type Batch, emptyBatch } from "./write-batch.js";
 import type { WriterHost } from "./writer-host.js";
 
@@ -21,8 +21,9 @@ export class ClosedSessions {
   }
 
   /** With the batch that was cut short. */
-  add({ session, sequence }: Batch): void {
-    this.#lastSequences.set(session, sequence);
+  add({ session, sequence, data }: Batch): void {
+    const areBudgetsKnown = (this.#host.batchBudgetBytes ?? readBatchHeader(data).budgetBytes) !== undefined;
+    if (areBudgetsKnown) this.#lastSequences.set(session, sequence);
   }
 
   /** All but those of which a batch is `unanswered`. */
@@ -37,7 +38,7 @@ export class ClosedSessions {
   /** False when it is to be tried again. Replicas heed only a batch with a budget. */
   #trySend(session: number, acked: number): boolean {
     const { batchBudgetBytes } = this.#host;
-    if (batchBudgetBytes === undefined) return true;
+    if (batchBudgetBytes === undefined) return false;
     const empty = emptyBatch({ level: "majority", session, sequence: acked + 1, acked });
     budgetBatch(empty, batchBudgetBytes);
     return this.#host.sendBatch(this.#group, empty) === "sent";

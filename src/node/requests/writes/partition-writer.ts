@@ -80,7 +80,7 @@ export class PartitionWriter {
   /** Under way, in order of their numbers. */
   #inFlight: Batch[] = [];
   #inFlightBytes = 0;
-  /** Those behind a batch that stops are logged in vain. So it is 1 after a stop, and grows with each batch that gets through. */
+  /** Those behind a batch that stops are logged in vain. So it is 1 after a stop, and grows slowly. */
   #window = WINDOW_MAX;
   /** Applied, not answered yet, in sessions that were closed after them. */
   #lingering: Batch[] = [];
@@ -497,7 +497,9 @@ export class PartitionWriter {
     );
     const rest = restOf(batch, answered);
     this.#lingering.push(...this.#inFlight.slice(0, at).filter((earlier) => !earlier.isDone));
-    if (reason === "overloaded" || this.#unacknowledged.takeLarge()) this.#closed.add(batch);
+    // Some replies are yet to come, or were acknowledged by a batch that a closed session does not heed.
+    const areUncounted = this.#lingering.length > 0 || later.some(({ level }) => level === "all");
+    if (reason === "overloaded" || areUncounted || this.#unacknowledged.takeLarge()) this.#closed.add(batch);
     this.#closed.acknowledge(this.#lingering);
     this.#goOnAnew([rest, ...later]);
     if (answered > 0) this.#lockPause.onProgress();

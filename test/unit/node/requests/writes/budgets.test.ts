@@ -88,6 +88,33 @@ describe("an origin", () => {
     }
   });
 
+  it("acknowledges large replies from before a lock that come late, or that only a batch of level `all` has followed", () => {
+    for (const isLate of [true, false]) {
+      const host = newHost();
+      const answerFirst = () =>
+        host.writer.onResult({ session: 1, sequence: 1, status: "applied", replies: [LARGE_REPLY] });
+      for (const key of "ab") host.send(key);
+      if (!isLate) answerFirst();
+      host.set(["c"], isLate ? "majority" : "all");
+      host.writer.flush();
+      host.result(host.sent[1], "blocked", 0);
+      if (isLate) answerFirst();
+      host.at(1);
+      assert.deepEqual(acknowledgements(host), [[1, 2, 1_024]]);
+    }
+  });
+
+  it("keeps an acknowledgement while a new member has yet to say that it knows budgets", () => {
+    const host = newHost();
+    host.send("a", "b");
+    host.batchBudgetBytes = undefined;
+    host.result(host.last, "stopped", 1);
+    assert.deepEqual(acknowledgements(host), []);
+    host.batchBudgetBytes = 1_024;
+    host.at(1);
+    assert.deepEqual(acknowledgements(host), [[1, 1, 1_024]]);
+  });
+
   it("acknowledges a stop once, when it has all earlier replies and reaches a leader", () => {
     const host = newHost();
     host.send("a");
@@ -114,8 +141,8 @@ describe("an origin", () => {
       host.writer.flush();
       assert.deepEqual([host.last.keys, host.last.budgetBytes], [[key], undefined]);
     }
-    host.send("f");
-    assert.deepEqual(host.last.keys, ["f"]);
+    for (const key of "fgh") host.send(key);
+    assert.deepEqual(host.last.keys, ["g"]);
   });
 
   it("gives writes more time while batches stop, and not for long after the last", () => {
