@@ -82,6 +82,8 @@ export interface DeferredCommand {
 /** Commands that have started are dropped from the list of those that wait by so many at a time. */
 const STARTED_KEPT_MAX = 1024;
 const MANY_READS = 8;
+/** Of the values that a context writes anew at a time, in eventual keyspaces. */
+export const REWRITTEN_BYTES_MAX = 2 * 1024 * 1024;
 
 export class ContextOrder {
   /** Of the node's commits (requests/ending-keys.ts), the latest that may be one of the context's. */
@@ -118,6 +120,8 @@ export class ContextOrder {
   #isStarting = false;
   readonly #lastWrites = new Map<GroupId, number>();
   #keptBytes = 0;
+  /** Since no write was under way. */
+  #rewrittenBytes = 0;
   #lastTransaction: TransactionPlace | undefined;
   #inLanes: EarlierRequests | undefined;
 
@@ -162,6 +166,14 @@ export class ContextOrder {
   /** The context has written to a partition: which of this node's writes to it that was. */
   noteWrite(group: GroupId, write: number): void {
     this.#lastWrites.set(group, write);
+  }
+
+  /**
+   * A write that has started writes so much anew. Beyond the bound nothing starts until all writes are answered: one that started
+   * sooner could overtake those that were passed on to another node.
+   */
+  noteRewritten(sizeBytes: number): void {
+    this.#rewrittenBytes += sizeBytes;
   }
 
   /** The context's last write to a partition; 0 for none. */
@@ -286,6 +298,7 @@ export class ContextOrder {
   /** A command under way has been answered. Starts what may start now. */
   finish(kind: CommandKind): void {
     this.#count(kind, -1);
+    if (this.#writes + this.#wideWrites === 0) this.#rewrittenBytes = 0;
     const behindReads = this.#behindReads;
     if (behindReads !== undefined && this.#reads + this.#slotsReads === 0) {
       this.#behindReads = undefined;
@@ -315,6 +328,7 @@ export class ContextOrder {
   /** Whether the command may be under way beside those that are. */
   #commutes(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
     if (this.#isAlone || this.#isPaused || (this.#scripts > 0 && kind !== "script")) return false;
+    if (this.#rewrittenBytes >= REWRITTEN_BYTES_MAX) return false;
     const wide = this.#wideReads + this.#wideWrites;
     switch (kind) {
       case "read":

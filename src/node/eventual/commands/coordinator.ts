@@ -44,6 +44,7 @@ import { PeerRequests } from "./peer-requests.js";
 import { ReadWindows } from "./read-windows.js";
 import { RecordReads } from "./record-reads.js";
 import { RetryQueue } from "./retry-queue.js";
+import { rewrittenBytes } from "./rewritten-bytes.js";
 import { ServedRequests } from "./served.js";
 import { isSliced } from "./sliced-write.js";
 import { WideCommands } from "./wide-commands.js";
@@ -143,11 +144,12 @@ export class EventualCoordinator {
       } else if (replica?.isComplete === true) {
         answer(sink, context, kind, runCommand(spec, replica.viewAt(this.#host.nowMs()), args));
       } else this.#readElsewhere(command, group, sink);
-    } else if (spec.opcode === ONCE.opcode) {
-      this.#partitions.writeOnce(args, group, write, keeping(args, kind, context, sink));
-    } else {
-      this.#startWrite(spec, args, group, write, kind, context, sink);
+      return;
     }
+    context.order?.noteRewritten(rewrittenBytes(this.#host, command, group));
+    if (spec.opcode === ONCE.opcode)
+      this.#partitions.writeOnce(args, group, write, keeping(args, kind, context, sink));
+    else this.#startWrite(spec, args, group, write, kind, context, sink);
   }
 
   /** As `Runner` has it (requests/dispatch/waiting-run.ts). */
@@ -188,7 +190,7 @@ export class EventualCoordinator {
       const onShareEnd = () => finish(i, null);
       if (share.every(isAtOne))
         new PartitionRun(this.#parts, this.#partitions, group, share, onShareEnd).goOn();
-      else new PartitionTurns(turns, share, onShareEnd).goOn();
+      else new PartitionTurns(turns, group, share, onShareEnd).goOn();
     }
   }
 

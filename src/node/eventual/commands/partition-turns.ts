@@ -5,7 +5,10 @@
  *
  * When replicas have been silent for a command, later ones that need the same of them are refused: each would wait as long.
  */
+
+import { type GroupId } from "../../../core/ids.js";
 import type { ReadWindow } from "../../../core/read-window.js";
+import { REWRITTEN_BYTES_MAX } from "../../protocol/context-order.js";
 import type { ReplySink } from "../../protocol/database.js";
 import { isUnserved, replicasAreSilent } from "../../protocol/levels.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
@@ -13,6 +16,7 @@ import type { Done } from "../../requests/gather.js";
 import { type EventualHost } from "../parts.js";
 import { levelsOf } from "./command-parts.js";
 import { fetchingIn, resize } from "./read-windows.js";
+import { rewrittenBytes } from "./rewritten-bytes.js";
 
 /** Of a request's time. What fails sooner, as when a connection breaks, says nothing of the next command. */
 const SILENT_SHARE = 0.5;
@@ -22,16 +26,17 @@ type Start = (command: PlacedCommand, sink: ReplySink) => void;
 
 /** What the partitions of one run have in common. */
 export interface TurnsParts {
-  readonly host: Pick<EventualHost, "clock" | "requestTimeoutMs">;
+  readonly host: Pick<EventualHost, "clock" | "replica" | "requestTimeoutMs">;
   readonly start: Start;
   /** Of the connection. */
   readonly window: ReadWindow;
-  /** Each has an equal part of the window, and one read at least. */
+  /** Each has an equal part of the window and of what may be rewritten, and one command at least. */
   readonly partitions: number;
 }
 
 export class PartitionTurns {
   readonly #parts: TurnsParts;
+  readonly #group: GroupId;
   readonly #commands: readonly PlacedCommand[];
   readonly #onEnd: () => void;
   /** Those that replicas have been silent for, one of each kind. */
@@ -39,10 +44,13 @@ export class PartitionTurns {
   /** The first that has not started. */
   #next = 0;
   #open = 0;
+  /** Since none was open. */
+  #rewrittenBytes = 0;
   #isStarting = false;
 
-  constructor(parts: TurnsParts, commands: readonly PlacedCommand[], onEnd: () => void) {
+  constructor(parts: TurnsParts, group: GroupId, commands: readonly PlacedCommand[], onEnd: () => void) {
     this.#parts = parts;
+    this.#group = group;
     this.#commands = commands;
     this.#onEnd = onEnd;
   }
@@ -60,6 +68,7 @@ export class PartitionTurns {
     const next = this.#commands.at(this.#next);
     if (next === undefined) return false;
     if (this.#open === 0) return true;
+    if (this.#rewrittenBytes >= REWRITTEN_BYTES_MAX / this.#parts.partitions) return false;
     const last = this.#commands[this.#next - 1];
     if (next.spec.access !== last.spec.access) return false;
     if (next.spec.access === "write") return levelsOf(next.route).write === levelsOf(last.route).write;
@@ -83,6 +92,9 @@ export class PartitionTurns {
   #start(command: PlacedCommand): void {
     const { clock, requestTimeoutMs } = this.#parts.host;
     const silentMs = clock.monotonicMs() + SILENT_SHARE * requestTimeoutMs;
+    if (this.#open === 0) this.#rewrittenBytes = 0;
+    if (command.spec.access === "write")
+      this.#rewrittenBytes += rewrittenBytes(this.#parts.host, command, this.#group);
     this.#open += 1;
     const onReply: Done = (reply) => {
       const wereSilent = isUnserved(reply) && clock.monotonicMs() >= silentMs;

@@ -24,7 +24,7 @@ const GROWTH_BYTES_MIN = 128;
 const EDIT_GROWTH = 1 / 16;
 
 /** Not a `JSON.SET` of the root, which weighs what it brings. */
-const rewrites = ({ name, group }: CommandSpec, args: Args): boolean =>
+export const rewrites = ({ name, group }: CommandSpec, args: Args): boolean =>
   group === "json" ? name !== "JSON.SET" || args.lengthBytes(2) > 1 : REWRITING.has(name);
 
 export class RewrittenValues {
