@@ -28,6 +28,7 @@
 
 import { EarlierRequests } from "../../core/earlier-requests.js";
 import type { GroupId } from "../../core/ids.js";
+import type { EventualLevel } from "./levels.js";
 import { readsTogether } from "./reads-together.js";
 import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
 import { ANY_SLOT, type Slots, TakenSlots } from "./taken-slots.js";
@@ -90,6 +91,8 @@ export class ContextOrder {
   lastCommit = 0;
   /** Of the values in the last reply to a slots read that others waited behind. Theirs may well be as large. */
   lastReplyBytes = 0;
+  /** Of its latest write to an eventual keyspace. */
+  lastWriteLevel: EventualLevel | undefined;
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;
@@ -122,6 +125,7 @@ export class ContextOrder {
   #keptBytes = 0;
   /** Since no write was under way. */
   #rewrittenBytes = 0;
+  #countsRewrites = true;
   #lastTransaction: TransactionPlace | undefined;
   #inLanes: EarlierRequests | undefined;
 
@@ -173,7 +177,12 @@ export class ContextOrder {
    * sooner could overtake those that were passed on to another node.
    */
   noteRewritten(sizeBytes: number): void {
-    this.#rewrittenBytes += sizeBytes;
+    if (this.#countsRewrites) this.#rewrittenBytes += sizeBytes;
+  }
+
+  /** A write has run out of time. Those that wait start together: else they would, too, a few at a time. */
+  stopCountingRewrites(): void {
+    this.#countsRewrites = !this.hasWaiting;
   }
 
   /** The context's last write to a partition; 0 for none. */
@@ -395,6 +404,7 @@ export class ContextOrder {
       else next.startAsScript?.();
     }
     this.#isStarting = false;
+    this.#countsRewrites ||= !this.hasWaiting;
     this.#forgetStarted();
   }
 

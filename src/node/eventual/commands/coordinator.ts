@@ -19,7 +19,7 @@ import { groupIn, type Route } from "../../cluster/router.js";
 import { ONCE } from "../../partition/node-commands.js";
 import type { CommandKind, ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
-import { type EventualLevel, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
+import { type EventualLevel, isUnserved, noLevelForScans, noSuchLevel } from "../../protocol/levels.js";
 import { answer, releasing } from "../../protocol/pending.js";
 import { partitionFor } from "../../requests/dispatch/admission.js";
 import type { PlacedCommand } from "../../requests/dispatch/placed-command.js";
@@ -327,6 +327,7 @@ function keeping({ bytesUsed }: Args, kind: CommandKind, context: RequestContext
   context.order?.keep(bytesUsed);
   return (reply) => {
     context.order?.letGo(bytesUsed);
+    if (isUnserved(reply)) context.order?.stopCountingRewrites();
     answer(sink, context, kind, reply);
   };
 }

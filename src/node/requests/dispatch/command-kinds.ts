@@ -43,6 +43,12 @@ export class CommandKinds {
   /** `partition`: that of all its keys, −1 when there are several or none. */
   kindOf(spec: CommandSpec, args: Args, partition: number, route: Route, order: ContextOrder): CommandKind {
     if (spec.isStaged) return "script";
+    if (route.eventual !== undefined && spec.access === "write") {
+      const { lastWriteLevel = route.eventual.write } = order;
+      order.lastWriteLevel = route.eventual.write;
+      // It would start together with those that wait, and writes that are passed on keep their order only within a level.
+      if (order.hasWaiting && lastWriteLevel !== route.eventual.write) return "alone";
+    }
     if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
     if (route.eventual !== undefined && partition === -1)
       return this.#kindOfWideEventual(spec, args, route, order);
