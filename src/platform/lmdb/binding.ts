@@ -50,6 +50,7 @@ export interface LmdbStore {
   /**
    * Runs `work` in a write transaction; it is on disk when this returns, and undone when `work` throws. What
    * `work` returns must not be what `put` or `remove` return: that is a promise, and the commit would wait.
+   * Inside another transaction it is a nested one, and commits into that.
    */
   transactionSync<T>(work: () => T): T;
   useReadTransaction(): HeldRead;

@@ -3,16 +3,29 @@ import type { Bytes, Key } from "../../core/bytes.js";
 import { DELETED, OUTDATED, type RecordBlock, RecordWalk } from "../../storage/overlay/records.js";
 import { sortByKey } from "./key-order.js";
 
-/** Calls `visit` with the newest write of each key; `value` is undefined where the key is to be deleted. */
-export function visitSorted(
-  blocks: readonly RecordBlock[],
-  visit: (key: Key, value: Bytes | undefined) => void,
-): void {
-  const walk = new RecordWalk(blocks);
-  for (const position of sortedPositions(blocks)) {
-    walk.moveTo(position);
-    const isDeleted = (walk.flags & DELETED) !== 0;
-    visit(walk.key, isDeleted ? undefined : walk.bytes.subarray(walk.keyEnd, walk.valueEnd));
+/** The newest write of each key. */
+export class SortedWrites {
+  readonly #walk: RecordWalk;
+  #left: Int32Array;
+
+  constructor(blocks: readonly RecordBlock[]) {
+    this.#walk = new RecordWalk(blocks);
+    this.#left = sortedPositions(blocks);
+  }
+
+  get isDone(): boolean {
+    return this.#left.length === 0;
+  }
+
+  /** Up to `count` of them. `value` is undefined where the key is to be deleted. */
+  visitNext(count: number, visit: (key: Key, value: Bytes | undefined) => void): void {
+    const walk = this.#walk;
+    for (const position of this.#left.subarray(0, count)) {
+      walk.moveTo(position);
+      const isDeleted = (walk.flags & DELETED) !== 0;
+      visit(walk.key, isDeleted ? undefined : walk.bytes.subarray(walk.keyEnd, walk.valueEnd));
+    }
+    this.#left = this.#left.subarray(count);
   }
 }
 

@@ -4,15 +4,7 @@
  */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
-import {
-  allocOwnBytes,
-  asBytes,
-  type Bytes,
-  copyBytes,
-  copyInto,
-  EMPTY_BYTES,
-  isShared,
-} from "../../core/bytes.js";
+import { copyBytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbStore, loadLmdb, openStore } from "./binding.js";
@@ -29,16 +21,14 @@ import type {
   WriterReply,
 } from "./messages.js";
 import { COMPLETE, newScope, scopedKeyEncoder } from "./reader.js";
-import { visitSorted } from "./sorted-writes.js";
+import { transact } from "./transaction.js";
 
-const SCRATCH_BYTES = 64 * 1024;
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 
 class WriterThread {
   readonly #store: LmdbStore;
   readonly #waiters: Int32Array;
   readonly #scope = newScope();
-  readonly #scratch = allocOwnBytes(SCRATCH_BYTES);
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
 
@@ -59,11 +49,16 @@ class WriterThread {
     this.#writes.delete(message.job);
     const store = this.#store;
     const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
-    const deltas = store.transactionSync(() => {
+    const deltas = transact(store, (transaction) => {
       const deltas = new Map<number, number>();
-      for (const [tree, blocks] of writes) deltas.set(tree, this.#apply(tree, blocks, work));
+      for (const [tree, blocks] of writes) {
+        this.#scope.tree = tree;
+        deltas.set(tree, transaction.apply(blocks, work));
+      }
+      this.#scope.tree = COMPLETE;
       for (const { group, record } of message.groups) {
-        const bytes = asBytes(record);
+        // A copy, as this may run again.
+        const bytes = copyBytes(record);
         addToCounts(bytes, deltas);
         store.put(groupKey(groupId(group)), bytes);
       }
@@ -94,27 +89,6 @@ class WriterThread {
 
   close(): Promise<void> {
     return this.#store.close();
-  }
-
-  /** Applies writes to a tree; returns by how many keys it grew. */
-  #apply(tree: number, blocks: readonly RecordBlock[], work: GentleWork | undefined): number {
-    const store = this.#store;
-    const entriesBefore = store.getStats().entryCount;
-    this.#scope.tree = tree;
-    visitSorted(blocks, (key, value) => {
-      if (value === undefined) store.remove(key);
-      else store.put(key, this.#own(value));
-      work?.step();
-    });
-    this.#scope.tree = COMPLETE;
-    return store.getStats().entryCount - entriesBefore;
-  }
-
-  /** The same bytes in memory that is not shared, which the library asks for; valid until the next call. */
-  #own(value: Bytes): Bytes {
-    if (value.length > this.#scratch.length) return isShared(value) ? copyBytes(value) : value;
-    copyInto(this.#scratch, 0, value, 0, value.length);
-    return this.#scratch.subarray(0, value.length);
   }
 }
 

@@ -41,7 +41,7 @@ const KEY_SIZE_MASK = 0xffff;
 const OFFSET_BITS = 15;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 const FIRST_BLOCK_BYTES = 4 * 1024;
-const BLOCK_BYTES_MAX = 256 * 1024;
+export const BLOCK_BYTES_MAX = 256 * 1024;
 /** 16 GiB. */
 const BLOCKS_MAX = 1 << 16;
 

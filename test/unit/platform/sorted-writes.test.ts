@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Key } from "../../../src/core/bytes.js";
 import { systemClock } from "../../../src/platform/clock.js";
-import { visitSorted } from "../../../src/platform/lmdb/sorted-writes.js";
+import { SortedWrites } from "../../../src/platform/lmdb/sorted-writes.js";
 import { BlockPool } from "../../../src/storage/overlay/block-pool.js";
 import { DELETED, OUTDATED, Records } from "../../../src/storage/overlay/records.js";
 import { layOut, storedValue } from "../../support/engine-model.js";
@@ -18,7 +18,8 @@ test("writes are visited in the order of their keys, each key's newest alone", (
   for (const key of keys) add(key, `old ${key}`, OUTDATED);
   for (const [i, key] of keys.entries()) add(key, `new ${key}`, i % 5 === 0 ? DELETED : 0);
   const saved: [Key, string | undefined][] = [];
-  visitSorted(records.blocks, (key, value) => saved.push([key, value?.latin1Slice()]));
+  const writes = new SortedWrites(records.blocks);
+  while (!writes.isDone) writes.visitNext(700, (key, value) => saved.push([key, value?.latin1Slice()]));
   const expected = keys.map((key, i) => [key, i % 5 === 0 ? undefined : `new ${key}`]);
   assert.deepEqual(
     saved,
