@@ -164,6 +164,7 @@ function expiryWrite(
     keyAccess: ["RW update"],
     routing: "single",
     access: "write",
+    rewrites: true,
     eventual: refusedWith(
       name,
       3,
@@ -231,6 +232,7 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     keyAccess: ["RW update"],
     routing: "single",
     access: "write",
+    rewrites: true,
     eventual: "as is",
     flags: ["write", "fast"],
     categories: WRITE,

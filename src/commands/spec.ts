@@ -39,6 +39,7 @@ type Optional =
   | "run"
   | "steps"
   | "weigh"
+  | "rewrites"
   | "query"
   | "waits";
 
@@ -74,6 +75,7 @@ export function command(fields: CommandFields): CommandSpec {
     run: fields.run,
     steps: fields.steps,
     weigh: fields.weigh,
+    rewrites: fields.rewrites ?? false,
     query: fields.query,
     waits: fields.waits,
   };

@@ -404,6 +404,8 @@ export interface CommandSpec {
   readonly steps: ((view: LastingView, args: Args) => Steps) | undefined;
   /** Where those items are not its arguments. */
   readonly weigh: Weigh | undefined;
+  /** Of a write: however short it is, it may write the whole value of its first key anew, or answer it. */
+  readonly rewrites: boolean | ((args: Args) => boolean);
   /**
    * For `query`: adds the paths that the command looks at, and tells what to answer. Called after `check`, which it
    * may rely on. When it throws, some paths may have been added.

@@ -39,6 +39,10 @@ export function guessWeight(spec: CommandSpec | undefined, args: Args): number {
 /** Whether the data matters to its weight, or may. */
 export const goesByData = (spec: CommandSpec): boolean => spec.weigh !== undefined || isBundle(spec);
 
+/** Whether its cost goes by the size of its first key's value. */
+export const rewrites = (spec: CommandSpec, args: Args): boolean =>
+  typeof spec.rewrites === "boolean" ? spec.rewrites : spec.rewrites(args);
+
 /** On that data; without a view, at most. A transaction is counted as by `guessWeight`. */
 export function weightOn(view: WeighedView | undefined, spec: CommandSpec | undefined, args: Args): number {
   if (spec === undefined || !goesByData(spec)) return args.count;

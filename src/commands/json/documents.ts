@@ -155,7 +155,7 @@ type Fields<Check extends "check" | "prepare"> = Pick<
   CommandSpec,
   "name" | "opcode" | "arity" | "summary" | "run" | Check
 > &
-  Partial<Pick<CommandSpec, "eventual">>;
+  Partial<Pick<CommandSpec, "eventual" | "rewrites">>;
 
 /** A command of one key that reads. */
 export function reading(fields: Fields<"check">): CommandSpec {
@@ -177,6 +177,7 @@ export function writing(fields: Fields<"check"> | Fields<"prepare">): CommandSpe
     keys: ONE_KEY,
     routing: "single",
     access: "write",
+    rewrites: fields.rewrites ?? true,
     eventual: fields.eventual ?? "as is",
     flags: ["write", "denyoom"],
     categories: ["@json", "@write", "@slow"],

@@ -151,6 +151,7 @@ export const JSON_SEVERAL_COMMANDS: readonly CommandSpec[] = [
     keys: { first: 1, last: -1, step: 3 },
     routing: "transaction",
     access: "write",
+    rewrites: true,
     eventual: "each key",
     flags: ["write", "denyoom"],
     categories: ["@json", "@write", "@slow"],

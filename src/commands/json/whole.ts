@@ -152,6 +152,8 @@ export const JSON_WHOLE_COMMANDS: readonly CommandSpec[] = [
     name: "JSON.SET",
     opcode: 122,
     arity: -4,
+    // One of the root weighs what it brings.
+    rewrites: (args) => args.lengthBytes(2) > 1,
     eventual: refusedWith("JSON.SET", 4, [
       ["NX", BOTH_FIND_NONE],
       ["XX", MAY_BE_GONE],

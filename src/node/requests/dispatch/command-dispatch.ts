@@ -140,6 +140,7 @@ export class CommandDispatch {
     const partition = this.#kinds.partitionOf(spec, args, route);
     const order = (context.order ??= new ContextOrder());
     const kind = this.#kinds.kindOf(spec, args, partition, route, order);
+    if (route.eventual !== undefined && spec.access === "write") order.lastWriteLevel = route.eventual.write;
     const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
     if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);

@@ -45,7 +45,6 @@ export class CommandKinds {
     if (spec.isStaged) return "script";
     if (route.eventual !== undefined && spec.access === "write") {
       const { lastWriteLevel = route.eventual.write } = order;
-      order.lastWriteLevel = route.eventual.write;
       // It would start together with those that wait, and writes that are passed on keep their order only within a level.
       if (order.hasWaiting && lastWriteLevel !== route.eventual.write) return "alone";
     }

@@ -4,13 +4,9 @@
  * estimates the size of each value: what its replica has, and what its own writes are about to add.
  */
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
+import { rewrites } from "../../../commands/weight.js";
 import type { Key } from "../../../core/bytes.js";
 import type { WritePlaces } from "./write-places.js";
-
-const REWRITING: ReadonlySet<string> = new Set([
-  ...["APPEND", "SETRANGE", "GETSET", "GETDEL", "GETEX"],
-  ...["EXPIRE", "EXPIREAT", "PEXPIRE", "PEXPIREAT", "PERSIST"],
-]);
 
 /** Without a replica here. */
 const ASSUMED_BYTES = 128 * 1024;
@@ -22,10 +18,6 @@ const SKIPPED_LOOKS = 6;
 const GROWTH_BYTES_MIN = 128;
 /** Edits other than `APPEND` may replace as much as they bring. Where they do not, an entry still stays within its limit. */
 const EDIT_GROWTH = 1 / 16;
-
-/** Not a `JSON.SET` of the root, which weighs what it brings. */
-export const rewrites = ({ name, group }: CommandSpec, args: Args): boolean =>
-  group === "json" ? name !== "JSON.SET" || args.lengthBytes(2) > 1 : REWRITING.has(name);
 
 export class RewrittenValues {
   readonly #places: Pick<WritePlaces, "given" | "isSettled">;
