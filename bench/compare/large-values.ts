@@ -1,4 +1,4 @@
-/** How long `PING`s wait beside commands that answer little of large values on disk. Medians of the rounds. */
+/** How long `PING`s wait beside commands that answer little of large values on disk, or rewrite them. Medians of the rounds. */
 import type { Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
 import { withCluster } from "../../test/support/cluster.js";
@@ -21,10 +21,23 @@ const LENGTHS: Load = [
     Promise.all(listOf(READS_A_KEY * keys.length, (i) => client.strlen(keys[i % keys.length]))),
 ];
 
+const EXISTS: Load = ["one `EXISTS`", (client, keys) => client.exists(...keys)];
+
+const forEachKey = (name: string, ...rest: string[]): Load => [
+  `pipelined \`${name}\``,
+  (client, keys) => Promise.all(keys.map((key) => client.call(name, key, ...rest))),
+];
+const SETNX = forEachKey("SETNX", "v");
+const EXPIRE = forEachKey("EXPIRE", "3600");
+const APPEND: Load = [
+  "pipelined `APPEND` to one key",
+  (client, keys) => Promise.all(keys.map(() => client.append(keys[0], "v"))),
+];
+
 /** By the number of the keyspace, and the level of reads. */
 const LOADS = new Map<number, Record<string, readonly Load[]>>([
-  [0, { linearizable: [SCAN, LENGTHS], stale: [SCAN, LENGTHS] }],
-  [EVENTUAL_NUMBER, { one: [SCAN, LENGTHS], quorum: [LENGTHS] }],
+  [0, { linearizable: [SCAN, LENGTHS, EXISTS, SETNX, EXPIRE, APPEND], stale: [SCAN, LENGTHS, EXISTS] }],
+  [EVENTUAL_NUMBER, { one: [SCAN, LENGTHS, EXISTS, EXPIRE, APPEND], quorum: [LENGTHS] }],
 ]);
 
 /** The first round is not counted. */

@@ -7,17 +7,18 @@ import type { Entry, HardState, SnapshotMeta } from "../../src/codec/raft-types.
 import { assert } from "../../src/core/assert.js";
 import { allocOwnBytes, type Bytes, copyBytes, EMPTY_BYTES, type Key } from "../../src/core/bytes.js";
 import { type GroupId, type LogIndex, logIndex, replicaId, term } from "../../src/core/ids.js";
-import type {
-  AppliedState,
-  DiskRoom,
-  EngineSizes,
-  GroupInstall,
-  GroupSnapshot,
-  GroupStore,
-  RangeOptions,
-  StorageEngine,
-  StoredValue,
-  TableName,
+import {
+  type AppliedState,
+  type DiskRoom,
+  type EngineSizes,
+  type GroupInstall,
+  type GroupSnapshot,
+  type GroupStore,
+  HEAD_BYTES,
+  type RangeOptions,
+  type StorageEngine,
+  type StoredValue,
+  type TableName,
 } from "../../src/ports/storage-engine.js";
 import { Exclusive } from "../../src/storage/exclusive.js";
 import { sizeOfGroups } from "../../src/storage/group-sizes.js";
@@ -351,6 +352,12 @@ export class SimStore implements GroupStore {
     this.changes += 1;
     for (const bytes of this.#lent) bytes.fill(0xff);
     this.#lent = [];
+  }
+
+  /** No more than is promised. */
+  head(table: TableName, key: Key): StoredValue | undefined {
+    const bytes = this.peek(table, key)?.bytes.subarray(0, HEAD_BYTES);
+    return bytes && { bytes, start: 0, end: bytes.length };
   }
 
   has(table: TableName, key: Key): boolean {

@@ -76,7 +76,7 @@ function runSet(view: KeyValueView, args: Args): Reply {
   }
   const { condition, get, keepTtl, expiry } = parseSetOptions(args);
   const expiresAtMs = expiry === undefined ? 0 : resolveExpiry(args, expiry, view.nowMs, "set");
-  const entry = view.get(args.key(1));
+  const entry = condition !== "" || get || keepTtl ? view.get(args.key(1)) : undefined;
   const old = get ? oldValue(entry) : OK;
   if ((condition === "NX" && entry !== undefined) || (condition === "XX" && entry === undefined)) {
     return get ? old : null;

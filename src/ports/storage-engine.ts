@@ -19,6 +19,8 @@ export interface StoredValue {
   readonly end: number;
 }
 
+export const HEAD_BYTES = 16;
+
 /** What is fetched for the first key must still be at hand when the last is fetched. */
 export const PREFETCH_KEYS_MAX = 64;
 
@@ -89,6 +91,8 @@ export interface GroupStore {
   get(table: TableName, key: Key): StoredValue | undefined;
   /** As `get`, without a copy: what it returns is to be read before anything is written to the group. */
   peek(table: TableName, key: Key): StoredValue | undefined;
+  /** As `peek`, for who needs only the first `HEAD_BYTES`: a longer value may end there, and stay on the disk. */
+  head(table: TableName, key: Key): StoredValue | undefined;
   has(table: TableName, key: Key): boolean;
   /**
    * A hint, which changes nothing: the keys `bytes[spans[2i], spans[2i + 1])`, `from` ≤ i < `to`, are about to be

@@ -18,6 +18,7 @@ import { tableNumber } from "./tables.js";
 export interface EngineTable {
   get(key: Key): StoredValue | undefined;
   peek(key: Key): StoredValue | undefined;
+  head(key: Key): StoredValue | undefined;
   has(key: Key): boolean;
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void;
   reserve(key: Key, sizeBytes: number): StoredValue;
@@ -69,6 +70,10 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
 
   peek(table: TableName, key: Key): StoredValue | undefined {
     return this.tables[tableNumber(table)].peek(key);
+  }
+
+  head(table: TableName, key: Key): StoredValue | undefined {
+    return this.tables[tableNumber(table)].head(key);
   }
 
   has(table: TableName, key: Key): boolean {

@@ -4,6 +4,9 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { ScanBudget, TOMBSTONES_MAX } from "../../src/commands/listing/scan-budget.js";
+import { runCommand } from "../../src/commands/run.js";
+import { COMMANDS } from "../../src/commands/table.js";
+import { makeArgs } from "../../src/commands/types.js";
 import { allocBytes, EMPTY_BYTES } from "../../src/core/bytes.js";
 import { groupId, logIndex, term } from "../../src/core/ids.js";
 import { listOf } from "../../src/core/lists.js";
@@ -11,6 +14,7 @@ import { DUE_KEYS_MAX } from "../../src/node/partition/live-keys.js";
 import { StoreView } from "../../src/node/partition/store-view.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import { HEADS_MAX, LARGE_BYTES_MIN, LargeHeads } from "../../src/platform/lmdb/large-heads.js";
 import type { WriterMessage } from "../../src/platform/lmdb/messages.js";
 import { Reader, TreeCursor } from "../../src/platform/lmdb/reader.js";
 import { TURN_COPIED_BYTES } from "../../src/platform/lmdb/writer.js";
@@ -47,6 +51,87 @@ test("keys are listed without a look at their values, though they have a time to
     KEYS.map(() => 0),
   );
   assert.equal(sought.callCount(), 0);
+});
+
+/** The last checkpoint's writes stay in memory until the next. */
+async function leaveToDisk({ engine, set }: Awaited<ReturnType<typeof open>>): Promise<void> {
+  await engine.checkpoint();
+  set("other", 1, 1);
+  await engine.checkpoint();
+}
+
+function countReads(t: TestContext): () => number {
+  const mocks = [t.mock.method(Reader.prototype, "get"), t.mock.method(Reader.prototype, "has")];
+  return () =>
+    mocks
+      .flatMap(({ mock }) => mock.calls.map((call) => call.arguments[1]))
+      .filter((key) => KEYS.includes(key)).length;
+}
+
+for (const expiresAtMs of [0, 1_000]) {
+  test(`saved values that expire at ${expiresAtMs} are not read to be found, deleted, replaced or purged`, async (t) => {
+    const opened = await open(t);
+    const { view, set } = opened;
+    const run = (...words: string[]) =>
+      runCommand(COMMANDS.byName(words[0]) ?? assert.fail(), view, makeArgs(words));
+    for (const key of KEYS) set(key, 50_000, 1, expiresAtMs);
+    await leaveToDisk(opened);
+    const reads = countReads(t);
+    assert.deepEqual(
+      [run("EXISTS", ...KEYS), run("SETNX", KEYS[0], "v"), run("DEL", KEYS[1], KEYS[2])],
+      [12, 0, 2],
+    );
+    assert.equal(view.count(), 11);
+    run("SET", KEYS[3], "v", "PX", "5000");
+    view.nowMs = 1_000;
+    const due = view.dueKeys(view.nowMs, 100);
+    assert.deepEqual(due, expiresAtMs === 0 ? [] : [KEYS[0], ...KEYS.slice(4)]);
+    assert.ok(due.every((key) => view.purge(key)));
+    assert.equal(reads(), 0);
+  });
+}
+
+test("after a start, a large value is read once for its head", async (t) => {
+  const { engine, store, set } = await open(t);
+  for (const key of KEYS) set(key, 50_000, 1, 1_000);
+  await engine.checkpoint();
+  await store.close();
+  const view = new StoreView(await engine.openGroup(groupId(0)), MIB);
+  const reads = countReads(t);
+  assert.ok([...KEYS, ...KEYS].every((key) => view.has(key)));
+  assert.equal(reads(), KEYS.length);
+});
+
+test("no head outlives its value: not a delete, a small value, a flush or a snapshot", async (t) => {
+  const opened = await open(t);
+  const { store, view, set } = opened;
+  const changes = [
+    () => view.delete("k"),
+    () => set("k", 1, 1, 5),
+    () => view.clear(),
+    () => store.beginInstall().commit({ index: logIndex(1), term: term(1), state: EMPTY_BYTES }),
+  ];
+  view.nowMs = 10;
+  for (const change of changes) {
+    set("k", 50_000, 1, 1_000);
+    await leaveToDisk(opened);
+    await Promise.resolve(change());
+    await leaveToDisk(opened);
+    assert.equal(view.has("k"), false, String(change));
+  }
+});
+
+test("a table keeps so many heads, and another for each that goes", () => {
+  const heads = new LargeHeads();
+  const value = { bytes: allocBytes(LARGE_BYTES_MIN), start: 0, end: LARGE_BYTES_MIN };
+  heads.learn("small", { ...value, start: 1 });
+  for (let i = 0; i <= HEADS_MAX; i += 1) heads.learn(`${i}`, value);
+  heads.onWrite("0", 0);
+  heads.learn("next", value);
+  assert.deepEqual(
+    ["small", "0", "1", `${HEADS_MAX}`, "next"].filter((key) => heads.has(key)),
+    ["1", "next"],
+  );
 });
 
 test("a checkpoint hands the newest large values to its thread, a few in a turn, while writes go on", async (t) => {

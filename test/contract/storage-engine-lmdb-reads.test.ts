@@ -12,7 +12,8 @@ import { StoreView } from "../../src/node/partition/store-view.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
-import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
+import { LARGE_BYTES_MIN } from "../../src/platform/lmdb/large-heads.js";
+import { type GroupStore, HEAD_BYTES, type StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
 import { LogRecorder } from "../support/log-recorder.js";
 import { makeTempDir } from "../support/temp-dir.js";
@@ -34,11 +35,19 @@ async function openGroup(engine: StorageEngine, group: number): Promise<GroupSto
 
 const KEYS = ["a", "b", "c", "d"];
 
-type Call = { do: "put" | "delete" | "get" | "has"; key: string } | { do: "checkpoint" | "clear" };
+type Call =
+  | { do: "put" | "put large" | "delete" | "get" | "has" | "head"; key: string }
+  | { do: "checkpoint" | "clear" };
 
 const anyKey = fc.constantFrom(...KEYS);
 const calls = fc.oneof(
-  { weight: 12, arbitrary: fc.record({ do: fc.constantFrom("put", "delete", "get", "has"), key: anyKey }) },
+  {
+    weight: 16,
+    arbitrary: fc.record({
+      do: fc.constantFrom("put", "put large", "delete", "get", "has", "head"),
+      key: anyKey,
+    }),
+  },
   { weight: 3, arbitrary: fc.record({ do: fc.constant("checkpoint") }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant("clear") }) },
 ) as fc.Arbitrary<Call>;
@@ -52,9 +61,17 @@ async function carryOut(
   const { engine, store } = at;
   switch (call.do) {
     case "put":
-      store.put("data", call.key, storedValue(`${i}`));
-      model.set(call.key, `${i}`);
+    case "put large": {
+      const text = `${i}`.padEnd(call.do === "put" ? 0 : LARGE_BYTES_MIN);
+      store.put("data", call.key, storedValue(text));
+      model.set(call.key, text);
       break;
+    }
+    case "head": {
+      const head = valueText(store.head("data", call.key))?.slice(0, HEAD_BYTES);
+      assert.equal(head, model.get(call.key)?.slice(0, HEAD_BYTES), `call ${i}: ${call.key}`);
+      break;
+    }
     case "delete":
       store.delete("data", call.key);
       model.delete(call.key);
@@ -85,6 +102,7 @@ describe("storage engine on LMDB: reads", () => {
         const model = new Map<string, string>();
         for (const [i, call] of sequence.entries()) await carryOut(call, i, { engine, store }, model);
         for (const key of KEYS) assert.equal(valueText(store.get("data", key)), model.get(key), key);
+        assert.equal(store.count("data"), model.size);
         await store.destroy();
       }),
       { numRuns: 60 },

@@ -9,6 +9,7 @@
  *  └────────┴────────────────┴─────────────────────┴──────────┘
  * ```
  * flags: bits 0–3 the type's number (core/value-types.ts), bit 7 set when an expiry follows. Integers are little-endian.
+ * What is in front of the value lies within the `HEAD_BYTES` that an engine can tell without it.
  * A collection's value are the roots of its trees (collections/record.ts).
  */
 import type { Entry } from "../../commands/types.js";

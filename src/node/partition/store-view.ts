@@ -151,7 +151,7 @@ export class StoreView implements KeyValueView {
 
   has(key: Key): boolean {
     if (this.#store.isEmpty("expiry")) return this.#store.has("data", key);
-    const stored = this.#store.peek("data", key);
+    const stored = this.#store.head("data", key);
     return stored !== undefined && !this.#countIfDue(readExpiry(stored));
   }
 
@@ -199,7 +199,7 @@ export class StoreView implements KeyValueView {
   /** What the key holds is replaced, or goes: so do its pages. */
   #releasePages(key: Key): void {
     if (this.pages.made === 0) return;
-    const stored = this.#store.peek("data", key);
+    const stored = this.#store.head("data", key);
     const entry = stored !== undefined && isCollection(readType(stored)) ? this.peek(key) : undefined;
     if (entry !== undefined) dropPages(entry, this.pages);
   }
@@ -354,7 +354,7 @@ export class StoreView implements KeyValueView {
 
   /** Of what is stored; 0 for never, and for nothing. */
   #expiryOf(key: Key): number {
-    const stored = this.#store.isEmpty("expiry") ? undefined : this.#store.peek("data", key);
+    const stored = this.#store.isEmpty("expiry") ? undefined : this.#store.head("data", key);
     return stored === undefined ? 0 : readExpiry(stored);
   }
 

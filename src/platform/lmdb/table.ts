@@ -3,6 +3,7 @@
  * in LMDB.
  *
  *     get ──► active overlay ──► frozen overlay ──► read cache ──► tree
+ *     head, has ──► active overlay ──► heads of large values ──► as get
  *     range ──► active overlay ──► frozen overlay ──► tree
  *     put, delete ──► active overlay
  *
@@ -28,6 +29,7 @@ import { rangeBounds } from "../../storage/range-bounds.js";
 import type { TableOutline } from "../../storage/size-estimates.js";
 import { KEY_BYTES_MAX } from "../../storage/tables.js";
 import type { HeldRead } from "./binding.js";
+import { LargeHeads } from "./large-heads.js";
 import type { TreeState } from "./layout.js";
 import { ReadCache } from "./read-cache.js";
 import type { Reader } from "./reader.js";
@@ -49,6 +51,7 @@ export class LmdbTable {
   #active: Overlay;
   #frozen: Overlay | undefined;
   readonly #cache: ReadCache;
+  readonly #heads = new LargeHeads();
   /** While the writer commits the frozen overlay: the tree as it was before. */
   #pinned: HeldRead | undefined;
   /**
@@ -118,6 +121,15 @@ export class LmdbTable {
     return written === undefined ? this.#getUnwritten(key) : valueOf(written);
   }
 
+  head(key: Key): StoredValue | undefined {
+    const written = this.#active.peek(key);
+    if (written !== undefined) return valueOf(written);
+    const head = this.#heads.get(key);
+    if (head === undefined) return this.#getUnwritten(key);
+    if (key !== this.#probedKey) this.#noteProbe(key, true);
+    return head;
+  }
+
   /** The key is not in the active overlay. */
   #getUnwritten(key: Key): StoredValue | undefined {
     if (this.#active.cleared) return undefined;
@@ -126,9 +138,7 @@ export class LmdbTable {
       if (this.#probedValue !== undefined) return this.#probedValue;
     }
     const found = this.#getBelow(key);
-    this.#probedKey = key;
-    this.#probedBelow = found === undefined ? BELOW_ABSENT : BELOW_PRESENT;
-    this.#probedValue = found;
+    this.#noteProbe(key, found !== undefined, found);
     return found;
   }
 
@@ -137,10 +147,8 @@ export class LmdbTable {
     if (written !== undefined) return written;
     if (this.#active.cleared) return false;
     if (key === this.#probedKey) return this.#probedBelow === BELOW_PRESENT;
-    const found = this.#hasBelow(key);
-    this.#probedKey = key;
-    this.#probedBelow = found ? BELOW_PRESENT : BELOW_ABSENT;
-    this.#probedValue = undefined;
+    const found = this.#heads.has(key) || this.#hasBelow(key);
+    this.#noteProbe(key, found);
     return found;
   }
 
@@ -163,12 +171,14 @@ export class LmdbTable {
   #replace(key: Key, sizeBytes: number): StoredValue | undefined {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
     this.#writes += 1;
+    this.#heads.onWrite(key, sizeBytes);
     if (this.#floor !== "" && key < this.#floor) this.#floor = key;
     return this.#active.replace(key, sizeBytes);
   }
 
   delete(key: Key): void {
     this.#writes += 1;
+    this.#heads.onWrite(key, 0);
     if (this.#active.bury(key)) return;
     const below = this.#knownBelow(key);
     if (below === BELOW_ABSENT) return;
@@ -177,6 +187,7 @@ export class LmdbTable {
 
   clear(): void {
     this.#writes += 1;
+    this.#heads.clear();
     this.#active.clear();
   }
 
@@ -229,6 +240,7 @@ export class LmdbTable {
     if (this.#clock.monotonicMs() - (this.#countedMs ?? 0) > WATCHED_MS) this.#countedMs = undefined;
     if (this.#active.isEmpty) return 0;
     const writes = this.#active.size;
+    this.#heads.learnWritten(this.#active);
     this.#cache.dropSaved();
     this.#frozen = this.#active;
     this.#active = new Overlay(this.#parts);
@@ -259,6 +271,7 @@ export class LmdbTable {
     this.#forgetProbe();
     this.#writes += 1;
     this.#floor = "";
+    this.#heads.clear();
     this.#cache.onTreeChanged(undefined);
     this.#moveTo(state);
   }
@@ -267,6 +280,12 @@ export class LmdbTable {
     this.#frozen = undefined;
     this.#tree = tree;
     this.#treeCount = count;
+  }
+
+  #noteProbe(key: Key, isPresent: boolean, value?: StoredValue): void {
+    this.#probedKey = key;
+    this.#probedBelow = isPresent ? BELOW_PRESENT : BELOW_ABSENT;
+    this.#probedValue = value;
   }
 
   #forgetProbe(): void {
@@ -290,7 +309,10 @@ export class LmdbTable {
     if (known !== undefined) return valueOf(known);
     const found = this.#reader.get(this.#tree, key, this.#pinned);
     if (found === undefined) this.#cache.addAbsent(key);
-    else this.#cache.add(key, found);
+    else {
+      this.#cache.add(key, found);
+      this.#heads.learn(key, found);
+    }
     return found;
   }
 

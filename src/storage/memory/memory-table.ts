@@ -58,6 +58,10 @@ export class MemoryTable implements EngineTable {
     return this.get(key);
   }
 
+  head(key: Key): StoredValue | undefined {
+    return this.get(key);
+  }
+
   has(key: Key): boolean {
     return this.trie.find(key) !== 0;
   }
