@@ -391,6 +391,11 @@ export class SimStore implements GroupStore {
     if (this.#tables[table].delete(key)) this.#sorted.delete(table);
   }
 
+  deleteExisting(table: TableName, key: Key): void {
+    assert(this.has(table, key), "a key that is said to exist does");
+    this.delete(table, key);
+  }
+
   clear(table: TableName): void {
     this.#onChange();
     this.#sorted.delete(table);

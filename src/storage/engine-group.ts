@@ -24,6 +24,7 @@ export interface EngineTable {
   reserve(key: Key, sizeBytes: number): StoredValue;
   reserveBrief(key: Key, sizeBytes: number): StoredValue;
   delete(key: Key): void;
+  deleteExisting(key: Key): void;
   clear(): void;
   count(): number;
   isEmpty(): boolean;
@@ -102,6 +103,11 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
   delete(table: TableName, key: Key): void {
     assert(!this.#closed, "no write to a closed group");
     this.tables[tableNumber(table)].delete(key);
+  }
+
+  deleteExisting(table: TableName, key: Key): void {
+    assert(!this.#closed, "no write to a closed group");
+    this.tables[tableNumber(table)].deleteExisting(key);
   }
 
   clear(table: TableName): void {

@@ -9,6 +9,7 @@ import { StoreView } from "../../src/node/partition/store-view.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
+import { Reader } from "../../src/platform/lmdb/reader.js";
 import { tableNumber } from "../../src/storage/tables.js";
 import { LogRecorder } from "../support/log-recorder.js";
 import { makeTempDir } from "../support/temp-dir.js";
@@ -43,6 +44,21 @@ for (const role of ["leader", "follower"]) {
     assert.equal(store.tables[tableNumber("expiry")].visits, SESSIONS.length);
   });
 }
+
+test("saved due times that were left are counted without a lookup, also during a checkpoint", async (t) => {
+  const { engine, store, view, renew } = await open(t);
+  renew(1);
+  await engine.checkpoint();
+  const { mock } = t.mock.method(Reader.prototype, "has");
+  renew(2);
+  const saving = engine.checkpoint();
+  await Promise.resolve();
+  assert.notEqual(store.tables[tableNumber("expiry")].frozen, undefined);
+  assert.deepEqual([view.dueKeys(HOUR_MS + 1, 100), store.count("expiry")], [[], SESSIONS.length]);
+  await saving;
+  for (const key of SESSIONS) view.delete(key);
+  assert.deepEqual([store.isEmpty("expiry"), mock.callCount()], [true, 0]);
+});
 
 test("a due time that is saved, left and taken again is there once, also during a checkpoint", async (t) => {
   const { engine, store, view, renew } = await open(t);

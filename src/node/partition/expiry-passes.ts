@@ -6,8 +6,9 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 
 /** In one pass. */
 const PARTITION_KEYS_MAX = 1_000;
-/** After so many keys a turn takes no further partition … */
+/** After so many keys a turn takes no further partition, nor after so long: a new leader has its unsaved expiries to sort … */
 const TURN_KEYS = 500;
+const TURN_MS = 5;
 /** … unless that is less than this part of the time that other work has just had: keys must go as fast as clients bring them. */
 const SHARE = 0.5;
 
@@ -37,12 +38,15 @@ export class ExpiryPasses<Partition> {
 
   #goOn(partitions: Iterator<Partition>, waitedMs: number): void {
     const clock = this.#clock;
-    const untilMs = clock.monotonicMs() + SHARE * waitedMs;
+    const beganMs = clock.monotonicMs();
     this.#cancelRest = undefined;
-    for (let count = 0; count < TURN_KEYS || clock.monotonicMs() < untilMs; ) {
+    let count = 0;
+    let tookMs = 0;
+    while ((count < TURN_KEYS && tookMs < TURN_MS) || tookMs < SHARE * waitedMs) {
       const next = partitions.next();
       if (next.done === true) return;
       count += this.#expireIn(next.value, PARTITION_KEYS_MAX);
+      tookMs = clock.monotonicMs() - beganMs;
     }
     const pausedMs = clock.monotonicMs();
     this.#cancelRest = clock.after(0, () => this.#goOn(partitions, clock.monotonicMs() - pausedMs));

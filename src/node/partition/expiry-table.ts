@@ -10,13 +10,13 @@ export function expiryKey(expiresAtMs: number, key: Key): Key {
 
 /** 0 stands for no line. Lines are brief: a session gets another with each request, and a lock is deleted before it is due. */
 export function moveExpiry(
-  store: Pick<GroupStore, "delete" | "reserveBrief">,
+  store: Pick<GroupStore, "deleteExisting" | "reserveBrief">,
   key: Key,
   fromMs: number,
   toMs: number,
 ): void {
   if (fromMs === toMs) return;
-  if (fromMs !== 0) store.delete("expiry", expiryKey(fromMs, key));
+  if (fromMs !== 0) store.deleteExisting("expiry", expiryKey(fromMs, key));
   if (toMs !== 0) store.reserveBrief("expiry", expiryKey(toMs, key), 0);
 }
 

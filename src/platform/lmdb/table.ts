@@ -177,12 +177,20 @@ export class LmdbTable {
   }
 
   delete(key: Key): void {
+    if (this.#bury(key)) return;
+    const below = this.#knownBelow(key);
+    if (below !== BELOW_ABSENT) this.#active.addTombstone(key, below);
+  }
+
+  deleteExisting(key: Key): void {
+    if (!this.#bury(key)) this.#active.addTombstone(key, BELOW_PRESENT);
+  }
+
+  /** Begins a delete; false when the key is not in the active overlay. */
+  #bury(key: Key): boolean {
     this.#writes += 1;
     this.#heads.onWrite(key, 0);
-    if (this.#active.bury(key)) return;
-    const below = this.#knownBelow(key);
-    if (below === BELOW_ABSENT) return;
-    this.#active.addTombstone(key, below);
+    return this.#active.bury(key);
   }
 
   clear(): void {

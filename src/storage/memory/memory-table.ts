@@ -86,6 +86,10 @@ export class MemoryTable implements EngineTable {
     this.trie.delete(key);
   }
 
+  deleteExisting(key: Key): void {
+    this.delete(key);
+  }
+
   clear(): void {
     this.#writes += 1;
     this.trie.clear();

@@ -9,7 +9,7 @@ import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { mostInOneTurn, until } from "../scenario.js";
 
 /** A pass over partitions with so many due keys each. A thousand take 10 ms. */
-function startPass(due: readonly number[]) {
+function startPass(due: readonly number[], lookMs = 0) {
   let nowMs = 0;
   let visited = 0;
   const timers = new Set<() => void>();
@@ -19,7 +19,7 @@ function startPass(due: readonly number[]) {
   };
   const passes = new ExpiryPasses<number>({ after, monotonicMs: () => nowMs }, (count) => {
     visited += 1;
-    nowMs += count / 100;
+    nowMs += lookMs + count / 100;
     return count;
   });
   passes.begin(due.values());
@@ -34,6 +34,14 @@ function startPass(due: readonly number[]) {
 
 test("partitions with few due keys share a turn", () => {
   assert.equal(startPass(listOf(100, () => 4)).atOnce, 100);
+});
+
+test("those that are slow to look at do not, though nothing is due", () => {
+  const { turn, atOnce } = startPass(
+    listOf(12, () => 0),
+    30,
+  );
+  assert.deepEqual([atOnce, turn(1)], [1, 2]);
 });
 
 test("one with many has a turn, and several do when clients have taken long", () => {
