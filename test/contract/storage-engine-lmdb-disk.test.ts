@@ -16,7 +16,8 @@ import { COMPLETE_KEYS, type LmdbStore, openStore } from "../../src/platform/lmd
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import { waitersAt } from "../../src/platform/lmdb/gate.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
-import { encodeFormat, FORMAT_KEY, FORMAT_VERSION } from "../../src/platform/lmdb/layout.js";
+import { encodeFormat, FORMAT_KEY, FORMAT_VERSION, UNFINISHED } from "../../src/platform/lmdb/layout.js";
+import { readMemoryLimits } from "../../src/platform/lmdb/memory-limits.js";
 import type { WriterData } from "../../src/platform/lmdb/messages.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { type FullDiskReport, MANY } from "../support/engine-full-disk-child.js";
@@ -86,18 +87,54 @@ describe("storage engine on LMDB: what is on the disk", () => {
     assert.equal(statSync(path).mode & 0o777, 0o700);
   });
 
-  it("refuses data of a later version, and names where it is", async (t) => {
-    const path = makeTempDir(t);
-    await (await openEngine(t, path)).close();
-    const raw = openRaw(t, path);
-    raw.transactionSync(() => {
-      raw.put(FORMAT_KEY, encodeFormat(FORMAT_VERSION + 1));
+  for (const [what, version, code] of [
+    ["data of a later version", FORMAT_VERSION + 1, "DATA_NEWER"],
+    ["a part of a checkpoint", UNFINISHED, "DATA_CORRUPT"],
+  ] as const) {
+    it(`refuses ${what}, and names where it is`, async (t) => {
+      const path = makeTempDir(t);
+      await (await openEngine(t, path)).close();
+      const raw = openRaw(t, path);
+      raw.transactionSync(() => {
+        raw.put(FORMAT_KEY, encodeFormat(version));
+      });
+      await raw.close();
+      await assert.rejects(
+        openEngine(t, path),
+        (error) => error instanceof MinikeyError && error.code === code && error.message.includes(path),
+      );
     });
-    await raw.close();
-    await assert.rejects(
-      openEngine(t, path),
-      (error) => error instanceof MinikeyError && error.code === "DATA_NEWER" && error.message.includes(path),
-    );
+  }
+
+  it("saves thousands of pages of several tables beside a snapshot, nested where the system allows", async (t) => {
+    const nesting: boolean[] = [];
+    onThreadStart(t, (start, { mayNest }) => {
+      nesting.push(mayNest);
+      return start();
+    });
+    const engine = await openEngine(t, makeTempDir(t));
+    const store = await openGroup(engine);
+    const [old, fresh] = ["o".repeat(1_500), "n".repeat(2_500)];
+    putMany(store, 3_000, old);
+    const snapshot = await store.snapshot();
+    putMany(store, 4_000, fresh);
+    for (let i = 0; i < 4_000; i += 2) store.delete("data", `key ${i}`);
+    for (let i = 0; i < 3_000; i += 1) store.put("meta", `key ${i}`, storedValue(fresh));
+    await engine.checkpoint();
+    const copy = await openGroup(engine, groupId(2));
+    const install = copy.beginInstall();
+    for (const chunk of await readAll(snapshot, 8_000_000)) await install.write(chunk);
+    await install.commit(appliedState(1));
+    snapshot.release();
+    for (const [group, table, text, count] of [
+      [store, "data", fresh, 2_000],
+      [store, "meta", fresh, 3_000],
+      [copy, "data", old, 3_000],
+    ] as const) {
+      const right = [...group.range(table)].filter(([, value]) => valueText(value) === text);
+      assert.deepEqual([right.length, group.count(table)], [count, count]);
+    }
+    assert.deepEqual(nesting, [(await readMemoryLimits()).overcommits]);
   });
 
   it("fails every checkpoint, as a failed disk does, when its thread cannot start", async (t) => {

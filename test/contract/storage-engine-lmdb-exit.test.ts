@@ -28,7 +28,12 @@ test("a process that exits in the middle of a checkpoint ends", (t) => {
 });
 
 test("the thread that writes opens nothing when its process is exiting", async (t) => {
-  const workerData: WriterData = { path: join(makeTempDir(t), "disk"), mapBytes: undefined, gate: newGate() };
+  const workerData: WriterData = {
+    path: join(makeTempDir(t), "disk"),
+    mapBytes: undefined,
+    mayNest: false,
+    gate: newGate(),
+  };
   closeGate(workerData.gate, 0);
   const worker = new Worker(writerThreadFile(), { workerData });
   worker.postMessage({ kind: "close" }, []);

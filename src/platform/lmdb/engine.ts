@@ -43,11 +43,12 @@ import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { loadLmdb, MAP_BYTES, openStore } from "./binding.js";
-import { checkEnvironment, hasAddressSpace, makeEnvironment } from "./environment.js";
+import { checkEnvironment, makeEnvironment } from "./environment.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
 import { LmdbInstall } from "./install.js";
-import { encodeGroupRecord, FORMAT_VERSION, type TreeState } from "./layout.js";
+import { encodeGroupRecord, FORMAT_VERSION, type TreeState, UNFINISHED } from "./layout.js";
+import { readMemoryLimits } from "./memory-limits.js";
 import { newScope, Reader, scopedKeyEncoder } from "./reader.js";
 import { LmdbSnapshot } from "./snapshot.js";
 import { LmdbTable } from "./table.js";
@@ -82,7 +83,8 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
     const problem = describeFailure(error, freeBytesAt(dirname(path)));
     throw new MinikeyError("DISK_FAILED", `opening ${path} failed: ${problem}`, { cause: error });
   }
-  const mapBytes = (await hasAddressSpace()) ? MAP_BYTES : undefined;
+  const { hasAddressSpace, overcommits } = await readMemoryLimits();
+  const mapBytes = hasAddressSpace ? MAP_BYTES : undefined;
   const scope = newScope();
   const store = openStore(lmdb, path, scopedKeyEncoder(scope), mapBytes);
   const copies = new BlockCopies();
@@ -98,11 +100,13 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
     copies,
     pool: new BlockPool(clock),
   };
-  return new LmdbEngine(options, overlayParts, reader, new Writer({ path, mapBytes, onFailure }));
+  const writer = new Writer({ path, mapBytes, mayNest: overcommits, onFailure });
+  return new LmdbEngine(options, overlayParts, reader, writer);
 }
 
 function wrongVersion(path: string, version: number | undefined): MinikeyError {
   if (version === undefined) return new MinikeyError("DATA_CORRUPT", `${path} tells no format version`);
+  if (version === UNFINISHED) return new MinikeyError("DATA_CORRUPT", `${path} holds a part of a checkpoint`);
   return new MinikeyError(
     "DATA_NEWER",
     `${path} has format ${version}, this version of MinikeyDB reads up to ${FORMAT_VERSION}`,

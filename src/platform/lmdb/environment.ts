@@ -12,18 +12,7 @@
  *     | 24 bytes   | u32     | u32      | 16 bytes  | u32       |     | main u64| u64      | u64      |
  *     +------------+---------+----------+-- … ------+-----------+-- … +---------+----------+----------+
  */
-import {
-  chmod,
-  type FileHandle,
-  mkdir,
-  open,
-  readFile,
-  rename,
-  rm,
-  rmdir,
-  stat,
-  writeFile,
-} from "node:fs/promises";
+import { chmod, type FileHandle, mkdir, open, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { asBytes, type Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -113,13 +102,6 @@ async function readMeta(file: FileHandle, name: string, position: number): Promi
 
 const damaged = (name: string, problem: string): MinikeyError =>
   new MinikeyError("DATA_CORRUPT", `${name} is damaged: ${problem}`);
-
-/** Whether the process may reserve all the address space it likes; where that cannot be asked, it may. */
-export async function hasAddressSpace(): Promise<boolean> {
-  const limits = await readFile("/proc/self/limits", "latin1").catch(() => "");
-  const limit = /Max address space\s+(\S+)/.exec(limits)?.[1];
-  return limit === undefined || limit === "unlimited";
-}
 
 async function exists(path: string): Promise<boolean> {
   try {

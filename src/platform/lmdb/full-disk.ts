@@ -18,10 +18,10 @@ export function describeFailure(error: unknown, freeBytes: number): string {
 
 /**
  * When the system refuses a write, LMDB prints that to stderr, without a newline, and throws an error with these words
- * (`mdb_page_flush`). This ends its line, so that the next one can be found and parsed.
+ * (`mdb_page_flush`); so it does for a commit after a failed write. This ends its line, so that the next one can be found and parsed.
  */
 export function endPrintedLine(error: unknown): void {
-  if (!String(error).includes("Attempting to write page")) return;
+  if (!/Attempting to write page|MDB_BAD_TXN/.test(String(error))) return;
   try {
     writeSync(2, "\n");
   } catch {

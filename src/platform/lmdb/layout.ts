@@ -25,6 +25,8 @@ import type { AppliedState } from "../../ports/storage-engine.js";
 import { TABLE_COUNT } from "../../storage/tables.js";
 
 export const FORMAT_VERSION = 1;
+/** In place of the version while a transaction is under way, so never on a sound disk. */
+export const UNFINISHED = 0;
 const ROOT_TREE = 0;
 export const FORMAT_KEY: Key = treeKey(ROOT_TREE, "format");
 const GROUP_PREFIX: Key = treeKey(ROOT_TREE, "g");

@@ -3,8 +3,12 @@ import type { RecordBlock } from "../../storage/overlay/records.js";
 
 /** What the thread starts with. */
 export interface WriterData {
+  /** Of the environment, which is there. */
   readonly path: string;
+  /** As for `openStore`. */
   readonly mapBytes: number | undefined;
+  /** See transaction.ts. */
+  readonly mayNest: boolean;
   /** See gate.ts. */
   readonly gate: Int32Array;
 }

@@ -3,37 +3,56 @@
  *
  * LMDB keeps a transaction's dirty pages in a sorted array, and the library hands out free pages in the opposite order: the time
  * grows with the square of the pages. So writes go in slices, each a nested transaction, whose array is merged into its parent's
- * in one pass. Nothing is durable or visible before the parent commits.
+ * in one pass. Nothing is durable or visible before the parent commits. There are two traps:
  *
- * The array has room for 131,071 pages. Beyond it a parent spills pages to the disk, and a nested transaction fails.
+ * - The array has room for 131,071 pages. Beyond it a parent spills pages to the disk, and a nested transaction fails.
+ * - When there is no memory for a nested transaction, the library commits the parent in its place. So they are only for systems
+ *   whose allocations do not fail (memory-limits.ts), and a store is marked until the last write: a part is never taken for all.
  */
+import { assert } from "../../core/assert.js";
 import { allocOwnBytes, type Bytes, copyBytes, copyInto, isShared, type Key } from "../../core/bytes.js";
 import { BLOCK_BYTES_MAX, type RecordBlock } from "../../storage/overlay/records.js";
 import type { LmdbStats, LmdbStore } from "./binding.js";
+import { endPrintedLine } from "./full-disk.js";
 import type { GentleWork } from "./gentle-work.js";
+import { encodeFormat, FORMAT_KEY, FORMAT_VERSION, UNFINISHED } from "./layout.js";
 import { SortedWrites } from "./sorted-writes.js";
 
 const WRITES_A_SLICE = 1024;
-/** As estimated. The rest of the array is for inner pages of the tree. */
-const NESTED_PAGES_MAX = 100_000;
-/** How every transaction ends in which a write has failed. */
+/** Slices are nested between so many dirty pages, as estimated. The rest of the array is for inner pages of the tree. */
+const NESTED_PAGES_MIN = 1024;
+export const NESTED_PAGES_MAX = 100_000;
+/** Of a full array. Some of the library's binaries tell of no failed write, only of the commit that cannot follow it. */
+const MDB_TXN_FULL = -30_788;
 const MDB_BAD_TXN = -30_782;
 
 /**
- * On disk when this returns, and undone when it throws. `work` runs a second time, without slices, when LMDB has given the first
- * attempt up: the estimate of its pages may have been too low.
+ * On disk when this returns, and undone when it throws. `work` runs a second time, with nothing nested, when LMDB has given the
+ * first attempt up: the estimate of its pages may have been too low.
  */
 export function transact<T>(
   store: LmdbStore,
+  nestedPagesMax: number,
   work: (transaction: Transaction) => T,
-  nestedPagesMax = NESTED_PAGES_MAX,
 ): T {
   try {
-    return store.transactionSync(() => work(new Transaction(store, nestedPagesMax)));
+    return store.transactionSync(() =>
+      whileMarked(store, () => work(new Transaction(store, nestedPagesMax))),
+    );
   } catch (error) {
-    if ((error as { code?: unknown }).code !== MDB_BAD_TXN) throw error;
-    return store.transactionSync(() => work(new Transaction(store, 0)));
+    const { code } = error as { code?: unknown };
+    if (nestedPagesMax === 0 || (code !== MDB_TXN_FULL && code !== MDB_BAD_TXN)) throw error;
+    endPrintedLine(error);
+    return transact(store, 0, work);
   }
+}
+
+function whileMarked<T>(store: LmdbStore, work: () => T): T {
+  assert(store.getBinaryFast(FORMAT_KEY)?.readUInt32LE(0) !== UNFINISHED, "no transaction is saved in part");
+  store.put(FORMAT_KEY, encodeFormat(UNFINISHED));
+  const result = work();
+  store.put(FORMAT_KEY, encodeFormat(FORMAT_VERSION));
+  return result;
 }
 
 export class Transaction {
@@ -65,8 +84,8 @@ export class Transaction {
         gentle?.step();
       });
     while (!writes.isDone) {
-      if (this.#dirtyPages >= WRITES_A_SLICE && this.#dirtyPages < this.#nestedPagesMax)
-        store.transactionSync(writeSlice);
+      const isNested = this.#dirtyPages >= NESTED_PAGES_MIN && this.#dirtyPages < this.#nestedPagesMax;
+      if (isNested) store.transactionSync(writeSlice);
       else writeSlice();
       this.#dirtyPages = Math.max(this.#dirtyPages, this.#estimateDirtyPages());
     }

@@ -21,18 +21,20 @@ import type {
   WriterReply,
 } from "./messages.js";
 import { COMPLETE, newScope, scopedKeyEncoder } from "./reader.js";
-import { transact } from "./transaction.js";
+import { NESTED_PAGES_MAX, transact } from "./transaction.js";
 
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 
 class WriterThread {
   readonly #store: LmdbStore;
   readonly #waiters: Int32Array;
+  readonly #nestedPagesMax: number;
   readonly #scope = newScope();
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
 
-  constructor(lmdb: LmdbModule, { path, mapBytes, gate }: WriterData) {
+  constructor(lmdb: LmdbModule, { path, mapBytes, mayNest, gate }: WriterData) {
+    this.#nestedPagesMax = mayNest ? NESTED_PAGES_MAX : 0;
     this.#waiters = waitersAt(gate);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
   }
@@ -49,13 +51,16 @@ class WriterThread {
     this.#writes.delete(message.job);
     const store = this.#store;
     const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
-    const deltas = transact(store, (transaction) => {
+    const deltas = transact(store, this.#nestedPagesMax, (transaction) => {
       const deltas = new Map<number, number>();
-      for (const [tree, blocks] of writes) {
-        this.#scope.tree = tree;
-        deltas.set(tree, transaction.apply(blocks, work));
+      try {
+        for (const [tree, blocks] of writes) {
+          this.#scope.tree = tree;
+          deltas.set(tree, transaction.apply(blocks, work));
+        }
+      } finally {
+        this.#scope.tree = COMPLETE;
       }
-      this.#scope.tree = COMPLETE;
       for (const { group, record } of message.groups) {
         // A copy, as this may run again.
         const bytes = copyBytes(record);

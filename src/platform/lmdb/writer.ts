@@ -29,11 +29,7 @@ export const TURN_COPIED_BYTES = 4 * 1024 * 1024;
 /** Throws `BAD_CONFIG` when it is missing. */
 export const writerThreadFile = (): URL => threadFile("writer-thread.js", import.meta.url);
 
-export interface WriterOptions {
-  /** Of the environment, which is there. */
-  readonly path: string;
-  /** As for `openStore`. */
-  readonly mapBytes: number | undefined;
+export interface WriterOptions extends Omit<WriterData, "gate"> {
   /** Called once, when nothing more can be written; every job rejects with the same error. */
   readonly onFailure: (error: MinikeyError) => void;
 }
@@ -146,8 +142,8 @@ export class Writer {
   #start(): void {
     if (this.#running !== undefined) return;
     clearTimeout(this.#startsLatest);
-    const { path, mapBytes } = this.#options;
-    const workerData: WriterData = { path, mapBytes, gate: this.#gate };
+    const { path, mapBytes, mayNest } = this.#options;
+    const workerData: WriterData = { path, mapBytes, mayNest, gate: this.#gate };
     let worker: Worker;
     try {
       worker = new Worker(writerThreadFile(), {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { systemClock } from "../../../src/platform/clock.js";
 import { COMPLETE_KEYS, type LmdbStore, loadLmdb } from "../../../src/platform/lmdb/binding.js";
-import { type Transaction, transact } from "../../../src/platform/lmdb/transaction.js";
+import { NESTED_PAGES_MAX, type Transaction, transact } from "../../../src/platform/lmdb/transaction.js";
 import { BlockPool } from "../../../src/storage/overlay/block-pool.js";
 import { DELETED, type RecordBlock, Records } from "../../../src/storage/overlay/records.js";
 import { layOut, storedValue } from "../../support/engine-model.js";
@@ -27,8 +27,8 @@ async function openSmallPages(t: TestContext): Promise<LmdbStore> {
   });
   t.after(() => store.close());
   // As a new environment gets its format: the library fails in a large second commit when the first has freed no page.
-  transact(store, (transaction) => transaction.apply(writesOf(1, "")));
-  transact(store, (transaction) => transaction.apply(writesOf(1, undefined)));
+  write(store, []);
+  write(store, []);
   return store;
 }
 
@@ -51,13 +51,23 @@ function countOf(store: LmdbStore, text: string): number {
   return count;
 }
 
-function write(store: LmdbStore, blocks: readonly RecordBlock[], nestedPagesMax?: number) {
+function write(store: LmdbStore, blocks: readonly RecordBlock[], nestedPagesMax = NESTED_PAGES_MAX) {
   let attempts = 0;
   const work = (transaction: Transaction): number => {
     attempts += 1;
     return transaction.apply(blocks);
   };
-  return { grown: transact(store, work, nestedPagesMax), attempts };
+  return { grown: transact(store, nestedPagesMax, work), attempts };
+}
+
+function failPut(store: LmdbStore, call: number, error: Error): void {
+  const put = store.put.bind(store);
+  let calls = 0;
+  store.put = (key, value) => {
+    calls += 1;
+    if (calls === call) throw error;
+    return put(key, value);
+  };
 }
 
 test("writes to many pages go in nested transactions, and those to few do not", async (t) => {
@@ -74,11 +84,9 @@ test("writes to many pages go in nested transactions, and those to few do not", 
 test("a transaction that fails leaves none of its slices, and is not tried again", async (t) => {
   const store = await openSmallPages(t);
   write(store, writesOf(5_000, FILLS_A_LEAF));
-  const work = t.mock.fn((transaction: Transaction) => {
-    transaction.apply(writesOf(8_000, HAS_OWN_PAGE));
-    throw new Error("the disk is gone");
-  });
-  assert.throws(() => transact(store, work), /the disk is gone/);
+  failPut(store, 7_000, new Error("the disk is gone"));
+  const work = t.mock.fn((transaction: Transaction) => transaction.apply(writesOf(8_000, HAS_OWN_PAGE)));
+  assert.throws(() => transact(store, NESTED_PAGES_MAX, work), /the disk is gone/);
   assert.equal(work.mock.callCount(), 1);
   assert.deepEqual([countOf(store, FILLS_A_LEAF), countOf(store, HAS_OWN_PAGE)], [5_000, 0]);
 });
@@ -94,6 +102,24 @@ for (const [pages, text] of [
     assert.equal(countOf(store, text.toUpperCase()), MANY);
   });
 }
+
+test("a part that was committed by mistake stays marked, and nothing is written on top of it", async (t) => {
+  const store = await openSmallPages(t);
+  const commit = store.transactionSync.bind(store);
+  const { mock } = t.mock.method(store, "transactionSync", (work: () => void) =>
+    commit(() => assert.throws(work)),
+  );
+  failPut(store, 50, new Error("no memory"));
+  write(store, writesOf(100, "v"));
+  mock.restore();
+  assert.throws(() => write(store, writesOf(100, "v")), /saved in part/);
+});
+
+test("a transaction is done again when a write says that it is full, as with the library's portable binaries", async (t) => {
+  const store = await openSmallPages(t);
+  failPut(store, 2_000, Object.assign(new Error("MDB_TXN_FULL"), { code: -30_788 }));
+  assert.deepEqual(write(store, writesOf(3_000, HAS_OWN_PAGE)), { grown: 3_000, attempts: 2 });
+});
 
 test("a transaction whose pages were underestimated is done again without slices", async (t) => {
   const store = await openSmallPages(t);

@@ -3,7 +3,6 @@
  * kilobytes of such commands would make hundreds of megabytes in one turn. So their connection counts them
  * (protocol/context-order.ts), and so does a run (partition-turns.ts).
  */
-
 import { rewrites } from "../../../commands/weight.js";
 import type { GroupId } from "../../../core/ids.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
