@@ -151,7 +151,7 @@ const EXPIRY: readonly Mutant[] = [
     name: "expiry-left-behind",
     mistake: "A key that is written anew keeps its old time in the table of what expires.",
     file: "src/node/partition/expiry-table.ts",
-    text: 'if (fromMs !== 0) store.delete("expiry"',
+    text: 'if (fromMs !== 0) store.deleteExisting("expiry"',
     replacement: 'if (toMs === 0) store.delete("expiry"',
     attack: ANY,
   },
