@@ -11,7 +11,7 @@
  * Integers are little-endian; the checksum covers everything after it. Records of one snapshot are in the
  * order of (table, key).
  */
-import { allocOwnBytes, type Bytes, copyInto, type Key } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, type Key, writeKey } from "../core/bytes.js";
 import { crc32c } from "../core/crc32c.js";
 import { MinikeyError } from "../core/errors.js";
 import type { StoredValue } from "../ports/storage-engine.js";
@@ -60,7 +60,7 @@ export class ChunkWriter {
     bytes[start + 1] = key.length;
     bytes[start + 2] = key.length >>> 8;
     bytes.writeUInt32LE(valueBytes, start + 3);
-    bytes.latin1Write(key, keyStart, key.length);
+    writeKey(bytes, keyStart, key);
     copyInto(bytes, keyStart + key.length, value.bytes, value.start, value.end);
     this.#length = end;
   }

@@ -17,6 +17,11 @@ import type { Groups } from "./groups.js";
 const UNCHECKPOINTED_BYTES_MAX = 32 * 1024 * 1024;
 /** Also what was replaced since: a short command may write kilobytes of a collection, each time in the same memory. */
 const WRITTEN_BYTES_MAX = 256 * 1024 * 1024;
+/**
+ * The memory engine writes all its data each time. So it waits until this part of that was written, as Redis does to rewrite its
+ * append-only file, and the disk engine is saved alone meanwhile.
+ */
+const MEMORY_WRITTEN_PART = 1 / 2;
 const LOG_BYTES_MAX = 192 * 1024 * 1024;
 /** … and when nothing else asks for one. */
 const CHECKPOINT_PERIOD_MS = 60_000;
@@ -37,6 +42,8 @@ export interface CheckpointParts {
 /** `behind`: writes that this node leads wait. `far`: not even what others lead can be taken. */
 export type StorageLag = "none" | "behind" | "far";
 
+type Engines = "both" | "disk";
+
 const FAR = 2;
 
 function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
@@ -47,6 +54,7 @@ function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
 export class Checkpoints {
   readonly #parts: CheckpointParts;
   readonly #unsavedBytesMax: number;
+  /** Here, the last checkpoint is that of both engines. */
   #lastMs: number;
   /** The log's size after the last checkpoint: what that could not shorten asks for no other. */
   #logBytesLeft = 0;
@@ -69,15 +77,25 @@ export class Checkpoints {
 
   /** Looks at how much there is to save, and starts a checkpoint when one is due. */
   run(): void {
-    const { diskEngine, memoryEngine, groups, clock, onFailure } = this.#parts;
     this.#look();
-    if (this.#running !== undefined) return;
-    const dirtyBytes = diskEngine.uncheckpointedBytes() + memoryEngine.uncheckpointedBytes();
+    const due = this.#running === undefined ? this.#dueEngines() : undefined;
+    if (due !== undefined) this.#runNext(due).catch(this.#parts.onFailure);
+  }
+
+  #dueEngines(): Engines | undefined {
+    const { diskEngine, memoryEngine, groups, clock } = this.#parts;
+    const diskBytes = diskEngine.uncheckpointedBytes();
+    const memoryBytes = memoryEngine.uncheckpointedBytes();
     const isOld = clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS;
     // Entries that change nothing make the log longer, too.
     const isLogLong = groups.log.sizeBytes() > this.#logBytesLeft + LOG_BYTES_MAX;
-    const isMuch = dirtyBytes > UNCHECKPOINTED_BYTES_MAX || this.#writtenBytes() > WRITTEN_BYTES_MAX;
-    if (isMuch || isLogLong || this.#lag !== "none" || (isOld && dirtyBytes > 0)) this.now().catch(onFailure);
+    if (isLogLong || this.#writtenBytes() > WRITTEN_BYTES_MAX || (isOld && diskBytes + memoryBytes > 0))
+      return "both";
+    const worthBytes = MEMORY_WRITTEN_PART * memoryEngine.memoryBytes();
+    const memoryWaits = worthBytes > Math.max(memoryBytes, UNCHECKPOINTED_BYTES_MAX);
+    const dirtyBytes = memoryWaits ? diskBytes : diskBytes + memoryBytes;
+    if (dirtyBytes <= UNCHECKPOINTED_BYTES_MAX && this.#lag === "none") return undefined;
+    return memoryWaits ? "disk" : "both";
   }
 
   #writtenBytes(): number {
@@ -89,26 +107,33 @@ export class Checkpoints {
   }
 
   /** Resolves when everything applied so far is durable in the engines. */
-  async now(): Promise<void> {
+  now(): Promise<void> {
+    return this.#runNext("both");
+  }
+
+  async #runNext(engines: Engines): Promise<void> {
     await this.#running;
-    const running = this.#checkpoint();
+    const running = this.#checkpoint(engines);
     this.#running = running;
     await running;
     if (this.#running === running) this.#running = undefined;
   }
 
-  async #checkpoint(): Promise<void> {
+  async #checkpoint(engines: Engines): Promise<void> {
     const { diskEngine, memoryEngine, groups, eventual, clock, onFailure, onCheckpoint } = this.#parts;
-    this.#lastMs = clock.monotonicMs();
-    const beganMs = this.#lastMs;
-    for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
+    const beganMs = clock.monotonicMs();
+    const isOfBoth = engines === "both";
+    if (isOfBoth) {
+      this.#lastMs = beganMs;
+      for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
+    }
     try {
-      await Promise.all([diskEngine.checkpoint(), memoryEngine.checkpoint()]);
+      await Promise.all([diskEngine.checkpoint(), isOfBoth ? memoryEngine.checkpoint() : undefined]);
       for (const group of groups.all()) group.onCheckpointed();
       eventual.onCheckpointed();
       groups.log.flush();
       onCheckpoint?.(clock.monotonicMs() - beganMs);
-      this.#logBytesLeft = Math.min(groups.log.sizeBytes(), LOG_BYTES_MAX);
+      if (isOfBoth) this.#logBytesLeft = Math.min(groups.log.sizeBytes(), LOG_BYTES_MAX);
     } catch (error) {
       onFailure(error);
     }
