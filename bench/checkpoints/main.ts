@@ -73,7 +73,8 @@ for (const shape of asked.length > 0 ? [asked] : SHAPES) {
       clock: systemClock(),
       logger: silentLogger,
     });
-    console.log(await measure(engine, shape).finally(() => engine.close()));
+    console.log(await measure(engine, shape));
+    await engine.close();
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

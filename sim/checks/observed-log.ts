@@ -57,6 +57,7 @@ export function observedLog(
       log.dropGroup(group, onDurable);
     },
     sizeBytes: () => log.sizeBytes(),
+    neededBytes: () => log.neededBytes(),
     close: () => log.close(),
   };
 }

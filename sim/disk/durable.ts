@@ -143,6 +143,10 @@ export class SimLog implements WriteAheadLog {
     return 0;
   }
 
+  neededBytes(): number {
+    return 0;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     this.flush();

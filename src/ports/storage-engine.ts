@@ -110,7 +110,7 @@ export interface GroupStore {
   reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue;
   /** Returns nothing: deleting a missing key is allowed. */
   delete(table: TableName, key: Key): void;
-  /** As `delete`, of a key that the table has: no count will have to look it up. */
+  /** As `delete`, of a key that the table has: no count will look it up. For a missing one, `count` and `isEmpty` go wrong. */
   deleteExisting(table: TableName, key: Key): void;
   /** Removes everything in a table. */
   clear(table: TableName): void;

@@ -6,10 +6,11 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 
 /** In one pass. */
 const PARTITION_KEYS_MAX = 1_000;
-/** After so many keys a turn takes no further partition, nor after so long: a new leader has its unsaved expiries to sort … */
+/** After so many keys a turn takes no further partition. */
 const TURN_KEYS = 500;
+/** Nor after so long: a new leader has its unsaved expiries to sort. */
 const TURN_MS = 5;
-/** … unless that is less than this part of the time that other work has just had: keys must go as fast as clients bring them. */
+/** But it has this part of the time that other work has just had: keys must go as fast as clients bring them. */
 const SHARE = 0.5;
 
 /** Returns how many keys were due. */

@@ -17,14 +17,15 @@ import type { Groups } from "./groups.js";
 const UNCHECKPOINTED_BYTES_MAX = 32 * 1024 * 1024;
 /** Also what was replaced since: a short command may write kilobytes of a collection, each time in the same memory. */
 const WRITTEN_BYTES_MAX = 256 * 1024 * 1024;
-/**
- * The memory engine writes all its data each time. So it waits until this part of that was written, as Redis does to rewrite its
- * append-only file, and the disk engine is saved alone meanwhile.
- */
-const MEMORY_WRITTEN_PART = 1 / 2;
 const LOG_BYTES_MAX = 192 * 1024 * 1024;
 /** … and when nothing else asks for one. */
 const CHECKPOINT_PERIOD_MS = 60_000;
+/**
+ * The memory engine writes each changed group anew. A large one is not saved for `UNCHECKPOINTED_BYTES_MAX`, but when a part of
+ * its size was written, as Redis rewrites its append-only file. The other bounds hold for it as well.
+ */
+const LARGE_MEMORY_BYTES = 64 * 1024 * 1024;
+const MEMORY_WRITTEN_PART = 1 / 2;
 
 export interface CheckpointParts {
   readonly diskEngine: StorageEngine;
@@ -54,11 +55,11 @@ function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
 export class Checkpoints {
   readonly #parts: CheckpointParts;
   readonly #unsavedBytesMax: number;
-  /** Here, the last checkpoint is that of both engines. */
+  /** When the last checkpoint of both engines began. */
   #lastMs: number;
-  /** The log's size after the last checkpoint: what that could not shorten asks for no other. */
+  /** The log's size after it: what it could not shorten asks for no other. */
   #logBytesLeft = 0;
-  /** What each had written when the last checkpoint began. */
+  /** What each had written when it began. */
   readonly #writtenBefore = new WeakMap<GroupReplica, number>();
   #lag: StorageLag = "none";
   #running: Promise<void> | undefined;
@@ -84,16 +85,20 @@ export class Checkpoints {
 
   #dueEngines(): Engines | undefined {
     const { diskEngine, memoryEngine, groups, clock } = this.#parts;
-    const diskBytes = diskEngine.uncheckpointedBytes();
-    const memoryBytes = memoryEngine.uncheckpointedBytes();
+    const diskDirtyBytes = diskEngine.uncheckpointedBytes();
+    const memoryDirtyBytes = memoryEngine.uncheckpointedBytes();
     const isOld = clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS;
     // Entries that change nothing make the log longer, too.
-    const isLogLong = groups.log.sizeBytes() > this.#logBytesLeft + LOG_BYTES_MAX;
-    if (isLogLong || this.#writtenBytes() > WRITTEN_BYTES_MAX || (isOld && diskBytes + memoryBytes > 0))
+    const isLogLong = groups.log.neededBytes() > this.#logBytesLeft + LOG_BYTES_MAX;
+    if (
+      isLogLong ||
+      this.#writtenBytes() > WRITTEN_BYTES_MAX ||
+      (isOld && diskDirtyBytes + memoryDirtyBytes > 0)
+    )
       return "both";
-    const worthBytes = MEMORY_WRITTEN_PART * memoryEngine.memoryBytes();
-    const memoryWaits = worthBytes > Math.max(memoryBytes, UNCHECKPOINTED_BYTES_MAX);
-    const dirtyBytes = memoryWaits ? diskBytes : diskBytes + memoryBytes;
+    const heldBytes = memoryEngine.memoryBytes();
+    const memoryWaits = heldBytes > LARGE_MEMORY_BYTES && memoryDirtyBytes < MEMORY_WRITTEN_PART * heldBytes;
+    const dirtyBytes = memoryWaits ? diskDirtyBytes : diskDirtyBytes + memoryDirtyBytes;
     if (dirtyBytes <= UNCHECKPOINTED_BYTES_MAX && this.#lag === "none") return undefined;
     return memoryWaits ? "disk" : "both";
   }
@@ -133,7 +138,7 @@ export class Checkpoints {
       eventual.onCheckpointed();
       groups.log.flush();
       onCheckpoint?.(clock.monotonicMs() - beganMs);
-      if (isOfBoth) this.#logBytesLeft = Math.min(groups.log.sizeBytes(), LOG_BYTES_MAX);
+      if (isOfBoth) this.#logBytesLeft = Math.min(groups.log.neededBytes(), LOG_BYTES_MAX);
     } catch (error) {
       onFailure(error);
     }

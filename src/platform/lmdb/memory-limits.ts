@@ -8,8 +8,9 @@ export interface MemoryLimits {
   readonly overcommits: boolean;
 }
 
+const read = (path: string): Promise<string> => readFile(path, "latin1").catch(() => "");
+
 export async function readMemoryLimits(): Promise<MemoryLimits> {
-  const read = (path: string): Promise<string> => readFile(path, "latin1").catch(() => "");
   return parseMemoryLimits(
     await read("/proc/self/limits"),
     await read("/proc/sys/vm/overcommit_memory"),

@@ -181,8 +181,16 @@ export class SegmentedLog implements WriteAheadLog {
   }
 
   sizeBytes(): number {
+    return this.#bytesFrom(0);
+  }
+
+  neededBytes(): number {
+    return this.#bytesFrom(this.#findFirstNeeded(this.#filling.segment));
+  }
+
+  #bytesFrom(first: number): number {
     let size = 0;
-    for (const segment of this.#segments) size += segment.usedBytes;
+    for (const { segment, usedBytes } of this.#segments) if (segment >= first) size += usedBytes;
     return size;
   }
 

@@ -84,6 +84,8 @@ export interface WriteAheadLog {
   dropGroup(group: GroupId, onDurable: () => void): void;
   /** Bytes a restart would have to read. */
   sizeBytes(): number;
+  /** Without the segments that no group needs: those are removed only some time after `compact`. */
+  neededBytes(): number;
   /** Writes what is queued and a seal, then closes. After a failure it closes only. */
   close(): Promise<void>;
 }

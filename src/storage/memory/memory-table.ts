@@ -87,7 +87,9 @@ export class MemoryTable implements EngineTable {
   }
 
   deleteExisting(key: Key): void {
+    const countBefore = this.count();
     this.delete(key);
+    assert(this.count() < countBefore, "a key that is said to exist does");
   }
 
   clear(): void {

@@ -203,6 +203,16 @@ describe("recovery", () => {
 });
 
 describe("the log's segments", () => {
+  it("count as needed until their entries are compacted, not until they are gone", async () => {
+    const { log } = await open();
+    for (let i = 1; i <= 20; i += 1) await write(log, 1, [entry(i, 1, text(1_000))]);
+    const sizeBytes = log.sizeBytes();
+    assert.equal(log.neededBytes(), sizeBytes);
+    log.compact(groupId(1), snapshotAt(20, 1));
+    assert.equal(log.sizeBytes(), sizeBytes);
+    assert(log.neededBytes() < sizeBytes / 4);
+  });
+
   it("go when a checkpoint has made their entries needless", async () => {
     const opened = await open();
     const next = await fillUpTo(opened, 1, 1, 4);
