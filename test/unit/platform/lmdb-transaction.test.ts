@@ -97,9 +97,16 @@ for (const [pages, text] of [
 ]) {
   test(`more ${pages} than nested transactions hold are made, and changed, at the first attempt`, async (t) => {
     const store = await openSmallPages(t);
-    assert.deepEqual(write(store, writesOf(MANY, text)), { grown: MANY, attempts: 1 });
-    assert.deepEqual(write(store, writesOf(MANY, text.toUpperCase())), { grown: 0, attempts: 1 });
-    assert.equal(countOf(store, text.toUpperCase()), MANY);
+    const { mock } = t.mock.method(store, "transactionSync");
+    for (const [written, grown] of [
+      [text, MANY],
+      [text.toUpperCase(), 0],
+    ] as const) {
+      mock.resetCalls();
+      assert.deepEqual(write(store, writesOf(MANY, written)), { grown, attempts: 1 });
+      assert.ok(mock.callCount() > 50, `${mock.callCount()} transactions`);
+      assert.equal(countOf(store, written), MANY);
+    }
   });
 }
 
