@@ -152,7 +152,7 @@ const EXPIRY: readonly Mutant[] = [
     mistake: "A key that is written anew keeps its old time in the table of what expires.",
     file: "src/node/partition/expiry-table.ts",
     text: 'if (fromMs !== 0) store.deleteExisting("expiry"',
-    replacement: 'if (toMs === 0) store.delete("expiry"',
+    replacement: 'if (fromMs !== 0 && toMs === 0) store.deleteExisting("expiry"',
     attack: ANY,
   },
   {
