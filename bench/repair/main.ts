@@ -22,6 +22,7 @@ import { EventualLinks, LINK_LIMITS } from "../../src/node/eventual/links/links.
 import type { LinkedReplica } from "../../src/node/eventual/links/partition-parts.js";
 import { EventualState } from "../../src/node/eventual/replicas/state.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
+import { BackgroundWork } from "../../src/node/replication/background-work.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openDisk } from "../../src/platform/disk.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
@@ -73,6 +74,7 @@ class Replica implements LinkedReplica {
     this.state = state;
   }
 
+  readonly mayDropTombstones = true;
   readonly isPaused = false;
 
   get isComplete(): boolean {
@@ -153,6 +155,7 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
   const membership = new Membership({ wanted, coming: [], leaving: [], retired: [] });
   const links: EventualLinks = new EventualLinks({
     clock,
+    background: new BackgroundWork(clock),
     random: systemRandom(),
     logger: silentLogger,
     limits: LINK_LIMITS,
@@ -164,6 +167,7 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
       updateGreeting: () => undefined,
       flush: () => undefined,
       isUp: () => true,
+      drain: () => true,
       hasRoom: () => true,
       ask: async () => await Promise.resolve([]),
       arrivedBytes: () => 0,

@@ -383,6 +383,7 @@ export class SimCluster {
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,
         // With no time to spend, each group, each entry and each step of a heavy command has a turn of its own.
         turnMs: process.turnGapMs > 0 ? 0 : undefined,
+        bulkRoundBytes: this.#options.seed % 5 === 3 ? 1 : undefined,
         version: "test",
       },
       {

@@ -44,6 +44,7 @@ const RAFT_FRAME = 1;
 /** Of one between replicas of an eventual keyspace. */
 const SYNC_FRAME = 7;
 const OUT_OF_ORDER_MS = 20;
+const FULL_BUFFER_MS = 20;
 const QUESTION_TIMEOUT_MS = 10_000;
 
 /** Kinds of events in the digest. */
@@ -80,6 +81,9 @@ class Path {
   readonly number: number;
   /** When the last frame arrives that is on its way. */
   lastMs = 0;
+  /** What it carries; and when all that was sent will have left. */
+  bytesAMs = Number.POSITIVE_INFINITY;
+  leftMs = 0;
   /** Frames that leave with the next one, or after a while. */
   late: (() => void)[] = [];
   /** Why nothing arrives. */
@@ -134,6 +138,7 @@ export class Network {
       },
       send: (peer, parts, mayWait) => this.#send(node, peer, parts, mayWait),
       flush: () => undefined,
+      drain: (peer, onDrained) => this.#drain(this.#path(node, peer), process, onDrained),
       isUp: (peer) => this.#isUp(node, peer),
       hasRoom: (peer) => this.#isUp(node, peer),
       ask: async (address, question) => [await this.#ask(node, address, question)],
@@ -157,6 +162,11 @@ export class Network {
   /** From now on frames between two nodes take this much longer. */
   setDistance(a: NodeId, b: NodeId, delayMs: number): void {
     this.#path(a, b).link.distanceMs = delayMs;
+  }
+
+  /** From now on frames of `from` to `to` queue up for a line that carries so much. */
+  setBandwidth(from: NodeId, to: NodeId, bytesAMs: number): void {
+    this.#path(from, to).bytesAMs = bytesAMs;
   }
 
   /** Cuts two nodes off from each other; returns what undoes it. */
@@ -293,7 +303,8 @@ export class Network {
     const path = this.#path(from, to);
     if (!this.#isUp(from, to)) return false;
     const sent: Bytes = concatBytes(parts);
-    const { trace } = this.#world;
+    const { trace, nowMs } = this.#world;
+    path.leftMs = Math.max(path.leftMs, nowMs) + sent.length / path.bytesAMs;
     const hash = fingerprintOf(sent);
     trace.note(SENT, path.number, hash);
     if (trace.isWritten) trace.say(`${from} → ${to}`, frameText(sent));
@@ -316,6 +327,14 @@ export class Network {
       this.#deliver(path, hand, isReordered);
     }
     return true;
+  }
+
+  /** Now and then a socket's buffer is full for a moment. */
+  #drain(path: Path, process: SimProcess, onDrained: () => void): boolean {
+    const fullMs = this.#random.chance(0.2) ? FULL_BUFFER_MS * this.#random.unit() : 0;
+    const waitMs = Math.max(path.leftMs - this.#world.nowMs, fullMs);
+    if (waitMs > 0) process.later(waitMs, onDrained);
+    return waitMs === 0;
   }
 
   #deliverLate(path: Path, hand: (events: TransportEvents) => void, isOutOfOrder: boolean): void {
@@ -375,7 +394,7 @@ export class Network {
         this.#wait(path, () => this.#tell(path.to, handOver));
       else this.#tell(path.to, handOver);
     };
-    let atMs = this.#world.nowMs + this.#delayMs(link);
+    let atMs = Math.max(this.#world.nowMs, path.leftMs) + this.#delayMs(link);
     if (isOutOfOrder) atMs += OUT_OF_ORDER_MS * this.#random.unit();
     else {
       // Never before the frame in front, and be it by the rounding of a time.

@@ -63,7 +63,7 @@ export class AnsweringSession {
     if (this.outcome !== undefined) return;
     this.#newsMs = nowMs;
     this.counts.bytes += sizeBytes;
-    if (message.type === "page") this.#onPage(message);
+    if (message.type === "page") this.#host.inBackground(() => this.#answerPage(message));
     else if (message.type === "give") this.#onGive(message);
     else if (message.type === "finish") {
       this.#gives = message.gives;
@@ -103,7 +103,8 @@ export class AnsweringSession {
     });
   }
 
-  #onPage({ page, segments }: Page): void {
+  #answerPage({ page, segments }: Page): void {
+    if (this.outcome !== undefined) return;
     const walk = new Walk(this.#host);
     let done = 0;
     let through: Key | undefined;

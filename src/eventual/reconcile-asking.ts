@@ -151,14 +151,27 @@ export class AskingSession {
   #advance(): void {
     if (this.outcome !== undefined || this.#partnerStanding === undefined || this.#isFinishing) return;
     const pace = this.#pace;
-    while (pace === undefined && this.#todo.length > 0 && this.#pages.size + this.#takes < PAGES_MAX)
-      this.#ask();
-    while (this.#wanted.length > 0 && this.#gives.size < GIVES_MAX) this.#give();
+    if (this.#mayGive || this.#mayAsk) this.#host.inBackground(this.#step);
     const isUnderWay = this.#pages.size + this.#takes + this.#wanted.length + this.#gives.size > 0;
     if (isUnderWay || this.#isResting) return;
     if (this.#todo.length === 0) this.#finish(this.#partnerStanding);
     else if (pace !== undefined) this.#askAfterRest(pace);
   }
+
+  get #mayGive(): boolean {
+    return this.#wanted.length > 0 && this.#gives.size < GIVES_MAX;
+  }
+
+  get #mayAsk(): boolean {
+    return this.#pace === undefined && this.#todo.length > 0 && this.#pages.size + this.#takes < PAGES_MAX;
+  }
+
+  readonly #step = (): void => {
+    if (this.outcome !== undefined) return;
+    if (this.#mayGive) this.#give();
+    else if (this.#mayAsk) this.#ask();
+    this.#advance();
+  };
 
   #askAfterRest(pace: SessionPace): void {
     this.#isResting = true;

@@ -14,7 +14,7 @@
  * ```
  *
  * - Whoever asks drives. Each page has one answer, which covers as much of it as fits into `ANSWER_BYTES`, and at least
- *   one key: the rest is asked for again. So the queue to a peer and the turns of the event loop are bounded, whatever
+ *   one key: the rest is asked for again. So the queue to a peer and a step of the work are bounded, whatever
  *   is stored: 1,024 keys read, and 64 KiB written, at most (or one record).
  * - Nothing is sent twice: what was lost ends the session, by silence, and the next one finds what is left to do. A
  *   partition has one session at a time, on each replica.
@@ -71,6 +71,8 @@ export interface TreeHost {
   take(batch: Bytes, onMerged: () => void): number;
   /** Takes over what another replica's vector says; calls back once that is durable. */
   adopt(vector: VersionVector, onMerged: () => void): void;
+  /** Runs what reads many records later, when the node has time: once, however often it is asked for until then. */
+  inBackground(step: () => void): void;
   /** Returns the bytes sent. */
   send(to: ReplicaId, message: SyncMessage): number;
 }

@@ -25,6 +25,7 @@ import { foundingMapOf, type NodeOptions, type NodeParts } from "./node-options.
 import { EventPublisher } from "./notifications/event-publisher.js";
 import { readSpecOf } from "./partition/field-command.js";
 import { PubSub } from "./pubsub/pubsub.js";
+import { BackgroundWork } from "./replication/background-work.js";
 import { Checkpoints, type StorageLag } from "./replication/checkpoints.js";
 import { ClusterTime } from "./replication/cluster-time.js";
 import { type GroupEvents, Groups } from "./replication/groups.js";
@@ -50,6 +51,7 @@ export class NodeCore {
   readonly view: ClusterView;
   readonly versions: LogVersions;
   readonly time: ClusterTime;
+  readonly background: BackgroundWork;
   readonly groups: Groups;
   readonly eventual: EventualNode;
   readonly requests: Requests;
@@ -73,6 +75,7 @@ export class NodeCore {
     this.view = new ClusterView(clock, options);
     this.versions = new LogVersions({ self, clock, transport, map, founders: () => foundersIn(map()) });
     this.time = new ClusterTime({ self, clock, logger, versions: this.versions, nodes: () => map().members });
+    this.background = new BackgroundWork(clock, options.turnMs);
     this.groups = this.#makeGroups();
     this.eventual = this.#makeEventual();
     this.requests = this.#makeRequests();
@@ -116,7 +119,8 @@ export class NodeCore {
   }
 
   #makeGroups(): Groups {
-    return new Groups({ ...this.#parts, ...this.#options, notifications: this.publisher }, this.time, {
+    const { background, publisher: notifications } = this;
+    return new Groups({ ...this.#parts, ...this.#options, background, notifications }, this.time, {
       ...this.#events,
       placesIn: (group) => this.requests.placesIn(group),
       onProgress: (group) => this.requests.onProgress(group),
@@ -127,13 +131,15 @@ export class NodeCore {
   }
 
   #makeEventual(): EventualNode {
-    const { requestTimeoutMs, hintsMax, calmWritesMax } = this.#options;
+    const { requestTimeoutMs, hintsMax, calmWritesMax, bulkRoundBytes } = this.#options;
     return new EventualNode({
       ...this.#parts,
       self: this.self,
       requestTimeoutMs,
       hintsMax,
       calmWritesMax,
+      bulkRoundBytes,
+      background: this.background,
       notifications: this.publisher,
       time: this.time,
       map: this.map,

@@ -45,6 +45,8 @@ export interface NodeOptions extends Silences {
   readonly calmWritesMax?: number;
   /** That the consensus groups, or a heavy transaction, may take of one turn of the event loop; left out: 10. Also bounds read-breaks.ts. */
   readonly turnMs?: number | undefined;
+  /** Of snapshots, and of eventual records, so much is queued for a peer at a time. */
+  readonly bulkRoundBytes?: number | undefined;
   /** What one entry of a log may answer and write before it stops (docs/adr/0049); left out: 4 MiB. */
   readonly batchBudgetBytes?: number | undefined;
   readonly version: string;

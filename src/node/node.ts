@@ -139,7 +139,7 @@ export class MinikeyNode implements Database {
   }
 
   async #shutDown(): Promise<void> {
-    const { bootstrap, groups, requests, eventual, reconciler, checkpoints } = this.#core;
+    const { bootstrap, groups, requests, eventual, reconciler, checkpoints, background } = this.#core;
     const { reports, lastHandOver, membership } = this.#cluster;
     const { coordinator, dispatch, backups } = this.#clients;
     const { clock, logger, transport, log, diskEngine, memoryEngine } = this.#parts;
@@ -163,6 +163,7 @@ export class MinikeyNode implements Database {
     await within(clock, HAND_OVER_MS, Promise.all([reconciler.stop(), membership.settled]));
     if (this.#isOpen) await checkpoints.now();
     this.#state = "stopped";
+    background.close();
     await transport.stop();
     await log.close();
     for (const group of groups.all()) await group.close();

@@ -9,6 +9,7 @@ export function noTransport(): Transport {
     send: () => false,
     flush: () => undefined,
     isUp: () => false,
+    drain: () => true,
     hasRoom: () => false,
     ask: async (address) =>
       await Promise.resolve([

@@ -110,6 +110,9 @@ export class OutgoingLink implements FrameSink {
   #flushScheduled = false;
   /** Bytes handed to the socket and not yet taken by the system. */
   #writingBytes = 0;
+  /** Bytes ever handed to a socket; and who waits until the system has taken so many. */
+  #handedBytes = 0;
+  readonly #drains: { readonly endBytes: number; readonly onDrained: () => void }[] = [];
   /** Which of this node's greetings the peer has from this connection. */
   #sequenceSent = 0;
   #instance = 0;
@@ -204,6 +207,23 @@ export class OutgoingLink implements FrameSink {
       this.#writingBytes = socket.writableLength;
       if (this.#writingBytes === 0) this.#batch.reuse();
     }
+    this.#tellDrained(this.#handedBytes - this.#writingBytes);
+  }
+
+  /** As `Transport` has it. */
+  drain(onDrained: () => void): boolean {
+    this.flush();
+    if (this.#writingBytes === 0) return true;
+    this.#drains.push({ endBytes: this.#handedBytes + this.#batch.sizeBytes, onDrained });
+    return false;
+  }
+
+  #tellDrained(takenBytes: number): void {
+    const drains = this.#drains;
+    while (drains.length > 0 && drains[0].endBytes <= takenBytes) {
+      this.#owner.clock.atTurnEnd(drains[0].onDrained);
+      drains.shift();
+    }
   }
 
   /** Ends the connection, as broken; it is dialled again. Nothing when there is none. */
@@ -240,6 +260,7 @@ export class OutgoingLink implements FrameSink {
   }
 
   #write(socket: Socket, chunks: readonly Uint8Array[]): void {
+    for (const chunk of chunks) this.#handedBytes += chunk.length;
     const last = chunks.length - 1;
     if (last === 0) {
       socket.write(chunks[0], this.#onWritten);
@@ -443,6 +464,7 @@ export class OutgoingLink implements FrameSink {
     this.#socket = undefined;
     this.#batch.clear();
     this.#writingBytes = 0;
+    this.#tellDrained(Number.POSITIVE_INFINITY);
   }
 }
 

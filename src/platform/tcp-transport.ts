@@ -160,6 +160,10 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
     return this.#links.get(peer)?.isUp ?? false;
   }
 
+  drain(peer: NodeId, onDrained: () => void): boolean {
+    return this.#links.get(peer)?.drain(onDrained) ?? true;
+  }
+
   hasRoom(peer: NodeId, bodyBytes: number): boolean {
     return this.#links.get(peer)?.hasRoom(bodyBytes) ?? false;
   }

@@ -58,6 +58,11 @@ export interface Transport {
    * wait for the end of the next.
    */
   flush(): void;
+  /**
+   * As `flush`, for one peer. True when the system has taken all of it, or the peer is down. Else `onDrained` is called once that
+   * is so, whatever has been queued behind it since.
+   */
+  drain(peer: NodeId, onDrained: () => void): boolean;
   isUp(peer: NodeId): boolean;
   /** Whether `send` would take a frame of so many bytes now: to ask before a long one is made. */
   hasRoom(peer: NodeId, bodyBytes: number): boolean;

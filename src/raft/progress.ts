@@ -70,6 +70,10 @@ export interface OutgoingSnapshot {
   chunk: Extract<Message, { type: "snapshot" }> | undefined;
   /** When the chunk was sent last, `NEVER` when it is known to be lost; when `wanted`, not to be read before. */
   tick: number;
+  /** For how many election time-outs an answer is waited for. */
+  timeouts: number;
+  /** The chunk under way has been sent more than once. */
+  isResent: boolean;
 }
 
 export class Progress {
@@ -144,7 +148,7 @@ export class Progress {
 
   becomeSnapshot(tick: number): void {
     this.#enter("snapshot");
-    this.snapshot = { phase: "wanted", offsetBytes: 0, chunk: undefined, tick };
+    this.snapshot = { phase: "wanted", offsetBytes: 0, chunk: undefined, tick, timeouts: 1, isResent: false };
   }
 
   /** An append ending at `lastIndex` was sent in `replicate`. */

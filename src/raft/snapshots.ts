@@ -11,6 +11,7 @@
  *     │◀───────────────── snapshot-response {offset}; after the last: append-response, once durable
  *
  * - The leader keeps the chunk under way and sends it again when no answer comes within an election time-out.
+ *   It then waits twice as long, until a chunk is answered at its first try (Karn's algorithm): the way may be slow, not lossy.
  * - The follower takes the chunk that starts where the last one ended, or one that starts anew at 0. One that
  *   it cannot continue is refused, and the leader starts anew.
  * - A follower whose log has caught up meanwhile says so with an append-response, and the transfer ends.
@@ -25,6 +26,8 @@ import type { Replica } from "./replica.js";
 
 type Chunk = Extract<Message, { type: "snapshot" }>;
 type ChunkResponse = Extract<Message, { type: "snapshot-response" }>;
+
+const TIMEOUTS_MAX = 8;
 
 /** Asks the host for the chunk that `member` needs next, once the member is known to live. */
 export function requestChunk(replica: Replica, member: Progress): void {
@@ -54,6 +57,7 @@ export function onChunkRead(
   snapshot.chunk = { type: "snapshot", from: id, to, term, meta, offsetBytes, data, done };
   snapshot.phase = "sent";
   snapshot.tick = ticks;
+  snapshot.isResent = false;
   replica.send(snapshot.chunk);
 }
 
@@ -68,9 +72,11 @@ export function resendChunk(replica: Replica, member: Progress): void {
   const { snapshot } = member;
   const { electionTicks } = replica.options;
   requestChunk(replica, member);
-  if (snapshot?.phase !== "sent" || replica.ticks - snapshot.tick < electionTicks) return;
+  if (snapshot?.phase !== "sent" || replica.ticks - snapshot.tick < snapshot.timeouts * electionTicks) return;
   if (!member.isRecentlyActive(replica.ticks, electionTicks) || snapshot.chunk === undefined) return;
   snapshot.tick = replica.ticks;
+  snapshot.timeouts = Math.min(2 * snapshot.timeouts, TIMEOUTS_MAX);
+  snapshot.isResent = true;
   replica.send(snapshot.chunk);
 }
 
@@ -81,6 +87,8 @@ export function onChunkResponse(replica: Replica, member: Progress, response: Ch
   if (response.reject) {
     restartSnapshot(replica, member);
   } else if (response.offsetBytes === chunk.offsetBytes + chunk.data.length && !chunk.done) {
+    const tookTimeouts = (replica.ticks - snapshot.tick) / replica.options.electionTicks;
+    if (!snapshot.isResent) snapshot.timeouts = Math.min(1 + Math.floor(2 * tookTimeouts), TIMEOUTS_MAX);
     snapshot.phase = "wanted";
     snapshot.offsetBytes = response.offsetBytes;
     snapshot.chunk = undefined;

@@ -20,6 +20,7 @@ import { splitsIn } from "../cluster/map/split-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { PeerFrame } from "../protocol/peer-frames.js";
+import type { BackgroundWork } from "../replication/background-work.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
 import { EventualCoordinator } from "./commands/coordinator.js";
@@ -36,12 +37,15 @@ export interface EventualNodeParts
   extends Pick<EventualHost, "self" | "clock" | "random" | "transport" | "requestTimeoutMs"> {
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
+  readonly background: BackgroundWork;
   readonly log: WriteAheadLog;
   readonly notifications: EventSink;
   /** Own writes that a replica remembers for those that are away; `HINTS_MAX` unless said. */
   readonly hintsMax: number | undefined;
   /** As `LinkLimits` has it, unless said. */
   readonly calmWritesMax: number | undefined;
+  /** As `NodeOptions` has it. */
+  readonly bulkRoundBytes: number | undefined;
   /** That this node follows, and where it sends commands. */
   map(): ClusterMap;
   readonly router: Pick<Router, "eventualRouteOf" | "current" | "isReplaced">;
@@ -80,6 +84,7 @@ export class EventualNode {
     });
     this.replicas = new EventualReplicas({
       clock,
+      background: parts.background,
       log: parts.log,
       notifications: parts.notifications,
       hintsMax: parts.hintsMax ?? HINTS_MAX,

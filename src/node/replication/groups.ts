@@ -20,12 +20,15 @@ import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
+import type { BackgroundWork } from "./background-work.js";
+import { BulkGate } from "./bulk-gate.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { GroupHost, GroupReplica } from "./group-replica.js";
 import { HEARTBEAT_TICKS } from "./raft-options.js";
 import { Reserve } from "./reserve.js";
 import { SharedHeartbeats } from "./shared-heartbeats.js";
 import { SnapshotPace } from "./snapshot-pace.js";
+import { TURN_MS, type TurnShare } from "./turn-share.js";
 
 /** Of all groups together: a few milliseconds' work, and about 10 MB a second. */
 const DROPPED_PAGES_A_TICK = 512;
@@ -52,16 +55,13 @@ export interface GroupsParts {
   readonly clock: Clock;
   readonly transport: Transport;
   readonly notifications: EventSink;
+  readonly background: BackgroundWork;
   readonly turnMs?: number | undefined;
+  readonly bulkRoundBytes?: number | undefined;
   readonly logBytesKept: number;
   readonly idleMs?: (() => number) | undefined;
 }
 
-/** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
-const TURN_MS = 10;
-/** Backlogs get as long as all else has had since their last turn, within these multiples of that time. */
-const BACKLOG_TURNS_MIN = 0.5;
-const BACKLOG_TURNS_MAX = 10;
 /** So much is worth a message to the follower in reserve. */
 const HELD_BYTES_MAX = 128 * 1024;
 /** Of what the other follower keeps of a group's log: should it come to lead, the reserve must need no snapshot. */
@@ -78,11 +78,14 @@ export class Groups implements GroupHost {
   readonly #transport: Transport;
   readonly #events: GroupEvents;
   readonly #pace: SnapshotPace;
+  readonly #chunks: BulkGate;
   readonly #groups = new Map<GroupId, GroupReplica>();
   readonly #elections = new Map<GroupId, number>();
   readonly #electedMs = new Map<GroupId, number>();
   /** Won by replicas that have gone since: the sum of a keyspace never falls. */
   readonly formerElections = new Map<KeyspaceId, number>();
+  readonly #background: BackgroundWork;
+  /** After so long, the groups that have yet to advance do so in the next turn: clients and peers are heard in between. */
   readonly #turnMs: number;
   /** In the order in which they were woken. */
   readonly #awake: GroupReplica[] = [];
@@ -90,7 +93,7 @@ export class Groups implements GroupHost {
   readonly #behind = new Set<GroupReplica>();
   /** They go on once in each round of the event loop, which may have several of the node's turns. */
   #backlogTurn: "none" | "awaited" | "due" = "none";
-  #backlogPausedMs = 0;
+  readonly #backlogShare: TurnShare;
   #ticks = 0;
 
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
@@ -99,11 +102,14 @@ export class Groups implements GroupHost {
     this.log = log;
     this.logger = logger;
     this.#clock = clock;
+    this.#background = parts.background;
+    this.#backlogShare = parts.background.newShare();
     this.#turnMs = parts.turnMs ?? TURN_MS;
     this.#time = time;
     this.#transport = transport;
     this.#events = events;
     this.#pace = new SnapshotPace(clock);
+    this.#chunks = new BulkGate(transport, parts.bulkRoundBytes);
     this.reserve = new Reserve({
       clock,
       idleMs: parts.idleMs ?? (() => clock.monotonicMs()),
@@ -211,7 +217,7 @@ export class Groups implements GroupHost {
 
   #awaitBacklogTurn(): void {
     this.#backlogTurn = "awaited";
-    this.#backlogPausedMs = this.#clock.monotonicMs();
+    this.#backlogShare.await();
     this.#clock.after(0, () => {
       this.#backlogTurn = "due";
       this.#events.scheduleTurn();
@@ -221,9 +227,11 @@ export class Groups implements GroupHost {
   #applyBacklogs(): void {
     this.#backlogTurn = "none";
     this.#transport.flush();
-    const nowMs = this.#clock.monotonicMs();
-    const shareMs = Math.max(nowMs - this.#backlogPausedMs, BACKLOG_TURNS_MIN * this.#turnMs);
-    const endMs = nowMs + Math.min(shareMs, BACKLOG_TURNS_MAX * this.#turnMs);
+    const endMs = this.#clock.monotonicMs() + this.#backlogShare.takeMs();
+    this.#background.spend(() => this.#applyBacklogsUntil(endMs));
+  }
+
+  #applyBacklogsUntil(endMs: number): void {
     for (const group of this.#behind) {
       this.#behind.delete(group);
       if (this.#groups.get(group.id) !== group || !group.hasBacklog) continue;
@@ -258,9 +266,19 @@ export class Groups implements GroupHost {
 
   sendMessage(group: GroupReplica, message: Message): void {
     const node = this.#events.nodeOfMember(memberNumberOf(message.to));
+    if (node === undefined) return;
+    if (message.type === "snapshot") return this.#sendChunk(node, group.id, message);
     // Whoever has changed the map may ask any node next.
     const mayWait = isCommitNews(message) && group.id !== META_GROUP;
-    if (node !== undefined) this.#transport.send(node, encodeRaftFrame(group.id, message), mayWait);
+    this.#transport.send(node, encodeRaftFrame(group.id, message), mayWait);
+  }
+
+  /** One that is sent again while it waits, or the next, takes its place: to Raft that is a late or a lost message. */
+  #sendChunk(node: NodeId, group: GroupId, chunk: Extract<Message, { type: "snapshot" }>): void {
+    this.#chunks.whenOpen(node, group, () => {
+      if (this.#transport.send(node, encodeRaftFrame(group, chunk)))
+        this.#chunks.onSent(node, chunk.data.length);
+    });
   }
 
   async awaitSnapshotTurn(...turn: Parameters<GroupHost["awaitSnapshotTurn"]>): Promise<number> {

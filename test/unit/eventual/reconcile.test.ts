@@ -29,7 +29,7 @@ class ToyReplica implements TreeHost {
   readonly id: ReplicaId;
   readonly records = new Map<Key, number>();
   readonly vector = new VersionVector();
-  /** What was taken and is not merged yet. */
+  /** What was taken and is not merged yet, and steps in the background. */
   readonly merges: Job[] = [];
   /** What the other had, and said that it had, when a session began: to be here before that vector is taken over. */
   readonly owed: { readonly vector: VersionVector; readonly records: ReadonlyMap<Key, number> }[] = [];
@@ -142,6 +142,10 @@ class ToyReplica implements TreeHost {
       this.vector.mergeFrom(vector);
       onMerged();
     });
+  }
+
+  inBackground(job: Job): void {
+    if (!this.merges.includes(job)) this.merges.push(job);
   }
 
   send(_to: ReplicaId, message: SyncMessage): number {
@@ -276,6 +280,7 @@ test("an answer that makes no progress ends the session", () => {
   pair.begin();
   for (const frame of pair.frames.splice(0)) pair.deliver(frame);
   for (const frame of pair.frames.splice(0)) pair.deliver(frame);
+  pair.a.merges.shift()?.();
   const { asking } = pair;
   assert.ok(asking !== undefined);
   asking.onMessage(
@@ -337,7 +342,7 @@ test("whatever is lost, late or there twice, a vector is taken over only by who 
   let adoptions = 0;
   fc.assert(
     fc.property(
-      fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat()), { minLength: 20, maxLength: 250 }),
+      fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat()), { minLength: 60, maxLength: 250 }),
       (steps) => {
         const pair = new Pair();
         for (let i = 0; i < 40; i += 1) pair.write(i % 2 === 0 ? pair.a : pair.b, keyOf(i));

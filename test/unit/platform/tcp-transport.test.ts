@@ -81,6 +81,29 @@ describe("the TCP transport, and a peer that comes and goes", () => {
     );
   });
 
+  for (const signal of ["SIGCONT", "SIGKILL"] as const) {
+    it(`tells when what was queued for a stopped process has left, or is lost: ${signal}`, async (t) => {
+      const world = new TcpWorld(t);
+      const a = await world.start("a");
+      const { child, port } = await startProcess(t, "b");
+      a.connectTo([B, port]);
+      await world.until(() => a.transport.isUp(B), "connected");
+      const onDrained = t.mock.fn();
+      a.transport.send(B, [patternBytes(100, 1)]);
+      assert.equal(a.transport.drain(B, onDrained), true);
+      child.kill("SIGSTOP");
+      const frame = patternBytes(1_000_000, 1);
+      for (let i = 0; i < 40; i += 1) assert(a.transport.send(B, [frame]));
+      assert.equal(a.transport.drain(B, onDrained), false);
+      let turns = 0;
+      await world.until(() => ++turns > 20, "some turns have passed");
+      assert.equal(onDrained.mock.callCount(), 0);
+      child.kill(signal);
+      await until(() => onDrained.mock.callCount() === 1, "it is told");
+      assert.equal(a.transport.drain(B, onDrained), true);
+    });
+  }
+
   it("holds no more than its bound for a stopped process, gives it up, and finds it again", async (t) => {
     const world = new TcpWorld(t);
     const queueBytesMax = 8 * 1024 * 1024;

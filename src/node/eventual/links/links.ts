@@ -13,14 +13,13 @@ import type { Random } from "../../../ports/random.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { EventualLevel } from "../../protocol/levels.js";
 import { encodeEventualFrame } from "../../protocol/peer-frames.js";
+import type { BackgroundWork, Step } from "../../replication/background-work.js";
+import { BulkGate } from "../../replication/bulk-gate.js";
 import type { CopiesDone } from "../copies.js";
 import type { Copies } from "../parts.js";
 import { FlushTimer } from "./flush-timer.js";
 import { PartitionLinks } from "./partition-links.js";
-import type { LinkedReplica, LinkHost } from "./partition-parts.js";
-
-/** Of one sweep: after that no further partition drops tombstones. */
-const DROPPING_MS = 10;
+import type { LinkedReplica, LinkHost, Peers } from "./partition-parts.js";
 
 /** What is bounded or timed for the whole node. */
 export interface LinkLimits {
@@ -45,10 +44,12 @@ export const LINK_LIMITS: LinkLimits = {
 
 export interface LinksParts {
   readonly clock: Clock;
+  readonly background: BackgroundWork;
   readonly random: Random;
   readonly logger: Logger;
   readonly transport: Transport;
   readonly limits: LinkLimits;
+  readonly bulkRoundBytes?: number | undefined;
   replica(group: GroupId): LinkedReplica | undefined;
   replicas(): Iterable<LinkedReplica>;
   /** As the map says now; undefined when the group's keyspace is not there. */
@@ -78,6 +79,7 @@ export class EventualLinks implements LinkHost, Copies {
   readonly repairIntervalMs: number;
   readonly flushTimer: FlushTimer;
   readonly #parts: LinksParts;
+  readonly #ranges: BulkGate;
   readonly #links = new Map<GroupId, PartitionLinks>();
   /** Of replicas that have gone, so that the sums of a keyspace never fall. */
   readonly #former = new Map<KeyspaceId, ComparisonCounts>();
@@ -87,6 +89,7 @@ export class EventualLinks implements LinkHost, Copies {
 
   constructor(parts: LinksParts) {
     this.#parts = parts;
+    this.#ranges = new BulkGate(parts.transport, parts.bulkRoundBytes);
     this.clock = parts.clock;
     this.random = parts.random;
     this.logger = parts.logger;
@@ -196,22 +199,11 @@ export class EventualLinks implements LinkHost, Copies {
   sweep(): void {
     for (const replica of this.#parts.replicas()) this.of(replica.group);
     this.#followMap();
-    const { clock } = this.#parts;
-    const dropUntilMs = clock.monotonicMs() + DROPPING_MS;
     for (const [group, links] of this.#links) {
       if (this.#parts.replica(group) !== links.replica) this.of(group);
-      else links.sweep(dropUntilMs);
+      else links.sweep();
     }
-    if (clock.monotonicMs() >= dropUntilMs) this.#rotate();
     this.#boundHints();
-  }
-
-  /** The first goes last, so that each partition has its turn to drop tombstones. */
-  #rotate(): void {
-    const [first] = this.#links;
-    if (first === undefined) return;
-    this.#links.delete(first[0]);
-    this.#links.set(...first);
   }
 
   /** No more is waited for: whoever does hears what is known. */
@@ -253,7 +245,15 @@ export class EventualLinks implements LinkHost, Copies {
     if (node === undefined) return 0;
     const frame = encodeEventualFrame("sync", group, ...encodeSync(from, to, message));
     if (!this.#parts.transport.send(node, frame)) return 0;
+    if (message.type === "records") this.#ranges.onSent(node, message.batch.length);
     return frame.reduce((sum, part) => sum + part.length, 0);
+  }
+
+  admitsRange(group: GroupId, to: ReplicaId): boolean {
+    const node = this.#parts.nodeOf(to);
+    if (node === undefined || this.#ranges.isOpen(node)) return true;
+    this.#ranges.whenOpen(node, group, () => this.wake(group));
+    return false;
   }
 
   isUp(replica: ReplicaId): boolean {
@@ -273,6 +273,15 @@ export class EventualLinks implements LinkHost, Copies {
     this.clock.after(delayMs, () => {
       if (this.#parts.replica(replica.group) === replica) run();
     });
+  }
+
+  inBackground(links: Peers, step: Step): void {
+    const { group } = links.replica;
+    this.#parts.background.add(() => {
+      if (this.#links.get(group) !== links || this.#parts.replica(group) !== links.replica) return;
+      this.#followMap();
+      step();
+    }, step);
   }
 
   whenMapIsRecorded(run: () => void): void {

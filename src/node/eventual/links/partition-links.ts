@@ -19,6 +19,7 @@ import { type OwnRange, RecentWrites } from "../../../eventual/recent-writes.js"
 import type { Standing, SyncMessage } from "../../../eventual/sync-message.js";
 import { LAST_NUMBER } from "../../../eventual/version-vector.js";
 import type { EventualLevel } from "../../protocol/levels.js";
+import type { Step } from "../../replication/background-work.js";
 import { type CopiesDone, WriteCopies } from "../copies.js";
 import { Departure } from "./departure.js";
 import type { LinkedReplica, LinkHost, Peers } from "./partition-parts.js";
@@ -32,7 +33,7 @@ const TELL_MS = 10_000;
 /** A gap is not complained of again so soon. */
 const COMPLAIN_MS = 500;
 /** Hand-off: of one range. */
-const RANGE_HINTS_MAX = 512;
+const RANGE_HINTS_MAX = 256;
 const RANGE_BYTES = 128 * 1024;
 
 interface Peer {
@@ -94,6 +95,10 @@ export class PartitionLinks implements Peers {
 
   whenMapIsRecorded(run: () => void): void {
     this.#host.whenMapIsRecorded(run);
+  }
+
+  inBackground(step: Step): void {
+    this.#host.inBackground(this, step);
   }
 
   // --- Who takes part ---
@@ -222,6 +227,7 @@ export class PartitionLinks implements Peers {
       const isSent =
         (isHasty || this.#isDue(peer)) &&
         peer.progress.streams(after) &&
+        this.#host.admitsRange(this.replica.group, peer.id) &&
         this.#sendRange(peer, batch, upTo, nowMs);
       if (!isSent) isLeft = true;
     }
@@ -325,36 +331,44 @@ export class PartitionLinks implements Peers {
   /** Sends what is due: one range, and one vector, a peer. */
   flush(): void {
     if (this.#isClosed) return;
+    for (const peer of this.#peers.values()) if (peer.isVectorDue) this.#sendVector(peer);
+    this.#sendRanges((after) => this.#recent.take(this.replica.self, after));
+  }
+
+  /** What was not written lately is made from the hints, as its keys are now. That has to look each of them up. */
+  readonly #handOff = (): void => {
+    const { state, self } = this.replica;
+    this.#sendRanges(
+      (after) =>
+        this.#recent.take(self, after) ??
+        ownRange(state, self, after, state.hints.after(after, RANGE_HINTS_MAX), RANGE_BYTES),
+    );
+  };
+
+  /** One to each peer for which it is due. What is left is handed off in the background. */
+  #sendRanges(rangeAfter: (after: number) => OwnRange | undefined): void {
     const { state, self } = this.replica;
     const own = state.vector.get(self);
     const isHasty = this.#isHasty;
     // The others mostly lack the same.
     let range: OwnRange | undefined;
     for (const peer of this.#peers.values()) {
-      if (peer.isVectorDue) this.#sendVector(peer);
       const after = peer.progress.behind(own);
       if (after === undefined) continue;
       if (!isHasty && !this.#isDue(peer)) this.#host.flushTimer.await(this.replica.group);
-      else if (after >= state.hints.from) {
-        if (range?.after !== after) range = this.#rangeAfter(after);
-        this.#handOff(peer, range, own);
+      else if (after >= state.hints.from && this.#host.admitsRange(this.replica.group, peer.id)) {
+        if (range?.after !== after) range = rangeAfter(after);
+        if (range === undefined) this.inBackground(this.#handOff);
+        else this.#sendPart(peer, range, own);
       }
     }
   }
 
-  /** The next range: what was written lately as it is, or from the hints, as its keys are now. */
-  #rangeAfter(after: number): OwnRange {
-    const { state, self } = this.replica;
-    const recent = this.#recent.take(self, after);
-    if (recent !== undefined) return recent;
-    return ownRange(state, self, after, state.hints.after(after, RANGE_HINTS_MAX), RANGE_BYTES);
-  }
-
-  #handOff(peer: Peer, { batch, upTo }: OwnRange, own: number): void {
+  #sendPart(peer: Peer, { batch, upTo }: OwnRange, own: number): void {
     if (!this.#sendRange(peer, batch, upTo, this.#host.clock.monotonicMs()) || upTo === own) return;
     // There is more: it does not wait for writes to join it.
     peer.sentAt = -1;
-    this.wake();
+    this.inBackground(this.#handOff);
   }
 
   tellAll(wantsAnswer: boolean): void {
@@ -390,7 +404,7 @@ export class PartitionLinks implements Peers {
 
   // --- From time to time ---
 
-  sweep(dropUntilMs = Number.POSITIVE_INFINITY): void {
+  sweep(): void {
     const nowMs = this.#host.clock.monotonicMs();
     const { state, self } = this.replica;
     this.#updateCopies();
@@ -405,7 +419,7 @@ export class PartitionLinks implements Peers {
     }
     if (everywhere > state.hints.from) state.hints.forget(everywhere);
     this.trees.sweep(nowMs);
-    this.#rounds.sweep(nowMs, nowMs < dropUntilMs);
+    this.#rounds.sweep(nowMs);
     this.departure.advance(nowMs);
   }
 

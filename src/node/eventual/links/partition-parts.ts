@@ -11,6 +11,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { StoredValue } from "../../../ports/storage-engine.js";
+import type { Step } from "../../replication/background-work.js";
 import type { FlushTimer } from "./flush-timer.js";
 
 export interface LinkedHints {
@@ -48,6 +49,7 @@ export interface LinkedReplica {
   /** May answer, and counts for levels. */
   readonly isComplete: boolean;
   readonly isPaused: boolean;
+  readonly mayDropTombstones: boolean;
   readonly state: LinkedState;
   /** The number that own writes have come to, those included that are not on the disk yet. */
   readonly given: number;
@@ -75,12 +77,16 @@ export interface LinkHost {
   readonly flushTimer: FlushTimer;
   /** Returns the bytes sent; 0 when the replica cannot be reached, or too much waits for it. */
   send(group: GroupId, from: ReplicaId, to: ReplicaId, message: SyncMessage): number;
+  /** False while ranges wait before the connection: the group is woken once they have left. */
+  admitsRange(group: GroupId, to: ReplicaId): boolean;
   /** Whether frames may reach it. */
   isUp(replica: ReplicaId): boolean;
   /** Calls `flush` of the partition's links at the end of this turn. */
   wake(group: GroupId): void;
   /** Calls `run` after the delay, unless the replica has been closed by then. */
   whileOpen(replica: LinkedReplica, delayMs: number, run: () => void): void;
+  /** As `BackgroundWork.add`, unless the links have ended by then. They follow the newest map first. */
+  inBackground(links: Peers, step: Step): void;
   /** Calls `run` once the map that this node follows is on its disk. */
   whenMapIsRecorded(run: () => void): void;
   /** Whether the node may begin, or answer, one more session. */
@@ -104,6 +110,7 @@ export interface Peers {
   needsTrees(replica: ReplicaId): boolean;
   send(to: ReplicaId, message: SyncMessage): number;
   take(batch: Bytes, onMerged: () => void): boolean;
+  inBackground(step: Step): void;
   tellAll(wantsAnswer: boolean): void;
   onCompared(): void;
 }

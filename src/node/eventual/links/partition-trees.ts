@@ -4,7 +4,7 @@
  * A comparison is begun
  * - with whoever lacks writes of this replica that no hint tells of any more;
  * - by a replica whose vector stays behind another's for `BEHIND_MS`, when the origin of what it lacks cannot be reached
- *   (or for longer, when it can, but does not bring it);
+ *   (or for longer, when it can, but brings nothing of it);
  * - by a replica with an empty disk, with one after the other until it is complete;
  * - by every replica with every other once another is gone for good, so that all that is left of it is everywhere;
  * - from time to time with one after the other, though nothing seems to be amiss.
@@ -33,8 +33,9 @@ export interface Repair extends SessionCounts {
   readonly durationMs: number;
 }
 
-/** Behind in what one origin has written: up to where another was seen to be, and since when. */
+/** Behind in what one origin has written: up to where another was seen to be, and since when this one stands at `own`. */
 interface Behind {
+  readonly own: number;
   readonly target: number;
   readonly sinceMs: number;
 }
@@ -240,11 +241,12 @@ export class PartitionTrees {
         if (number > vector.get(origin)) best.set(origin, Math.max(number, best.get(origin) ?? 0));
       }
     }
-    for (const [origin, { target }] of this.#behind) {
-      if (!best.has(origin) || vector.get(origin) >= target) this.#behind.delete(origin);
+    for (const [origin, { own }] of this.#behind) {
+      if (!best.has(origin) || vector.get(origin) > own) this.#behind.delete(origin);
     }
     for (const [origin, target] of best) {
-      if (!this.#behind.has(origin)) this.#behind.set(origin, { target, sinceMs: nowMs });
+      if (!this.#behind.has(origin))
+        this.#behind.set(origin, { own: vector.get(origin), target, sinceMs: nowMs });
     }
   }
 }

@@ -111,6 +111,10 @@ export class ReplicaTree implements TreeHost {
     else if (!this.#peers.take(adoptionBatch(news), onMerged)) this.#onRefused();
   }
 
+  inBackground(step: () => void): void {
+    this.#peers.inBackground(step);
+  }
+
   send(to: ReplicaId, message: SyncMessage): number {
     return this.#peers.send(to, message);
   }

@@ -5,12 +5,13 @@
 import type { ReplicaId } from "../../../core/ids.js";
 import { DropRound } from "../../../eventual/drop-round.js";
 import type { Standing } from "../../../eventual/sync-message.js";
+import type { Step } from "../../replication/background-work.js";
 import type { LinkedReplica } from "./partition-parts.js";
 
 /** After a round that left as many tombstones as there were: they wait for their time, or for a replica's word. */
 const FRUITLESS_ROUND_MS = 2_000;
-/** Tombstones of one partition that go in one turn. */
-const DROPS_AT_ONCE = 500;
+/** Tombstones of one partition that go in one step. */
+const DROPS_AT_ONCE = 128;
 
 /** What a round needs of the links to the other replicas. */
 export interface RoundLinks {
@@ -21,6 +22,7 @@ export interface RoundLinks {
   /** Batches handed to the replica, and how many of them are merged. */
   readonly taken: number;
   readonly merged: number;
+  inBackground(step: Step): void;
   standing(): Standing;
   standingOf(replica: ReplicaId): Standing | undefined;
 }
@@ -30,6 +32,7 @@ export class TombstoneRounds {
   readonly #round = new DropRound();
   #mark = 0;
   #tombstonesBefore = 0;
+  #sweptMs = 0;
   #nextRoundMs = 0;
   /** What was taken before this many takes is to be merged before tombstones go; undefined before it is settled. */
   #dropAfterTakes: number | undefined;
@@ -48,9 +51,10 @@ export class TombstoneRounds {
     this.#dropAfterTakes = undefined;
   }
 
-  /** From time to time: begins a round, or does what its end allows, if the turn `hasTime` for that. */
-  sweep(nowMs: number, hasTime: boolean): void {
-    const { replica, trees, taken, merged } = this.#links;
+  /** From time to time: begins a round, or does what its end allows. */
+  sweep(nowMs: number): void {
+    this.#sweptMs = nowMs;
+    const { replica, taken } = this.#links;
     const { state } = replica;
     if (this.#round.noted === undefined) {
       if (state.tombstones > 0 && nowMs >= this.#nextRoundMs && replica.isComplete) this.#begin();
@@ -60,11 +64,22 @@ export class TombstoneRounds {
       if (!this.#round.isSettled(state.vector)) return;
       this.#dropAfterTakes = taken;
     }
-    if (merged < this.#dropAfterTakes || trees.isBusy || !hasTime) return;
-    if (replica.dropTombstones(this.#mark, this.#round.noted, DROPS_AT_ONCE)) return;
-    if (state.tombstones >= this.#tombstonesBefore) this.#nextRoundMs = nowMs + FRUITLESS_ROUND_MS;
-    this.end();
+    this.#links.inBackground(this.#dropSome);
   }
+
+  readonly #dropSome = (): void => {
+    const { replica, trees, merged } = this.#links;
+    const { noted } = this.#round;
+    if (noted === undefined || this.#dropAfterTakes === undefined) return;
+    if (merged < this.#dropAfterTakes || trees.isBusy || !replica.mayDropTombstones) return;
+    if (replica.dropTombstones(this.#mark, noted, DROPS_AT_ONCE)) {
+      this.#links.inBackground(this.#dropSome);
+      return;
+    }
+    if (replica.state.tombstones >= this.#tombstonesBefore)
+      this.#nextRoundMs = this.#sweptMs + FRUITLESS_ROUND_MS;
+    this.end();
+  };
 
   #begin(): void {
     const { replica, others } = this.#links;

@@ -30,7 +30,7 @@ const NUMBER_BYTES = 6;
 /** Young ones at most; half of them are moved to the store then. */
 const YOUNG_MAX = 4096;
 /** Old ones removed in one go. */
-const FORGOTTEN_AT_ONCE = 2048;
+const FORGOTTEN_AT_ONCE = 512;
 
 export class Hints {
   readonly #store: GroupStore;
@@ -93,10 +93,9 @@ export class Hints {
     return hints;
   }
 
-  /** All replicas have the writes up to `number`. */
+  /** All replicas have the writes up to `number`. While some are in the store, that is left to `dropExcess`. */
   forget(number: number): void {
     this.#forgetUpTo = Math.min(Math.max(this.#forgetUpTo, number), this.#nextNumber - 1);
-    this.#dropStored(Math.min(this.#forgetUpTo, this.#firstYoung - 1));
     if (this.#from < this.#firstYoung - 1 || this.#forgetUpTo < this.#firstYoung) return;
     this.#head += this.#forgetUpTo - this.#firstYoung + 1;
     this.#firstYoung = this.#forgetUpTo + 1;
@@ -104,10 +103,16 @@ export class Hints {
     this.#shiftYoung();
   }
 
-  /** From time to time: goes on with what `forget` has begun, and a lower bound than before asks for. */
-  sweep(): void {
-    if (this.count > this.#countMax) this.#dropStored(this.#nextNumber - 1 - this.#countMax);
-    if (this.#from < this.#forgetUpTo) this.forget(this.#forgetUpTo);
+  /** Some are forgotten, or beyond a lower bound than before, and still there. */
+  get hasExcess(): boolean {
+    return this.#from < this.#forgetUpTo || this.count > this.#countMax;
+  }
+
+  /** A part of it. */
+  dropExcess(): void {
+    const upTo = Math.max(this.#forgetUpTo, this.#nextNumber - 1 - this.#countMax);
+    this.#dropStored(Math.min(upTo, this.#firstYoung - 1));
+    this.forget(upTo);
   }
 
   encode(writer: ByteWriter): void {

@@ -45,8 +45,10 @@ import { nodeStopping } from "../../protocol/refusal.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
 import type { CommandReplica, WriteDone } from "../parts.js";
 import { encodeInheritance, type Inheritance } from "./inheritance.js";
+import { type Intake, type MergePace, mergeWeight } from "./merge-pace.js";
+import { OwnBatch } from "./own-batch.js";
 import { EventualState, FLOOR_BYTES, VIEW_BYTES } from "./state.js";
-import { EventualView, type StagedBatch } from "./view.js";
+import { EventualView } from "./view.js";
 
 /** What a replica tells the rest of its node. */
 export interface ReplicaEvents {
@@ -62,6 +64,7 @@ export interface ReplicaHost {
   /** Own writes remembered for replicas that are away. */
   readonly hintsMax: number;
   readonly events: ReplicaEvents;
+  readonly merges: MergePace;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
@@ -83,35 +86,19 @@ const UNDERWAY_BYTES_MAX = 64 * 1024 * 1024;
 /** A batch of so many bytes is closed, and the next one begun. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Commands that are answered once a batch is on disk. */
-class OwnBatch {
-  readonly dones: WriteDone[] = [];
-  readonly replies: Reply[] = [];
-  /** The write that covers the command; 0 when it wrote nothing. */
-  readonly numbers: number[] = [];
-  staged: StagedBatch | undefined;
-
-  add(done: WriteDone, reply: Reply, number: number): void {
-    this.dones.push(done);
-    this.replies.push(reply);
-    this.numbers.push(number);
-  }
-
-  answer(): void {
-    const { dones, replies, numbers } = this;
-    for (let i = 0; i < dones.length; i += 1) dones[i](replies[i], numbers[i]);
-  }
-
-  refuse(error: MinikeyError): void {
-    for (const done of this.dones) done(error, 0);
-  }
+/** What comes from elsewhere: records and vectors of other replicas, or a mark. */
+interface Taken {
+  readonly kind: EntryKind;
+  readonly data: Bytes;
+  /** As `MergePace` counts. */
+  readonly weight: number;
+  readonly onMerged: () => void;
 }
 
 /** An entry on its way to the disk. */
 interface Underway {
   readonly entry: Entry;
-  readonly own: OwnBatch | undefined;
-  readonly onMerged: (() => void) | undefined;
+  readonly source: OwnBatch | Taken;
 }
 
 export interface OpenOptions {
@@ -128,7 +115,7 @@ export interface OpenOptions {
 
 const TERM = term(1);
 
-export class EventualReplica implements CommandReplica {
+export class EventualReplica implements CommandReplica, Intake {
   readonly group: GroupId;
   readonly self: ReplicaId;
   readonly store: GroupStore;
@@ -153,10 +140,12 @@ export class EventualReplica implements CommandReplica {
   #filling = new OwnBatch();
   /** The last one that was handed to the log, until it is on disk. */
   #lastOwn: OwnBatch | undefined;
+  /** Until `MergePace` admits them. Own writes go first. */
+  #taken: Taken[] = [];
   /** For the next append. */
   #added: Underway[] = [];
   #underway: Underway[] = [];
-  /** Of both. */
+  /** Of all three. */
   #underwayBytes = 0;
   /** Of the last entry appended. */
   #lastIndex: LogIndex;
@@ -202,7 +191,10 @@ export class EventualReplica implements CommandReplica {
 
   /** Nothing waits and nothing is under way. */
   get isIdle(): boolean {
-    return this.#filling.dones.length === 0 && this.#underway.length === 0 && this.#added.length === 0;
+    return (
+      this.#filling.dones.length === 0 &&
+      this.#taken.length + this.#added.length + this.#underway.length === 0
+    );
   }
 
   /**
@@ -253,15 +245,33 @@ export class EventualReplica implements CommandReplica {
   }
 
   /**
-   * Records and vectors of other replicas (eventual/batch.ts, checked by whoever received them): on disk with the
-   * others that wait, then merged, then `onMerged`, all in the order in which they were taken. False: nothing was taken,
+   * Records and vectors of other replicas (eventual/batch.ts, checked by whoever received them): on disk when their
+   * turn has come, then merged, then `onMerged`, all in the order in which they were taken. False: nothing was taken,
    * for this disk is too far behind.
    */
   take(batch: Bytes, onMerged: () => void): boolean {
     if (this.#isClosed || this.#isSilent || this.#isFull || this.#host.storageLag() === "far") return false;
-    this.#append("command", batch, undefined, onMerged);
-    this.#host.wake(this);
+    this.#take({ kind: "command", data: batch, weight: mergeWeight(batch), onMerged });
     return true;
+  }
+
+  #take(taken: Taken): void {
+    this.#taken.push(taken);
+    this.#underwayBytes += taken.data.length;
+    this.#host.merges.await(this);
+    this.#host.wake(this);
+  }
+
+  get hasTaken(): boolean {
+    return this.#taken.length > 0;
+  }
+
+  admitTaken(): number {
+    const taken = this.#taken.shift();
+    assert(taken !== undefined, "group %: something was taken", this.group);
+    this.#append(taken.kind, taken.data, taken);
+    this.#host.wake(this);
+    return taken.weight;
   }
 
   /**
@@ -288,12 +298,11 @@ export class EventualReplica implements CommandReplica {
   /** All records of the partition before are here: from now on this replica is what that one was. */
   inherit(inheritance: Inheritance, onMerged: () => void): boolean {
     if (this.#isClosed) return false;
-    this.#append("noop", encodeInheritance(inheritance), undefined, () => {
+    this.#mark(encodeInheritance(inheritance), () => {
       this.#writeView.goOn();
       this.isFilling = false;
       onMerged();
     });
-    this.#host.wake(this);
     return true;
   }
 
@@ -325,15 +334,18 @@ export class EventualReplica implements CommandReplica {
     this.#mark(data);
   }
 
-  #mark(data: Bytes): void {
-    if (this.#isClosed) return;
-    this.#append("noop", data, undefined, undefined);
-    this.#host.wake(this);
+  /** It keeps its place behind what was taken. */
+  #mark(data: Bytes, onMerged = ignore): void {
+    if (!this.#isClosed) this.#take({ kind: "noop", data, weight: 0, onMerged });
+  }
+
+  /** By a wrong clock, what is far ahead would go too early; and a copy may still have what was deleted. */
+  get mayDropTombstones(): boolean {
+    return this.#host.isTimeSure() && !this.#host.isCopied(this.group);
   }
 
   dropTombstones(mark: number, noted: VersionVector, countMax: number): boolean {
-    // By a wrong clock, what is far ahead would go too early; and a copy may still have what was deleted.
-    if (!this.#host.isTimeSure() || this.#host.isCopied(this.group)) return true;
+    if (!this.mayDropTombstones) return true;
     return this.state.dropTombstones(mark, noted, stampAt(this.#host.nowMs()), countMax);
   }
 
@@ -381,11 +393,12 @@ export class EventualReplica implements CommandReplica {
     if (this.#isClosed) return;
     this.#isClosed = true;
     const [underway, added, filling] = [this.#underway, this.#added, this.#filling];
+    this.#taken = [];
     this.#underway = [];
     this.#added = [];
     this.#filling = new OwnBatch();
-    for (const { own } of underway) own?.refuse(outcomeUnknown());
-    for (const { own } of added) own?.refuse(nodeStopping());
+    for (const { source } of underway) if (source instanceof OwnBatch) source.refuse(outcomeUnknown());
+    for (const { source } of added) if (source instanceof OwnBatch) source.refuse(nodeStopping());
     filling.refuse(nodeStopping());
     await this.store.close();
   }
@@ -428,33 +441,39 @@ export class EventualReplica implements CommandReplica {
     own.staged = staged;
     this.#filling = new OwnBatch();
     this.#lastOwn = own;
-    this.#append("command", staged.bytes, own, undefined);
+    this.#underwayBytes += staged.bytes.length;
+    this.#append("command", staged.bytes, own);
   }
 
-  #append(kind: EntryKind, data: Bytes, own: OwnBatch | undefined, onMerged: (() => void) | undefined): void {
+  #append(kind: EntryKind, data: Bytes, source: OwnBatch | Taken): void {
     this.#lastIndex = logIndex(this.#lastIndex + 1);
-    this.#added.push({ entry: { index: this.#lastIndex, term: TERM, kind, data }, own, onMerged });
-    this.#underwayBytes += data.length;
+    this.#added.push({ entry: { index: this.#lastIndex, term: TERM, kind, data }, source });
   }
 
   /** The next `count` entries under way are on disk. Of a closed replica none are. */
   #onDurable(count: number): void {
-    for (const { entry, own, onMerged } of this.#underway.splice(0, count)) {
+    for (const { entry, source } of this.#underway.splice(0, count)) {
       this.#underwayBytes -= entry.data.length;
-      this.state.apply(entry, own?.staged?.keys);
-      if (this.onMerged !== undefined && entry.kind === "command") this.onMerged(entry.data);
-      if (own !== undefined) this.#onOwnMerged(entry.data, own);
-      else this.#host.stamps.observe(this.state.othersStamp, this.#host.nowMs());
-      onMerged?.();
+      if (source instanceof OwnBatch) this.#mergeOwn(entry, source);
+      else this.#mergeTaken(entry, source);
     }
   }
 
-  #onOwnMerged(batch: Bytes, own: OwnBatch): void {
+  #mergeTaken(entry: Entry, { weight, onMerged }: Taken): void {
+    this.#host.merges.measure(weight, () => this.state.apply(entry));
+    if (entry.kind === "command") this.onMerged?.(entry.data);
+    this.#host.stamps.observe(this.state.othersStamp, this.#host.nowMs());
+    onMerged();
+  }
+
+  #mergeOwn(entry: Entry, own: OwnBatch): void {
     const { staged } = own;
     assert(staged !== undefined, "group %: an own batch was staged", this.group);
+    this.state.apply(entry, staged.keys);
+    this.onMerged?.(entry.data);
     this.#writeView.onMerged(staged);
     if (this.#lastOwn === own) this.#lastOwn = undefined;
-    this.#host.events.onWritten(this, batch, staged.after, staged.upTo);
+    this.#host.events.onWritten(this, entry.data, staged.after, staged.upTo);
     own.answer();
   }
 

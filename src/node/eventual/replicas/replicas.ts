@@ -5,14 +5,16 @@ import { HybridClock } from "../../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { WriteAheadLog } from "../../../storage/log/types.js";
-import { ExpiryPasses } from "../../partition/expiry-passes.js";
 import type { EventSink } from "../../protocol/event-sink.js";
+import type { BackgroundWork } from "../../replication/background-work.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";
+import { MergePace } from "./merge-pace.js";
 import { EventualReplica, type OpenOptions, type ReplicaEvents, type ReplicaHost } from "./replica.js";
 
 export interface ReplicasParts {
   readonly clock: Clock;
+  readonly background: BackgroundWork;
   readonly log: WriteAheadLog;
   readonly events: ReplicaEvents;
   readonly notifications?: EventSink;
@@ -35,6 +37,8 @@ export interface ReplicasParts {
   scheduleTurn(): void;
 }
 
+const EXPIRED_AT_ONCE = 128;
+
 /** What cannot be written now is asked for again in the next round. */
 const ignore = (): void => undefined;
 
@@ -44,11 +48,12 @@ export class EventualReplicas implements ReplicaHost {
   readonly events: ReplicaEvents;
   readonly notifications: EventSink | undefined;
   readonly hintsMax: number;
+  readonly merges: MergePace;
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
-  readonly #expiry: ExpiryPasses<EventualReplica>;
   #awake: EventualReplica[] = [];
+  #isStopped = false;
 
   constructor(parts: ReplicasParts) {
     this.#parts = parts;
@@ -57,10 +62,7 @@ export class EventualReplicas implements ReplicaHost {
     this.notifications = parts.notifications;
     this.hintsMax = parts.hintsMax;
     this.#pace = new LogPace(parts.clock, () => parts.log.flush());
-    // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
-    this.#expiry = new ExpiryPasses(parts.clock, ({ state }, countMax) =>
-      parts.isTimeSure() ? state.expire(parts.nowMs(), countMax) : 0,
-    );
+    this.merges = new MergePace(parts.background);
     parts.log.gatherFrom((isWriting) => {
       if (isWriting || !this.#pace.mustWait()) this.flush();
     });
@@ -95,6 +97,7 @@ export class EventualReplicas implements ReplicaHost {
 
   /** Every replica that has something for the log hands it over. */
   flush(): void {
+    this.merges.admit();
     const awake = this.#awake;
     if (awake.length === 0) return;
     this.#awake = [];
@@ -108,15 +111,27 @@ export class EventualReplicas implements ReplicaHost {
   /** From time to time: what has expired loses its value, and what nobody needs any more goes. */
   sweep(): void {
     if (this.#parts.isTimeSure()) this.stamps.letGo(this.#parts.nowMs());
-    this.#expiry.begin(this.all());
     for (const replica of this.#replicas.values()) {
       const { state } = replica;
-      state.hints.sweep();
+      if (state.hasExpiries || state.hints.hasExcess) this.#tidySoon(replica);
       // There is nothing to take over from any more: the others fill it.
       if (replica.isFilling && !this.#parts.isSplitOff(replica.group)) replica.isFilling = false;
       if (!replica.isComplete) continue;
       for (const key of state.takeUnended()) replica.write(ENDKEY, makeArgs([ENDKEY.name, key]), ignore);
     }
+  }
+
+  #tidySoon(replica: EventualReplica): void {
+    this.#parts.background.add(() => this.#tidy(replica), replica);
+  }
+
+  #tidy(replica: EventualReplica): void {
+    if (this.#isStopped || this.get(replica.group) !== replica) return;
+    const { state } = replica;
+    // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
+    const expired = this.isTimeSure() ? state.expire(this.nowMs(), EXPIRED_AT_ONCE) : 0;
+    state.hints.dropExcess();
+    if (expired === EXPIRED_AT_ONCE || state.hints.hasExcess) this.#tidySoon(replica);
   }
 
   onCheckpointed(): void {
@@ -125,7 +140,7 @@ export class EventualReplicas implements ReplicaHost {
 
   /** No more sweeps come: what the last has begun is left. */
   stop(): void {
-    this.#expiry.cancel();
+    this.#isStopped = true;
   }
 
   async close(): Promise<void> {

@@ -182,6 +182,10 @@ export class EventualState {
     return this.#live;
   }
 
+  get hasExpiries(): boolean {
+    return !this.#store.isEmpty("expiry");
+  }
+
   /** Records with a deleted or expired base. */
   get tombstones(): number {
     return this.#tombstones;

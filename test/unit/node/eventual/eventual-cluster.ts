@@ -12,10 +12,11 @@ export interface EventualCluster {
   readonly keyspace: KeyspaceId;
 }
 
-/** The keyspace `sessions` has 3 partitions. */
+/** The keyspace is named `sessions`. */
 export async function eventualCluster(
   replicas: number,
   options: Partial<SimClusterOptions> = {},
+  partitions = 3,
 ): Promise<EventualCluster> {
   const cluster = await startedCluster(options);
   let keyspace: KeyspaceId | undefined;
@@ -24,7 +25,7 @@ export async function eventualCluster(
     consistency: "eventual",
     storage: "disk",
     replicas,
-    partitions: 3,
+    partitions,
   } as const;
   cluster.nodes[0].node?.createKeyspace(made).then(
     ({ id }) => {

@@ -15,6 +15,7 @@ import { BatchWriter } from "../../../../src/eventual/batch.js";
 import type { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas/replicas.js";
+import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
 import type { StorageLag } from "../../../../src/node/replication/checkpoints.js";
 
 export const GROUP = groupId(7);
@@ -75,6 +76,7 @@ export class LoneEventual {
     this.store = await this.engine.openGroup(GROUP);
     this.replicas = new EventualReplicas({
       clock: process.clock,
+      background: new BackgroundWork(process.clock),
       log: this.#log,
       hintsMax: this.#options.hintsMax ?? 1_000,
       events: {
@@ -110,6 +112,12 @@ export class LoneEventual {
   async pass(timeMs = 50): Promise<void> {
     await this.world.run(timeMs, () => false);
     this.#note();
+  }
+
+  /** With the work that it leaves to the background. */
+  async sweep(): Promise<void> {
+    this.replicas.sweep();
+    await this.pass(1);
   }
 
   /** Somebody else on the node has something for the log. */

@@ -25,6 +25,7 @@ import { membershipOf } from "../../../../src/node/eventual/memberships.js";
 import type { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas/replicas.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
+import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
 import type { StoredValue } from "../../../../src/ports/storage-engine.js";
 import type { Transport } from "../../../../src/ports/transport.js";
 import {
@@ -69,6 +70,8 @@ export interface PartitionOptions {
   /** The first so many nodes hold the partition; all when absent. */
   readonly replicas?: number;
   readonly hintsMax?: number;
+  /** As `NodeOptions` has it. */
+  readonly turnMs?: number;
   readonly limits?: Partial<LinkLimits>;
   /** What the clock of a node shows too much. */
   readonly aheadMs?: (number: number) => number;
@@ -136,8 +139,10 @@ export class PartitionNode {
     this.#engine = new SimEngine("disk", this.durable, process);
     this.#log = new SimLog(this.durable, process, world);
     const { clock } = process;
+    const background = new BackgroundWork(clock, options.turnMs);
     this.replicas = new EventualReplicas({
       clock,
+      background,
       log: this.#log,
       hintsMax: options.hintsMax ?? 100_000,
       events: {
@@ -154,6 +159,7 @@ export class PartitionNode {
     });
     this.links = new EventualLinks({
       clock,
+      background,
       random: world.random.fork(),
       logger: {
         debug: () => undefined,
@@ -173,7 +179,7 @@ export class PartitionNode {
     });
     await this.#followMap();
     clock.every(SWEEP_MS, () => {
-      // Whatever goes, goes in a sweep: so it is known as what it was.
+      // Whatever goes, goes after a sweep: so it is known as what it was.
       this.partition.check();
       this.replicas.sweep();
       this.links.sweep();
@@ -272,6 +278,7 @@ export class PartitionNode {
       updateGreeting: () => undefined,
       flush: () => undefined,
       isUp: (peer) => this.partition.isUp(this.id, peer),
+      drain: () => true,
       hasRoom: () => true,
       ask: async () => await Promise.resolve([]),
       arrivedBytes: () => 0,

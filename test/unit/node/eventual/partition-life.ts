@@ -34,6 +34,7 @@ export class Life {
         ? { nodes: 5, replicas: random.pick([1, 2, 3, 3]) }
         : { nodes: random.pick([2, 3, 3, 3, 4]) }),
       hintsMax: random.pick([3, 20, 100_000]),
+      turnMs: seed % 2 === 0 ? 0 : 10,
       limits: {
         repairIntervalMs: random.pick([2_000, 600_000]),
         hintsMax: random.pick([10, 1_000_000]),

@@ -124,6 +124,7 @@ export class Peer {
       start: async () => undefined,
       setPeers: () => undefined,
       updateGreeting: () => undefined,
+      drain: () => true,
       hasRoom,
       send(to, parts) {
         const frame = concatBytes(parts);

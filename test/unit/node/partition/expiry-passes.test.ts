@@ -66,6 +66,10 @@ async function startWithDueKeys(t: TestContext, kind: string) {
   const callCount = () =>
     dueKeys.calls.reduce((sum, { result = [] }) => sum + result.length, 0) +
     expire.calls.reduce((sum, { result = 0 }) => sum + result, 0);
+  // An eventual key takes 20 µs.
+  const { clock } = sim.process!;
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  if (kind === "eventual") clock.monotonicMs = () => monotonicMs() + callCount() / 50;
   const context = newContext(kind === "strong" ? {} : { keyspace });
   const dueMs = `${Math.ceil(sim.node?.nowMs() ?? 0) + 1_000}`;
   for (let i = 0; i < 3_600; i += 1) {
@@ -76,10 +80,13 @@ async function startWithDueKeys(t: TestContext, kind: string) {
   return { cluster, callCount };
 }
 
-for (const kind of ["strong", "eventual"]) {
-  test(`keys of three ${kind} partitions that are due together go a thousand a turn`, async (t) => {
+for (const [kind, most] of [
+  ["strong", 1_000],
+  ["eventual", 272],
+] as const) {
+  test(`keys of three ${kind} partitions that are due together go ${most} a turn`, async (t) => {
     const { cluster, callCount } = await startWithDueKeys(t, kind);
-    assert.deepEqual(await mostInOneTurn(cluster, [{ callCount }], () => callCount() === 3_600), [1_000]);
+    assert.deepEqual(await mostInOneTurn(cluster, [{ callCount }], () => callCount() === 3_600), [most]);
   });
 }
 

@@ -8,6 +8,7 @@ import { EditableTree } from "../../../../src/collections/editable-tree.js";
 import { allocOwnBytes } from "../../../../src/core/bytes.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
+import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { commandEntry } from "../partition/partition-fixture.js";
@@ -161,14 +162,19 @@ test("nor before a new leader has committed an entry, which tells what earlier o
   await until(cluster, "all are ready", () => cluster.nodes.every(isReady));
 });
 
-test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => {
+test("backlogs get a quarter of the time that the foreground owes them, from 5 to 100 ms a turn", () => {
   let nowMs = 0;
   const timers: (() => void)[] = [];
   const givenMs: number[] = [];
-  const clock = { monotonicMs: () => nowMs, after: (_: number, run: () => void) => timers.push(run) };
+  const after = (_: number, run: () => void) => {
+    timers.push(run);
+    return () => undefined;
+  };
+  const clock = { monotonicMs: () => nowMs, after };
+  const background = new BackgroundWork(clock);
   const flushed = { flush: () => undefined };
   const events = { scheduleTurn: () => undefined, onProgress: () => undefined };
-  const parts = [{ clock, log: flushed, transport: flushed }, {}, events];
+  const parts = [{ clock, background, log: flushed, transport: flushed }, {}, events];
   const groups = new Groups(...(parts as unknown as ConstructorParameters<typeof Groups>));
   const applyUntil = (endMs: number): void => {
     givenMs.push(endMs - nowMs);
@@ -183,13 +189,16 @@ test("backlogs get as long as all else has had, from 5 to 100 ms a turn", () => 
     applyUntil,
   } as unknown as GroupReplica);
   groups.advance();
-  for (const othersMs of [1, 40, 500]) {
+  for (const othersMs of [1, 40, 2, 500, 0]) {
     nowMs += othersMs;
+    background.spend(() => {
+      nowMs += 30;
+    });
     timers.pop()?.();
     groups.advance();
     groups.advance();
   }
-  assert.deepEqual(givenMs, [5, 40, 100]);
+  assert.deepEqual(givenMs, [5, 10, 8, 100, 75]);
 });
 
 test("no more than 64 MiB of entries wait behind the one that is next", () => {

@@ -55,6 +55,7 @@ class Newcomer {
       },
       flush: silently,
       isUp: () => true,
+      drain: () => true,
       hasRoom: () => true,
       ask: async (address) => {
         const members = this.members.map((id, i) => ({ id, number: i + 1, address: `${id}:1` }));

@@ -383,14 +383,14 @@ test("what has expired is hidden at once, dropped when time is sure, and comes b
   await b.run("PEXPIRE", "k", "100000");
   await a.pass(300);
   assert.equal(a.read("GET", "k"), null);
-  a.replicas.sweep();
+  await a.sweep();
   assert.equal(a.replica.state.tombstones, 0);
   await a.pass(DROPPED_AFTER_MS);
   a.isTimeSure = false;
-  a.replicas.sweep();
+  await a.sweep();
   assert.equal(a.replica.state.tombstones, 0);
   a.isTimeSure = true;
-  a.replicas.sweep();
+  await a.sweep();
   assert.equal(a.replica.state.tombstones, 1);
   assert.equal(recordsOf(a.store).get("k")?.includes("value"), false);
   await sendWrites(b, a);
@@ -407,7 +407,7 @@ test("a counter that expires though its replica did not know of it goes once tha
   await sendWrites(b, a);
   for (const each of [a, b]) assert.equal(each.read("GET", "n"), "6");
   await a.pass(300 + DROPPED_AFTER_MS);
-  for (const each of [a, b]) each.replicas.sweep();
+  for (const each of [a, b]) await each.sweep();
   dropAll(a);
   assert.equal(a.replica.state.tombstones, 1);
   dropAll(b);
@@ -469,6 +469,7 @@ test("hints have every own write that was not forgotten, and never more than the
   assert.deepEqual([hints.from, hints.count], [18, 5]);
   assert.deepEqual(eventualStateProblems(lone.replica.state, lone.store), []);
   hints.forget(23);
+  await lone.sweep();
   assert.deepEqual([hints.from, hints.count, hints.storedBytes], [23, 0, 0]);
 });
 
