@@ -72,6 +72,8 @@ export const UNSAVED_BYTES_MAX = 64 * 1024 * 1024;
 const SKEW_MS = 100;
 const RESTART_MS = 300;
 const VALUE_BYTES_MAX = 1 << 20;
+/** Pipelined writes of any size wait for room. */
+const NARROW_WINDOW = { countedBytesMin: 1, ownBytesMax: 64, windowBytesMin: 1 };
 export const RESP_PORT = 6_380;
 
 export const REQUEST_TIMEOUT_MS = 2_500;
@@ -384,6 +386,7 @@ export class SimCluster {
         // With no time to spend, each group, each entry and each step of a heavy command has a turn of its own.
         turnMs: process.turnGapMs > 0 ? 0 : undefined,
         bulkRoundBytes: this.#options.seed % 5 === 3 ? 1 : undefined,
+        writeWindow: this.#options.seed % 5 === 3 ? NARROW_WINDOW : undefined,
         version: "test",
       },
       {

@@ -14,6 +14,7 @@ import { type ClusterMap, foundingMap } from "./cluster/map/cluster-map.js";
 import type { WeighingRules } from "./cluster/moves/weights.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import type { HomeRules } from "./replication/homes.js";
+import type { WindowSizes } from "./requests/dispatch/write-window.js";
 
 export interface NodeOptions extends Silences {
   /** The members before this node has read the map, itself included. */
@@ -47,6 +48,7 @@ export interface NodeOptions extends Silences {
   readonly turnMs?: number | undefined;
   /** Of snapshots, and of eventual records, so much is queued for a peer at a time. */
   readonly bulkRoundBytes?: number | undefined;
+  readonly writeWindow?: WindowSizes | undefined;
   /** What one entry of a log may answer and write before it stops (docs/adr/0049); left out: 4 MiB. */
   readonly batchBudgetBytes?: number | undefined;
   readonly version: string;

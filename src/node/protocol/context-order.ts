@@ -70,6 +70,8 @@ export interface DeferredCommand {
   /** What its arguments take while it waits. */
   readonly sizeBytes: number;
   start(): void;
+  /** It may start beside the others, but the node has no room for it yet, and will call `goOn`. */
+  isHeld?(): boolean;
   /** Whether it can be carried out as scripts are; `last`: of those that it would go with. Absent: it cannot. */
   mayBeScript?(last?: DeferredCommand): boolean;
   /** In place of `start`. */
@@ -93,6 +95,8 @@ export class ContextOrder {
   lastReplyBytes = 0;
   /** Of its latest write to an eventual keyspace. */
   lastWriteLevel: EventualLevel | undefined;
+  /** Of its writes that count in the node's window (requests/dispatch/write-window.ts). */
+  windowBytes = 0;
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;
@@ -313,6 +317,11 @@ export class ContextOrder {
       this.#behindReads = undefined;
       for (const run of behindReads) run();
     }
+    this.goOn();
+  }
+
+  /** Starts what may start now. */
+  goOn(): void {
     if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 
@@ -331,7 +340,7 @@ export class ContextOrder {
     this.#isPaused = false;
     this.#onResumed?.();
     this.#onResumed = undefined;
-    if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
+    this.goOn();
   }
 
   /** Whether the command may be under way beside those that are. */
@@ -392,6 +401,7 @@ export class ContextOrder {
         if (this.#asScripts === 0 && next !== this.#heldByRead) this.#joinReads(next);
         break;
       }
+      if (next.isHeld?.() === true) break;
       // What it has waited for may have timed out.
       if (kind !== next.kind && next.mayBeScript?.() !== true) {
         this.#asScripts = 0;

@@ -112,3 +112,8 @@ test("the snapshots of many partitions take turns, and no chunk is sent twice", 
   assert(waitMsMax < 450, `a frame waited for ${waitMsMax} ms`);
   assert(sentBytes < 13 * MIB, `${sentBytes} bytes`);
 });
+
+test("where a chunk takes longer than an election time-out, only the first few are sent twice", async () => {
+  const { sentBytes } = await sendSnapshots(1, 1_000, KIB);
+  assert(sentBytes < 11 * MIB, `${sentBytes} bytes`);
+});

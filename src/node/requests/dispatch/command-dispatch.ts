@@ -38,12 +38,14 @@ import { ScriptCompany } from "./script-company.js";
 import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
 import { WaitingCommand } from "./waiting-command.js";
 import { beginsRun, mayJoinRun, type Runner, WaitingRun } from "./waiting-run.js";
+import { type WindowSizes, WriteWindow } from "./write-window.js";
 
 export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
   readonly clock: Clock;
-  /** As `NodeOptions` has it. */
+  /** As `NodeOptions` has them. */
   readonly turnMs?: number | undefined;
+  readonly writeWindow?: WindowSizes | undefined;
   readonly keyspaces: Keyspaces;
   readonly router: Router;
   readonly reconciler: MapReconciler;
@@ -66,6 +68,7 @@ export class CommandDispatch {
   readonly #starter: CommandStarter;
   readonly #takeovers: ReplacedKeyspaces;
   readonly #breaks: ReadBreaks;
+  readonly #window: WriteWindow;
   readonly #unused: UnusedNumbers;
 
   constructor(parts: DispatchParts) {
@@ -76,11 +79,13 @@ export class CommandDispatch {
     this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
     this.#breaks = new ReadBreaks(parts.clock, parts.turnMs);
+    this.#window = new WriteWindow(parts.clock, parts.writeWindow);
     this.#starter = new CommandStarter({
       ...parts,
       takeovers: this.#takeovers,
       kinds: this.#kinds,
       breaks: this.#breaks,
+      window: this.#window,
     });
     this.#unused = new UnusedNumbers({
       clock: parts.clock,
@@ -101,13 +106,14 @@ export class CommandDispatch {
     return this.#takeovers.pending;
   }
 
-  /** No command waits for the next turn. */
+  /** No command waits for the next turn, or for room. */
   get isIdle(): boolean {
-    return this.#breaks.count === 0;
+    return this.#breaks.count === 0 && !this.#window.hasWaiting;
   }
 
   /** The node stops, and its requests are closed next. */
   close(): void {
+    this.#window.close();
     this.#breaks.close();
     this.#takeovers.close();
   }
@@ -143,7 +149,8 @@ export class CommandDispatch {
     if (route.eventual !== undefined && spec.access === "write") order.lastWriteLevel = route.eventual.write;
     const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
-    if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);
+    const slots = needsSlots ? slotsOf(spec, args) : NO_SLOTS;
+    if (!this.#window.holds(command) && order.tryStart(kind, slots)) this.#starter.start(command);
     else this.#defer(command, order);
   }
 

@@ -30,6 +30,7 @@ import { readBehindOthers } from "./read-behind-others.js";
 import type { ReadBreaks } from "./read-breaks.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ABSENT } from "./shown-versions.js";
+import type { WriteWindow } from "./write-window.js";
 
 export interface CommandStarterParts {
   readonly router: Pick<Router, "current">;
@@ -39,6 +40,7 @@ export interface CommandStarterParts {
   readonly kinds: CommandKinds;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly breaks: ReadBreaks;
+  readonly window: WriteWindow;
   /** Carries out the commands of eventual keyspaces. */
   readonly eventual: { start(command: PlacedCommand): void };
 }
@@ -56,11 +58,16 @@ export class CommandStarter implements ReadStarter {
     this.#takeovers = parts.takeovers;
   }
 
+  /** As `WriteWindow` has it. */
+  holds(command: PlacedCommand): boolean {
+    return this.#parts.window.holds(command);
+  }
+
   start(command: PlacedCommand): void {
     const { spec, route, context } = command;
     const mayHoldUpOthers = (route.eventual !== undefined || route.guarantee === "stale") && isTimed(spec);
     const beganMs = mayHoldUpOthers ? this.#parts.clock.monotonicMs() : 0;
-    this.#handOver(command);
+    this.#handOver(this.#parts.window.enter(command));
     if (mayHoldUpOthers && context.order !== undefined) this.#parts.breaks.noteRead(context.order, beganMs);
   }
 
@@ -245,7 +252,7 @@ export class CommandStarter implements ReadStarter {
 
   /** A command that was kept, and counts as a script (script-company.ts). */
   startAsScript(command: PlacedCommand): void {
-    this.#startScript(command);
+    this.#startScript(this.#parts.window.enter(command));
   }
 
   /** All that came before it is answered, but for other scripts. */

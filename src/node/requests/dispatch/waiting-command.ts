@@ -32,6 +32,10 @@ export class WaitingCommand implements DeferredCommand {
     this.#starter.startLater(this.#command);
   }
 
+  isHeld(): boolean {
+    return this.#starter.holds(this.#command);
+  }
+
   mayBeScript(last?: DeferredCommand): boolean {
     const beside = last instanceof WaitingCommand ? last.#command : undefined;
     this.#mayBeScript ??= this.#company.admits(this.#command, beside);
