@@ -3,17 +3,14 @@
  * nodes each: one on 127.0.0.1, where frames travel in plain text, one on an address of a network that exists only for
  * this run, as if its nodes were on machines of their own. 256 clients ask them in turn, first one, then the other.
  */
-import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
-import { findNamespaces } from "../../torture/machine/namespaces.js";
 import { cpuMs } from "../compare/processor.js";
 import { benchmarkArgs, benchmarkCommand, type RedisBenchmark, runBenchmark } from "../compare/redis.js";
+import { inOwnNetwork } from "../network/own-network.js";
 
 const OWN_ADDRESS = "10.77.0.1";
 const PASSWORD = "bench";
-/** Set in the process that has the network. */
-const INSIDE = "MINIKEY_BENCH_NETWORK";
 
 const { values } = parseArgs({
   options: { rounds: { type: "string", default: "40" }, requests: { type: "string", default: "30000" } },
@@ -79,15 +76,4 @@ async function run(): Promise<void> {
   });
 }
 
-if (process.env[INSIDE] === undefined) {
-  const namespaces = findNamespaces();
-  if (!("command" in namespaces)) throw new Error(`there is no network for it: ${namespaces.reason}`);
-  const network = `ip link set lo up; ip addr add ${OWN_ADDRESS}/32 dev lo; exec "$@"`;
-  const [unshare, ...ways] = namespaces.command;
-  const again = [process.execPath, process.argv[1], ...process.argv.slice(2)];
-  const { status } = spawnSync(unshare, [...ways, "sh", "-ec", network, "sh", ...again], {
-    stdio: "inherit",
-    env: { ...process.env, [INSIDE]: "yes" },
-  });
-  process.exitCode = status ?? 1;
-} else await run();
+await inOwnNetwork(`ip addr add ${OWN_ADDRESS}/32 dev lo`, run);

@@ -17,6 +17,7 @@ import { isPublic } from "../../src/node/cluster/map/split-map.js";
 import { isPlacementSettled } from "../../src/node/cluster/moves/placement-planner.js";
 import { MinikeyNode } from "../../src/node/node.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
+import { WINDOW_SIZES } from "../../src/node/requests/dispatch/write-window.js";
 import type { Logger } from "../../src/ports/logger.js";
 import { Connections } from "../../src/server/resp/connections.js";
 import { Ring } from "../../src/sharding/ring.js";
@@ -72,8 +73,8 @@ export const UNSAVED_BYTES_MAX = 64 * 1024 * 1024;
 const SKEW_MS = 100;
 const RESTART_MS = 300;
 const VALUE_BYTES_MAX = 1 << 20;
-/** Pipelined writes of any size wait for room. */
-const NARROW_WINDOW = { countedBytesMin: 1, ownBytesMax: 64, windowBytesMin: 1 };
+/** Writes of any size wait for room. */
+const NARROW_WINDOW = { ...WINDOW_SIZES, countedBytesMin: 1, roundBytes: 64, passingBytesMax: 32 };
 export const RESP_PORT = 6_380;
 
 export const REQUEST_TIMEOUT_MS = 2_500;

@@ -55,6 +55,10 @@ export class PeerProgress {
     return this.#isUp;
   }
 
+  get writesUnderWay(): number {
+    return this.sent - this.acked;
+  }
+
   onUp(): void {
     this.#isUp = true;
     this.#isHeard = false;

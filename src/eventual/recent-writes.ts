@@ -33,10 +33,10 @@ export class RecentWrites {
     else this.#ranges = [];
   }
 
-  /** All writes after `after` up to the last one; undefined when they are not here. None is kept. */
+  /** All writes after `after` up to the last one; undefined when they are not here. None is kept, unless it is for one further behind. */
   take(self: ReplicaId, after: number): OwnRange | undefined {
     const [from, upTo, ranges] = [this.#after, this.#upTo, this.#ranges];
-    this.#beginAfter(upTo);
+    if (after >= from) this.#beginAfter(upTo);
     if (after !== from || ranges.length === 0) return undefined;
     const writer = new BatchWriter();
     for (const each of ranges) writer.recordsOf(each.batch, each.upTo - each.after);

@@ -18,7 +18,7 @@ import { type LogIndex, logIndex, type ReplicaId } from "../core/ids.js";
 export const NOT_BEHIND: LogIndex = logIndex(-1);
 
 /** The tick of what has not happened. */
-const NEVER = Number.NEGATIVE_INFINITY;
+export const NEVER = Number.NEGATIVE_INFINITY;
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
@@ -72,7 +72,7 @@ export interface OutgoingSnapshot {
   tick: number;
   /** For how many election time-outs an answer is waited for. */
   timeouts: number;
-  /** The chunk under way has been sent more than once. */
+  /** The chunk under way is sent more than once: the time of its answer says nothing. */
   isResent: boolean;
 }
 
@@ -133,7 +133,10 @@ export class Progress {
     if (this.snapshot === undefined) {
       this.becomeProbe();
       this.paused = true;
-    } else if (this.snapshot.phase === "sent") this.snapshot.tick = NEVER;
+    } else if (this.snapshot.phase === "sent") {
+      this.snapshot.tick = NEVER;
+      this.snapshot.isResent = true;
+    }
   }
 
   becomeProbe(): void {

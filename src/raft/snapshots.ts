@@ -21,7 +21,7 @@ import { assert } from "../core/assert.js";
 import type { Bytes } from "../core/bytes.js";
 import type { ReplicaId } from "../core/ids.js";
 import { acknowledge, followLeader } from "./follower.js";
-import { isSameSnapshot, type Progress } from "./progress.js";
+import { isSameSnapshot, NEVER, type Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
 
 type Chunk = Extract<Message, { type: "snapshot" }>;
@@ -74,8 +74,8 @@ export function resendChunk(replica: Replica, member: Progress): void {
   requestChunk(replica, member);
   if (snapshot?.phase !== "sent" || replica.ticks - snapshot.tick < snapshot.timeouts * electionTicks) return;
   if (!member.isRecentlyActive(replica.ticks, electionTicks) || snapshot.chunk === undefined) return;
+  if (snapshot.tick !== NEVER) snapshot.timeouts = Math.min(2 * snapshot.timeouts, TIMEOUTS_MAX);
   snapshot.tick = replica.ticks;
-  snapshot.timeouts = Math.min(2 * snapshot.timeouts, TIMEOUTS_MAX);
   snapshot.isResent = true;
   replica.send(snapshot.chunk);
 }

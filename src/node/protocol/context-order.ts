@@ -70,8 +70,8 @@ export interface DeferredCommand {
   /** What its arguments take while it waits. */
   readonly sizeBytes: number;
   start(): void;
-  /** It may start beside the others, but the node has no room for it yet, and will call `goOn`. */
-  isHeld?(): boolean;
+  /** It may start beside the others. True when the node has no room for it yet, and will call `goOn`. */
+  waitForRoom?(order: ContextOrder): boolean;
   /** Whether it can be carried out as scripts are; `last`: of those that it would go with. Absent: it cannot. */
   mayBeScript?(last?: DeferredCommand): boolean;
   /** In place of `start`. */
@@ -401,7 +401,7 @@ export class ContextOrder {
         if (this.#asScripts === 0 && next !== this.#heldByRead) this.#joinReads(next);
         break;
       }
-      if (next.isHeld?.() === true) break;
+      if (next.waitForRoom?.(this) === true) break;
       // What it has waited for may have timed out.
       if (kind !== next.kind && next.mayBeScript?.() !== true) {
         this.#asScripts = 0;

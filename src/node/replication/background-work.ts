@@ -1,6 +1,6 @@
 /**
- * Work that comes in bulk and can wait for a turn, as that of a replica that catches up (docs/adr/0050). It has one share of the
- * node's time, however many partitions have some: as much as the *foreground* has, which is all else.
+ * Work that comes in bulk and can wait for a turn, as that of a replica that catches up (docs/adr/0050). Steps have one share of
+ * the node's time, however many partitions have some: as much as the *foreground* has, which is all that has no share.
  */
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import { TURN_MS, TurnShare } from "./turn-share.js";
@@ -54,7 +54,7 @@ export class BackgroundWork {
   }
 
   #awaitTurn(): void {
-    this.#share.await();
+    this.#share.beginWait();
     this.#cancelTurn = this.#clock.after(0, () => {
       const endMs = this.#clock.monotonicMs() + this.#share.takeMs();
       this.spend(() => this.#runUntil(endMs));

@@ -217,7 +217,7 @@ export class Groups implements GroupHost {
 
   #awaitBacklogTurn(): void {
     this.#backlogTurn = "awaited";
-    this.#backlogShare.await();
+    this.#backlogShare.beginWait();
     this.#clock.after(0, () => {
       this.#backlogTurn = "due";
       this.#events.scheduleTurn();

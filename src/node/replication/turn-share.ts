@@ -20,7 +20,7 @@ export class TurnShare {
   }
 
   /** The work waits from now on. */
-  await(): void {
+  beginWait(): void {
     this.#sinceMs = this.#foregroundMs();
   }
 

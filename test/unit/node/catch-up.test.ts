@@ -4,6 +4,8 @@ import { type TestContext, test } from "node:test";
 import { type ClientLevels, newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { PartitionTrees } from "../../../src/node/eventual/links/partition-trees.js";
+import { MergePace } from "../../../src/node/eventual/replicas/merge-pace.js";
+import { EventualReplica } from "../../../src/node/eventual/replicas/replica.js";
 import { EventualState } from "../../../src/node/eventual/replicas/state.js";
 import { eventualCluster } from "./eventual/eventual-cluster.js";
 import { ask, mostInOneTurn, pass, startedCluster, until } from "./scenario.js";
@@ -72,7 +74,7 @@ function slowLookups(t: TestContext, nodes: readonly SimNode[]) {
 }
 
 for (const way of ["hints", "trees"]) {
-  test(`eventual records are read and merged a few hundred a turn, by ${way}`, async (t) => {
+  test(`eventual records are read and merged at most 1,500 a turn, by ${way}`, async (t) => {
     const { cluster, keyspace } = await eventualCluster(3, {}, 12);
     await writeWithoutLast(cluster, 12_000, "v", { keyspace });
     const [first, , last] = cluster.nodes;
@@ -81,8 +83,13 @@ for (const way of ["hints", "trees"]) {
     cluster.startSoon(last);
     await until(cluster, "it runs", () => last.process?.isAlive === true);
     const lookups = slowLookups(t, cluster.nodes.slice(way === "trees" ? 1 : 0));
+    const reads = t.mock.method(EventualState.prototype, "keysOfLeaf").mock;
     const [most] = await mostInOneTurn(cluster, [lookups], () => countKeys() === 12_000);
     assert(most <= 1_500, `${most} records in one turn`);
+    assert(
+      reads.calls.every(({ stack }) => stack.stack?.includes("background-work")),
+      "leaves are read in steps",
+    );
   });
 }
 
@@ -95,6 +102,32 @@ test("hints leave a round at a time, and no trees are compared while they come",
   await until(cluster, "it has all keys", () => countKeys() === 1_200);
   assert(lines.waitMsMax < 1_300, `a frame waited for ${lines.waitMsMax} ms`);
   assert.equal(comparisons.callCount(), 0);
+});
+
+test("no more than 32,768 writes and a range a partition are under way to one node", async (t) => {
+  const { cluster, keyspace } = await eventualCluster(3, { storage: "model" });
+  await writeWithoutLast(cluster, 36_000, "v", { keyspace });
+  t.mock.method(MergePace.prototype, "admit", () => undefined);
+  const ranges = t.mock.method(EventualReplica.prototype, "take").mock;
+  cluster.startSoon(cluster.nodes[2]);
+  await pass(cluster, 2_000);
+  const writes = 256 * ranges.callCount();
+  assert(writes >= 32_768 && writes <= 32_768 + 3 * 256, `${writes} writes`);
+});
+
+test("where a line carries less than is written, each partition has its turn", async (t) => {
+  const { cluster, keyspace } = await eventualCluster(2, { nodes: 2, replicas: 2, storage: "model" }, 64);
+  const [first, second] = cluster.nodes;
+  await pass(cluster, 1_000);
+  cluster.world.network.setBandwidth(first.id, second.id, 4 * KIB);
+  const ranges = t.mock.method(EventualReplica.prototype, "take").mock;
+  const context = newContext({ keyspace });
+  for (let i = 1; i <= 6_500; i += 1) {
+    cluster.submissions.submit(first, ["SET", `key${i}`, LARGE.slice(4 * KIB)], context, () => undefined);
+    if (i % 26 === 0) await pass(cluster, 20);
+    if (i === 3_000) ranges.resetCalls();
+  }
+  assert.equal(new Set(ranges.calls.map((call) => call.this)).size, 64);
 });
 
 async function sendSnapshots(partitions: number, keys: number, bytesAMs: number) {

@@ -4,7 +4,14 @@
  */
 import { ByteReader } from "../../../codec/byte-reader.js";
 import type { Bytes } from "../../../core/bytes.js";
-import { type GroupId, type KeyspaceId, keyspaceOf, type NodeId, type ReplicaId } from "../../../core/ids.js";
+import {
+  type GroupId,
+  type KeyspaceId,
+  keyspaceOf,
+  memberNumberOf,
+  type NodeId,
+  type ReplicaId,
+} from "../../../core/ids.js";
 import type { Membership } from "../../../eventual/membership.js";
 import { decodeSync, encodeSync, type SyncMessage } from "../../../eventual/sync-message.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -249,11 +256,20 @@ export class EventualLinks implements LinkHost, Copies {
     return frame.reduce((sum, part) => sum + part.length, 0);
   }
 
-  admitsRange(group: GroupId, to: ReplicaId): boolean {
+  isLineFree(to: ReplicaId): boolean {
     const node = this.#parts.nodeOf(to);
-    if (node === undefined || this.#ranges.isOpen(node)) return true;
-    this.#ranges.whenOpen(node, group, () => this.wake(group));
-    return false;
+    return node === undefined || this.#ranges.isOpen(node);
+  }
+
+  whenLineIsFree(links: Peers, to: ReplicaId, step: Step): void {
+    const node = this.#parts.nodeOf(to);
+    if (node !== undefined) this.#ranges.whenOpen(node, step, () => this.inBackground(links, step));
+  }
+
+  writesUnderWay(to: ReplicaId): number {
+    let count = 0;
+    for (const links of this.#links.values()) count += links.writesUnderWayTo(memberNumberOf(to));
+    return count;
   }
 
   isUp(replica: ReplicaId): boolean {

@@ -11,7 +11,7 @@
  */
 
 import type { Bytes } from "../../../core/bytes.js";
-import type { ReplicaId } from "../../../core/ids.js";
+import { memberNumberOf, type ReplicaId } from "../../../core/ids.js";
 import { Comparisons } from "../../../eventual/comparisons.js";
 import { type Membership, NO_MEMBERS } from "../../../eventual/membership.js";
 import { judgeRange, PeerProgress } from "../../../eventual/peer-progress.js";
@@ -35,6 +35,9 @@ const COMPLAIN_MS = 500;
 /** Hand-off: of one range. */
 const RANGE_HINTS_MAX = 256;
 const RANGE_BYTES = 128 * 1024;
+/** Under way to one node: of all partitions, and what each may have beyond that. */
+const NODE_WRITES_MAX = 32_768;
+const PARTITION_WRITES_MIN = 256;
 
 interface Peer {
   readonly id: ReplicaId;
@@ -227,7 +230,7 @@ export class PartitionLinks implements Peers {
       const isSent =
         (isHasty || this.#isDue(peer)) &&
         peer.progress.streams(after) &&
-        this.#host.admitsRange(this.replica.group, peer.id) &&
+        this.#host.isLineFree(peer.id) &&
         this.#sendRange(peer, batch, upTo, nowMs);
       if (!isSent) isLeft = true;
     }
@@ -354,14 +357,28 @@ export class PartitionLinks implements Peers {
     let range: OwnRange | undefined;
     for (const peer of this.#peers.values()) {
       const after = peer.progress.behind(own);
-      if (after === undefined) continue;
+      if (after === undefined || after < state.hints.from || this.#hasEnough(peer)) continue;
       if (!isHasty && !this.#isDue(peer)) this.#host.flushTimer.await(this.replica.group);
-      else if (after >= state.hints.from && this.#host.admitsRange(this.replica.group, peer.id)) {
+      else if (!this.#host.isLineFree(peer.id)) this.#host.whenLineIsFree(this, peer.id, this.#handOff);
+      else {
         if (range?.after !== after) range = rangeAfter(after);
         if (range === undefined) this.inBackground(this.#handOff);
         else this.#sendPart(peer, range, own);
       }
     }
+  }
+
+  /** Until it has merged some: what else it is sent waits behind them. */
+  #hasEnough({ id, progress }: Peer): boolean {
+    return (
+      progress.writesUnderWay >= PARTITION_WRITES_MIN && this.#host.writesUnderWay(id) >= NODE_WRITES_MAX
+    );
+  }
+
+  writesUnderWayTo(member: number): number {
+    for (const { id, progress } of this.#peers.values())
+      if (memberNumberOf(id) === member) return progress.writesUnderWay;
+    return 0;
   }
 
   #sendPart(peer: Peer, { batch, upTo }: OwnRange, own: number): void {

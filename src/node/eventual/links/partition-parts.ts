@@ -77,8 +77,12 @@ export interface LinkHost {
   readonly flushTimer: FlushTimer;
   /** Returns the bytes sent; 0 when the replica cannot be reached, or too much waits for it. */
   send(group: GroupId, from: ReplicaId, to: ReplicaId, message: SyncMessage): number;
-  /** False while ranges wait before the connection: the group is woken once they have left. */
-  admitsRange(group: GroupId, to: ReplicaId): boolean;
+  /** False while ranges wait before the connection to its node. */
+  isLineFree(to: ReplicaId): boolean;
+  /** As `inBackground`, once they have left: so partitions keep their order. */
+  whenLineIsFree(links: Peers, to: ReplicaId, step: Step): void;
+  /** To its node, of all partitions. */
+  writesUnderWay(to: ReplicaId): number;
   /** Whether frames may reach it. */
   isUp(replica: ReplicaId): boolean;
   /** Calls `flush` of the partition's links at the end of this turn. */

@@ -13,8 +13,9 @@ const BYTES_A_WEIGHT = 2 * 1024;
 /** What a weight is taken to cost before anything is measured; and at least, as the next keys may lie on disk. */
 const FIRST_COST_MS = 0.02;
 const COST_MS_MIN = 0.002;
-/** The cost is the mean of so much. */
+/** The cost is the mean of so much; it rises by a factor at most, as the process may have been paused. */
 const MEASURED_WEIGHT = 512;
+const COST_RISE_MAX = 4;
 /** Of the foreground's time: several other nodes may each write as much as this one. */
 const SHARE_TIMES = 2;
 
@@ -46,8 +47,8 @@ export class MergePace {
     this.#share = background.newShare(SHARE_TIMES);
   }
 
-  await(intake: Intake): void {
-    if (this.#line.size === 0) this.#share.await();
+  enqueue(intake: Intake): void {
+    if (this.#line.size === 0) this.#share.beginWait();
     this.#line.add(intake);
   }
 
@@ -55,7 +56,7 @@ export class MergePace {
   admit(): void {
     if (this.#line.size === 0) return;
     let leftMs = this.#share.takeMs();
-    this.#share.await();
+    this.#share.beginWait();
     for (const intake of this.#line) {
       this.#line.delete(intake);
       if (!intake.hasTaken) continue;
@@ -70,7 +71,8 @@ export class MergePace {
     this.#measuredMs += this.#background.spend(merge);
     this.#measuredWeight += weight;
     if (this.#measuredWeight < MEASURED_WEIGHT) return;
-    this.#costMs = Math.max(this.#measuredMs / this.#measuredWeight, COST_MS_MIN);
+    const meanMs = Math.max(this.#measuredMs / this.#measuredWeight, COST_MS_MIN);
+    this.#costMs = Math.min(meanMs, COST_RISE_MAX * this.#costMs);
     this.#measuredMs = 0;
     this.#measuredWeight = 0;
   }

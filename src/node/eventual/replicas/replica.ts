@@ -16,10 +16,17 @@
  */
 
 import type { Configuration, Entry, EntryKind } from "../../../codec/raft-types.js";
+import { ENDKEY } from "../../../commands/listing/internal.js";
 import { OK, type Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import { runCommand } from "../../../commands/run.js";
-import type { Args, CommandSpec, EventRecorder, KeyValueView } from "../../../commands/types.js";
+import {
+  type Args,
+  type CommandSpec,
+  type EventRecorder,
+  type KeyValueView,
+  makeArgs,
+} from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
 import { allocOwnBytes, type Bytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
@@ -83,6 +90,8 @@ export interface ReplicaHost {
 
 /** On the way to the disk. Beyond, nothing more is taken. */
 const UNDERWAY_BYTES_MAX = 64 * 1024 * 1024;
+/** With so many batches waiting, a repair would come too late for the next read, which sends another. */
+const REPAIRED_BEHIND_MAX = 1024;
 /** A batch of so many bytes is closed, and the next one begun. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 
@@ -258,7 +267,7 @@ export class EventualReplica implements CommandReplica, Intake {
   #take(taken: Taken): void {
     this.#taken.push(taken);
     this.#underwayBytes += taken.data.length;
-    this.#host.merges.await(this);
+    this.#host.merges.enqueue(this);
     this.#host.wake(this);
   }
 
@@ -281,7 +290,7 @@ export class EventualReplica implements CommandReplica, Intake {
    * meant for the one that was here before it.
    */
   repair(batch: Bytes): boolean {
-    if (!this.isComplete) return false;
+    if (!this.isComplete || this.#taken.length >= REPAIRED_BEHIND_MAX) return false;
     const known = this.#withoutStrangers(batch);
     return known !== undefined && this.take(known, ignore);
   }
@@ -341,12 +350,16 @@ export class EventualReplica implements CommandReplica, Intake {
 
   /** By a wrong clock, what is far ahead would go too early; and a copy may still have what was deleted. */
   get mayDropTombstones(): boolean {
-    return this.#host.isTimeSure() && !this.#host.isCopied(this.group);
+    return this.#host.isTimeSure() && !this.#host.isCopied(this.group) && this.hasRoom;
   }
 
   dropTombstones(mark: number, noted: VersionVector, countMax: number): boolean {
-    if (!this.mayDropTombstones) return true;
-    return this.state.dropTombstones(mark, noted, stampAt(this.#host.nowMs()), countMax);
+    assert(this.mayDropTombstones, "group %: tombstones may go", this.group);
+    const mayBeMore = this.state.dropTombstones(mark, noted, stampAt(this.#host.nowMs()), countMax);
+    const unended = this.state.takeUnended();
+    // What cannot be written now is found again in the next round.
+    if (this.isComplete) for (const key of unended) this.write(ENDKEY, makeArgs([ENDKEY.name, key]), ignore);
+    return mayBeMore;
   }
 
   /** What is durable here, as of `nowMs`; valid until the next write. */

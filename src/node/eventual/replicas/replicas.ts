@@ -1,6 +1,4 @@
 /** All replicas of eventual partitions on a node: wakes those with something to do, once a turn, and keeps them small. */
-import { ENDKEY } from "../../../commands/listing/internal.js";
-import { makeArgs } from "../../../commands/types.js";
 import { HybridClock } from "../../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -38,9 +36,6 @@ export interface ReplicasParts {
 }
 
 const EXPIRED_AT_ONCE = 128;
-
-/** What cannot be written now is asked for again in the next round. */
-const ignore = (): void => undefined;
 
 export class EventualReplicas implements ReplicaHost {
   readonly log: WriteAheadLog;
@@ -116,8 +111,6 @@ export class EventualReplicas implements ReplicaHost {
       if (state.hasExpiries || state.hints.hasExcess) this.#tidySoon(replica);
       // There is nothing to take over from any more: the others fill it.
       if (replica.isFilling && !this.#parts.isSplitOff(replica.group)) replica.isFilling = false;
-      if (!replica.isComplete) continue;
-      for (const key of state.takeUnended()) replica.write(ENDKEY, makeArgs([ENDKEY.name, key]), ignore);
     }
   }
 
@@ -131,7 +124,8 @@ export class EventualReplicas implements ReplicaHost {
     // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
     const expired = this.isTimeSure() ? state.expire(this.nowMs(), EXPIRED_AT_ONCE) : 0;
     state.hints.dropExcess();
-    if (expired === EXPIRED_AT_ONCE || state.hints.hasExcess) this.#tidySoon(replica);
+    const mayBeMore = expired === EXPIRED_AT_ONCE || state.hints.hasExcess;
+    if (mayBeMore && this.storageLag() === "none") this.#tidySoon(replica);
   }
 
   onCheckpointed(): void {

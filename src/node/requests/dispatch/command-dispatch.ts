@@ -11,6 +11,7 @@ import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Clock } from "../../../ports/clock.js";
+import type { Transport } from "../../../ports/transport.js";
 import type { Keyspaces } from "../../cluster/keyspaces.js";
 import type { Keyspace } from "../../cluster/map/cluster-map.js";
 import type { MapReconciler } from "../../cluster/map-reconciler.js";
@@ -43,6 +44,7 @@ import { type WindowSizes, WriteWindow } from "./write-window.js";
 export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
   readonly clock: Clock;
+  readonly transport: Transport;
   /** As `NodeOptions` has them. */
   readonly turnMs?: number | undefined;
   readonly writeWindow?: WindowSizes | undefined;
@@ -79,7 +81,8 @@ export class CommandDispatch {
     this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
     this.#breaks = new ReadBreaks(parts.clock, parts.turnMs);
-    this.#window = new WriteWindow(parts.clock, parts.writeWindow);
+    const peers = () => parts.reconciler.map.members.map(({ id }) => id).filter((id) => id !== parts.self);
+    this.#window = new WriteWindow({ ...parts, peers }, parts.writeWindow);
     this.#starter = new CommandStarter({
       ...parts,
       takeovers: this.#takeovers,
@@ -149,9 +152,19 @@ export class CommandDispatch {
     if (route.eventual !== undefined && spec.access === "write") order.lastWriteLevel = route.eventual.write;
     const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
-    const slots = needsSlots ? slotsOf(spec, args) : NO_SLOTS;
-    if (!this.#window.holds(command) && order.tryStart(kind, slots)) this.#starter.start(command);
+    if (this.#window.mustWait(command, order)) this.#deferForRoom(command, order);
+    else if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);
     else this.#defer(command, order);
+  }
+
+  #deferForRoom(command: PlacedCommand, order: ContextOrder): void {
+    const { refusal } = this.#window;
+    if (refusal !== undefined) {
+      command.sink.onReply(refusal);
+      return;
+    }
+    this.#defer(command, order);
+    this.#window.enqueue(order);
   }
 
   #defer(command: PlacedCommand, order: ContextOrder): void {

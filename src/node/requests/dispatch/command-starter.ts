@@ -46,28 +46,25 @@ export interface CommandStarterParts {
 }
 
 export class CommandStarter implements ReadStarter {
+  readonly window: WriteWindow;
   readonly #parts: CommandStarterParts;
   readonly #requests: Requests;
   readonly #coordinator: Coordinator;
   readonly #takeovers: ReplacedKeyspaces;
 
   constructor(parts: CommandStarterParts) {
+    this.window = parts.window;
     this.#parts = parts;
     this.#requests = parts.requests;
     this.#coordinator = parts.coordinator;
     this.#takeovers = parts.takeovers;
   }
 
-  /** As `WriteWindow` has it. */
-  holds(command: PlacedCommand): boolean {
-    return this.#parts.window.holds(command);
-  }
-
   start(command: PlacedCommand): void {
     const { spec, route, context } = command;
     const mayHoldUpOthers = (route.eventual !== undefined || route.guarantee === "stale") && isTimed(spec);
     const beganMs = mayHoldUpOthers ? this.#parts.clock.monotonicMs() : 0;
-    this.#handOver(this.#parts.window.enter(command));
+    this.#handOver(this.window.enter(command));
     if (mayHoldUpOthers && context.order !== undefined) this.#parts.breaks.noteRead(context.order, beganMs);
   }
 
@@ -252,7 +249,7 @@ export class CommandStarter implements ReadStarter {
 
   /** A command that was kept, and counts as a script (script-company.ts). */
   startAsScript(command: PlacedCommand): void {
-    this.#startScript(this.#parts.window.enter(command));
+    this.#startScript(this.window.enter(command));
   }
 
   /** All that came before it is answered, but for other scripts. */

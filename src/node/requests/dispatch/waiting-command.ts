@@ -32,8 +32,11 @@ export class WaitingCommand implements DeferredCommand {
     this.#starter.startLater(this.#command);
   }
 
-  isHeld(): boolean {
-    return this.#starter.holds(this.#command);
+  waitForRoom(order: ContextOrder): boolean {
+    const { window } = this.#starter;
+    if (!window.mustWait(this.#command, order)) return false;
+    window.enqueue(order);
+    return true;
   }
 
   mayBeScript(last?: DeferredCommand): boolean {

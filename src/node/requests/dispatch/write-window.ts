@@ -1,55 +1,57 @@
 /**
- * Bounds the bytes of large writes that a node has under way to about what it gets answered in a moment (docs/adr/0050). More would
- * only queue up between the nodes, where they run out of time and hold up heartbeats. The rest wait in their contexts, which take
- * turns; a request's time has not begun there.
+ * Starts large writes no faster than this node's connections to its peers carry them (docs/adr/0050). More would only queue up
+ * there, run out of time, and hold up heartbeats. The rest wait in their contexts, which take turns; a request's time has not begun.
+ *
+ * Writes start in rounds. A round that is full ends in a later turn, once the system has taken all that was queued for the peers.
+ * While less than a round is unanswered nothing waits: a majority may well be faster than the slowest peer.
  */
 import { MinikeyError } from "../../../core/errors.js";
+import type { NodeId } from "../../../core/ids.js";
 import type { CancelTimer, Clock } from "../../../ports/clock.js";
+import type { Transport } from "../../../ports/transport.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
-import type { ReplySink } from "../../protocol/database.js";
+import { releasing } from "../../protocol/pending.js";
 import type { PlacedCommand } from "./placed-command.js";
 
 export interface WindowSizes {
   /** Smaller writes are not counted. */
   readonly countedBytesMin: number;
-  /** So much each context may have under way, whatever others have. */
-  readonly ownBytesMax: number;
-  readonly windowBytesMin: number;
+  readonly roundBytes: number;
+  /** A context with no more under way passes those that wait, as long as all who have passed have less than a round. */
+  readonly passingBytesMax: number;
+  /** Of all that the waiting contexts keep. */
+  readonly waitingBytesMax: number;
 }
 
-const SIZES: WindowSizes = {
+export const WINDOW_SIZES: WindowSizes = {
   countedBytesMin: 1024,
-  ownBytesMax: 128 * 1024,
-  windowBytesMin: 2 * 1024 * 1024,
+  roundBytes: 2 * 1024 * 1024,
+  passingBytesMax: 128 * 1024,
+  waitingBytesMax: 512 * 1024 * 1024,
 };
-/** Above a round trip between continents, and below an election time-out. */
-const PERIOD_MS = 300;
-/** A write that takes longer waits for something else, as a lock or a leader, and counts no more. */
-const COUNTED_MS = 2_000;
 
-interface Counted {
-  readonly sizeBytes: number;
-  readonly order: ContextOrder;
-  readonly untilMs: number;
+export interface WindowHost {
+  readonly clock: Pick<Clock, "after">;
+  readonly transport: Pick<Transport, "drain">;
+  peers(): readonly NodeId[];
 }
 
 export class WriteWindow {
-  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly #host: WindowHost;
   readonly #sizes: WindowSizes;
-  /** The oldest first. */
-  readonly #counted = new Set<Counted>();
-  #countedBytes = 0;
-  readonly #line = new Set<ContextOrder>();
-  /** Answered since the period began, and in the one before. */
-  #answeredBytes = 0;
-  #answeredBeforeBytes = 0;
-  #periodBeganMs = 0;
-  #cancelLook: CancelTimer | undefined;
+  #roundBytes = 0;
+  #unansweredBytes = 0;
+  #passedBytes = 0;
+  /** In the order in which they came, with the bytes that each keeps; and their sum. */
+  readonly #line = new Map<ContextOrder, number>();
+  #waitingBytes = 0;
+  /** Set while the round is full. */
+  #cancelEnd: CancelTimer | undefined;
   #isStarting = false;
   #isClosed = false;
 
-  constructor(clock: Pick<Clock, "after" | "monotonicMs">, sizes = SIZES) {
-    this.#clock = clock;
+  constructor(host: WindowHost, sizes = WINDOW_SIZES) {
+    this.#host = host;
     this.#sizes = sizes;
   }
 
@@ -57,35 +59,42 @@ export class WriteWindow {
     return this.#line.size > 0;
   }
 
-  /** True when the command may not start yet: its context is told when to try again. */
-  holds(command: PlacedCommand): boolean {
-    if (this.#countedBytes < this.#sizes.windowBytesMin) return false;
-    const sizeBytes = this.#sizeOf(command);
-    const { order } = command.context;
-    if (sizeBytes === 0 || order === undefined || this.#hasRoom()) return false;
-    if (order.windowBytes + sizeBytes <= this.#sizes.ownBytesMax) return false;
-    this.#line.add(order);
-    this.#lookSoon();
-    return true;
+  mustWait(command: PlacedCommand, order: ContextOrder): boolean {
+    const sizeBytes = this.#hasRoom ? 0 : this.#sizeOf(command);
+    if (sizeBytes === 0) return false;
+    const { passingBytesMax, roundBytes } = this.#sizes;
+    return order.windowBytes + sizeBytes > passingBytesMax || this.#passedBytes >= roundBytes;
+  }
+
+  /** Why no further write can wait. */
+  get refusal(): MinikeyError | undefined {
+    if (this.#waitingBytes < this.#sizes.waitingBytesMax) return undefined;
+    return new MinikeyError("OVERLOADED", "too many large writes are waiting on this node");
+  }
+
+  /** The context has deferred a write that must wait. It goes on when there is room. */
+  enqueue(order: ContextOrder): void {
+    this.#waitingBytes += order.keptBytes - (this.#line.get(order) ?? 0);
+    this.#line.set(order, order.keptBytes);
   }
 
   /** The command starts, as what is returned. */
   enter(command: PlacedCommand): PlacedCommand {
     const sizeBytes = this.#sizeOf(command);
     const { order } = command.context;
-    if (sizeBytes === 0 || order === undefined) return command;
-    const write = { sizeBytes, order, untilMs: this.#clock.monotonicMs() + COUNTED_MS };
-    this.#counted.add(write);
-    this.#countedBytes += sizeBytes;
-    order.windowBytes += sizeBytes;
-    return { ...command, sink: this.#sinkFor(write, command.sink) };
+    if (sizeBytes === 0 || order === undefined || this.#isClosed) return command;
+    return { ...command, sink: releasing(command.sink, this.#count(sizeBytes, order)) };
   }
 
-  /** The node stops: what waits is started while the replicas are open. */
+  /** The node stops: what waits is handed to the partitions, which refuse it as they close. */
   close(): void {
     this.#isClosed = true;
-    this.#cancelLook?.();
+    this.#cancelEnd?.();
     this.#startWaiting();
+  }
+
+  get #hasRoom(): boolean {
+    return Math.min(this.#roundBytes, this.#unansweredBytes) < this.#sizes.roundBytes || this.#isClosed;
   }
 
   /** 0 for a command that does not count. */
@@ -95,58 +104,53 @@ export class WriteWindow {
     return sizeBytes < this.#sizes.countedBytesMin ? 0 : sizeBytes;
   }
 
-  #sinkFor(write: Counted, sink: ReplySink): ReplySink {
-    return {
-      onOverdue: sink.onOverdue,
-      onReply: (reply) => {
-        sink.onReply(reply);
-        this.#followTime();
-        if (!(reply instanceof MinikeyError)) this.#answeredBytes += write.sizeBytes;
-        this.#uncount(write);
-        this.#startWaiting();
-      },
+  /** Returns what to call at the answer. */
+  #count(sizeBytes: number, order: ContextOrder): () => void {
+    const passedBytes = this.#hasRoom ? 0 : sizeBytes;
+    this.#passedBytes += passedBytes;
+    this.#unansweredBytes += sizeBytes;
+    order.windowBytes += sizeBytes;
+    this.#roundBytes += sizeBytes;
+    if (this.#roundBytes >= this.#sizes.roundBytes) this.#endRoundSoon();
+    return () => {
+      this.#passedBytes -= passedBytes;
+      this.#unansweredBytes -= sizeBytes;
+      order.windowBytes -= sizeBytes;
+      this.#startWaiting();
     };
   }
 
-  #uncount(write: Counted): void {
-    if (!this.#counted.delete(write)) return;
-    this.#countedBytes -= write.sizeBytes;
-    write.order.windowBytes -= write.sizeBytes;
+  /** Writes leave at the end of their turn, which one timer may come before. */
+  #endRoundSoon(): void {
+    const { clock } = this.#host;
+    this.#cancelEnd ??= clock.after(0, () => {
+      this.#cancelEnd = clock.after(0, () => this.#endRoundWhenDrained());
+    });
   }
 
-  #followTime(): void {
-    const passedMs = this.#clock.monotonicMs() - this.#periodBeganMs;
-    if (passedMs < PERIOD_MS) return;
-    this.#answeredBeforeBytes = (this.#answeredBytes * PERIOD_MS) / passedMs;
-    this.#answeredBytes = 0;
-    this.#periodBeganMs += passedMs;
-  }
-
-  #hasRoom(): boolean {
-    this.#followTime();
-    const windowBytes = Math.max(this.#sizes.windowBytesMin, this.#answeredBytes, this.#answeredBeforeBytes);
-    return this.#isClosed || this.#countedBytes < windowBytes;
+  #endRoundWhenDrained(): void {
+    let left = 1;
+    const onDrained = (): void => {
+      left -= 1;
+      if (left > 0) return;
+      this.#cancelEnd = undefined;
+      this.#roundBytes = 0;
+      this.#startWaiting();
+    };
+    for (const peer of this.#host.peers()) if (!this.#host.transport.drain(peer, onDrained)) left += 1;
+    onDrained();
   }
 
   /** What is answered as soon as it starts comes back in here: this loop goes on, and no other begins inside it. */
   #startWaiting(): void {
     if (this.#isStarting || !this.hasWaiting) return;
     this.#isStarting = true;
-    for (const order of this.#line) {
-      if (!this.#hasRoom()) break;
+    for (const [order, keptBytes] of this.#line) {
+      if (!this.#hasRoom) break;
       this.#line.delete(order);
+      this.#waitingBytes -= keptBytes;
       order.goOn();
     }
     this.#isStarting = false;
-  }
-
-  #lookSoon(): void {
-    this.#cancelLook ??= this.#clock.after(PERIOD_MS, () => {
-      this.#cancelLook = undefined;
-      const nowMs = this.#clock.monotonicMs();
-      for (const write of this.#counted) if (write.untilMs <= nowMs) this.#uncount(write);
-      this.#startWaiting();
-      if (this.hasWaiting) this.#lookSoon();
-    });
   }
 }

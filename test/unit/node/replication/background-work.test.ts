@@ -64,7 +64,7 @@ function endlessMerges(loop: Loop, batchMs: number): () => string {
       admitted.push(name);
       return 100;
     };
-    pace.await({ hasTaken: true, admitTaken });
+    pace.enqueue({ hasTaken: true, admitTaken });
   }
   return () => {
     pace.admit();
@@ -78,6 +78,18 @@ function endlessMerges(loop: Loop, batchMs: number): () => string {
 test("a write of the log takes as many batches of others as were merged in 5 ms, of each replica in turn", () => {
   const write = endlessMerges(new Loop(), 0.9);
   assert.deepEqual([write(), write(), write()], ["aba", "bab", "ababab"]);
+});
+
+test("a pause of the process within a merge raises what the next are expected to cost fourfold at most", () => {
+  const loop = new Loop();
+  const pace = new MergePace(loop.background);
+  let admitted = 0;
+  pace.measure(512, () => {
+    loop.nowMs += 1_000;
+  });
+  pace.enqueue({ hasTaken: true, admitTaken: () => Math.sign(++admitted) });
+  pace.admit();
+  assert.equal(admitted, 63);
 });
 
 test("merges get twice the foreground's time, and neither they nor steps count as that", () => {

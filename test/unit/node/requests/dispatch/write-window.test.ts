@@ -1,11 +1,13 @@
 /** Large writes wait where they are asked for, and not between the nodes (docs/adr/0050). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { WINDOW_SIZES } from "../../../../../src/node/requests/dispatch/write-window.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
-import { ask, keysApart, pass, pipeline, startedCluster, until } from "../../scenario.js";
+import { ask, keysApart, partitionOfKey, pass, pipeline, startedCluster, until } from "../../scenario.js";
 
 const KIB = 1024;
 const VALUE = "v".repeat(256 * KIB);
@@ -45,45 +47,79 @@ for (const [name, connections] of Object.entries(LOADS)) {
   });
 }
 
+test("nor where each of many connections has little", async () => {
+  const cluster = await clusterWithLines(6 * KIB);
+  const replies = listOf(300, (i) => pipeline(cluster, 0, [["SET", `key${i}`, VALUE.slice(0, 100 * KIB)]]));
+  await until(cluster, "all are answered", () => replies.flat().length === 300);
+  assert.deepEqual(replies.flat(), allOk(300));
+});
+
 test("connections take turns, and each keeps its order", async () => {
   const cluster = await clusterWithLines(6 * KIB);
   const long = pipeline(cluster, 0, sets(60));
   const short = pipeline(cluster, 0, [
     ["SET", "k", VALUE],
     ["APPEND", "k", "!"],
-    ["STRLEN", "k"],
   ]);
-  await until(cluster, "the short one is answered", () => short.length === 3);
-  assert.deepEqual(short.toSorted(), [VALUE.length + 1, VALUE.length + 1, "OK"]);
+  await until(cluster, "the short one is answered", () => short.length === 2);
+  assert.deepEqual(short, ["OK", VALUE.length + 1]);
   assert(long.length < 30, `after ${long.length} of the other`);
 });
 
-test("between far nodes with wide lines the window grows", async (t) => {
-  const cluster = await clusterWithLines(Number.POSITIVE_INFINITY, 20);
+test("a round starts in one turn; between far nodes with wide lines the next waits for no answer", async (t) => {
+  const cluster = await clusterWithLines(Number.POSITIVE_INFINITY, 100);
   const started = t.mock.method(Requests.prototype, "write").mock;
-  const replies = pipeline(cluster, 0, sets(100));
+  const replies = pipeline(cluster, 0, sets(40));
   assert.equal(started.callCount(), 8);
-  await until(cluster, "8 MiB are under way", () => started.callCount() - replies.length >= 32, 2_000);
+  await until(cluster, "one is answered", () => replies.length > 0);
+  assert.equal(started.callCount(), 40);
 });
 
-test("writes that are not answered make room after two seconds", async (t) => {
-  const cluster = await startedCluster();
-  const stuck = t.mock.method(Requests.prototype, "write", () => undefined).mock;
-  pipeline(cluster, 0, sets(8));
-  stuck.restore();
-  const replies = pipeline(cluster, 0, sets(1));
-  await until(cluster, "it is answered", () => replies.length === 1, 2_500);
+test("writes that wait for a dead replica hold up no others", async () => {
+  const cluster = await clusterWithLines(Number.POSITIVE_INFINITY);
+  cluster.crash(cluster.nodes[2]);
+  await pass(cluster, 3_000);
+  for (const words of sets(40)) {
+    cluster.submissions.submit(cluster.nodes[0], words, newContext({ writeLevel: "all" }), () => undefined);
+  }
+  const replies = pipeline(cluster, 0, [["SET", "other", VALUE]]);
+  await until(cluster, "it is answered", () => replies.length === 1, 300);
   assert.deepEqual(replies, ["OK"]);
 });
 
-test("a node that stops answers those that wait", async (t) => {
-  const cluster = await startedCluster();
-  const stuck = t.mock.method(Requests.prototype, "write", () => undefined).mock;
-  pipeline(cluster, 0, sets(8));
-  stuck.restore();
-  const replies = pipeline(cluster, 0, sets(3));
+test("nor does the line to a peer that no majority needs", async () => {
+  const cluster = await clusterWithLines(Number.POSITIVE_INFINITY);
+  const [first, , last] = cluster.nodes;
+  const own = first.node?.status().partitions.findIndex(({ leader }) => leader === first.id);
+  const key = keysApart(3, 3).find((each) => partitionOfKey(each, 3) === own) ?? assert.fail("it leads none");
+  cluster.world.network.setBandwidth(first.id, last.id, KIB / 10);
+  const replies = pipeline(
+    cluster,
+    0,
+    listOf(40, () => ["SET", key, VALUE]),
+  );
+  await until(cluster, "all are answered", () => replies.length === 40, 500);
+  assert.deepEqual(replies, allOk(40));
+});
+
+const codeOf = (reply: unknown): unknown => (reply instanceof MinikeyError ? reply.code : reply);
+
+test("beyond a bound on what waits, writes are refused until there is room again", async (t) => {
+  const { waitingBytesMax } = WINDOW_SIZES;
+  Object.assign(WINDOW_SIZES, { waitingBytesMax: 4 * VALUE.length });
+  t.after(() => Object.assign(WINDOW_SIZES, { waitingBytesMax }));
+  const cluster = await clusterWithLines(6 * KIB);
+  const replies = pipeline(cluster, 0, sets(14));
+  await until(cluster, "all are answered", () => replies.length === 14);
+  assert.deepEqual(replies.map(codeOf), ["OVERLOADED", "OVERLOADED", ...allOk(12)]);
+  assert.deepEqual(pipeline(cluster, 0, sets(12)), []);
+});
+
+test("a node that stops refuses those that still wait", async (t) => {
+  const cluster = await clusterWithLines(6 * KIB);
+  const replies = sets(100).map((words) => pipeline(cluster, 0, [words]));
   const onStopped = t.mock.fn();
   cluster.stop(cluster.nodes[0], onStopped);
   await until(cluster, "it has stopped", () => onStopped.mock.callCount() > 0);
-  assert.equal(replies.filter((reply) => reply === "OK" || reply instanceof MinikeyError).length, 3);
+  assert.deepEqual([...replies[0], ...replies[99]].map(codeOf), ["OK", "STOPPING"]);
 });

@@ -1,0 +1,129 @@
+/**
+ * `npm run bench -- network`: what others notice of a load, and of a node that catches up, where each of three nodes takes
+ * 100 Mbit/s from its peers. `--program FILE` measures another build's `minikey`. Needs Linux, and `tc` of iproute2.
+ */
+import { execFileSync } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import type { Redis } from "ioredis";
+import { type Cluster, withCluster } from "../../test/support/cluster.js";
+import { openIoredis } from "../compare/one-connection.js";
+import { runBenchmark } from "../compare/redis.js";
+import { inOwnNetwork } from "./own-network.js";
+
+const STRONG = 1;
+const EVENTUAL = 2;
+const POLL_MS = 50;
+const CATCH_UP_MS_MAX = 300_000;
+
+const { values: flags } = parseArgs({ options: { program: { type: "string" } } });
+
+/** Prepares a cluster, and returns what is watched. That tells how many of its writes have failed. */
+type Case = (cluster: Cluster) => Promise<() => Promise<number>>;
+
+const tc = (words: string): unknown => execFileSync("tc", words.split(" "));
+
+async function withNarrowLines<Result>({ nodes }: Cluster, run: () => Promise<Result>): Promise<Result> {
+  tc("qdisc add dev lo root handle 1: htb");
+  try {
+    for (const [i, { peerPort }] of nodes.entries()) {
+      tc(`class add dev lo parent 1: classid 1:${i + 1} htb rate 100mbit burst 128k quantum 60000`);
+      tc(`qdisc add dev lo parent 1:${i + 1} bfifo limit 256k`);
+      tc(`filter add dev lo parent 1: protocol ip u32 match ip dport ${peerPort} 0xffff flowid 1:${i + 1}`);
+    }
+    return await run();
+  } finally {
+    tc("qdisc del dev lo root");
+  }
+}
+
+async function withClient<Result>(
+  port: number,
+  db: number,
+  use: (client: Redis) => Promise<Result>,
+): Promise<Result> {
+  const connection = openIoredis(port, db);
+  try {
+    return await use(connection.client);
+  } finally {
+    connection.close();
+  }
+}
+
+async function countFailed(writes: readonly Promise<unknown>[]): Promise<number> {
+  return (await Promise.allSettled(writes)).filter(({ status }) => status === "rejected").length;
+}
+
+function load(keys: number, valueBytes: number): Case {
+  const value = Buffer.alloc(valueBytes);
+  const write = (client: Redis) =>
+    countFailed(Array.from({ length: keys }, (_, i) => client.set(`key${i}`, value)));
+  return (cluster) => Promise.resolve(() => withClient(cluster.node("n1").respPort, STRONG, write));
+}
+
+function catchUp(db: number, keys: number, valueBytes: number): Case {
+  return async (cluster) => {
+    const countOn = (id: string) => withClient(cluster.node(id).respPort, db, (client) => client.dbsize());
+    await cluster.stop("n3");
+    const writes = `--dbnum ${db} -t set -c 8 -P 32 -n ${keys} -r 1000000000 -d ${valueBytes}`;
+    await runBenchmark(cluster.node("n1").respPort, writes.split(" "));
+    const count = await countOn("n1");
+    return async () => {
+      const deadlineMs = Date.now() + CATCH_UP_MS_MAX;
+      cluster.startNode("n3");
+      await cluster.waitReady(["n3"], CATCH_UP_MS_MAX);
+      while ((await countOn("n3")) < count) {
+        if (Date.now() > deadlineMs) throw new Error("the node does not catch up");
+        await sleep(10 * POLL_MS);
+      }
+      return 0;
+    };
+  };
+}
+
+/** Small writes to another keyspace, one at a time. */
+async function probe(client: Redis, signal: AbortSignal): Promise<{ longestMs: number; failed: number }> {
+  let longestMs = 0;
+  let failed = 0;
+  for (let i = 0; !signal.aborted; i += 1) {
+    const beganMs = performance.now();
+    failed += await countFailed([client.set(`probe${i}`, "v")]);
+    longestMs = Math.max(longestMs, performance.now() - beganMs);
+    await sleep(POLL_MS);
+  }
+  return { longestMs, failed };
+}
+
+async function measure(cluster: Cluster, client: Redis, prepare: Case): Promise<number[]> {
+  await client.call("KEYSPACE", "CREATE", "strong", "NUMBER", STRONG);
+  await client.call("KEYSPACE", "CREATE", "eventual", "NUMBER", EVENTUAL, "CONSISTENCY", "eventual");
+  await sleep(20 * POLL_MS);
+  const watched = await prepare(cluster);
+  const over = new AbortController();
+  const probed = probe(client, over.signal);
+  const beganMs = performance.now();
+  const failed = await withNarrowLines(cluster, watched).finally(() => over.abort());
+  const tookMs = performance.now() - beganMs;
+  const others = await probed;
+  return [tookMs / 1_000, failed + others.failed, others.longestMs].map(Math.round);
+}
+
+const CASES: Readonly<Record<string, Case>> = {
+  "100 pipelined `SET`s of 1 MB": load(100, 1_000_000),
+  "6,000 of 16 KB": load(6_000, 16_000),
+  "a node gets 160 MB by snapshots": catchUp(STRONG, 40_000, 4_000),
+  "the same of an eventual keyspace, by hints": catchUp(EVENTUAL, 40_000, 4_000),
+  "500,000 eventual keys of 64 bytes": catchUp(EVENTUAL, 500_000, 64),
+};
+
+await inOwnNetwork("ip link set lo mtu 9000", async () => {
+  console.log(
+    "| beside | seconds | failed writes | longest `SET` of another client, ms |\n| --- | --- | --- | --- |",
+  );
+  for (const [name, prepare] of Object.entries(CASES)) {
+    const figures = await withCluster({ ...flags }, (cluster) =>
+      withClient(cluster.node("n1").respPort, 0, (client) => measure(cluster, client, prepare)),
+    );
+    console.log(`| ${[name, ...figures].join(" | ")} |`);
+  }
+});
