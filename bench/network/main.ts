@@ -13,6 +13,7 @@ import { inOwnNetwork } from "./own-network.js";
 
 const STRONG = 1;
 const EVENTUAL = 2;
+const PROBE_VALUE = "v".repeat(4_000);
 const POLL_MS = 50;
 const CATCH_UP_MS_MAX = 300_000;
 
@@ -87,7 +88,7 @@ async function probe(client: Redis, signal: AbortSignal): Promise<{ longestMs: n
   let failed = 0;
   for (let i = 0; !signal.aborted; i += 1) {
     const beganMs = performance.now();
-    failed += await countFailed([client.set(`probe${i}`, "v")]);
+    failed += await countFailed([client.set(`probe${i}`, PROBE_VALUE)]);
     longestMs = Math.max(longestMs, performance.now() - beganMs);
     await sleep(POLL_MS);
   }
@@ -118,7 +119,7 @@ const CASES: Readonly<Record<string, Case>> = {
 
 await inOwnNetwork("ip link set lo mtu 9000", async () => {
   console.log(
-    "| beside | seconds | failed writes | longest `SET` of another client, ms |\n| --- | --- | --- | --- |",
+    "| beside | seconds | failed writes of all | longest `SET` of another client, ms |\n| --- | --- | --- | --- |",
   );
   for (const [name, prepare] of Object.entries(CASES)) {
     const figures = await withCluster({ ...flags }, (cluster) =>

@@ -74,7 +74,13 @@ const SKEW_MS = 100;
 const RESTART_MS = 300;
 const VALUE_BYTES_MAX = 1 << 20;
 /** Writes of any size wait for room. */
-const NARROW_WINDOW = { ...WINDOW_SIZES, countedBytesMin: 1, roundBytes: 64, passingBytesMax: 32 };
+const NARROW_WINDOW = {
+  ...WINDOW_SIZES,
+  countedBytesMin: 1,
+  roundBytes: 64,
+  freeBytesMax: 0,
+  passingBytesMax: 32,
+};
 export const RESP_PORT = 6_380;
 
 export const REQUEST_TIMEOUT_MS = 2_500;

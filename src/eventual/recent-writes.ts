@@ -33,11 +33,16 @@ export class RecentWrites {
     else this.#ranges = [];
   }
 
-  /** All writes after `after` up to the last one; undefined when they are not here. None is kept, unless it is for one further behind. */
+  /**
+   * All writes after `after` up to the last one; undefined when they are not here. All are forgotten by that, except when `after`
+   * lies before them: a replica that is far behind leaves them to the others.
+   */
   take(self: ReplicaId, after: number): OwnRange | undefined {
-    const [from, upTo, ranges] = [this.#after, this.#upTo, this.#ranges];
-    if (after >= from) this.#beginAfter(upTo);
-    if (after !== from || ranges.length === 0) return undefined;
+    if (after < this.#after) return undefined;
+    const upTo = this.#upTo;
+    const ranges = this.#ranges.filter((range) => range.after >= after);
+    this.#beginAfter(upTo);
+    if (ranges.at(0)?.after !== after) return undefined;
     const writer = new BatchWriter();
     for (const each of ranges) writer.recordsOf(each.batch, each.upTo - each.after);
     writer.advance(self, after, upTo);

@@ -37,6 +37,7 @@ import {
 import type { PeerProof, PeerSecurity } from "./peer-security/peer-security.js";
 import type { SecretKeys } from "./peer-security/secret-keys.js";
 import { DIALLED_SOCKET_OPTIONS } from "./tcp-options.js";
+import { Receipts } from "./tcp-receipts.js";
 import {
   decodeControlFrame,
   encodeGreetingFrame,
@@ -106,13 +107,11 @@ export class OutgoingLink implements FrameSink {
   /** How many of this node's secrets the peer has refused, since it took one. */
   #refusedSecrets = 0;
   #reader: FrameReader;
+  #receipts: Receipts;
   readonly #batch = new FrameBatch();
   #flushScheduled = false;
   /** Bytes handed to the socket and not yet taken by the system. */
   #writingBytes = 0;
-  /** Bytes ever handed to a socket; and who waits until the system has taken so many. */
-  #handedBytes = 0;
-  readonly #drains: { readonly endBytes: number; readonly onDrained: () => void }[] = [];
   /** Which of this node's greetings the peer has from this connection. */
   #sequenceSent = 0;
   #instance = 0;
@@ -122,6 +121,7 @@ export class OutgoingLink implements FrameSink {
     this.peer = peer;
     this.address = address;
     this.#owner = owner;
+    this.#receipts = new Receipts(owner.clock);
     this.#reader = new FrameReader(this);
   }
 
@@ -149,6 +149,7 @@ export class OutgoingLink implements FrameSink {
     if (!this.hasRoom(bodyBytes)) return false;
     const isFirst = this.#batch.sizeBytes === 0;
     this.#batch.add(parts, bodyBytes);
+    this.#receipts.onSent(bodyBytes);
     if (this.#flushScheduled) return true;
     if (!mayWait) this.#scheduleFlush();
     else if (isFirst) this.#owner.scheduleFlush(this, true);
@@ -192,7 +193,19 @@ export class OutgoingLink implements FrameSink {
       this.fail(`no sign of life for ${SILENT_TICKS_MAX} s`);
       return;
     }
-    if (this.#silentTicks > 1) return;
+    if (this.#silentTicks === 1) this.#ping();
+  }
+
+  /** As `Transport` has it. */
+  drain(onDrained: () => void): boolean {
+    if (this.#state !== "up") return true;
+    this.#ping();
+    this.flush();
+    return this.#receipts.drain(onDrained);
+  }
+
+  #ping(): void {
+    this.#receipts.onPing();
     this.#batch.addControl(PING_FRAME);
     if (!this.#flushScheduled) this.#scheduleFlush();
   }
@@ -206,23 +219,6 @@ export class OutgoingLink implements FrameSink {
       this.#write(socket, this.#batch.take(WRITE_BYTES_MAX));
       this.#writingBytes = socket.writableLength;
       if (this.#writingBytes === 0) this.#batch.reuse();
-    }
-    this.#tellDrained(this.#handedBytes - this.#writingBytes);
-  }
-
-  /** As `Transport` has it. */
-  drain(onDrained: () => void): boolean {
-    this.flush();
-    if (this.#writingBytes === 0) return true;
-    this.#drains.push({ endBytes: this.#handedBytes + this.#batch.sizeBytes, onDrained });
-    return false;
-  }
-
-  #tellDrained(takenBytes: number): void {
-    const drains = this.#drains;
-    while (drains.length > 0 && drains[0].endBytes <= takenBytes) {
-      this.#owner.clock.atTurnEnd(drains[0].onDrained);
-      drains.shift();
     }
   }
 
@@ -251,6 +247,7 @@ export class OutgoingLink implements FrameSink {
   onControlFrame(body: Bytes): void {
     const control = decodeControlFrame(body);
     if (control === undefined) this.fail("it sent a malformed control frame");
+    else if (control.kind === "pong") this.#receipts.onPong();
     else if (control.kind === "greeting") this.#onHello(control.hello);
   }
 
@@ -260,7 +257,6 @@ export class OutgoingLink implements FrameSink {
   }
 
   #write(socket: Socket, chunks: readonly Uint8Array[]): void {
-    for (const chunk of chunks) this.#handedBytes += chunk.length;
     const last = chunks.length - 1;
     if (last === 0) {
       socket.write(chunks[0], this.#onWritten);
@@ -464,7 +460,8 @@ export class OutgoingLink implements FrameSink {
     this.#socket = undefined;
     this.#batch.clear();
     this.#writingBytes = 0;
-    this.#tellDrained(Number.POSITIVE_INFINITY);
+    this.#receipts.close();
+    this.#receipts = new Receipts(this.#owner.clock);
   }
 }
 

@@ -59,8 +59,8 @@ export interface Transport {
    */
   flush(): void;
   /**
-   * As `flush`, for one peer. True when the system has taken all of it, or the peer is down. Else `onDrained` is called once that
-   * is so, whatever has been queued behind it since.
+   * As `flush`, for one peer. True when all of it has arrived, but for what the line carries in a moment, or when the peer is down.
+   * Else `onDrained` is called once that is so, whatever has been queued behind it since.
    */
   drain(peer: NodeId, onDrained: () => void): boolean;
   isUp(peer: NodeId): boolean;

@@ -2,7 +2,7 @@
  * Goes through a node's partitions for keys whose time has come. Where many are due together, as after a load with one time to
  * live, a pass takes several turns of the event loop.
  */
-import type { CancelTimer, Clock } from "../../ports/clock.js";
+import type { Clock } from "../../ports/clock.js";
 
 /** In one pass. */
 const PARTITION_KEYS_MAX = 1_000;
@@ -19,7 +19,7 @@ type ExpireIn<Partition> = (partition: Partition, countMax: number) => number;
 export class ExpiryPasses<Partition> {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
   readonly #expireIn: ExpireIn<Partition>;
-  #cancelRest: CancelTimer | undefined;
+  #isUnderWay = false;
 
   constructor(clock: Pick<Clock, "after" | "monotonicMs">, expireIn: ExpireIn<Partition>) {
     this.#clock = clock;
@@ -28,19 +28,13 @@ export class ExpiryPasses<Partition> {
 
   /** Unless one is under way. `partitions` leaves out those that go meanwhile, as the iterator of a `Map` does. */
   begin(partitions: Iterator<Partition>): void {
-    if (this.#cancelRest === undefined) this.#goOn(partitions, 0);
-  }
-
-  /** Ends the pass that is under way. */
-  cancel(): void {
-    this.#cancelRest?.();
-    this.#cancelRest = undefined;
+    if (!this.#isUnderWay) this.#goOn(partitions, 0);
   }
 
   #goOn(partitions: Iterator<Partition>, waitedMs: number): void {
     const clock = this.#clock;
     const beganMs = clock.monotonicMs();
-    this.#cancelRest = undefined;
+    this.#isUnderWay = false;
     let count = 0;
     let tookMs = 0;
     while ((count < TURN_KEYS && tookMs < TURN_MS) || tookMs < SHARE * waitedMs) {
@@ -50,6 +44,7 @@ export class ExpiryPasses<Partition> {
       tookMs = clock.monotonicMs() - beganMs;
     }
     const pausedMs = clock.monotonicMs();
-    this.#cancelRest = clock.after(0, () => this.#goOn(partitions, clock.monotonicMs() - pausedMs));
+    this.#isUnderWay = true;
+    clock.after(0, () => this.#goOn(partitions, clock.monotonicMs() - pausedMs));
   }
 }

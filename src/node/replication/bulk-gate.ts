@@ -1,6 +1,6 @@
 /**
  * Keeps what is sent in bulk from piling up before a connection, where heartbeats and clients' writes would wait behind it
- * (docs/adr/0050). After each round of bytes to a node, the next waits until the system has taken those.
+ * (docs/adr/0050). After each round of bytes to a node, the next waits until the connection has drained.
  */
 import type { NodeId } from "../../core/ids.js";
 import type { Transport } from "../../ports/transport.js";

@@ -69,3 +69,11 @@ test("more than a little is not kept, until it has been asked for", () => {
   recent.add(rangeOf(3, ["d"]));
   assert.ok(recent.take(SELF, 3) !== undefined);
 });
+
+test("a replica that is far behind leaves them to one that has got the first of them otherwise", () => {
+  const recent = new RecentWrites();
+  recent.add(rangeOf(5, ["a"]));
+  recent.add(rangeOf(6, ["b"]));
+  assert.equal(recent.take(SELF, 1), undefined);
+  assert.deepEqual(contentOf(recent.take(SELF, 6) ?? assert.fail()), { keys: ["b"], advances: [[6, 7]] });
+});

@@ -104,7 +104,7 @@ test("hints leave a round at a time, and no trees are compared while they come",
   assert.equal(comparisons.callCount(), 0);
 });
 
-test("no more than 32,768 writes and a range a partition are under way to one node", async (t) => {
+test("no more than 32,768 writes and a range a partition are handed off to one node at a time", async (t) => {
   const { cluster, keyspace } = await eventualCluster(3, { storage: "model" });
   await writeWithoutLast(cluster, 36_000, "v", { keyspace });
   t.mock.method(MergePace.prototype, "admit", () => undefined);

@@ -2,7 +2,7 @@
  * Starts large writes no faster than this node's connections to its peers carry them (docs/adr/0050). More would only queue up
  * there, run out of time, and hold up heartbeats. The rest wait in their contexts, which take turns; a request's time has not begun.
  *
- * Writes start in rounds. A round that is full ends in a later turn, once the system has taken all that was queued for the peers.
+ * Writes start in rounds. A round that is full ends in a later turn, once the connections to all peers have drained.
  * While less than a round is unanswered nothing waits: a majority may well be faster than the slowest peer.
  */
 import { MinikeyError } from "../../../core/errors.js";
@@ -17,15 +17,18 @@ export interface WindowSizes {
   /** Smaller writes are not counted. */
   readonly countedBytesMin: number;
   readonly roundBytes: number;
-  /** A context with no more under way passes those that wait, as long as all who have passed have less than a round. */
+  /** A context with no more under way never waits. */
+  readonly freeBytesMax: number;
+  /** One with no more passes those that wait, as long as all who have passed have less than a round. */
   readonly passingBytesMax: number;
-  /** Of all that the waiting contexts keep. */
+  /** Of all that the waiting contexts keep. From half of it on, their connections are not read. */
   readonly waitingBytesMax: number;
 }
 
 export const WINDOW_SIZES: WindowSizes = {
   countedBytesMin: 1024,
   roundBytes: 2 * 1024 * 1024,
+  freeBytesMax: 8 * 1024,
   passingBytesMax: 128 * 1024,
   waitingBytesMax: 512 * 1024 * 1024,
 };
@@ -39,7 +42,8 @@ export interface WindowHost {
 export class WriteWindow {
   readonly #host: WindowHost;
   readonly #sizes: WindowSizes;
-  #roundBytes = 0;
+  /** In this round. */
+  #startedBytes = 0;
   #unansweredBytes = 0;
   #passedBytes = 0;
   /** In the order in which they came, with the bytes that each keeps; and their sum. */
@@ -62,8 +66,8 @@ export class WriteWindow {
   mustWait(command: PlacedCommand, order: ContextOrder): boolean {
     const sizeBytes = this.#hasRoom ? 0 : this.#sizeOf(command);
     if (sizeBytes === 0) return false;
-    const { passingBytesMax, roundBytes } = this.#sizes;
-    return order.windowBytes + sizeBytes > passingBytesMax || this.#passedBytes >= roundBytes;
+    const { freeBytesMax, passingBytesMax, roundBytes } = this.#sizes;
+    return order.windowBytes + sizeBytes > (this.#passedBytes < roundBytes ? passingBytesMax : freeBytesMax);
   }
 
   /** Why no further write can wait. */
@@ -76,6 +80,7 @@ export class WriteWindow {
   enqueue(order: ContextOrder): void {
     this.#waitingBytes += order.keptBytes - (this.#line.get(order) ?? 0);
     this.#line.set(order, order.keptBytes);
+    order.isCrowded = 2 * this.#waitingBytes >= this.#sizes.waitingBytesMax;
   }
 
   /** The command starts, as what is returned. */
@@ -94,7 +99,7 @@ export class WriteWindow {
   }
 
   get #hasRoom(): boolean {
-    return Math.min(this.#roundBytes, this.#unansweredBytes) < this.#sizes.roundBytes || this.#isClosed;
+    return Math.min(this.#startedBytes, this.#unansweredBytes) < this.#sizes.roundBytes || this.#isClosed;
   }
 
   /** 0 for a command that does not count. */
@@ -110,8 +115,8 @@ export class WriteWindow {
     this.#passedBytes += passedBytes;
     this.#unansweredBytes += sizeBytes;
     order.windowBytes += sizeBytes;
-    this.#roundBytes += sizeBytes;
-    if (this.#roundBytes >= this.#sizes.roundBytes) this.#endRoundSoon();
+    this.#startedBytes += sizeBytes;
+    if (this.#startedBytes >= this.#sizes.roundBytes) this.#endRoundSoon();
     return () => {
       this.#passedBytes -= passedBytes;
       this.#unansweredBytes -= sizeBytes;
@@ -120,7 +125,7 @@ export class WriteWindow {
     };
   }
 
-  /** Writes leave at the end of their turn, which one timer may come before. */
+  /** The first timer may run before the end of this turn, where the round's writes are sent; the second runs after it. */
   #endRoundSoon(): void {
     const { clock } = this.#host;
     this.#cancelEnd ??= clock.after(0, () => {
@@ -134,7 +139,7 @@ export class WriteWindow {
       left -= 1;
       if (left > 0) return;
       this.#cancelEnd = undefined;
-      this.#roundBytes = 0;
+      this.#startedBytes = 0;
       this.#startWaiting();
     };
     for (const peer of this.#host.peers()) if (!this.#host.transport.drain(peer, onDrained)) left += 1;
@@ -149,6 +154,7 @@ export class WriteWindow {
       if (!this.#hasRoom) break;
       this.#line.delete(order);
       this.#waitingBytes -= keptBytes;
+      order.isCrowded = false;
       order.goOn();
     }
     this.#isStarting = false;

@@ -49,11 +49,9 @@ test("one with many has a turn, and several do when clients have taken long", ()
   assert.deepEqual([atOnce, turn(1), turn(15), turn(100), turn(1)], [1, 2, 3, 8, 9]);
 });
 
-test("no second pass begins beside the first, which can be ended", () => {
+test("no second pass begins beside the first", () => {
   const { passes, turn } = startPass(listOf(12, () => 1_000));
   passes.begin([1_000].values());
-  assert.equal(turn(0), 2);
-  passes.cancel();
   assert.equal(turn(0), 2);
 });
 

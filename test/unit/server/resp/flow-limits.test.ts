@@ -80,3 +80,25 @@ test("no commands are read during a connection's break, and they are after it th
     order.resume();
   }
 });
+
+test("a connection whose write waits in a crowd is read again when that is answered", async (t) => {
+  const [clock, logger, order] = [new HandClock(), new LogRecorder(), new ContextOrder()];
+  const limits = { valueBytesMax: 1_024 };
+  const database = new MemoryDatabase({ clock, ...limits });
+  const { mock } = t.mock.method(database, "submit", (...[, context]: Parameters<typeof database.submit>) => {
+    context.order = Object.assign(order, { isCrowded: true });
+  });
+  const server = await startRespServer({ host: "127.0.0.1", port: 0, database, logger, clock, limits });
+  const client = await RawConnection.open(server.port);
+  const seen: number[] = [];
+  client.send(Buffer.concat(["a", "b", "c"].map((key) => encodeRequest(["INCR", key]))));
+  for (let i = 0; i < 3; i += 1) {
+    await waitFor("the next is read", () => mock.callCount() > i);
+    seen.push(mock.callCount());
+    order.isCrowded = false;
+    mock.calls[i].arguments[2]?.onReply(1);
+  }
+  client.close();
+  await server.stop();
+  assert.deepEqual(seen, [1, 2, 3]);
+});

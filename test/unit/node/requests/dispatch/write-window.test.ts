@@ -50,6 +50,8 @@ for (const [name, connections] of Object.entries(LOADS)) {
 test("nor where each of many connections has little", async () => {
   const cluster = await clusterWithLines(6 * KIB);
   const replies = listOf(300, (i) => pipeline(cluster, 0, [["SET", `key${i}`, VALUE.slice(0, 100 * KIB)]]));
+  assert.equal(await ask(cluster, cluster.nodes[0], ["SET", "session", "v".repeat(4 * KIB)]), "OK");
+  assert(replies.flat().length < 150, "a small write passes them");
   await until(cluster, "all are answered", () => replies.flat().length === 300);
   assert.deepEqual(replies.flat(), allOk(300));
 });
@@ -112,7 +114,14 @@ test("beyond a bound on what waits, writes are refused until there is room again
   const replies = pipeline(cluster, 0, sets(14));
   await until(cluster, "all are answered", () => replies.length === 14);
   assert.deepEqual(replies.map(codeOf), ["OVERLOADED", "OVERLOADED", ...allOk(12)]);
-  assert.deepEqual(pipeline(cluster, 0, sets(12)), []);
+  const context = newContext();
+  const later: unknown[] = [];
+  const areCrowded = sets(12).map((words) => {
+    cluster.submissions.submit(cluster.nodes[0], words, context, (reply) => later.push(reply));
+    return context.order?.isCrowded;
+  });
+  await until(cluster, "these are answered", () => later.length === 12);
+  assert.deepEqual([later, areCrowded.indexOf(true), context.order?.isCrowded], [allOk(12), 9, false]);
 });
 
 test("a node that stops refuses those that still wait", async (t) => {
