@@ -9,7 +9,9 @@ import type { Clock } from "../ports/clock.js";
 
 const WINDOW_BYTES_MIN = 1.5 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 32 * 1024 * 1024;
-const QUEUED_MS_MAX = 100;
+/** A pong may be so much later: twice the way, within these. A round's own time to cross is part of that. */
+const QUEUED_MS_MIN = 100;
+const QUEUED_MS_MAX = 200;
 /** With less before it, a ping measures the way. That is believed to have become longer only by and by. */
 const IDLE_BYTES_MAX = 64 * 1024;
 const WAY_RISE_MS = 10;
@@ -50,7 +52,7 @@ export class Receipts {
     const newBytes = ping.endBytes - this.#arrivedBytes;
     this.#arrivedBytes = ping.endBytes;
     this.#wayMs = Math.min(tookMs, this.#wayMs + (ping.isAlone ? WAY_RISE_MS : 0));
-    const lateMs = tookMs - this.#wayMs - QUEUED_MS_MAX;
+    const lateMs = tookMs - this.#wayMs - Math.min(Math.max(2 * this.#wayMs, QUEUED_MS_MIN), QUEUED_MS_MAX);
     if (lateMs > 0) this.#resize((-newBytes * lateMs) / tookMs);
     else if (this.#waiting.length > 0) this.#resize(newBytes / 2);
     this.#release(this.#arrivedBytes + this.#windowBytes);

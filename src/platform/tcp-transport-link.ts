@@ -62,6 +62,8 @@ const RETRY_SLOW_MS = 5_000;
 const STABLE_MS = 1_000;
 /** Handed to the system at once at most, so that a slow connection shows its progress. */
 const WRITE_BYTES_MAX = 1024 * 1024;
+/** With TLS every write ends later, also one to a dead peer: a smaller one is no sign of life. */
+const PROGRESS_BYTES_MIN = 16 * 1024;
 
 const NOT_ENCRYPTED = "it does not take encrypted connections: it may have been started without a secret";
 
@@ -348,9 +350,10 @@ export class OutgoingLink implements FrameSink {
 
   #onProgress(socket: Socket): void {
     if (this.#writingBytes === 0) return;
+    const wasLarge = this.#writingBytes >= PROGRESS_BYTES_MIN;
     this.#writingBytes = socket.writableLength;
     if (this.#writingBytes > 0) return;
-    this.#silentTicks = 0;
+    if (wasLarge || !("encrypted" in socket)) this.#silentTicks = 0;
     this.#batch.reuse();
     this.flush();
   }
@@ -428,6 +431,8 @@ export class OutgoingLink implements FrameSink {
     this.#instance = result.hello.instance;
     this.#silentTicks = 0;
     this.#upSinceMs = this.#owner.clock.monotonicMs();
+    // The way is measured before anything queues up.
+    this.#ping();
     this.#owner.onLinkUp(this);
     this.greet();
     return this.#socket === socket ? result.rest : undefined;

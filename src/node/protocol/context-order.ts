@@ -97,7 +97,7 @@ export class ContextOrder {
   lastWriteLevel: EventualLevel | undefined;
   /** Of its writes that count in the node's window (requests/dispatch/write-window.ts). */
   windowBytes = 0;
-  /** It waits for room there, and so does much else: whoever submits is to pause until an answer comes. */
+  /** It waits for room there, and so does much else: whoever submits is to pause while it `hasWaiting`. */
   isCrowded = false;
   #reads = 0;
   #writes = 0;

@@ -313,7 +313,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
       this.#replies.isFull ||
       order?.isPausedUntil(this.#wake) === true ||
       (order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
-      order?.isCrowded === true ||
+      (order?.isCrowded === true && order.hasWaiting) ||
       this.#host.isOverloaded()
     );
   }

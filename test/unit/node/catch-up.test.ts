@@ -130,8 +130,9 @@ test("where a line carries less than is written, each partition has its turn", a
   assert.equal(new Set(ranges.calls.map((call) => call.this)).size, 64);
 });
 
+/** By a real engine: the chunks of the model are tiny. */
 async function sendSnapshots(partitions: number, keys: number, bytesAMs: number) {
-  const cluster = await startedCluster({ partitions, logBytesKept: 0, storage: "mixed" });
+  const cluster = await startedCluster({ partitions, logBytesKept: 0, storage: "files" });
   await writeWithoutLast(cluster, keys, LARGE);
   const lines = startBehindLines(cluster, bytesAMs);
   const last = cluster.nodes[2];

@@ -49,7 +49,11 @@ test("a narrow line is used, and stays short, also when it was wide before", () 
 
 test("a far line is filled, also when it was near before", () => {
   const { usedPart, queuedMs } = new Line().idle(1).idle(200, 20).send(200, 10);
-  assert(usedPart > 0.8 && queuedMs < 250, `${usedPart} used, ${queuedMs} ms queued`);
+  assert(usedPart > 0.8 && queuedMs < 400, `${usedPart} used, ${queuedMs} ms queued`);
+});
+
+test("so is a far one where a round takes longer to cross than a near one may queue", () => {
+  assert(new Line().idle(300).send(300, 168).usedPart > 0.85);
 });
 
 test("a sender waits for what was sent before it, not since", (t) => {

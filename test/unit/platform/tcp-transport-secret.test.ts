@@ -6,6 +6,7 @@ import { type Bytes, concatBytes } from "../../../src/core/bytes.js";
 import { nodeId } from "../../../src/core/ids.js";
 import { makePrivateKey, openNodeKey } from "../../../src/platform/peer-security/node-key.js";
 import { UNGREETED_MAX } from "../../../src/platform/tcp-transport.js";
+import { IncomingConnection } from "../../../src/platform/tcp-transport-incoming.js";
 import { greetingOf } from "../../contract/transport.js";
 import { patternBytes } from "../../support/pattern.js";
 import { listenRaw, RawPeer } from "../../support/raw-peer.js";
@@ -41,6 +42,21 @@ for (const [where, isLocal] of [
       a.transport.send(B, [frame]);
       await until(() => b.frames.length === 1, "the frame arrived");
       assert.ok(b.frames[0].frame.equals(frame));
+    });
+
+    it("give up a peer that answers no ping, though the system takes all that they write", async (t) => {
+      const world = new TcpWorld(t);
+      const a = await world.start("a", { security: withSecrets(SECRET) });
+      const b = await world.start("b", { security: withSecrets(SECRET) });
+      const pings = t.mock.method(IncomingConnection.prototype, "onControlFrame", () => undefined).mock;
+      introduce(a, b);
+      await world.until(() => areUp(a, b), "connected");
+      await until(() => pings.callCount() >= 2, "each has pinged at once");
+      for (let second = 1; second <= 6 && a.transport.send(B, [patternBytes(100, 7)]); second += 1) {
+        await until(() => b.frames.length === second, "a heartbeat arrived");
+        world.clock.advance(1_000);
+      }
+      assert.equal(a.transport.isUp(B), false);
     });
 
     it("refuse one with another secret, say so once on each side, and go on", async (t) => {

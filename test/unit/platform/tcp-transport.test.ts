@@ -17,7 +17,7 @@ import {
 import { freePorts } from "../../../torture/machine/ports.js";
 import { greetingOf, RecordingNode } from "../../contract/transport.js";
 import { patternBytes } from "../../support/pattern.js";
-import { encodeFrames, helloOf, listenRaw, RawPeer } from "../../support/raw-peer.js";
+import { bytesOf, encodeFrames, helloOf, listenRaw, RawPeer } from "../../support/raw-peer.js";
 import { repositoryRoot } from "../../support/repository.js";
 import { TcpWorld, until } from "../../support/tcp-harness.js";
 
@@ -356,8 +356,10 @@ describe("the TCP transport, and a peer that comes and goes", () => {
     const [, second] = listener.peers;
     second.socket.resume();
     const opening = encodeOpening(helloOf(greetingOf("a"))).length;
-    await until(() => second.received.length >= opening + 7, "the frame arrived");
-    assert.deepEqual(second.received.subarray(opening), Buffer.from(encodeFrames(patternBytes(3, 3))));
+    const ping = bytesOf("0100008001");
+    const expected = Buffer.concat([ping, encodeFrames(patternBytes(3, 3))]);
+    await until(() => second.received.length >= opening + expected.length, "the frame arrived");
+    assert.deepEqual(second.received.subarray(opening), expected);
   });
 
   it("does not touch what the system has not taken yet", async (t) => {

@@ -87,18 +87,22 @@ test("a connection whose write waits in a crowd is read again when that is answe
   const database = new MemoryDatabase({ clock, ...limits });
   const { mock } = t.mock.method(database, "submit", (...[, context]: Parameters<typeof database.submit>) => {
     context.order = Object.assign(order, { isCrowded: true });
+    order.defer({ kind: "write", sizeBytes: 1, start: () => undefined });
   });
   const server = await startRespServer({ host: "127.0.0.1", port: 0, database, logger, clock, limits });
   const client = await RawConnection.open(server.port);
+  t.after(async () => {
+    client.close();
+    await server.stop();
+  });
   const seen: number[] = [];
   client.send(Buffer.concat(["a", "b", "c"].map((key) => encodeRequest(["INCR", key]))));
   for (let i = 0; i < 3; i += 1) {
     await waitFor("the next is read", () => mock.callCount() > i);
     seen.push(mock.callCount());
-    order.isCrowded = false;
+    // It passes the crowd, which still has it in its line.
+    order.goOn();
     mock.calls[i].arguments[2]?.onReply(1);
   }
-  client.close();
-  await server.stop();
   assert.deepEqual(seen, [1, 2, 3]);
 });

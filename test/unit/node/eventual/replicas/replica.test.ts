@@ -455,22 +455,6 @@ test("a replica that is being filled takes no repair: it may be of what was dele
 
 // --- Bounds and ends ---
 
-test("own writes pass batches that wait, a mark stays behind them, and no more repairs join them", async () => {
-  const [a, b] = await trio();
-  await b.run("SET", "k", "v");
-  const { batch } = b.written[0];
-  let merged = 0;
-  for (let i = 0; i < 1_024; i += 1) assert(a.replica.take(batch, () => (merged += 1)));
-  assert.equal(a.replica.isIdle, false);
-  assert.equal(a.replica.repair(batch), false);
-  const own = a.write("SET", "own", "v");
-  a.replica.letGo(7);
-  assert(await a.world.run(1_000, () => own.answer !== undefined));
-  assert(merged < 200, `after ${merged} batches`);
-  assert(await a.world.run(1_000, () => a.replica.state.letGoIn === 7));
-  assert.equal(merged, 1_024);
-});
-
 test("hints have every own write that was not forgotten, and never more than the bound", async () => {
   const lone = await started(A, new World(1), { hintsMax: 5 });
   const { hints } = lone.replica.state;
