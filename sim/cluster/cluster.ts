@@ -108,6 +108,8 @@ export class SimCluster {
   readonly #disksOfReplicas = new Map<ReplicaId, string>();
   readonly wallClocks = new WallClocks(this);
   #newestMap: ClusterMap | undefined;
+  /** By number, of all maps seen: newcomers get theirs in the order in which they join. */
+  readonly #members = new Map<number, NodeId>();
   /** Of all nodes. */
   readonly #ring: Ring;
   /** Whether nothing moves any more in a map, for those that were looked at: this is asked after each event. */
@@ -181,6 +183,7 @@ export class SimCluster {
     for (const { node } of this.nodes) {
       if (node !== undefined && node.clusterMap.epoch > (this.#newestMap?.epoch ?? 0)) {
         this.#newestMap = node.clusterMap;
+        for (const { number, id } of this.#newestMap.members) this.#members.set(number, id);
         for (const { id, restoring } of this.#newestMap.keyspaces)
           if (restoring !== undefined) this.#restored.add(id);
       }
@@ -541,6 +544,12 @@ export class SimCluster {
 
   get isReady(): boolean {
     return this.nodes.every((sim) => sim.hasJoined === false || sim.node?.hasCaughtUp === true);
+  }
+
+  nodeOfMember(number: number): SimNode {
+    const id = this.newestMap && this.#members.get(number);
+    if (id === undefined) throw new Error(`no map has had a member ${number}`);
+    return this.nodeNamed(id);
   }
 
   nodeNamed(id: NodeId): SimNode {

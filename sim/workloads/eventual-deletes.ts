@@ -101,7 +101,7 @@ export class EventualDeletes implements SimWorkload {
   ): boolean {
     if (owned.level === "all" || (owned.level === "quorum" && level !== "one")) return true;
     // Another one than its home, where that had yet to get its replica back.
-    const deletedAt = cluster.nodes[memberNumberOf(origin) - 1];
+    const deletedAt = cluster.nodeOfMember(memberNumberOf(origin));
     const asksIt = level === "all" || (level === "one" && reader === deletedAt);
     return asksIt && !deletedAt.hasLostDisk;
   }

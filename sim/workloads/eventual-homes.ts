@@ -69,7 +69,7 @@ export class EventualHomes implements SimWorkload {
       watched.check("SET", group, answer);
       const write = isKnown(answer) ? cluster.eventualSafety.writeOf(group, key, value) : undefined;
       // Not one that another node took, while this one had lost its disk.
-      if (write !== undefined && cluster.nodes[memberNumberOf(write.origin) - 1] === home) {
+      if (write !== undefined && cluster.nodeOfMember(memberNumberOf(write.origin)) === home) {
         own.set(key, { write, invokedMs });
       }
       next();

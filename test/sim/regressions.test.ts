@@ -29,3 +29,8 @@ test("a split that is asked for as a life ends is over before its partitions are
   };
   assertKept(await simulate(options), replayCommand(options));
 });
+
+test("checkers know whose write it is where n4 has joined before n3", async () => {
+  const options: SimulationOptions = { ...SCENARIOS.eventual.options, seed: 2 };
+  assertKept(await simulate(options), replayCommand(options));
+});
