@@ -21,8 +21,8 @@ import { Membership } from "../../src/eventual/membership.js";
 import { EventualLinks, LINK_LIMITS } from "../../src/node/eventual/links/links.js";
 import type { LinkedReplica } from "../../src/node/eventual/links/partition-parts.js";
 import { EventualState } from "../../src/node/eventual/replicas/state.js";
+import { BackgroundWork } from "../../src/node/pacing/background-work.js";
 import { decodeFrame } from "../../src/node/protocol/peer-frames.js";
-import { BackgroundWork } from "../../src/node/replication/background-work.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openDisk } from "../../src/platform/disk.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
@@ -156,6 +156,7 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
   const links: EventualLinks = new EventualLinks({
     clock,
     background: new BackgroundWork(clock),
+    congestion: { graceMs: () => 0 },
     random: systemRandom(),
     logger: silentLogger,
     limits: LINK_LIMITS,

@@ -45,6 +45,7 @@ const RAFT_FRAME = 1;
 const SYNC_FRAME = 7;
 const OUT_OF_ORDER_MS = 20;
 const FULL_BUFFER_MS = 20;
+const GIGABIT_BYTES_A_MS = 125_000;
 const QUESTION_TIMEOUT_MS = 10_000;
 
 /** Kinds of events in the digest. */
@@ -84,6 +85,8 @@ class Path {
   /** What it carries; and when all that was sent will have left. */
   bytesAMs = Number.POSITIVE_INFINITY;
   leftMs = 0;
+  /** When it was last idle. */
+  idleMs = 0;
   /** Frames that leave with the next one, or after a while. */
   late: (() => void)[] = [];
   /** Why nothing arrives. */
@@ -94,6 +97,11 @@ class Path {
     this.to = to;
     this.link = link;
     this.number = from.charCodeAt(from.length - 1) * 256 + to.charCodeAt(to.length - 1);
+  }
+
+  occupy(nowMs: number, timeMs: number): void {
+    if (this.leftMs < nowMs) this.idleMs = nowMs;
+    this.leftMs = Math.max(this.leftMs, nowMs) + timeMs;
   }
 }
 
@@ -142,8 +150,7 @@ export class Network {
       isUp: (peer) => this.#isUp(node, peer),
       hasRoom: (peer) => this.#isUp(node, peer),
       ask: async (address, question) => [await this.#ask(node, address, question)],
-      // Frames arrive whole.
-      arrivedBytes: () => 0,
+      arrivedBytes: (peer) => this.#arrivedBytes(this.#path(peer, node)),
       stop: async () => {
         this.drop(node);
         await Promise.resolve();
@@ -167,6 +174,11 @@ export class Network {
   /** From now on frames of `from` to `to` queue up for a line that carries so much. */
   setBandwidth(from: NodeId, to: NodeId, bytesAMs: number): void {
     this.#path(from, to).bytesAMs = bytesAMs;
+  }
+
+  /** As if a frame were sent that takes so long to cross. */
+  congest(from: NodeId, to: NodeId, timeMs: number): void {
+    this.#path(from, to).occupy(this.#world.nowMs, timeMs);
   }
 
   /** Cuts two nodes off from each other; returns what undoes it. */
@@ -304,7 +316,7 @@ export class Network {
     if (!this.#isUp(from, to)) return false;
     const sent: Bytes = concatBytes(parts);
     const { trace, nowMs } = this.#world;
-    path.leftMs = Math.max(path.leftMs, nowMs) + sent.length / path.bytesAMs;
+    path.occupy(nowMs, sent.length / path.bytesAMs);
     const hash = fingerprintOf(sent);
     trace.note(SENT, path.number, hash);
     if (trace.isWritten) trace.say(`${from} → ${to}`, frameText(sent));
@@ -327,6 +339,12 @@ export class Network {
       this.#deliver(path, hand, isReordered);
     }
     return true;
+  }
+
+  #arrivedBytes({ link, stalls, idleMs, leftMs, bytesAMs }: Path): number {
+    const { nowMs } = this.#world;
+    const isArriving = link.isUp && stalls.size === 0 && nowMs < leftMs;
+    return isArriving ? Math.ceil((nowMs - idleMs) * Math.min(bytesAMs, GIGABIT_BYTES_A_MS)) : 0;
   }
 
   /** Now and then a socket's buffer is full for a moment. */

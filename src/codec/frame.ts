@@ -76,6 +76,9 @@ export class FrameBatch {
     let takenBytes = 0;
     let count = 0;
     while (count < chunks.length && (count === 0 || takenBytes < sizeBytesMax)) {
+      const chunk = chunks[count];
+      if (chunk.length > 2 * sizeBytesMax)
+        chunks.splice(count, 1, chunk.subarray(0, sizeBytesMax), chunk.subarray(sizeBytesMax));
       takenBytes += chunks[count].length;
       count += 1;
     }
@@ -187,6 +190,7 @@ export class FrameReader {
   #frame: Bytes | undefined;
   #filledBytes = 0;
   #isControl = false;
+  #arrivedBytes = 0;
   /** A header torn between two chunks. */
   readonly #header: Bytes = allocOwnBytes(FRAME_HEADER_BYTES);
   #headerBytes = 0;
@@ -208,9 +212,9 @@ export class FrameReader {
     this.#sum = new ArrivedSum(checksum);
   }
 
-  /** Of the frame under way; 0 when there is none. */
+  /** Since a chunk last ended with a frame: 0 when the last one did. */
   get arrivedBytes(): number {
-    return this.#frame === undefined ? 0 : this.#filledBytes;
+    return this.#arrivedBytes;
   }
 
   /** No frame is handed out from here on, not even of the chunk being read. */
@@ -240,6 +244,8 @@ export class FrameReader {
         this.#handOut();
       }
     }
+    const isTorn = this.#frame !== undefined || this.#headerBytes > 0;
+    this.#arrivedBytes = isTorn ? this.#arrivedBytes + chunk.length : 0;
     if (this.#sum === undefined) return undefined;
     this.#sum.add(chunk.subarray(addedEnd));
     return this.#sum.sizeBytes > UNPROVED_BYTES_MAX ? "frame-too-long" : undefined;

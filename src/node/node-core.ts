@@ -2,6 +2,7 @@
  * A node's replicas, the map that says where the others are, and the way of a request to any of them, wired to each other.
  * node-services.ts builds on it.
  */
+
 import {
   type GroupId,
   keyspaceOf,
@@ -11,6 +12,7 @@ import {
   type ReplicaId,
 } from "../core/ids.js";
 import { ClusterView } from "./cluster/cluster-view.js";
+import { Congestion } from "./cluster/congestion.js";
 import { Bootstrap } from "./cluster/formation/bootstrap.js";
 import { newClusterId } from "./cluster/formation/bootstrap-steps.js";
 import type { Identity } from "./cluster/identity.js";
@@ -23,9 +25,9 @@ import { EventualNode } from "./eventual/eventual-node.js";
 import { loggedCommand } from "./logged-commands.js";
 import { foundingMapOf, type NodeOptions, type NodeParts } from "./node-options.js";
 import { EventPublisher } from "./notifications/event-publisher.js";
+import { BackgroundWork } from "./pacing/background-work.js";
 import { readSpecOf } from "./partition/field-command.js";
 import { PubSub } from "./pubsub/pubsub.js";
-import { BackgroundWork } from "./replication/background-work.js";
 import { Checkpoints, type StorageLag } from "./replication/checkpoints.js";
 import { ClusterTime } from "./replication/cluster-time.js";
 import { type GroupEvents, Groups } from "./replication/groups.js";
@@ -52,6 +54,7 @@ export class NodeCore {
   readonly versions: LogVersions;
   readonly time: ClusterTime;
   readonly background: BackgroundWork;
+  readonly congestion: Congestion;
   readonly groups: Groups;
   readonly eventual: EventualNode;
   readonly requests: Requests;
@@ -76,6 +79,7 @@ export class NodeCore {
     this.versions = new LogVersions({ self, clock, transport, map, founders: () => foundersIn(map()) });
     this.time = new ClusterTime({ self, clock, logger, versions: this.versions, nodes: () => map().members });
     this.background = new BackgroundWork(clock, options.turnMs);
+    this.congestion = this.#makeCongestion();
     this.groups = this.#makeGroups();
     this.eventual = this.#makeEventual();
     this.requests = this.#makeRequests();
@@ -118,6 +122,17 @@ export class NodeCore {
     return new Bootstrap({ identity, known, address, lookAroundMs, freshClusterId }, this.#parts);
   }
 
+  #makeCongestion(): Congestion {
+    const members = () => this.map().members;
+    const onCongested = (peer: NodeId): void => {
+      const member = members().find(({ id }) => id === peer);
+      if (member === undefined) return;
+      this.view.onHeard(peer);
+      for (const group of this.groups.all()) group.reportCongested(member.number);
+    };
+    return new Congestion({ ...this.#parts, self: this.self, members, onCongested });
+  }
+
   #makeGroups(): Groups {
     const { background, publisher: notifications } = this;
     return new Groups({ ...this.#parts, ...this.#options, background, notifications }, this.time, {
@@ -140,6 +155,7 @@ export class NodeCore {
       calmWritesMax,
       bulkRoundBytes,
       background: this.background,
+      congestion: this.congestion,
       notifications: this.publisher,
       time: this.time,
       map: this.map,
@@ -167,6 +183,7 @@ export class NodeCore {
       time: this.time,
       versions: this.versions,
       view: this.view,
+      congestion: this.congestion,
       map: this.map,
       leaderOf: this.leaderOf,
       nodeOf: this.nodeOf,

@@ -87,7 +87,7 @@ export class ClientServices {
   readonly expiry: Expiry;
 
   constructor(context: NodeContext, { keyspaces, homes }: ClusterServices, isStopping: () => boolean) {
-    const { groups, eventual, requests, router, versions } = context;
+    const { eventual, router, versions } = context;
     this.loadedScripts = new LoadedScripts(context);
     this.latches = new Latches({ ...context, keeper: () => context.leaderOf(META_GROUP) });
     this.coordinator = new Coordinator({
@@ -114,7 +114,7 @@ export class ClientServices {
       epoch: () => context.map().epoch,
       groupOf: (request, key) => groupForWaiting(router, versions, request, key),
     });
-    this.expiry = new Expiry(groups, requests, context.time, context.clock);
+    this.expiry = new Expiry(context);
   }
 }
 

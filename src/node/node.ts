@@ -204,6 +204,7 @@ export class MinikeyNode implements Database {
 
   /** All that is done from time to time shares one timer, and one write to each peer. */
   #tick(): void {
+    this.#core.congestion.tick();
     this.#core.groups.tick();
     this.#cluster.reports.tick();
     this.#clients.expiry.run();

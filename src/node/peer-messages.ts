@@ -8,6 +8,7 @@ import type { Logger } from "../ports/logger.js";
 import type { Greeting, TransportEvents } from "../ports/transport.js";
 import type { Backups } from "./backup/backups.js";
 import { parseNote } from "./cluster/cluster-view.js";
+import type { Congestion } from "./cluster/congestion.js";
 import { Bootstrap } from "./cluster/formation/bootstrap.js";
 import { Readmission } from "./cluster/formation/readmission.js";
 import { isRemoved } from "./cluster/map/members.js";
@@ -42,6 +43,7 @@ export interface PeerMessagesParts {
   readonly latches: Pick<Latches, "onFrame" | "onDown">;
   readonly loadedScripts: Pick<LoadedScripts, "onFrame" | "onReport" | "onDown">;
   readonly reports: Reports;
+  readonly congestion: Pick<Congestion, "onTold">;
   readonly checkpoints: Checkpoints;
   readonly abandoned: Pick<AbandonedTransactions, "onDown" | "onHeard">;
   readonly membership: Pick<Membership, "isGivenUp" | "onQuestion">;
@@ -164,6 +166,7 @@ export class PeerMessages implements TransportEvents {
       if (peers.isReturning(from)) readmission.onRejoin(from, note);
     } else if (!peers.isOwn(from)) return;
     else if (note.kind === "replaced") reconciler.onReplaced(note.incarnation);
+    else if (note.kind === "congested") this.#parts.congestion.onTold(from, note.senders);
     // Members that were given up may come back together, and lead what others lead now.
     else if (!isRemoved(reconciler.map, from)) {
       reports.onReport(from, note);

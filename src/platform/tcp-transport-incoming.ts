@@ -112,7 +112,7 @@ export class IncomingConnection implements FrameSink {
     return this.#proof?.key;
   }
 
-  /** Of the frame under way. */
+  /** As `Transport` has it. */
   get arrivedBytes(): number {
     return this.#reader.arrivedBytes;
   }

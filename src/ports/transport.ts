@@ -71,7 +71,7 @@ export interface Transport {
    * several of them, and each answers. Never rejects.
    */
   ask(address: string, question: string): Promise<readonly Answer[]>;
-  /** Of a frame that the peer is sending, and that is not whole yet, how much is here: 0 between frames. */
+  /** 0 between the peer's frames. Within one, how much has come since the connection last rested between two. */
   arrivedBytes(peer: NodeId): number;
   stop(): Promise<void>;
 }

@@ -30,6 +30,7 @@ type VoteResponse = Extract<Message, { type: "vote-response" }>;
 export function tickElection(replica: Replica): void {
   replica.electionElapsed += 1;
   if (replica.electionElapsed < replica.electionTimeout) return;
+  if (replica.leader !== NOBODY && replica.ticks - replica.excusedTick < replica.electionTimeout) return;
   if (canCampaign(replica)) startElection(replica);
   else if (replica.leader !== NOBODY) forgetLeader(replica);
 }

@@ -94,7 +94,9 @@ export class Progress {
   snapshot: OutgoingSnapshot | undefined;
   /** The last read round it confirmed. */
   readRound = 0;
-  /** When it was heard of last, and the same unless its connection was reported broken since. */
+  /** When its last message came. */
+  #messageTick = NEVER;
+  /** When it was last heard of or excused, and the same unless its connection was reported broken since. */
   heardTick = NEVER;
   activeTick = NEVER;
   vote: "none" | "granted" | "refused" = "none";
@@ -113,6 +115,7 @@ export class Progress {
     this.commitSent = logIndex(0);
     this.matchWhenBehind = NOT_BEHIND;
     this.readRound = 0;
+    this.#messageTick = tick;
     this.heardTick = tick;
     this.activeTick = NEVER;
   }
@@ -123,8 +126,16 @@ export class Progress {
   }
 
   hear(tick: number): void {
+    this.#messageTick = tick;
     this.heardTick = tick;
     this.activeTick = tick;
+  }
+
+  /** As `excuses.ts` has it. */
+  excuse(tick: number, ticksMax: number): void {
+    if (tick - this.#messageTick >= ticksMax) return;
+    this.heardTick = tick;
+    if (this.activeTick !== NEVER) this.activeTick = tick;
   }
 
   /** The connection broke: what was under way is lost, and nothing more is sent until it is heard of again. */

@@ -6,12 +6,14 @@
  *
  * Source: Diego Ongaro, "Consensus: Bridging Theory and Practice" (2014).
  */
+
 import type { Configuration, Entry, Message, SnapshotMeta } from "../codec/raft-types.js";
 import { assert } from "../core/assert.js";
 import type { Bytes } from "../core/bytes.js";
 import { type LogIndex, logIndex, type ReplicaId, type Term } from "../core/ids.js";
 import { NOBODY } from "./configuration.js";
 import { campaign, onLeaderUnreachable, onOwnVoteDurable, standAgain, tickElection } from "./election.js";
+import { excuse } from "./excuses.js";
 import { leadAlone } from "./lead-alone.js";
 import { proposeConfiguration } from "./membership.js";
 import { hearQuietly, quietHeartbeats } from "./quiet.js";
@@ -183,6 +185,10 @@ export class Raft implements RaftCore {
       replica.members.get(member)?.loseContact();
       releaseReserve(replica);
     } else if (member === replica.leader) onLeaderUnreachable(replica);
+  }
+
+  reportCongested(member: ReplicaId): void {
+    excuse(this.#replica, member);
   }
 
   hasReady(): boolean {

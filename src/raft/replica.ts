@@ -25,6 +25,7 @@ import { ConfigurationHistory, NOBODY } from "./configuration.js";
 import { RaftLog } from "./log.js";
 import { Members } from "./members.js";
 import { Persistence } from "./persistence.js";
+import { NEVER } from "./progress.js";
 import { Reads } from "./reads.js";
 import type { RaftOptions, RestoredState, Role, SnapshotRead, SnapshotWrite } from "./types.js";
 
@@ -64,6 +65,8 @@ export class Replica {
   ticks = 0;
   electionElapsed = 0;
   electionTimeout = 0;
+  /** When the leader's silence was last excused (`excuses.ts`). */
+  excusedTick = NEVER;
   /** The connection to the leader broke and none has been heard of since: elections follow quickly. */
   isOrphaned = false;
   /** Terms that this replica has entered since it last knew a leader. */

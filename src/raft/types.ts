@@ -190,6 +190,8 @@ export interface RaftCore {
   leadAlone(after: Term): boolean;
   /** The connection to a member broke: a lost leader is missed at once, a follower is probed again. */
   reportUnreachable(member: ReplicaId): void;
+  /** Messages to or from another member wait in a full connection: it is missed later (`excuses.ts`). */
+  reportCongested(member: ReplicaId): void;
   hasReady(): boolean;
   ready(): Ready;
   /** Takes only that of the next `Ready`, so that the host can apply entries while others work. */

@@ -245,6 +245,8 @@ export class ClusterView {
 /** What nodes tell each other that is rare. */
 export type Note =
   | Report
+  /** The connections of these nodes to the one that says so (congestion.ts). */
+  | { readonly kind: "congested"; readonly senders: readonly NodeId[] }
   /** `rebuild`: the node still has its data, and throws it away only when the rest can do without. */
   | { readonly kind: "rejoin"; readonly disk: string; readonly rebuild?: boolean }
   /** The answer, for the disk that was asked for: the node may have lost another one meanwhile. */
@@ -265,6 +267,10 @@ export function parseNote(text: string): Note | undefined {
   switch (note?.["kind"]) {
     case "report":
       return isReport(note) ? (note as unknown as Report) : undefined;
+    case "congested":
+      return isListOf(note["senders"], (each) => typeof each === "string")
+        ? (note as unknown as Note)
+        : undefined;
     case "rejoin":
       return typeof note["disk"] === "string" ? (note as unknown as Note) : undefined;
     case "replaced":

@@ -18,9 +18,9 @@ import { copyingIn } from "../cluster/map/eventual-splits.js";
 import { countedIn } from "../cluster/map/moved-partitions.js";
 import { splitsIn } from "../cluster/map/split-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
+import type { BackgroundWork } from "../pacing/background-work.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import type { PeerFrame } from "../protocol/peer-frames.js";
-import type { BackgroundWork } from "../replication/background-work.js";
 import type { StorageLag } from "../replication/checkpoints.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
 import { EventualCoordinator } from "./commands/coordinator.js";
@@ -34,7 +34,7 @@ import { EventualReplicas } from "./replicas/replicas.js";
 const HINTS_MAX = 100_000;
 
 export interface EventualNodeParts
-  extends Pick<EventualHost, "self" | "clock" | "random" | "transport" | "requestTimeoutMs"> {
+  extends Pick<EventualHost, "self" | "clock" | "random" | "transport" | "congestion" | "requestTimeoutMs"> {
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly background: BackgroundWork;
@@ -100,7 +100,7 @@ export class EventualNode {
       isCalm: () => this.links.flushTimer.isCalm,
       scheduleTurn: () => parts.scheduleTurn(),
     });
-    const { self, random, transport, requestTimeoutMs, router } = parts;
+    const { self, random, transport, congestion, requestTimeoutMs, router } = parts;
     const routeOf = (group: GroupId) => router.eventualRouteOf(group);
     const movedOf = (group: GroupId) => routeOf(group)?.keyspace.moved?.[partitionOf(group)];
     this.commands = new EventualCoordinator(
@@ -109,6 +109,7 @@ export class EventualNode {
         clock,
         random,
         transport,
+        congestion,
         requestTimeoutMs,
         epoch,
         holdersOf: (group) => {

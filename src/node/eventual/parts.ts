@@ -8,6 +8,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 import type { Transport } from "../../ports/transport.js";
+import type { Congestion } from "../cluster/congestion.js";
 import type { Route } from "../cluster/router.js";
 import type { EventualLevel } from "../protocol/levels.js";
 import type { CopiesDone } from "./copies.js";
@@ -72,6 +73,7 @@ export interface EventualHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly transport: Transport;
+  readonly congestion: Pick<Congestion, "graceMs">;
   readonly copies: Copies;
   readonly requestTimeoutMs: number;
   /** This node's replica of the group, complete or not. */

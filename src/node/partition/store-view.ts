@@ -321,6 +321,10 @@ export class StoreView implements KeyValueView {
     return dueKeys(this.#store, timeMs, countMax);
   }
 
+  get hasExpiries(): boolean {
+    return !this.#store.isEmpty("expiry");
+  }
+
   /** Removes a key whose time has come; false when it is not (or no longer) due. */
   purge(key: Key): boolean {
     if (!this.isOverdue(key)) return false;

@@ -485,11 +485,17 @@ export class GroupReplica {
 
   /** The connection to a member of the cluster broke. */
   reportUnreachable(memberNumber: number): void {
-    const { voters, votersOutgoing, learners } = this.core.configuration;
-    const replicas = new Set([this.core.leader, ...voters, ...votersOutgoing, ...learners]);
-    for (const replica of replicas) {
-      if (memberNumberOf(replica) === memberNumber) this.core.reportUnreachable(replica);
-    }
+    for (const replica of this.#replicasOn(memberNumber)) this.core.reportUnreachable(replica);
     this.#host.wake(this);
+  }
+
+  reportCongested(memberNumber: number): void {
+    for (const replica of this.#replicasOn(memberNumber)) this.core.reportCongested(replica);
+  }
+
+  #replicasOn(memberNumber: number): Set<ReplicaId> {
+    const { voters, votersOutgoing, learners } = this.core.configuration;
+    const replicas = [this.core.leader, ...voters, ...votersOutgoing, ...learners];
+    return new Set(replicas.filter((replica) => memberNumberOf(replica) === memberNumber));
   }
 }

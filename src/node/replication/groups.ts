@@ -17,18 +17,18 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
+import type { BackgroundWork } from "../pacing/background-work.js";
+import { BulkGate } from "../pacing/bulk-gate.js";
+import { TURN_MS, type TurnShare } from "../pacing/turn-share.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
-import type { BackgroundWork } from "./background-work.js";
-import { BulkGate } from "./bulk-gate.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { GroupHost, GroupReplica } from "./group-replica.js";
 import { HEARTBEAT_TICKS } from "./raft-options.js";
 import { Reserve } from "./reserve.js";
 import { SharedHeartbeats } from "./shared-heartbeats.js";
 import { SnapshotPace } from "./snapshot-pace.js";
-import { TURN_MS, type TurnShare } from "./turn-share.js";
 
 /** Of all groups together: a few milliseconds' work, and about 10 MB a second. */
 const DROPPED_PAGES_A_TICK = 512;

@@ -3,7 +3,8 @@
  * meanwhile, and a try that has held them for too long is given up. Each of its requests has a limit, too (request-clock.ts).
  *
  * - Deadlines are by the node's clock.
- * - Elections put a deadline off by `ELECTIONS_MS_MAX` at most, however many follow each other.
+ * - A congested leader (docs/adr/0051) is a pause as an election is.
+ * - Pauses put a deadline off by `ELECTIONS_MS_MAX` at most, however many follow each other.
  */
 import type { KeyspaceId } from "../../core/ids.js";
 import { within } from "../../core/within.js";
@@ -16,25 +17,25 @@ const STEPS_GRACE_MS = 300;
 export class Deadlines {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
   readonly #requestTimeoutMs: number;
-  /** When one of the keyspace's groups was last seen electing. */
-  readonly #electingMs = new Map<KeyspaceId, number>();
+  /** When one of the keyspace's groups was last seen to pause. */
+  readonly #pausedMs = new Map<KeyspaceId, number>();
 
   constructor(clock: Pick<Clock, "after" | "monotonicMs">, requestTimeoutMs: number) {
     this.#clock = clock;
     this.#requestTimeoutMs = requestTimeoutMs;
   }
 
-  noteElection(keyspace: KeyspaceId): void {
-    this.#electingMs.set(keyspace, this.#clock.monotonicMs());
+  notePause(keyspace: KeyspaceId): void {
+    this.#pausedMs.set(keyspace, this.#clock.monotonicMs());
   }
 
   forget(keyspace: KeyspaceId): void {
-    this.#electingMs.delete(keyspace);
+    this.#pausedMs.delete(keyspace);
   }
 
-  /** Until the deadline, or until `anewMs` after the last election. Negative when both are over. */
+  /** Until the deadline, or until `anewMs` after the last pause. Negative when both are over. */
   leftMs(keyspace: KeyspaceId, deadlineMs: number, anewMs: number): number {
-    const putOffMs = (this.#electingMs.get(keyspace) ?? Number.NEGATIVE_INFINITY) + anewMs;
+    const putOffMs = (this.#pausedMs.get(keyspace) ?? Number.NEGATIVE_INFINITY) + anewMs;
     return (
       Math.max(deadlineMs, Math.min(putOffMs, deadlineMs + ELECTIONS_MS_MAX)) - this.#clock.monotonicMs()
     );

@@ -1,44 +1,54 @@
 /** Replicated expiry: the leader of a partition proposes to purge the keys that are due by the cluster's time. */
 
-import { type Clock } from "../../ports/clock.js";
-import { ExpiryPasses } from "../partition/expiry-passes.js";
+import type { BackgroundWork } from "../pacing/background-work.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
-import { GroupReplica } from "../replication/group-replica.js";
-import { Groups } from "../replication/groups.js";
-import { Requests } from "./requests.js";
+import type { GroupReplica } from "../replication/group-replica.js";
+import type { Groups } from "../replication/groups.js";
+import type { Requests } from "./requests.js";
+
+/** Of one partition, under way at once. */
+const PURGED_KEYS_MAX = 1_000;
+
+export interface ExpiryParts {
+  readonly groups: Groups;
+  readonly requests: Requests;
+  readonly time: ClusterTime;
+  readonly background: BackgroundWork;
+}
 
 export class Expiry {
-  readonly #groups: Groups;
-  readonly #requests: Requests;
-  readonly #time: ClusterTime;
+  readonly #parts: ExpiryParts;
   readonly #busy = new Set<GroupReplica>();
-  readonly #passes: ExpiryPasses<GroupReplica>;
 
-  constructor(groups: Groups, requests: Requests, time: ClusterTime, clock: Clock) {
-    this.#groups = groups;
-    this.#requests = requests;
-    this.#time = time;
-    this.#passes = new ExpiryPasses(clock, (group, countMax) => this.#purgeDue(group, countMax));
+  constructor(parts: ExpiryParts) {
+    this.#parts = parts;
   }
 
   run(): void {
-    this.#passes.begin(this.#groups.all());
+    const { groups, background } = this.#parts;
+    for (const group of groups.all())
+      if (this.#mayPurge(group)) background.add(() => this.#purgeDue(group), group);
   }
 
-  #purgeDue(group: GroupReplica, countMax: number): number {
+  #mayPurge(group: GroupReplica): boolean {
+    const { groups, requests, time } = this.#parts;
     // A node that has heard of nobody may be hours off.
-    if (!group.isLeader || !this.#time.isSure || this.#requests.isClosed) return 0;
+    if (!group.isLeader || !time.isSure || requests.isClosed || groups.get(group.id) !== group) return false;
     // In a partition that is closed by a split nothing can be removed.
-    if (group.machine.transactions.isClosed || this.#busy.has(group)) return 0;
-    const due = group.machine.view.dueKeys(this.#time.nowMs(), countMax);
-    if (due.length === 0) return 0;
+    return !group.machine.transactions.isClosed && !this.#busy.has(group) && group.machine.view.hasExpiries;
+  }
+
+  #purgeDue(group: GroupReplica): void {
+    if (!this.#mayPurge(group)) return;
+    const { requests, time } = this.#parts;
+    const due = group.machine.view.dueKeys(time.nowMs(), PURGED_KEYS_MAX);
+    if (due.length === 0) return;
     this.#busy.add(group);
     let open = due.length;
     const onReply = () => {
       open -= 1;
       if (open === 0) this.#busy.delete(group);
     };
-    for (const key of due) this.#requests.purgeKey(group.id, key, onReply);
-    return due.length;
+    for (const key of due) requests.purgeKey(group.id, key, onReply);
   }
 }

@@ -27,7 +27,7 @@ export class LeaderWatch {
     for (const { id } of this.#host.replicas()) this.#lookAt(id);
     for (const id of asked) this.#lookAt(id);
     // Locks in the groups that were asked may be waiting for any other.
-    for (const id of this.#host.view.electing()) this.#deadlines.noteElection(keyspaceOf(id));
+    for (const id of this.#host.view.electing()) this.#deadlines.notePause(keyspaceOf(id));
   }
 
   onNewMap(): void {
@@ -45,6 +45,13 @@ export class LeaderWatch {
 
   isElecting(group: GroupId): boolean {
     return this.#new.isStarting(group) || this.#leaderless.isElecting(group);
+  }
+
+  /** Its requests, or its entries, may be waiting in a full connection. */
+  isCongested(group: GroupId): boolean {
+    const { congestion } = this.#host;
+    const leader = congestion.isAnywhere ? this.#host.leaderOf(group) : undefined;
+    return leader !== undefined && congestion.isAt(leader);
   }
 
   isAnyStarting(keyspace: KeyspaceId): boolean {
@@ -65,7 +72,8 @@ export class LeaderWatch {
     const leadership = this.#leadershipOf(group);
     this.#leaderless.note(group, leadership);
     this.#new.note(group, leadership === "served");
-    if (this.#leaderless.isElecting(group)) this.#deadlines.noteElection(keyspaceOf(group));
+    if (this.#leaderless.isElecting(group) || this.isCongested(group))
+      this.#deadlines.notePause(keyspaceOf(group));
   }
 
   #leadershipOf(group: GroupId): Leadership {

@@ -3,8 +3,8 @@
  * clients are to see a pause and no errors:
  *
  * - The clock stands while the partition elects a leader (leaderless-groups.ts), or its first (cluster/new-partitions.ts).
- * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041), or batches spend their budgets
- *   (docs/adr/0049).
+ * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041), batches spend their budgets
+ *   (docs/adr/0049), or a connection of the leader is congested (docs/adr/0051).
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  *   A transaction keeps its locks while another of its partitions elects, so such an election is waited for, too (deadlines.ts).
@@ -22,6 +22,7 @@ export interface RequestClockHost {
   monotonicMs(): number;
   /** The group has yet to elect a leader, though a majority of its nodes is there. */
   isElecting(group: GroupId): boolean;
+  isCongested(group: GroupId): boolean;
   /** The replica here, if it applies what is written to the group. */
   applyingReplica(group: GroupId): Pick<GroupReplica, "backlogMs"> | undefined;
 }
@@ -58,11 +59,8 @@ export class RequestClock {
   nowMs(): number {
     const backlogMs = this.#host.applyingReplica(this.#group)?.backlogMs ?? this.#backlogMs;
     const nowMs = this.#host.monotonicMs();
-    const busyMs = Math.max(
-      0,
-      backlogMs - this.#backlogMs,
-      Math.min(nowMs, this.#busyUntilMs) - this.#readMs,
-    );
+    const busyUntilMs = this.#host.isCongested(this.#group) ? nowMs : Math.min(nowMs, this.#busyUntilMs);
+    const busyMs = Math.max(0, backlogMs - this.#backlogMs, busyUntilMs - this.#readMs);
     if (this.#host.isElecting(this.#group)) this.#lagMs += nowMs - this.#readMs;
     else this.#lagMs += busyMs * (1 - 1 / SLOWDOWN);
     this.#backlogMs = backlogMs;

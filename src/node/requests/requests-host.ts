@@ -1,10 +1,12 @@
 /** What the requests need of their node. */
+
 import type { Scripts } from "../../commands/script-runner.js";
 import type { CommandSpec } from "../../commands/types.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
+import type { Congestion } from "../cluster/congestion.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
 import type { GroupReplica } from "../replication/group-replica.js";
@@ -14,6 +16,7 @@ import type { ProposalsHost } from "./writes/proposals.js";
 export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
+  readonly congestion: Pick<Congestion, "isAnywhere" | "isAt">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

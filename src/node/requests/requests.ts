@@ -437,6 +437,10 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     return this.leaders.isElecting(group);
   }
 
+  isCongested(group: GroupId): boolean {
+    return this.leaders.isCongested(group);
+  }
+
   isAnyStarting({ id }: Route["keyspace"]): boolean {
     return !this.isClosed && this.leaders.isAnyStarting(id);
   }

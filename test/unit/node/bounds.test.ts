@@ -24,6 +24,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
     sendBatch: () => "unreachable",
     isLost: () => false,
     isElecting: () => false,
+    isCongested: () => false,
     hasReplica: () => false,
     writtenElsewhere: new Set<number>(),
     replica: () => undefined,

@@ -162,7 +162,7 @@ describe("the TCP transport, and a peer that comes and goes", () => {
     dialler.open(helloOf(greetingOf("b")));
     const frame = encodeFrames(patternBytes(1_000, 1));
     dialler.write(frame.subarray(0, 604));
-    await until(() => a.transport.arrivedBytes(B) === 600, "a part of it arrived");
+    await until(() => a.transport.arrivedBytes(B) === 604, "a part of it arrived");
     dialler.write(frame.subarray(604));
     await until(() => a.frames.length === 1, "the frame arrived");
     assert.equal(a.transport.arrivedBytes(B), 0);

@@ -147,8 +147,7 @@ export class Rebuild {
 
   #onFrame(from: NodeId, bytes: Bytes): void {
     const note = readNote(bytes);
-    if (note === undefined || note.kind === "report" || note.kind === "rejoin" || note.kind === "replaced")
-      return;
+    if (note?.kind !== "rejoined" && note?.kind !== "rejoin-refused") return;
     if (note.disk !== this.#options.disk || !this.#home().includes(from)) return;
     this.#unanswered = 0;
     if (note.kind === "rejoin-refused") this.#refusal = `${from}: ${note.reason}`;

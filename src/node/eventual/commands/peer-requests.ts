@@ -90,7 +90,7 @@ export class PeerRequests {
 
   sweep(): void {
     const nowMs = this.#host.clock.monotonicMs();
-    this.#settle("late", (open) => open.deadlineMs <= nowMs);
+    this.#settle("late", (open) => open.deadlineMs + this.#host.congestion.graceMs(open.to) <= nowMs);
     for (const open of this.#open.values()) if (open.slowAtMs <= nowMs) this.#onSilence(open, nowMs);
   }
 

@@ -2,6 +2,7 @@
  * The links of all of a node's replicas of eventual partitions to the others of their partitions: frames in and out,
  * who is up, who takes part, and what is bounded for the whole node.
  */
+
 import { ByteReader } from "../../../codec/byte-reader.js";
 import type { Bytes } from "../../../core/bytes.js";
 import {
@@ -18,10 +19,11 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { Transport } from "../../../ports/transport.js";
+import type { Congestion } from "../../cluster/congestion.js";
+import type { BackgroundWork, Step } from "../../pacing/background-work.js";
+import { BulkGate } from "../../pacing/bulk-gate.js";
 import type { EventualLevel } from "../../protocol/levels.js";
 import { encodeEventualFrame } from "../../protocol/peer-frames.js";
-import type { BackgroundWork, Step } from "../../replication/background-work.js";
-import { BulkGate } from "../../replication/bulk-gate.js";
 import type { CopiesDone } from "../copies.js";
 import type { Copies } from "../parts.js";
 import { FlushTimer } from "./flush-timer.js";
@@ -52,6 +54,7 @@ export const LINK_LIMITS: LinkLimits = {
 export interface LinksParts {
   readonly clock: Clock;
   readonly background: BackgroundWork;
+  readonly congestion: Pick<Congestion, "graceMs">;
   readonly random: Random;
   readonly logger: Logger;
   readonly transport: Transport;
@@ -208,7 +211,7 @@ export class EventualLinks implements LinkHost, Copies {
     this.#followMap();
     for (const [group, links] of this.#links) {
       if (this.#parts.replica(group) !== links.replica) this.of(group);
-      else links.sweep();
+      else links.sweep(this.#parts.congestion.graceMs());
     }
     this.#boundHints();
   }

@@ -18,8 +18,8 @@ import { judgeRange, PeerProgress } from "../../../eventual/peer-progress.js";
 import { type OwnRange, RecentWrites } from "../../../eventual/recent-writes.js";
 import type { Standing, SyncMessage } from "../../../eventual/sync-message.js";
 import { LAST_NUMBER } from "../../../eventual/version-vector.js";
+import type { Step } from "../../pacing/background-work.js";
 import type { EventualLevel } from "../../protocol/levels.js";
-import type { Step } from "../../replication/background-work.js";
 import { type CopiesDone, WriteCopies } from "../copies.js";
 import { Departure } from "./departure.js";
 import type { LinkedReplica, LinkHost, Peers } from "./partition-parts.js";
@@ -421,11 +421,12 @@ export class PartitionLinks implements Peers {
 
   // --- From time to time ---
 
-  sweep(): void {
+  /** `graceMs`: writes wait for their copies so much beyond their deadlines. */
+  sweep(graceMs: number): void {
     const nowMs = this.#host.clock.monotonicMs();
     const { state, self } = this.replica;
     this.#updateCopies();
-    this.#copies.expire(nowMs);
+    this.#copies.expire(nowMs - graceMs);
     this.#settleSoon();
     let everywhere = state.vector.get(self);
     for (const peer of this.#peers.values()) {

@@ -11,7 +11,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { StoredValue } from "../../../ports/storage-engine.js";
-import type { Step } from "../../replication/background-work.js";
+import type { Step } from "../../pacing/background-work.js";
 import type { FlushTimer } from "./flush-timer.js";
 
 export interface LinkedHints {

@@ -5,7 +5,7 @@
 import type { ReplicaId } from "../../../core/ids.js";
 import { DropRound } from "../../../eventual/drop-round.js";
 import type { Standing } from "../../../eventual/sync-message.js";
-import type { Step } from "../../replication/background-work.js";
+import type { Step } from "../../pacing/background-work.js";
 import type { LinkedReplica } from "./partition-parts.js";
 
 /** After a round that left as many tombstones as there were: they wait for their time, or for a replica's word. */

@@ -5,8 +5,8 @@
  */
 import type { Bytes } from "../../../core/bytes.js";
 import { BatchReader } from "../../../eventual/batch.js";
-import type { BackgroundWork } from "../../replication/background-work.js";
-import type { TurnShare } from "../../replication/turn-share.js";
+import type { BackgroundWork } from "../../pacing/background-work.js";
+import type { TurnShare } from "../../pacing/turn-share.js";
 
 /** A record weighs 1, and so do so many bytes. */
 const BYTES_A_WEIGHT = 2 * 1024;

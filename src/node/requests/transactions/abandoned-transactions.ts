@@ -7,10 +7,12 @@
  * all nodes die together, nobody else knows. One that lives all the same does no harm and comes to none: a partition
  * that is asked for its vote first votes no for good, and the coordinator tries again.
  */
+
 import { type GroupId, META_GROUP, type NodeId, nodeId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Transport } from "../../../ports/transport.js";
+import type { Congestion } from "../../cluster/congestion.js";
 import { coordinatorOf, type TransactionId, type Transactions } from "../../partition/transactions.js";
 import type { Groups } from "../../replication/groups.js";
 import type { TransactionCommits } from "./transaction-commits.js";
@@ -45,6 +47,7 @@ export interface AbandonedParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly self: NodeId;
+  readonly congestion: Pick<Congestion, "graceMs">;
   readonly transport: Pick<Transport, "isUp" | "arrivedBytes">;
 }
 
@@ -120,8 +123,10 @@ export class AbandonedTransactions {
     return open;
   }
 
-  #isDue({ seenMs, isLost, silentMs, triedMs }: Open, nowMs: number): boolean {
-    const isAbandoned = isLost || silentMs > SILENT_MS_MAX || nowMs - seenMs > ABANDONED_AFTER_MS;
+  #isDue({ coordinator, seenMs, isLost, silentMs, triedMs }: Open, nowMs: number): boolean {
+    const { congestion } = this.#parts;
+    const openMsMax = ABANDONED_AFTER_MS + Math.max(congestion.graceMs(), congestion.graceMs(coordinator));
+    const isAbandoned = isLost || silentMs > SILENT_MS_MAX || nowMs - seenMs > openMsMax;
     return isAbandoned && nowMs - triedMs > RETRY_AFTER_MS && this.#finishing < FINISHING_MAX;
   }
 

@@ -15,7 +15,7 @@ import { BatchWriter } from "../../../../src/eventual/batch.js";
 import type { VersionVector } from "../../../../src/eventual/version-vector.js";
 import { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas/replicas.js";
-import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
+import { BackgroundWork } from "../../../../src/node/pacing/background-work.js";
 import type { StorageLag } from "../../../../src/node/replication/checkpoints.js";
 
 export const GROUP = groupId(7);

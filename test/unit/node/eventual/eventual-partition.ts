@@ -24,8 +24,8 @@ import { EventualLinks, LINK_LIMITS, type LinkLimits } from "../../../../src/nod
 import { membershipOf } from "../../../../src/node/eventual/memberships.js";
 import type { EventualReplica } from "../../../../src/node/eventual/replicas/replica.js";
 import { EventualReplicas } from "../../../../src/node/eventual/replicas/replicas.js";
+import { BackgroundWork } from "../../../../src/node/pacing/background-work.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
-import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
 import type { StoredValue } from "../../../../src/ports/storage-engine.js";
 import type { Transport } from "../../../../src/ports/transport.js";
 import {
@@ -160,6 +160,7 @@ export class PartitionNode {
     this.links = new EventualLinks({
       clock,
       background,
+      congestion: { graceMs: () => 0 },
       random: world.random.fork(),
       logger: {
         debug: () => undefined,

@@ -92,6 +92,7 @@ export class Peer {
       clock,
       random: peers.world.random,
       transport: this.#transport(),
+      congestion: { graceMs: () => 0 },
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       copies: {
         reachable: () => peers.nodes.filter((peer) => peer.lone !== undefined && !peer.isDown).length,

@@ -12,7 +12,7 @@ function endMs(electingMs: number, { electing = KEYSPACE, spentMs = 0 } = {}): n
   const deadlines = new Deadlines(clock, 2_500);
   const startMs = clock.monotonicMs();
   let tookMs: number | undefined;
-  const stop = clock.every(100, () => deadlines.noteElection(electing));
+  const stop = clock.every(100, () => deadlines.notePause(electing));
   clock.advance(spentMs);
   deadlines.after(KEYSPACE, 2_500, () => (tookMs = clock.monotonicMs() - startMs), spentMs);
   clock.advance(electingMs - spentMs);

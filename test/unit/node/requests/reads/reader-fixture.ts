@@ -77,6 +77,10 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     return this.local;
   }
 
+  isCongested(): boolean {
+    return false;
+  }
+
   isElecting(): boolean {
     return false;
   }

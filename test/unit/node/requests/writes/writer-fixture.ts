@@ -92,6 +92,10 @@ export class ScriptedHost implements WriterHost<PartitionWriter> {
     // As above.
   }
 
+  isCongested(): boolean {
+    return false;
+  }
+
   isElecting(): boolean {
     return false;
   }

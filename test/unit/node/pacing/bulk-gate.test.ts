@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId } from "../../../../src/core/ids.js";
-import { BulkGate } from "../../../../src/node/replication/bulk-gate.js";
+import { BulkGate } from "../../../../src/node/pacing/bulk-gate.js";
 
 const [SLOW, FAST] = [nodeId("slow"), nodeId("fast")];
 

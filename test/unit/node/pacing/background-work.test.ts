@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MergePace } from "../../../../src/node/eventual/replicas/merge-pace.js";
-import { BackgroundWork } from "../../../../src/node/replication/background-work.js";
+import { BackgroundWork } from "../../../../src/node/pacing/background-work.js";
 
 class Loop {
   nowMs = 0;

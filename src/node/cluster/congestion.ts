@@ -1,0 +1,90 @@
+/**
+ * Tells a peer whose connection is full from one that has failed (docs/adr/0051). Heartbeats and answers wait behind a large frame,
+ * or behind many. A connection is *congested* while its bytes arrive without a break. Its receiver sees that, and tells all members.
+ *
+ * It only ever makes time-outs longer: no promise to a client rests on it.
+ */
+import type { NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Transport } from "../../ports/transport.js";
+import { encodeNoteFrame } from "../protocol/peer-frames.js";
+import type { Note } from "./cluster-view.js";
+
+/** Every other tick. */
+const LOOK_MS = 75;
+/** 4 Mbit/s. A slower line counts as broken: others are to lead. */
+const BYTES_A_MS_MIN = 500;
+/** After it was last seen. TCP stands still for 200 ms when it has lost much. */
+const LASTS_MS = 400;
+const GRACE_MS = 12_000;
+
+export interface CongestionParts {
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly transport: Pick<Transport, "arrivedBytes" | "send">;
+  members(): readonly { readonly id: NodeId }[];
+  /** The peer lives, and the connection to it or from it is congested. Said again while that is so. */
+  onCongested(peer: NodeId): void;
+}
+
+export class Congestion {
+  readonly #parts: CongestionParts;
+  #lookedMs = 0;
+  /** At the last look, of the peers that were in the middle of a frame. */
+  readonly #arrivedBytes = new Map<NodeId, number>();
+  /** When each node was last at an end of a congested connection. */
+  readonly #seenMs = new Map<NodeId, number>();
+
+  constructor(parts: CongestionParts) {
+    this.#parts = parts;
+  }
+
+  get isAnywhere(): boolean {
+    return this.#seenMs.size > 0;
+  }
+
+  /** Whether any of the node's connections is congested. */
+  isAt(node: NodeId): boolean {
+    return this.#seenMs.has(node);
+  }
+
+  /** How much longer than usual is waited for what passes through the node. */
+  graceMs(node = this.#parts.self): number {
+    return this.isAt(node) ? GRACE_MS : 0;
+  }
+
+  tick(): void {
+    const { self, clock, transport } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const passedMs = nowMs - this.#lookedMs;
+    if (passedMs < LOOK_MS) return;
+    this.#lookedMs = nowMs;
+    for (const [node, seenMs] of this.#seenMs) if (nowMs - seenMs > LASTS_MS) this.#seenMs.delete(node);
+    const members = this.#parts.members();
+    const senders = members
+      .map(({ id }) => id)
+      .filter((id) => this.#takeProgress(id) >= BYTES_A_MS_MIN * passedMs);
+    if (senders.length === 0) return;
+    this.onTold(self, senders);
+    const frame = encodeNoteFrame(JSON.stringify({ kind: "congested", senders } satisfies Note));
+    for (const { id } of members) if (id !== self) transport.send(id, frame);
+  }
+
+  onTold(receiver: NodeId, senders: readonly NodeId[]): void {
+    const { self, clock } = this.#parts;
+    for (const node of [receiver, ...senders]) this.#seenMs.set(node, clock.monotonicMs());
+    if (receiver === self) for (const sender of senders) this.#parts.onCongested(sender);
+    else if (senders.includes(self)) this.#parts.onCongested(receiver);
+  }
+
+  /** The bytes since the last look; 0 when the connection was at rest at either. */
+  #takeProgress(peer: NodeId): number {
+    const before = this.#arrivedBytes.get(peer);
+    const now = this.#parts.transport.arrivedBytes(peer);
+    if (now === 0) this.#arrivedBytes.delete(peer);
+    else this.#arrivedBytes.set(peer, now);
+    if (before === undefined) return 0;
+    // The count begins anew where a packet happens to end with a frame.
+    return now < before ? now : now - before;
+  }
+}
