@@ -55,11 +55,18 @@ async function countFailed(writes: readonly Promise<unknown>[]): Promise<number>
   return (await Promise.allSettled(writes)).filter(({ status }) => status === "rejected").length;
 }
 
-function load(keys: number, valueBytes: number): Case {
+/** So many keys through each of these nodes. */
+function load(keys: number, valueBytes: number, prefix = "key", nodes = ["n1"]): Case {
   const value = Buffer.alloc(valueBytes);
   const write = (client: Redis) =>
-    countFailed(Array.from({ length: keys }, (_, i) => client.set(`key${i}`, value)));
-  return (cluster) => Promise.resolve(() => withClient(cluster.node("n1").respPort, STRONG, write));
+    countFailed(Array.from({ length: keys }, (_, i) => client.set(`${prefix}${i}`, value)));
+  return (cluster) =>
+    Promise.resolve(async () => {
+      const failed = await Promise.all(
+        nodes.map((id) => withClient(cluster.node(id).respPort, STRONG, write)),
+      );
+      return failed.reduce((a, b) => a + b);
+    });
 }
 
 function catchUp(db: number, keys: number, valueBytes: number): Case {
@@ -112,6 +119,8 @@ async function measure(cluster: Cluster, client: Redis, prepare: Case): Promise<
 const CASES: Readonly<Record<string, Case>> = {
   "100 pipelined `SET`s of 1 MB": load(100, 1_000_000),
   "6,000 of 16 KB": load(6_000, 16_000),
+  "12 of 8 MB": load(12, 8_000_000),
+  "99 of 1 MB to one partition, through all nodes": load(33, 1_000_000, "{key}", ["n1", "n2", "n3"]),
   "a node gets 160 MB by snapshots": catchUp(STRONG, 40_000, 4_000),
   "the same of an eventual keyspace, by hints": catchUp(EVENTUAL, 40_000, 4_000),
   "500,000 eventual keys of 64 bytes": catchUp(EVENTUAL, 500_000, 64),

@@ -380,7 +380,7 @@ export class SimCluster {
         zone: this.#options.zoneOf?.(sim.id),
         replicas: this.#options.replicas ?? 3,
         partitions: this.partitions,
-        valueBytesMax: VALUE_BYTES_MAX,
+        valueBytesMax: this.#options.valueBytesMax ?? VALUE_BYTES_MAX,
         readMode: this.#options.readMode ?? "quorum",
         requestTimeoutMs: this.requestTimeoutMs,
         batchBudgetBytes: this.#options.batchBudgetBytes,
@@ -422,7 +422,7 @@ export class SimCluster {
       database: sim.node,
       logger,
       clock: process.clock,
-      limits: { valueBytesMax: VALUE_BYTES_MAX },
+      limits: { valueBytesMax: this.#options.valueBytesMax ?? VALUE_BYTES_MAX },
     });
     sim.server.start();
     sim.node.start().catch((error: unknown) => {

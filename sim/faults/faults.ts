@@ -9,7 +9,7 @@ import { DISK_FAULTS } from "./disk-faults.js";
 import { EVENTUAL_FAULTS } from "./eventual-faults.js";
 import type { Fault, Strike } from "./fault.js";
 import { MOVE_FAULTS } from "./move-faults.js";
-import { NETWORK_FAULTS } from "./network-faults.js";
+import { CONGEST, NETWORK_FAULTS } from "./network-faults.js";
 import { CLOCK_FAULTS, PROCESS_FAULTS, SPECIAL_FAULTS } from "./process-faults.js";
 
 export const ALL_FAULTS: readonly Fault[] = [
@@ -20,6 +20,7 @@ export const ALL_FAULTS: readonly Fault[] = [
   ...MOVE_FAULTS,
   ...EVENTUAL_FAULTS,
   ...SPECIAL_FAULTS,
+  CONGEST,
 ];
 
 export interface PlannedFault {

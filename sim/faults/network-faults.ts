@@ -143,6 +143,18 @@ const RESET: Fault = {
   },
 };
 
+export const CONGEST: Fault = {
+  name: "congest",
+  about: "what one node sends waits behind a large frame",
+  needsPeers: true,
+  isSpecial: true,
+  strike({ cluster, sim, others, random, lengthMs }) {
+    const hit = random.chance(0.5) ? others : others.slice(0, 1);
+    for (const other of hit) cluster.world.network.congest(sim.id, other.id, lengthMs);
+    return `a large frame from ${sim.id} to ${names(hit)}`;
+  },
+};
+
 export const NETWORK_FAULTS: readonly Fault[] = [
   LOSE,
   DELAY,

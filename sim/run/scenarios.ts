@@ -43,6 +43,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   any: { about: "everything is drawn from the seed", options: {} },
   calm: { about: "no faults at all", options: { faults: [] } },
   network: { about: "network faults alone", options: { faults: namesOf(NETWORK_FAULTS) } },
+  congestion: {
+    about: "heartbeats and answers wait behind large frames, while nodes and connections fail",
+    options: { nodes: 3, faults: ["congest", "crash", "pause", "partition", "one-way"] },
+  },
   crashes: { about: "processes die, stop and stand still", options: { faults: namesOf(PROCESS_FAULTS) } },
   disks: {
     about: "disks that are slow, full, failing, damaged or gone, and crashes, on real files",

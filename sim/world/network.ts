@@ -176,9 +176,11 @@ export class Network {
     this.#path(from, to).bytesAMs = bytesAMs;
   }
 
-  /** As if a frame were sent that takes so long to cross. */
+  /** An idle line is taken for so long from now on, as by a large frame. */
   congest(from: NodeId, to: NodeId, timeMs: number): void {
-    this.#path(from, to).occupy(this.#world.nowMs, timeMs);
+    const path = this.#path(from, to);
+    const { nowMs } = this.#world;
+    if (this.#isUp(from, to) && path.leftMs <= nowMs) path.occupy(nowMs, timeMs);
   }
 
   /** Cuts two nodes off from each other; returns what undoes it. */

@@ -8,6 +8,7 @@
  *   follower.ts      a follower's side of the log
  *   reads.ts         linearizable reads
  *   quiet.ts         heartbeats without news, which a host sends for all groups at once
+ *   excuses.ts       silence behind a full connection
  *   reserve.ts       a follower that is sent things in bulk
  *   membership.ts    configuration changes
  *   transfer.ts      leadership transfer

@@ -5,17 +5,12 @@
  * Steps are retried each by itself, so a partition may apply them in any order. It ignores a part of a collection that comes
  * before the preceding one. So such a part is in the same step as that one, or is sent after that one is acknowledged.
  */
+
 import type { BackedUpKeyspace } from "../../codec/backup-file.js";
-import {
-  type BackedUpRecord,
-  isFirstRecord,
-  readBackupRecords,
-  writeBackupRecord,
-} from "../../codec/backup-records.js";
-import { ByteWriter } from "../../codec/byte-writer.js";
+import { type BackedUpRecord, isFirstRecord, readBackupRecords } from "../../codec/backup-records.js";
 import type { Reply } from "../../commands/reply.js";
 import { type Args, makeArgs } from "../../commands/types.js";
-import type { Bytes } from "../../core/bytes.js";
+import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import { majorityOf } from "../../eventual/membership.js";
@@ -34,6 +29,7 @@ import { RESTORE_PUT } from "../partition/restore-command.js";
 import { retainReply } from "../partition/retain-reply.js";
 import { SPLIT_ASK } from "../partition/split-commands.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
+import { piecesOf, RestoreStep, STEP_BYTES } from "./restore-step.js";
 
 export interface RestoreHost {
   readonly self: NodeId;
@@ -53,8 +49,7 @@ export interface RestoreHost {
   nowMs(): number;
 }
 
-/** Of one step, and of what waits to become one, all partitions together. */
-const STEP_BYTES = 256 * 1024;
+/** Of what waits to become a step, all partitions together. */
 const GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 /** Steps, and keys of eventual keyspaces, that are under way at once. */
 const STEPS_MAX = 16;
@@ -78,7 +73,7 @@ interface Filled {
   /** Above all versions that it had. */
   revision: number;
   /** By partition. */
-  readonly gathered: Map<number, ByteWriter>;
+  readonly gathered: Map<number, RestoreStep>;
 }
 
 export class Restore {
@@ -123,7 +118,7 @@ export class Restore {
     this.#filled = keyspaces.map(({ name, revision }) => {
       const keyspace = made.find(({ restoring }) => restoring?.name === name);
       if (keyspace === undefined) throw new MinikeyError("INTERNAL", `the keyspace '${name}' was not made`);
-      return { keyspace, revision, gathered: new Map<number, ByteWriter>() };
+      return { keyspace, revision, gathered: new Map<number, RestoreStep>() };
     });
   }
 
@@ -137,8 +132,9 @@ export class Restore {
       looked += 1;
       if (looked % RECORDS_A_LOOK === 0 && slices.isDue()) await slices.pause();
       if (record.expiresAtMs !== 0 && record.expiresAtMs <= nowMs) continue;
-      if (filled.keyspace.consistency === "strong") await this.#gather(filled, record);
-      else {
+      if (filled.keyspace.consistency === "strong") {
+        for (const piece of piecesOf(record)) await this.#gather(filled, piece);
+      } else {
         const set = async () => await this.#set(filled.keyspace, record);
         await this.#start(set, KEYS_MAX, record.end - record.start);
       }
@@ -198,12 +194,10 @@ export class Restore {
     const { keyspace, gathered, revision } = filled;
     if (!isFirstRecord(record)) await this.#drain();
     const partition = partitionOfSlot(slotOfKey(record.key), keyspace.partitions);
-    const writer = gathered.get(partition) ?? new ByteWriter(1024);
-    gathered.set(partition, writer);
-    const before = writer.length;
-    writeBackupRecord(writer, record.key, record);
-    this.#gatheredBytes += writer.length - before;
-    if (writer.length >= STEP_BYTES) await this.#send(keyspace, partition, gathered, revision);
+    const step = gathered.get(partition) ?? new RestoreStep();
+    gathered.set(partition, step);
+    this.#gatheredBytes += step.add(record);
+    if (step.isFull) await this.#send(keyspace, partition, gathered, revision);
   }
 
   /** `isLast`: partitions without a key are told of the versions, too. */
@@ -219,13 +213,13 @@ export class Restore {
   async #send(
     keyspace: Pick<Keyspace, "id">,
     partition: number,
-    gathered: Map<number, ByteWriter>,
+    gathered: Map<number, RestoreStep>,
     revision: number,
   ): Promise<void> {
-    const records = gathered.get(partition) ?? new ByteWriter(0);
+    const records = gathered.get(partition)?.records ?? EMPTY_BYTES;
     gathered.delete(partition);
     this.#gatheredBytes -= records.length;
-    const args = makeArgs([RESTORE_PUT.name, `${revision}`, records.bytes.subarray(0, records.length)]);
+    const args = makeArgs([RESTORE_PUT.name, `${revision}`, records]);
     const group = groupOf(keyspace.id, partitionId(partition));
     while (this.#host.isPressed() && !this.#isOver) await this.#pause(RETRY_MS);
     const write = async () => {

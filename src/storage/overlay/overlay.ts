@@ -357,14 +357,12 @@ export class Overlay {
     }
   }
 
-  /** Sorts the keys that came since the last time. */
+  /** Gives `#sorted` the keys that came since the last time. */
   #sortNew(): void {
     const walk = new RecordWalk(this.#records.blocks, this.#sortedEnd);
-    const keys: Key[] = [];
-    while (walk.next()) if ((walk.flags & AGAIN) === 0) keys.push(walk.key);
+    while (walk.next()) if ((walk.flags & AGAIN) === 0) this.#sorted.add(walk.key);
     this.#sortedEnd = walk.end;
     this.#records.forgetFree();
-    this.#sorted.add(keys);
   }
 
   #settleDoubts(below: LevelsBelow): void {

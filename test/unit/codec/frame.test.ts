@@ -236,3 +236,27 @@ describe("a batch of frames", () => {
     assert.equal(readAll(batch.take(1e9) as Bytes[]).frames.length, 2000);
   });
 });
+
+describe("progress on a slow line", () => {
+  it("a large frame is written in pieces", () => {
+    const batch = new FrameBatch();
+    const body = patternBytes(1_000_000, 1);
+    add(batch, body);
+    const writes: Bytes[] = [];
+    while (batch.sizeBytes > 0) writes.push(concatBytes(batch.take(50_000)));
+    assert(writes.every(({ length }) => length <= 100_000));
+    assert.deepEqual(concatBytes(writes).subarray(FRAME_HEADER_BYTES), body);
+  });
+
+  it("a reader counts what arrives until a chunk ends with a frame", () => {
+    const frame = encodeControlFrame(patternBytes(100 - FRAME_HEADER_BYTES, 1));
+    const stream = concatBytes([frame, frame, frame, frame]);
+    const reader = new FrameReader({ onFrame: () => undefined, onControlFrame: () => undefined });
+    const ends = [0, 50, 102, 250, 300, 330];
+    const counts = ends.slice(1).map((end, i) => {
+      reader.push(stream.subarray(ends[i], end));
+      return reader.arrivedBytes;
+    });
+    assert.deepEqual(counts, [50, 102, 250, 0, 30]);
+  });
+});

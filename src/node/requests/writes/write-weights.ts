@@ -2,10 +2,12 @@
  * The weights of this node's writes to one partition, by the data of its replica here: a heavy write must begin an entry of the
  * log, where replicas can precompute it (docs/adr/0041).
  */
+
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { BATCH_WEIGHT_MAX, goesByData, weightOn } from "../../../commands/weight.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
+import { RESTORE_PUT } from "../../partition/restore-command.js";
 import { RewrittenValues } from "./rewritten-values.js";
 import type { WritePlaces } from "./write-places.js";
 
@@ -28,6 +30,7 @@ export class WriteWeights {
 
   /** Of the write that is given its place next. */
   weigh(opcode: number, asked: Args): number {
+    if (opcode === RESTORE_PUT.opcode) return BATCH_WEIGHT_MAX;
     if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked);
     const { spec, args } = unwrapped(asked);
     return this.#weighCommand(spec, args);

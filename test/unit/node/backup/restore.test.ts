@@ -1,21 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { readBackupRecords, writeBackupRecord } from "../../../../src/codec/backup-records.js";
+import {
+  type BackedUpRecord,
+  readBackupRecords,
+  writeBackupRecord,
+} from "../../../../src/codec/backup-records.js";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
-import { LeafWriter } from "../../../../src/collections/items.js";
+import { itemsOf, LeafWriter } from "../../../../src/collections/items.js";
 import { spanOf } from "../../../../src/collections/node.js";
 import { OK } from "../../../../src/commands/reply.js";
-import type { Args } from "../../../../src/commands/types.js";
-import { allocBytes, allocOwnBytes, type Bytes } from "../../../../src/core/bytes.js";
+import { type Args, makeArgs } from "../../../../src/commands/types.js";
+import { allocBytes, allocOwnBytes, type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { nodeId } from "../../../../src/core/ids.js";
+import { listOf } from "../../../../src/core/lists.js";
 import { Restore } from "../../../../src/node/backup/restore.js";
 import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/cluster-map.js";
+import { RESTORE_PUT } from "../../../../src/node/partition/restore-command.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import type { Clock } from "../../../../src/ports/clock.js";
 import { HandClock } from "../../../support/hand-clock.js";
+import { ScriptedHost } from "../requests/writes/writer-fixture.js";
 
 const SELF = nodeId("n1");
 const VALUE_BYTES = 4 * 1024 * 1024;
@@ -178,4 +185,64 @@ test("a large step whose outcome is unknown is sent again after longer and longe
   const pausesMs = sentMs.slice(1).map((atMs, i) => atMs - sentMs[i]);
   assert.deepEqual(pausesMs, [850, 1_700, 2_550]);
   await restore.finish();
+});
+
+/** The steps that are sent for these records, but for the last, which waits for more. */
+async function stepsOf(records: readonly BackedUpRecord[]): Promise<BackedUpRecord[][]> {
+  const steps: BackedUpRecord[][] = [];
+  const restore = await begunRestore("strong", (args, sink) => {
+    steps.push([...readBackupRecords(args.bytes, args.start(2), args.end(2))]);
+    sink.onReply(OK);
+  });
+  const writer = new ByteWriter();
+  for (const record of records) writeBackupRecord(writer, record.key, record);
+  await restore.put(0, writer.toBytes());
+  return steps;
+}
+
+function members(key: string, after: number, count: number): BackedUpRecord {
+  const leaf = new LeafWriter("zset");
+  for (let score = after; score < after + count; score += 1)
+    leaf.add({ name: spanOf(latin1ToBytes(`${score}`)), score });
+  return { key, type: "zset", version: 1, expiresAtMs: 0, after, ...spanOf(leaf.take()) };
+}
+
+test("a step has about a thousand keys, or members of sorted sets with pages", async () => {
+  const lengthsOf = async (keys: number, count: number) =>
+    (await stepsOf(listOf(keys, (i) => members(`key${i}`, 0, count)))).map(({ length }) => length);
+  assert.deepEqual(await lengthsOf(3_000, 3), [1_024, 1_024]);
+  assert.deepEqual(await lengthsOf(7, 400), [3, 3]);
+});
+
+test("further parts of a sorted set are cut into such steps", async () => {
+  const [[first], ...steps] = await stepsOf([0, 10_000, 20_000].map((after) => members("z", after, 10_000)));
+  let next = [...itemsOf("zset", first)].length;
+  assert.equal(next, 10_000);
+  for (const step of steps) {
+    const before = next;
+    for (const piece of step) {
+      assert.equal(piece.after, next);
+      for (const { score } of itemsOf("zset", piece)) assert.equal(score, next++);
+    }
+    assert(next - before < 1_300, `${next - before} members`);
+  }
+  assert(next > 30_000 - 1_024, `${next}`);
+});
+
+test("each step is an entry of its own in the log", () => {
+  const { writer, sent } = new ScriptedHost();
+  for (const revision of ["1", "2"]) {
+    writer.submit(
+      RESTORE_PUT.opcode,
+      makeArgs([RESTORE_PUT.name, revision, ""]),
+      "majority",
+      { onReply: () => undefined },
+      undefined,
+    );
+  }
+  writer.flush();
+  assert.deepEqual(
+    sent.map(({ keys }) => keys),
+    [["1"], ["2"]],
+  );
 });
