@@ -24,6 +24,7 @@ export interface SimClusterOptions {
   readonly distanceMs?: number;
   /** Unless given, mostly nothing or little, so that snapshots are sent often. */
   readonly logBytesKept?: number;
+  readonly missedBytesMax?: number;
   readonly valueBytesMax?: number;
   /** Default: twice what asks for a checkpoint. */
   readonly unsavedBytesMax?: number;

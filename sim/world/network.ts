@@ -89,8 +89,9 @@ class Path {
   idleMs = 0;
   /** Frames that leave with the next one, or after a while. */
   late: (() => void)[] = [];
-  /** Why nothing arrives. */
+  /** Why nothing arrives, and since when. */
   stalls = new Set<symbol>();
+  stalledMs = 0;
 
   constructor(from: NodeId, to: NodeId, link: Link) {
     this.from = from;
@@ -199,6 +200,7 @@ export class Network {
     const path = this.#path(from, to);
     const { stalls } = path;
     const cause = Symbol("stall");
+    if (stalls.size === 0) path.stalledMs = this.#world.nowMs;
     stalls.add(cause);
     return () => {
       stalls.delete(cause);
@@ -343,10 +345,11 @@ export class Network {
     return true;
   }
 
-  #arrivedBytes({ link, stalls, idleMs, leftMs, bytesAMs }: Path): number {
+  #arrivedBytes({ link, stalls, stalledMs, idleMs, leftMs, bytesAMs }: Path): number {
     const { nowMs } = this.#world;
-    const isArriving = link.isUp && stalls.size === 0 && nowMs < leftMs;
-    return isArriving ? Math.ceil((nowMs - idleMs) * Math.min(bytesAMs, GIGABIT_BYTES_A_MS)) : 0;
+    if (!link.isUp || nowMs >= leftMs) return 0;
+    const arrivingMs = (stalls.size > 0 ? stalledMs : nowMs) - idleMs;
+    return Math.max(0, Math.ceil(arrivingMs * Math.min(bytesAMs, GIGABIT_BYTES_A_MS)));
   }
 
   /** Now and then a socket's buffer is full for a moment. */

@@ -39,9 +39,15 @@ const LONG_COMMANDS: ReadonlySet<string> = new Set([
   "WAITAOF",
 ]);
 
-/** Whether a healthy node may need seconds for the command: a script, or one of many items (docs/adr/0041). */
+/** It may take seconds from node to node (docs/adr/0051). */
+const LARGE_BYTES = 1024 * 1024;
+
+const isLarge = (arg: Argument): boolean =>
+  (typeof arg === "string" || typeof arg === "object") && arg.length >= LARGE_BYTES;
+
+/** Whether a healthy node may need seconds for the command: a script, one of many items (docs/adr/0041), or a large value. */
 export function mayTakeLong(args: readonly Argument[]): boolean {
-  if (args.length > BATCH_WEIGHT_MAX) return true;
+  if (args.length > BATCH_WEIGHT_MAX || args.some(isLarge)) return true;
   const spec = COMMANDS.byName(String(args[0]));
   return (
     spec !== undefined && (spec.script !== undefined || goesByData(spec) || LONG_COMMANDS.has(spec.name))

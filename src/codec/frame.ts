@@ -30,6 +30,8 @@ const LENGTH_MASK = 0x7fff_ffff;
 
 /** What is copied together costs less than what is handed to the system chunk by chunk. */
 const COPIED_PART_BYTES_MAX = 16 * 1024;
+/** A write that ends is a sign of life: none may take seconds. */
+const CHUNK_BYTES_MAX = 1024 * 1024;
 const TAIL_BYTES = 64 * 1024;
 /** Small frames received together share memory in chunks of this size, large enough to be cheap, no larger. */
 const SLAB_BYTES = 8 * 1024;
@@ -76,9 +78,6 @@ export class FrameBatch {
     let takenBytes = 0;
     let count = 0;
     while (count < chunks.length && (count === 0 || takenBytes < sizeBytesMax)) {
-      const chunk = chunks[count];
-      if (chunk.length > 2 * sizeBytesMax)
-        chunks.splice(count, 1, chunk.subarray(0, sizeBytesMax), chunk.subarray(sizeBytesMax));
       takenBytes += chunks[count].length;
       count += 1;
     }
@@ -118,7 +117,7 @@ export class FrameBatch {
         this.#tailEnd += part.length;
       } else {
         this.#sealTail();
-        this.#chunks.push(part);
+        this.#addChunks(part);
         if (this.checksum !== undefined) this.#sum = this.checksum(part, this.#sum);
       }
     }
@@ -126,6 +125,14 @@ export class FrameBatch {
     if (this.checksum === undefined) return;
     this.#uncheckedBytes += FRAME_HEADER_BYTES + bodyBytes;
     if (this.#uncheckedBytes >= CHECKED_BYTES_MAX) this.#addCheck();
+  }
+
+  #addChunks(part: Uint8Array): void {
+    let rest = part;
+    for (; rest.length > CHUNK_BYTES_MAX; rest = rest.subarray(CHUNK_BYTES_MAX)) {
+      this.#chunks.push(rest.subarray(0, CHUNK_BYTES_MAX));
+    }
+    this.#chunks.push(rest);
   }
 
   #addCheck(): void {

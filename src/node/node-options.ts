@@ -38,6 +38,8 @@ export interface NodeOptions extends Silences {
   readonly weighing?: WeighingRules | undefined;
   /** Bytes of all groups' logs kept in memory for followers that come back soon. */
   readonly logBytesKept: number;
+  /** And at most for voters that are further behind, or away. */
+  readonly missedBytesMax: number;
   /** Of writes that the disk engine has not saved yet, in memory: beyond, writes wait for it. */
   readonly unsavedBytesMax: number;
   /** Own writes to each eventual partition that are remembered for replicas that are away; left out: 100,000. */

@@ -35,7 +35,6 @@ import { PubSub } from "./pubsub/pubsub.js";
 import { hasCaughtUp, Readiness, type ReadinessSource } from "./readiness.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import { HAND_OVER_MS } from "./replication/last-hand-over.js";
-import { trimLogs } from "./replication/log-trimming.js";
 import { awaitAllReplicas } from "./requests/replication-barrier.js";
 import { expiryInfo, mapInfos, measure, sampleStored } from "./status.js";
 import { Ticker } from "./ticker.js";
@@ -220,7 +219,7 @@ export class MinikeyNode implements Database {
     abandoned.run();
     firstElections.run();
     for (const group of groups.all()) group.sweep();
-    trimLogs(groups, this.#options.logBytesKept);
+    this.#cluster.logTrimming.run();
     if (this.#state !== "running") return;
     this.#readiness.isReady(this.#statusSource());
     configurations.run();

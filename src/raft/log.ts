@@ -9,21 +9,26 @@
  *
  * Source: dissertation §3.5 (log matching, up-to-date check §3.6.1), §5.1 (compaction).
  */
+
 import type { Entry, SnapshotMeta } from "../codec/raft-types.js";
 import { assert } from "../core/assert.js";
+import { allocOwnBytes } from "../core/bytes.js";
 import { type LogIndex, logIndex, type Term, term } from "../core/ids.js";
 
 const NO_TERM: Term = term(0);
 const NO_ENTRIES: readonly Entry[] = [];
 /** What an entry takes in memory beside its data, which is often less. */
 const ENTRY_BYTES = 256;
+/** Smaller data may share its memory with other messages, and keep kilobytes of them alive. */
+const PACKED_BYTES_MAX = 2 * 1024;
 
 export class RaftLog {
   #startIndex: LogIndex;
   #startTerm: Term;
   readonly #entries: Entry[] = [];
-  /** Of the data of all entries held. */
-  #bytes = 0;
+  /** A running sum of the entries' data: at the start, and behind each entry. */
+  readonly #byteSums = [0];
+  #packedTo = 0;
 
   /** A log that starts after `start.index`, with these consecutive entries. */
   constructor(start: SnapshotMeta, entries: readonly Entry[]) {
@@ -67,14 +72,14 @@ export class RaftLog {
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entry % does not follow %", entry.index, this.lastIndex);
     assert(entry.term >= this.lastTerm, "term % at % is below %", entry.term, entry.index, this.lastTerm);
+    this.#byteSums.push(this.#byteSums[this.#entries.length] + entry.data.length);
     this.#entries.push(entry);
-    this.#bytes += entry.data.length;
   }
 
   /** Removes `index` and everything after it. */
   truncateFrom(index: LogIndex): void {
     assert(index > this.#startIndex, "truncation at %, before the log's start", index);
-    this.#bytes -= this.bytesBetween(index, this.lastIndex);
+    this.#byteSums.length = index - this.#startIndex;
     this.#entries.length = index - this.#startIndex - 1;
   }
 
@@ -99,20 +104,26 @@ export class RaftLog {
 
   /** Bytes of data in entries `from` to `to`, both included. */
   bytesBetween(from: LogIndex, to: LogIndex): number {
-    let bytes = 0;
-    for (let i = from; i <= to; i = logIndex(i + 1)) bytes += this.at(i).data.length;
-    return bytes;
+    if (from > to) return 0;
+    assert(from > this.#startIndex && to <= this.lastIndex, "entries % to % are not in the log", from, to);
+    return this.#byteSums[to - this.#startIndex] - this.#byteSums[from - 1 - this.#startIndex];
+  }
+
+  /** What the entries after `index` take. */
+  memoryAfter(index: LogIndex): number {
+    return this.bytesBetween(logIndex(index + 1), this.lastIndex) + ENTRY_BYTES * (this.lastIndex - index);
   }
 
   /** The last index after which entries take at least `bytes` of memory; the log's start when there is none. */
   indexBefore(bytes: number): LogIndex {
-    let after = this.#bytes + ENTRY_BYTES * this.#entries.length;
-    let offset = 0;
-    for (; offset < this.#entries.length; offset += 1) {
-      after -= ENTRY_BYTES + this.#entries[offset].data.length;
-      if (after < bytes) break;
+    let low = this.#startIndex;
+    let high = this.lastIndex;
+    while (low < high) {
+      const middle = logIndex(Math.ceil((low + high) / 2));
+      if (this.memoryAfter(middle) >= bytes) low = middle;
+      else high = logIndex(middle - 1);
     }
-    return logIndex(this.#startIndex + offset);
+    return low;
   }
 
   /** Is a log that ends thus at least as complete as this one? (§3.6.1) */
@@ -137,16 +148,31 @@ export class RaftLog {
     if (index <= this.#startIndex) return;
     const newStartTerm = this.termAt(index);
     assert(newStartTerm !== undefined, "compaction at %, past the end %", index, this.lastIndex);
-    this.#bytes -= this.bytesBetween(this.firstIndex, index);
+    this.#byteSums.splice(0, index - this.#startIndex);
     this.#entries.splice(0, index - this.#startIndex);
     this.#startIndex = index;
     this.#startTerm = newStartTerm;
   }
 
+  /** Moves the data of small entries up to `index`, which is committed, together. Each is moved once. */
+  pack(index: LogIndex): void {
+    const from = logIndex(Math.max(this.#packedTo, this.#startIndex) + 1);
+    const small = this.slice(from, index).filter(({ data }) => data.length <= PACKED_BYTES_MAX);
+    this.#packedTo = Math.max(this.#packedTo, index);
+    const block = allocOwnBytes(small.reduce((sum, { data }) => sum + data.length, 0));
+    let at = 0;
+    for (const entry of small) {
+      const data = block.subarray(at, at + entry.data.length);
+      data.set(entry.data);
+      at += data.length;
+      this.#entries[entry.index - this.firstIndex] = { ...entry, data };
+    }
+  }
+
   /** Replaces everything by a snapshot: the log is then empty and starts after it. */
   restore(meta: SnapshotMeta): void {
     this.#entries.length = 0;
-    this.#bytes = 0;
+    this.#byteSums.length = 1;
     this.#startIndex = meta.index;
     this.#startTerm = meta.term;
   }

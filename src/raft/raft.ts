@@ -268,6 +268,10 @@ export class Raft implements RaftCore {
     history.compact(index);
   }
 
+  pack(index: LogIndex): void {
+    this.#replica.log.pack(index);
+  }
+
   indexBefore(bytes: number): LogIndex {
     return this.#replica.log.indexBefore(bytes);
   }
@@ -276,6 +280,10 @@ export class Raft implements RaftCore {
     const { log } = this.#replica;
     if (index < log.startIndex) return Number.POSITIVE_INFINITY;
     return log.bytesBetween(logIndex(index + 1), log.lastIndex);
+  }
+
+  logMemoryAfter(index: LogIndex): number {
+    return this.#replica.log.memoryAfter(index);
   }
 
   matchOf(member: ReplicaId): LogIndex {

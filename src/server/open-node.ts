@@ -83,7 +83,7 @@ export interface NodeSettings {
   readonly onRemoval?: () => void;
 }
 
-/** A follower that lacks no more than its partition's share of this gets it from the log, else a snapshot. */
+/** A follower that lacks no more than its partition's share of this gets it from the log in any case. */
 const LOG_BYTES_KEPT = 16 * 1024 * 1024;
 
 /** Others dial a node that they miss twice a second. */
@@ -221,6 +221,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       replaceAfterMs: settings.replaceAfterMs,
       homeRules: settings.leaders === "follow" ? HOME_RULES : undefined,
       logBytesKept: LOG_BYTES_KEPT,
+      missedBytesMax: unsavedBytesMax() / 2,
       unsavedBytesMax: unsavedBytesMax(),
       version: settings.version,
     },

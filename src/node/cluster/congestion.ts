@@ -1,6 +1,6 @@
 /**
  * Tells a peer whose connection is full from one that has failed (docs/adr/0051). Heartbeats and answers wait behind a large frame,
- * or behind many. A connection is *congested* while its bytes arrive without a break. Its receiver sees that, and tells all members.
+ * or behind many. A connection is *congested* while it is found delivering at one look after another. Its receiver sees that, and tells all members.
  *
  * It only ever makes time-outs longer: no promise to a client rests on it.
  */
@@ -77,14 +77,12 @@ export class Congestion {
     else if (senders.includes(self)) this.#parts.onCongested(receiver);
   }
 
-  /** The bytes since the last look; 0 when the connection was at rest at either. */
+  /** The bytes since the last look. Fewer, or below 0, when the connection has rested meanwhile. */
   #takeProgress(peer: NodeId): number {
     const before = this.#arrivedBytes.get(peer);
     const now = this.#parts.transport.arrivedBytes(peer);
     if (now === 0) this.#arrivedBytes.delete(peer);
     else this.#arrivedBytes.set(peer, now);
-    if (before === undefined) return 0;
-    // The count begins anew where a packet happens to end with a frame.
-    return now < before ? now : now - before;
+    return now - (before ?? now);
   }
 }

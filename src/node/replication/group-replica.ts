@@ -311,16 +311,24 @@ export class GroupReplica {
     if (covered.configuration.voters.length > 0) this.#host.log.compact(this.id, covered);
   }
 
+  /** Whether it is worth trimming to so much. */
+  isLogBeyond(bytesKept: number): boolean {
+    return this.core.indexBefore(TRIMMED_FROM * bytesKept) > this.#trimmedTo;
+  }
+
   /**
    * Lets go of what was applied, but for the newest `bytesKept` of the log, and what followers will soon need:
-   * up to `snapshotBytesMax` for each of those to whom a snapshot is under way.
+   * up to `snapshotBytesMax` for each of those to whom a snapshot is under way, and all after `keptAfter`.
    */
-  trimLog(bytesKept: number, snapshotBytesMax: number): void {
-    if (this.core.indexBefore(TRIMMED_FROM * bytesKept) <= this.#trimmedTo) return;
+  trimLog(bytesKept: number, snapshotBytesMax: number, keptAfter = this.core.lastIndex): void {
+    if (!this.isLogBeyond(bytesKept)) return;
     const upTo = logIndex(Math.min(this.machine.appliedIndex, this.core.indexBefore(bytesKept)));
     if (upTo <= this.#trimmedTo) return;
-    this.#trimmedTo = this.isLeader ? this.#keptFrom(upTo, snapshotBytesMax) : upTo;
+    this.#trimmedTo = logIndex(
+      Math.min(keptAfter, this.isLeader ? this.#keptFrom(upTo, snapshotBytesMax) : upTo),
+    );
     this.core.compact(this.#trimmedTo);
+    if (this.#trimmedTo < upTo) this.core.pack(upTo);
   }
 
   /** A whole log would be sent to them at once: they get a snapshot, which has a pace. A voter that is away needs the log. */

@@ -1,21 +1,89 @@
-/** Keeps the logs of all groups short in memory. */
-import { Groups } from "./groups.js";
+/**
+ * Keeps the logs of all groups short in memory. On disk they are kept from the last checkpoint on, which is what a restart needs.
+ *
+ * A voter that is behind, or away, would need a snapshot of all the data for the few writes that it lacks. So those are kept for it,
+ * while they are much less than the data and the node has room (docs/adr/0052). Followers keep them too: one may lead by then.
+ */
+import { type GroupId, type LogIndex, logIndex, type NodeId, type ReplicaId } from "../../core/ids.js";
+import type { GroupReplica } from "./group-replica.js";
+import type { Groups } from "./groups.js";
 
 /** Of the log in memory, for members of all groups that get a snapshot and will need what follows it. */
 const SNAPSHOT_KEPT_BYTES_MAX = 128 * 1024 * 1024;
+/** Of a partition's size. For more, a snapshot is no worse. */
+const MISSED_SHARE_MAX = 1 / 2;
 
-/**
- * Keeps the log short in memory: `bytesKept` in all groups, and what followers need. On disk it is kept from the
- * last checkpoint on, which is what a restart needs.
- */
-export function trimLogs(groups: Groups, bytesKept: number): void {
-  let count = 0;
-  let sending = 0;
-  for (const group of groups.all()) {
-    count += 1;
-    if (group.sendsSnapshots) sending += 1;
+export interface LogTrimmingParts {
+  readonly self: NodeId;
+  readonly groups: Pick<Groups, "all">;
+  /** As `NodeOptions` has them. */
+  readonly logBytesKept: number;
+  readonly missedBytesMax: number;
+  readonly view: {
+    stateOf(node: NodeId): string;
+    readonly sizes: { of(group: GroupId, nodes: readonly NodeId[]): number | undefined };
+  };
+  nodeOf(replica: ReplicaId): NodeId | undefined;
+}
+
+/** What some voter of a group lacks. */
+interface Missed {
+  readonly group: GroupReplica;
+  readonly after: LogIndex;
+  readonly sizeBytes: number;
+}
+
+export class LogTrimming {
+  readonly #parts: LogTrimmingParts;
+  /** Their logs have let go of what a voter lacks: no use in keeping later entries until it is back. */
+  readonly #givenUp = new WeakSet<GroupReplica>();
+
+  constructor(parts: LogTrimmingParts) {
+    this.#parts = parts;
   }
-  for (const group of groups.all()) {
-    group.trimLog(bytesKept / count, SNAPSHOT_KEPT_BYTES_MAX / Math.max(1, sending));
+
+  run(): void {
+    const groups = [...this.#parts.groups.all()];
+    const bytesKept = this.#parts.logBytesKept / groups.length;
+    const long = groups.filter((group) => group.isLogBeyond(bytesKept));
+    if (long.length === 0) return;
+    const snapshotBytesMax =
+      SNAPSHOT_KEPT_BYTES_MAX / Math.max(1, groups.filter((group) => group.sendsSnapshots).length);
+    const kept = this.#choose(long.flatMap((group) => this.#missedIn(group) ?? []));
+    for (const group of long) group.trimLog(bytesKept, snapshotBytesMax, kept.get(group));
+  }
+
+  /** The smallest first: they spare the most snapshots. */
+  #choose(missed: readonly Missed[]): Map<GroupReplica, LogIndex> {
+    const { self, view, missedBytesMax } = this.#parts;
+    const kept = new Map<GroupReplica, LogIndex>();
+    let leftBytes = missedBytesMax;
+    for (const { group, after, sizeBytes } of missed.toSorted((a, b) => a.sizeBytes - b.sizeBytes)) {
+      const dataBytes = view.sizes.of(group.id, [self]) ?? 0;
+      if (sizeBytes > Math.min(leftBytes, MISSED_SHARE_MAX * dataBytes)) this.#givenUp.add(group);
+      else {
+        kept.set(group, after);
+        leftBytes -= sizeBytes;
+      }
+    }
+    return kept;
+  }
+
+  #missedIn(group: GroupReplica): Missed | undefined {
+    const { core, isLeader, replica } = group;
+    const start = core.status().firstIndex - 1;
+    const others = core.configuration.voters.filter((voter) => voter !== replica);
+    const isAnyUnknown = others.some((voter) => (isLeader ? core.matchOf(voter) === 0 : this.#isAway(voter)));
+    if (!isAnyUnknown) this.#givenUp.delete(group);
+    const matches: number[] = isLeader ? others.map((voter) => core.matchOf(voter)) : [];
+    if (isAnyUnknown && !this.#givenUp.has(group)) matches.push(start);
+    const after = Math.min(...matches.filter((match) => match >= start));
+    if (after >= core.lastIndex) return undefined;
+    return { group, after: logIndex(after), sizeBytes: core.logMemoryAfter(logIndex(after)) };
+  }
+
+  #isAway(voter: ReplicaId): boolean {
+    const node = this.#parts.nodeOf(voter);
+    return node !== undefined && this.#parts.view.stateOf(node) !== "active";
   }
 }

@@ -51,7 +51,7 @@ export class LeaderWatch {
   isCongested(group: GroupId): boolean {
     const { congestion } = this.#host;
     const leader = congestion.isAnywhere ? this.#host.leaderOf(group) : undefined;
-    return leader !== undefined && congestion.isAt(leader);
+    return leader !== undefined && congestion.isAt(leader) && hearsMajority(this.#host, group);
   }
 
   isAnyStarting(keyspace: KeyspaceId): boolean {

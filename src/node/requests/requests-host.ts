@@ -16,7 +16,7 @@ import type { ProposalsHost } from "./writes/proposals.js";
 export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
-  readonly congestion: Pick<Congestion, "isAnywhere" | "isAt">;
+  readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

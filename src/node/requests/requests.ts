@@ -304,7 +304,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.localReads?.sweep();
     this.writtenElsewhere.sweep();
     this.unappliedCommits.sweep();
-    this.#allReplicaAcks.sweep();
+    this.#allReplicaAcks.sweep(this.#host.congestion.graceMs());
   }
 
   /** The group has a leader that it had not, or one can be reached again. */

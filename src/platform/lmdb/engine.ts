@@ -43,6 +43,7 @@ import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { loadLmdb, MAP_BYTES, openStore } from "./binding.js";
+import { ChunkCommits } from "./chunk-commits.js";
 import { checkEnvironment, makeEnvironment } from "./environment.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
@@ -120,6 +121,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   readonly #logger: Logger;
   readonly #reader: Reader;
   readonly #writer: Writer;
+  readonly #chunkCommits: ChunkCommits;
   readonly #overlayParts: OverlayParts;
   readonly #estimates = new SizeEstimates();
   readonly #stores = new Map<GroupId, LmdbGroupStore>();
@@ -141,6 +143,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#logger = options.logger;
     this.#reader = reader;
     this.#writer = writer;
+    this.#chunkCommits = new ChunkCommits(writer, options.clock);
     this.#garbage = reader.garbageTrees();
     this.#nextTree = 1 + Math.max(0, ...this.#garbage, ...this.#usedTrees());
     this.#collectGarbage();
@@ -233,7 +236,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     };
     const install = new LmdbInstall(
       host,
-      this.#writer,
+      this.#chunkCommits,
       this.#clock,
       this.#overlayParts.pool,
       this.#newTrees(),

@@ -10,8 +10,8 @@ import type { BlockPool } from "../../storage/overlay/block-pool.js";
 import { Records } from "../../storage/overlay/records.js";
 import { ChunkReader } from "../../storage/snapshot-chunk.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
+import type { ChunkCommits, FilledTree } from "./chunk-commits.js";
 import type { TreeState } from "./layout.js";
-import type { Writer } from "./writer.js";
 
 /** What an installation asks of its engine. */
 export interface InstallHost {
@@ -25,25 +25,24 @@ const RECORDS_A_LOOK = 64;
 
 export class LmdbInstall implements GroupInstall {
   readonly #host: InstallHost;
-  readonly #writer: Writer;
+  readonly #commits: ChunkCommits;
   readonly #clock: Clock;
   readonly #pool: BlockPool;
-  #trees: readonly TreeState[];
-  #marked = false;
+  readonly #trees: readonly FilledTree[];
   #ended = false;
 
   constructor(
     host: InstallHost,
-    writer: Writer,
+    commits: ChunkCommits,
     clock: Clock,
     pool: BlockPool,
     emptyTrees: readonly TreeState[],
   ) {
     this.#host = host;
     this.#pool = pool;
-    this.#writer = writer;
+    this.#commits = commits;
     this.#clock = clock;
-    this.#trees = emptyTrees;
+    this.#trees = emptyTrees.map((state) => ({ ...state, isMarked: false }));
   }
 
   get isOpen(): boolean {
@@ -53,32 +52,22 @@ export class LmdbInstall implements GroupInstall {
   async write(chunk: Bytes): Promise<void> {
     assert(!this.#ended, "an installation that has ended takes no chunk");
     const tables = await this.#readChunk(chunk);
-    const job = this.#writer.newJob();
-    for (const [i, { blocks }] of tables.entries()) {
-      await this.#writer.sendBlocks(job, this.#trees[i].tree, blocks);
-    }
-    const { deltas } = await this.#writer.commit({
-      job,
-      groups: [],
-      removedGroups: [],
-      discarded: this.#marked ? [] : this.#trees.map(({ tree }) => tree),
-      adopted: [],
-    });
-    for (const table of tables) table.release();
-    this.#marked = true;
-    this.#trees = this.#trees.map(({ tree, count }) => ({ tree, count: count + (deltas.get(tree) ?? 0) }));
+    await this.#commits.add(tables.map((records, i) => [this.#trees[i], records]));
   }
 
   async commit(applied: AppliedState): Promise<void> {
     assert(!this.#ended, "an installation ends once");
     this.#ended = true;
-    await this.#host.commitInstall(applied, this.#trees, this.#marked);
+    await this.#commits.flush();
+    await this.#host.commitInstall(applied, this.#trees, this.#trees[0].isMarked);
   }
 
   async abort(): Promise<void> {
     if (this.#ended) return;
     this.#ended = true;
-    if (this.#marked) this.#host.abandonTrees(this.#trees);
+    // Nothing is written to a tree that is being collected. The writer tells of a failure by itself.
+    await Promise.allSettled([this.#commits.flush()]);
+    if (this.#trees[0].isMarked) this.#host.abandonTrees(this.#trees);
   }
 
   /** The whole chunk is looked at before anything of it is sent. */

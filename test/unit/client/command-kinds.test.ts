@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kindOf } from "../../../src/client/command-kinds.js";
+import { kindOf, mayTakeLong } from "../../../src/client/command-kinds.js";
 
 test("reads may be sent again, writes of one key with a number, others never", () => {
   assert.equal(kindOf(["get", "k"]), "read");
@@ -36,4 +36,12 @@ test("a script that may write is not sent again, and neither is the removal of a
   for (const name of ["EVAL", "evalsha"]) assert.equal(kindOf([name, "script", 1, "k"]), "write");
   for (const name of ["EVAL_RO", "EVALSHA_RO"]) assert.equal(kindOf([name, "script", 1, "k"]), "read");
   assert.deepEqual([kindOf(["ACL", "deluser", "u"]), kindOf(["ACL", "LIST"])], ["write", "read"]);
+});
+
+test("a write of megabytes may take long, one of kilobytes not", () => {
+  const values = [Buffer.alloc(2_000_000), "v".repeat(2_000_000), "v".repeat(2_000), 2_000_000];
+  assert.deepEqual(
+    values.map((value) => mayTakeLong(["SET", "k", value])),
+    [true, true, false, false],
+  );
 });

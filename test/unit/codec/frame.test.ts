@@ -240,11 +240,11 @@ describe("a batch of frames", () => {
 describe("progress on a slow line", () => {
   it("a large frame is written in pieces", () => {
     const batch = new FrameBatch();
-    const body = patternBytes(1_000_000, 1);
+    const body = patternBytes(5_000_000, 1);
     add(batch, body);
     const writes: Bytes[] = [];
     while (batch.sizeBytes > 0) writes.push(concatBytes(batch.take(50_000)));
-    assert(writes.every(({ length }) => length <= 100_000));
+    assert(writes.every(({ length }) => length < 1_100_000));
     assert.deepEqual(concatBytes(writes).subarray(FRAME_HEADER_BYTES), body);
   });
 

@@ -421,7 +421,7 @@ export class PartitionLinks implements Peers {
 
   // --- From time to time ---
 
-  /** `graceMs`: writes wait for their copies so much beyond their deadlines. */
+  /** `graceMs`: answers of the others are waited for so much longer. */
   sweep(graceMs: number): void {
     const nowMs = this.#host.clock.monotonicMs();
     const { state, self } = this.replica;
@@ -431,7 +431,7 @@ export class PartitionLinks implements Peers {
     let everywhere = state.vector.get(self);
     for (const peer of this.#peers.values()) {
       everywhere = Math.min(everywhere, peer.progress.acked);
-      peer.progress.tick(nowMs);
+      peer.progress.tick(nowMs - graceMs);
       if (this.#host.isUp(peer.id) && this.#isTellingDue(peer, nowMs)) this.#tell(peer, false);
       if (peer.progress.behind(state.vector.get(self)) !== undefined) this.wake();
     }

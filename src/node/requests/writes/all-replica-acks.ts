@@ -56,15 +56,15 @@ export class AllReplicaAcks {
     }
   }
 
-  /** From time to time: what has taken too long. */
-  sweep(): void {
-    const nowMs = this.#clock.monotonicMs();
+  /** From time to time: what has taken too long, and `graceMs` more. */
+  sweep(graceMs: number): void {
+    const dueMs = this.#clock.monotonicMs() - graceMs;
     for (const [group, awaited] of this.#awaited) {
-      const late = awaited.filter((waiting) => nowMs >= waiting.deadlineMs);
+      const late = awaited.filter((waiting) => dueMs >= waiting.deadlineMs);
       if (late.length === 0) continue;
       this.#awaited.set(
         group,
-        awaited.filter((waiting) => nowMs < waiting.deadlineMs),
+        awaited.filter((waiting) => dueMs < waiting.deadlineMs),
       );
       for (const { batch } of late) this.#deliver(group, notEverywhere(batch));
     }

@@ -37,6 +37,9 @@ function congestFrom({ nodes, world }: SimCluster, sender: SimNode, timeMs: numb
 const isLeading = (sim: SimNode, seenBy: SimNode): boolean =>
   seenBy.node?.status().partitions.some(({ leader }) => leader === sim.id) === true;
 
+const leaderFirst = ({ nodes }: SimCluster): SimNode[] =>
+  nodes.toSorted((a, b) => Number(isLeading(b, b)) - Number(isLeading(a, a)));
+
 function countLargeFrames({ world }: SimCluster): () => number {
   let count = 0;
   world.network.observers.push((_, frame) => {
@@ -71,6 +74,7 @@ test("so does one in a command over partitions", async () => {
   const [first, second, third] = keysApart(3, 3);
   for (const sim of cluster.nodes) {
     assert.equal(await ask(cluster, sim, ["MSET", first, LARGE, second, "v", third, "v"]), "OK");
+    await pass(cluster, 500);
   }
   assert.equal(largeFrames(), 8);
 });
@@ -87,10 +91,29 @@ test("a load on one partition through all nodes is answered", async () => {
 test("eventual keyspaces wait for such a value at level all, also on a node without a replica", async () => {
   const { cluster, keyspace } = await eventualCluster(2, OPTIONS);
   await pass(cluster, 2_000);
-  narrow(cluster);
+  narrow(cluster, 800);
+  const largeFrames = countLargeFrames(cluster);
   for (const sim of cluster.nodes) {
     assert.equal(await ask(cluster, sim, ["SET", "k", LARGE], { keyspace, writeLevel: "all" }), "OK");
   }
+  assert.equal(largeFrames(), 4);
+});
+
+test("a strong write at level all waits for the one replica with a narrow line", async () => {
+  const cluster = await settledCluster({ partitions: 1 });
+  const [leader, follower] = leaderFirst(cluster);
+  cluster.world.network.setBandwidth(leader.id, follower.id, 1_000);
+  assert.equal(await ask(cluster, leader, ["SET", "k", LARGE], { writeLevel: "all" }), "OK");
+});
+
+test("a minority refuses soon, though its own connection is full", async () => {
+  const cluster = await settledCluster({ partitions: 1, nodes: 5, replicas: 5 });
+  const { network, nowMs } = cluster.world;
+  const [leader, follower, ...majority] = leaderFirst(cluster);
+  network.congest(leader.id, follower.id, 60_000);
+  for (const from of majority) for (const to of [leader, follower]) network.stall(from.id, to.id);
+  assert((await ask(cluster, follower, ["GET", "k"])) instanceof MinikeyError);
+  assert(cluster.world.nowMs - nowMs < 5_000, `${cluster.world.nowMs - nowMs} ms`);
 });
 
 test("the sender stays active, and leads for 12 s and no longer", async () => {
