@@ -69,12 +69,17 @@ function load(keys: number, valueBytes: number, prefix = "key", nodes = ["n1"]):
     });
 }
 
-function catchUp(db: number, keys: number, valueBytes: number): Case {
+/** A node that has `keysBefore` misses so many more. */
+function catchUp(db: number, keys: number, valueBytes: number, keysBefore = 0): Case {
   return async (cluster) => {
     const countOn = (id: string) => withClient(cluster.node(id).respPort, db, (client) => client.dbsize());
+    const write = (count: number) => {
+      const writes = `--dbnum ${db} -t set -c 8 -P 32 -n ${count} -r 1000000000 -d ${valueBytes}`;
+      return runBenchmark(cluster.node("n1").respPort, writes.split(" "));
+    };
+    if (keysBefore > 0) await write(keysBefore);
     await cluster.stop("n3");
-    const writes = `--dbnum ${db} -t set -c 8 -P 32 -n ${keys} -r 1000000000 -d ${valueBytes}`;
-    await runBenchmark(cluster.node("n1").respPort, writes.split(" "));
+    await write(keys);
     const count = await countOn("n1");
     return async () => {
       const deadlineMs = Date.now() + CATCH_UP_MS_MAX;
@@ -123,6 +128,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "99 of 1 MB to one partition, through all nodes": load(33, 1_000_000, "{key}", ["n1", "n2", "n3"]),
   "a node gets 160 MB by snapshots": catchUp(STRONG, 40_000, 4_000),
   "the same of an eventual keyspace, by hints": catchUp(EVENTUAL, 40_000, 4_000),
+  "a node with 400 MB has missed 40 MB": catchUp(STRONG, 10_000, 4_000, 100_000),
   "500,000 eventual keys of 64 bytes": catchUp(EVENTUAL, 500_000, 64),
 };
 

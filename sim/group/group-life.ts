@@ -158,7 +158,6 @@ export class GroupLife {
         heartbeatTicks: 2,
         inflightMessagesMax: 3,
         appendBytesMax: 12,
-        catchUpBytesMax: 16,
         uncommittedBytesMax: 60,
         readMode: isLease ? ("lease" as const) : ("quorum" as const),
         elapsedTicks: () => this.#clocks.get(id)!.elapsedTicks,

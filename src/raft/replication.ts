@@ -142,21 +142,13 @@ export function sendMissing(replica: Replica, member: Progress): void {
     member.paused = true;
     return;
   }
-  while (member.next <= replica.log.lastIndex && hasRoom(replica, member)) {
+  while (member.next <= replica.log.lastIndex && !member.inflight.isFull) {
     const lastIndex = sendEntries(replica, member);
     member.sentTo(lastIndex);
   }
   if (member.commitSent >= replica.commit) return;
   member.commitSent = replica.commit;
   sendAppend(replica, member, NO_ENTRIES, replica.commit);
-}
-
-/** What is committed without the member is in no hurry, and may be hundreds of megabytes. */
-function hasRoom({ commit, log, options }: Replica, { inflight, match, next }: Progress): boolean {
-  if (inflight.isFull) return false;
-  if (next > commit || options.catchUpBytesMax === undefined) return true;
-  const first = logIndex(Math.max(match, log.startIndex) + 1);
-  return log.bytesBetween(first, logIndex(next - 1)) < options.catchUpBytesMax;
 }
 
 /** Sends entries from `member.next` on; returns the index of the last. */

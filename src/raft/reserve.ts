@@ -35,7 +35,7 @@ export function releaseReserve(replica: Replica): void {
 /** Whether what the member lacks of the log waits for its release. */
 export function isHeldBack({ heldBytesMax, log }: Replica, member: Progress): boolean {
   if (!member.isInReserve || member.state !== "replicate" || member.next <= log.startIndex) return false;
-  // One that has stalled is sent nothing anyway, and lacks more with each count.
+  // One that has stalled is sent nothing anyway.
   return !member.inflight.isFull && log.bytesBetween(member.next, log.lastIndex) < heldBytesMax;
 }
 

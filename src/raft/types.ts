@@ -29,8 +29,6 @@ export interface RaftOptions {
   /** Append messages under way to one follower at most, and entry bytes in one of them. */
   readonly inflightMessagesMax: number;
   readonly appendBytesMax: number;
-  /** A follower with so much under way is sent no further entries that are committed already. Left out: no bound. */
-  readonly catchUpBytesMax?: number;
   /** Entry bytes proposed and not committed at most; beyond, `propose` answers `overloaded`. */
   readonly uncommittedBytesMax: number;
   /** `quorum`: each batch of reads is confirmed by a majority (§6.4). `lease`: trusts clocks (§6.4.1). */
@@ -213,7 +211,7 @@ export interface RaftCore {
    * and has not applied a change of members: it does not know who they were, and so could give nobody a snapshot.
    */
   compact(index: LogIndex): void;
-  /** Applied entries up to `index` will be held for long: they are to take no more memory than they count for. */
+  /** Applied entries up to `index` will be held for long: small ones are to keep no other memory alive. */
   pack(index: LogIndex): void;
   /** The last index after which entries take at least `bytes` of memory; the log's start when there is none. */
   indexBefore(bytes: number): LogIndex;

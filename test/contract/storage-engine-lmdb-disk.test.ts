@@ -300,6 +300,31 @@ describe("storage engine on LMDB: what is on the disk", () => {
     assert.equal(valueText(copy.get("data", "key 999")), "x".repeat(300));
   });
 
+  it("installs chunks that have gathered behind slow commits, and leaves nothing of those given up", async (t) => {
+    const path = makeTempDir(t);
+    const clock = systemClock();
+    let nowMs = 0;
+    t.mock.method(clock, "monotonicMs", () => (nowMs += 200));
+    const engine = await openLmdbEngine({ path, clock, logger: new LogRecorder() });
+    t.after(() => engine.close());
+    const [store, copy] = [await openGroup(engine), await openGroup(engine, groupId(6))];
+    putMany(store, 1000, "value");
+    for (const isGivenUp of [true, false]) {
+      const snapshot = await store.snapshot();
+      const install = copy.beginInstall();
+      for (let chunk = await snapshot.next(1 << 20, 100); chunk; chunk = await snapshot.next(1 << 20, 100))
+        await install.write(chunk);
+      snapshot.release();
+      await (isGivenUp ? install.abort() : install.commit(snapshot.applied));
+    }
+    assert.deepEqual([copy.count("data"), [...copy.range("data")].length], [1000, 1000]);
+    const raw = openRaw(t, path);
+    await waitFor("two copies are left", () => {
+      raw.resetReadTxn();
+      return raw.getStats().entryCount < 2010;
+    });
+  });
+
   it("removes after a restart what a crash left of an installation", async (t) => {
     const path = makeTempDir(t);
     const engine = await openEngine(t, path);

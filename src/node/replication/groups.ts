@@ -18,11 +18,11 @@ import type { Logger } from "../../ports/logger.js";
 import type { Transport } from "../../ports/transport.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
-import { BulkGate } from "../pacing/bulk-gate.js";
 import { TURN_MS, type TurnShare } from "../pacing/turn-share.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
+import { BulkMessages } from "./bulk-messages.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { GroupHost, GroupReplica } from "./group-replica.js";
 import { HEARTBEAT_TICKS } from "./raft-options.js";
@@ -78,7 +78,7 @@ export class Groups implements GroupHost {
   readonly #transport: Transport;
   readonly #events: GroupEvents;
   readonly #pace: SnapshotPace;
-  readonly #chunks: BulkGate;
+  readonly #bulk: BulkMessages;
   readonly #groups = new Map<GroupId, GroupReplica>();
   readonly #elections = new Map<GroupId, number>();
   readonly #electedMs = new Map<GroupId, number>();
@@ -109,11 +109,14 @@ export class Groups implements GroupHost {
     this.#transport = transport;
     this.#events = events;
     this.#pace = new SnapshotPace(clock);
-    this.#chunks = new BulkGate(transport, parts.bulkRoundBytes);
+    const heldBytesMax = () =>
+      Math.min(HELD_BYTES_MAX, (HELD_SHARE * parts.logBytesKept) / this.#groups.size);
+    // The reserve may be needed for a majority at any moment.
+    this.#bulk = new BulkMessages({ ...parts, smallBytesMax: () => 2 * heldBytesMax() });
     this.reserve = new Reserve({
       clock,
       idleMs: parts.idleMs ?? (() => clock.monotonicMs()),
-      heldBytesMax: () => Math.min(HELD_BYTES_MAX, (HELD_SHARE * parts.logBytesKept) / this.#groups.size),
+      heldBytesMax,
       nodeOfMember: (number) => events.nodeOfMember(number),
     });
     this.heartbeats = new SharedHeartbeats({
@@ -266,19 +269,10 @@ export class Groups implements GroupHost {
 
   sendMessage(group: GroupReplica, message: Message): void {
     const node = this.#events.nodeOfMember(memberNumberOf(message.to));
-    if (node === undefined) return;
-    if (message.type === "snapshot") return this.#sendChunk(node, group.id, message);
+    if (node === undefined || this.#bulk.take(node, group.id, message)) return;
     // Whoever has changed the map may ask any node next.
     const mayWait = isCommitNews(message) && group.id !== META_GROUP;
     this.#transport.send(node, encodeRaftFrame(group.id, message), mayWait);
-  }
-
-  /** One that is sent again while it waits, or the next, takes its place: to Raft that is a late or a lost message. */
-  #sendChunk(node: NodeId, group: GroupId, chunk: Extract<Message, { type: "snapshot" }>): void {
-    this.#chunks.whenOpen(node, group, () => {
-      if (this.#transport.send(node, encodeRaftFrame(group, chunk)))
-        this.#chunks.onSent(node, chunk.data.length);
-    });
   }
 
   async awaitSnapshotTurn(...turn: Parameters<GroupHost["awaitSnapshotTurn"]>): Promise<number> {

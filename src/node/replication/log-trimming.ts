@@ -44,23 +44,28 @@ export class LogTrimming {
 
   run(): void {
     const groups = [...this.#parts.groups.all()];
+    for (const group of groups)
+      if (this.#givenUp.has(group) && !this.#isAnyUnknown(group)) this.#givenUp.delete(group);
     const bytesKept = this.#parts.logBytesKept / groups.length;
     const long = groups.filter((group) => group.isLogBeyond(bytesKept));
     if (long.length === 0) return;
     const snapshotBytesMax =
       SNAPSHOT_KEPT_BYTES_MAX / Math.max(1, groups.filter((group) => group.sendsSnapshots).length);
-    const kept = this.#choose(long.flatMap((group) => this.#missedIn(group) ?? []));
+    const kept = this.#choose(
+      long.flatMap((group) => this.#missedIn(group) ?? []),
+      bytesKept,
+    );
     for (const group of long) group.trimLog(bytesKept, snapshotBytesMax, kept.get(group));
   }
 
   /** The smallest first: they spare the most snapshots. */
-  #choose(missed: readonly Missed[]): Map<GroupReplica, LogIndex> {
+  #choose(missed: readonly Missed[], bytesKept: number): Map<GroupReplica, LogIndex> {
     const { self, view, missedBytesMax } = this.#parts;
     const kept = new Map<GroupReplica, LogIndex>();
     let leftBytes = missedBytesMax;
     for (const { group, after, sizeBytes } of missed.toSorted((a, b) => a.sizeBytes - b.sizeBytes)) {
-      const dataBytes = view.sizes.of(group.id, [self]) ?? 0;
-      if (sizeBytes > Math.min(leftBytes, MISSED_SHARE_MAX * dataBytes)) this.#givenUp.add(group);
+      const dataBytes = view.sizes.of(group.id, [self]) ?? Number.POSITIVE_INFINITY;
+      if (sizeBytes > Math.min(leftBytes, bytesKept + MISSED_SHARE_MAX * dataBytes)) this.#givenUp.add(group);
       else {
         kept.set(group, after);
         leftBytes -= sizeBytes;
@@ -73,13 +78,18 @@ export class LogTrimming {
     const { core, isLeader, replica } = group;
     const start = core.status().firstIndex - 1;
     const others = core.configuration.voters.filter((voter) => voter !== replica);
-    const isAnyUnknown = others.some((voter) => (isLeader ? core.matchOf(voter) === 0 : this.#isAway(voter)));
-    if (!isAnyUnknown) this.#givenUp.delete(group);
     const matches: number[] = isLeader ? others.map((voter) => core.matchOf(voter)) : [];
-    if (isAnyUnknown && !this.#givenUp.has(group)) matches.push(start);
+    if (this.#isAnyUnknown(group) && !this.#givenUp.has(group)) matches.push(start);
     const after = Math.min(...matches.filter((match) => match >= start));
     if (after >= core.lastIndex) return undefined;
     return { group, after: logIndex(after), sizeBytes: core.logMemoryAfter(logIndex(after)) };
+  }
+
+  /** Whether a voter may lack anything, for all that this replica knows. */
+  #isAnyUnknown({ core, isLeader, replica }: GroupReplica): boolean {
+    return core.configuration.voters.some(
+      (voter) => voter !== replica && (isLeader ? core.matchOf(voter) === 0 : this.#isAway(voter)),
+    );
   }
 
   #isAway(voter: ReplicaId): boolean {

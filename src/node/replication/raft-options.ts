@@ -12,7 +12,6 @@ const RAFT = {
   heartbeatTicks: HEARTBEAT_TICKS,
   inflightMessagesMax: 64,
   appendBytesMax: 1024 * 1024,
-  catchUpBytesMax: 2 * 1024 * 1024,
   uncommittedBytesMax: 64 * 1024 * 1024,
   preVote: true,
   checkQuorum: true,

@@ -43,7 +43,7 @@ import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
 import { loadLmdb, MAP_BYTES, openStore } from "./binding.js";
-import { ChunkCommits } from "./chunk-commits.js";
+import { ChunkCommits, type FilledTree } from "./chunk-commits.js";
 import { checkEnvironment, makeEnvironment } from "./environment.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
@@ -230,8 +230,8 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   beginInstall(store: LmdbGroupStore): GroupInstall {
     const host = {
-      commitInstall: (applied: AppliedState, trees: readonly TreeState[], marked: boolean) =>
-        this.#runNext(() => this.#commitInstall(store, applied, trees, marked)),
+      commitInstall: (applied: AppliedState, trees: readonly FilledTree[]) =>
+        this.#runNext(() => this.#commitInstall(store, applied, trees)),
       abandonTrees: (trees: readonly TreeState[]) => this.#addGarbage(trees.map(({ tree }) => tree)),
     };
     const install = new LmdbInstall(
@@ -335,9 +335,9 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   async #commitInstall(
     store: LmdbGroupStore,
     applied: AppliedState,
-    trees: readonly TreeState[],
-    marked: boolean,
+    trees: readonly FilledTree[],
   ): Promise<void> {
+    await this.#chunkCommits.flush();
     const discarded = store.isOnDisk ? treesOf(store) : [];
     const job = this.#writer.newJob();
     await this.#writer.commit({
@@ -345,7 +345,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
       groups: [{ group: store.group, record: encodeGroupRecord({ applied, trees }) }],
       removedGroups: [],
       discarded,
-      adopted: marked ? trees.map(({ tree }) => tree) : [],
+      adopted: trees.filter(({ isMarked }) => isMarked).map(({ tree }) => tree),
     });
     this.#reader.refresh();
     store.replaceContent({ ...applied, state: copyBytes(applied.state) }, trees);

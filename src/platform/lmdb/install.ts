@@ -15,8 +15,8 @@ import type { TreeState } from "./layout.js";
 
 /** What an installation asks of its engine. */
 export interface InstallHost {
-  /** Names `trees` as the group's content, in place of what it has. */
-  commitInstall(applied: AppliedState, trees: readonly TreeState[], marked: boolean): Promise<void>;
+  /** Names `trees` as the group's content, in place of what it has, once their chunks are written. */
+  commitInstall(applied: AppliedState, trees: readonly FilledTree[]): Promise<void>;
   /** The trees are garbage, already marked as such. */
   abandonTrees(trees: readonly TreeState[]): void;
 }
@@ -58,8 +58,7 @@ export class LmdbInstall implements GroupInstall {
   async commit(applied: AppliedState): Promise<void> {
     assert(!this.#ended, "an installation ends once");
     this.#ended = true;
-    await this.#commits.flush();
-    await this.#host.commitInstall(applied, this.#trees, this.#trees[0].isMarked);
+    await this.#host.commitInstall(applied, this.#trees);
   }
 
   async abort(): Promise<void> {

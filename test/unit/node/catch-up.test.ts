@@ -8,7 +8,7 @@ import { MergePace } from "../../../src/node/eventual/replicas/merge-pace.js";
 import { EventualReplica } from "../../../src/node/eventual/replicas/replica.js";
 import { EventualState } from "../../../src/node/eventual/replicas/state.js";
 import { eventualCluster } from "./eventual/eventual-cluster.js";
-import { ask, mostInOneTurn, pass, startedCluster, until } from "./scenario.js";
+import { ask, mostInOneTurn, narrowLinesTo, pass, startedCluster, until } from "./scenario.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -32,22 +32,9 @@ async function writeWithoutLast(cluster: SimCluster, keys: number, value: string
   await pass(cluster, 1_000);
 }
 
-/** Starts the last node behind lines that carry so much. Tells what is sent there, and the longest wait before a line. */
 function startBehindLines(cluster: SimCluster, bytesAMs: number) {
-  const { world, nodes } = cluster;
-  const lines = { sentBytes: 0, waitMsMax: 0 };
-  for (const { id } of nodes.slice(0, 2)) {
-    let freeMs = 0;
-    world.network.setBandwidth(id, nodes[2].id, bytesAMs);
-    world.network.observers.push((from, { length }, to) => {
-      if (from !== id || to !== nodes[2].id) return;
-      lines.sentBytes += length;
-      lines.waitMsMax = Math.max(lines.waitMsMax, freeMs - world.nowMs);
-      freeMs = Math.max(freeMs, world.nowMs) + length / bytesAMs;
-    });
-  }
-  cluster.startSoon(nodes[2]);
-  return lines;
+  cluster.startSoon(cluster.nodes[2]);
+  return narrowLinesTo(cluster, cluster.nodes[2], bytesAMs);
 }
 
 /** From now on the eventual replicas of the last node; and how many keys they have. */

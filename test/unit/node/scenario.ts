@@ -69,6 +69,22 @@ export async function electionsWithin(cluster: SimCluster, timeMs: number): Prom
   return countWon() - before;
 }
 
+/** From now on the lines to a node carry so much. Tells what is sent there, and the longest wait before a line. */
+export function narrowLinesTo({ world, nodes }: SimCluster, sim: SimNode, bytesAMs: number) {
+  const lines = { sentBytes: 0, waitMsMax: 0 };
+  for (const { id } of nodes.filter((other) => other !== sim)) {
+    let freeMs = 0;
+    world.network.setBandwidth(id, sim.id, bytesAMs);
+    world.network.observers.push((from, { length }, to) => {
+      if (from !== id || to !== sim.id) return;
+      lines.sentBytes += length;
+      lines.waitMsMax = Math.max(lines.waitMsMax, freeMs - world.nowMs);
+      freeMs = Math.max(freeMs, world.nowMs) + length / bytesAMs;
+    });
+  }
+  return lines;
+}
+
 /** What `sim` answers. */
 export async function ask(
   cluster: SimCluster,

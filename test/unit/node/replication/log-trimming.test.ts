@@ -6,7 +6,7 @@ import { logIndex, META_GROUP } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { SnapshotSender } from "../../../../src/node/replication/snapshot-sender.js";
-import { ask, keysApart, pass, pipeline, startedCluster, until } from "../scenario.js";
+import { ask, keysApart, narrowLinesTo, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 const MB = 1_000_000;
 const VALUE = "v".repeat(MB / 10);
@@ -35,7 +35,7 @@ async function filledCluster(t: TestContext, missedBytesMax = 100 * MB, tags = [
     cluster,
     nodes,
     /** Of the nodes that run. */
-    async replicas(): Promise<GroupReplica[]> {
+    replicas: async (): Promise<GroupReplica[]> => {
       sweeps.resetCalls();
       await pass(cluster, 600);
       return [...new Set(sweeps.calls.map((call) => call.this as GroupReplica))].filter(
@@ -43,7 +43,7 @@ async function filledCluster(t: TestContext, missedBytesMax = 100 * MB, tags = [
       );
     },
     /** Of how many partitions, once the node has all. */
-    async snapshotsFor(sim: SimNode): Promise<number> {
+    snapshotsFor: async (sim: SimNode): Promise<number> => {
       cluster.startSoon(sim);
       await pass(cluster, 5_000);
       for (const tag of tags)
@@ -89,18 +89,15 @@ test("also from a replica that has come to lead since", async (t) => {
   assert.equal(await snapshotsFor(leader), 0);
 });
 
-test("it is sent a few megabytes at a time", async (t) => {
-  const { cluster, nodes, snapshotsFor } = await filledCluster(t);
-  const [leader, away] = nodes;
+test("all partitions together send it in rounds, and nothing twice", async (t) => {
+  const tags = keysApart(3, 3);
+  const { cluster, nodes, snapshotsFor } = await filledCluster(t, 100 * MB, tags);
+  const [away, ...others] = nodes;
   cluster.crash(away);
-  await write(cluster, leader, 10);
-  const { world } = cluster;
-  const bytesAt = new Map<number, number>();
-  world.network.observers.push((_, { length }) =>
-    bytesAt.set(world.nowMs, length + (bytesAt.get(world.nowMs) ?? 0)),
-  );
+  for (const tag of tags) await write(cluster, others[0], 8, tag);
+  const lines = narrowLinesTo(cluster, away, 10_000);
   assert.equal(await snapshotsFor(away), 0);
-  assert(Math.max(...bytesAt.values()) < 3.2 * MB);
+  assert(lines.waitMsMax < 250 && lines.sentBytes < 25 * MB, JSON.stringify(lines));
 });
 
 test("for more than half of the data it gets a snapshot, and nothing further is kept", async (t) => {
@@ -109,6 +106,10 @@ test("for more than half of the data it gets a snapshot, and nothing further is 
   await write(cluster, nodes[2], 18);
   assert(longestLog(await replicas()) < 2 * MB);
   assert.equal(await snapshotsFor(nodes[0]), 1);
+  cluster.crash(nodes[0]);
+  await write(cluster, nodes[2], 5);
+  for (const replica of await replicas())
+    assert(longestLog([replica]) > 5 * MB, "the next time it is kept again");
 });
 
 test("without room for all, one partition is given up and the other is not", async (t) => {

@@ -158,10 +158,10 @@ test("what a stalled follower lacks is not counted anew for each write", async (
   const { cluster } = await busyCluster(t);
   cluster.nodes[2].process?.pause();
   await pass(cluster, 1_500);
-  const counts = t.mock.method(RaftLog.prototype, "bytesBetween").mock;
+  const visits = t.mock.method(RaftLog.prototype, "at").mock;
+  const appends = t.mock.method(RaftLog.prototype, "append").mock;
   await pass(cluster, 100);
-  const most = Math.max(...counts.calls.map(({ arguments: [from, to] }) => to - from));
-  assert.ok(most < 50, `${most} entries`);
+  assert.ok(visits.callCount() < 2 * appends.callCount(), `${visits.callCount()} entries`);
 });
 
 test("both followers hear of each write of a node that mostly waits", async (t) => {

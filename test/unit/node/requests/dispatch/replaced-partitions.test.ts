@@ -12,6 +12,7 @@ import { GROUP } from "../../partition/partition-fixture.js";
 test("a step of the node itself to a partition that has been replaced and deleted comes to an end", () => {
   let isThere = true;
   const host = {
+    congestion: { isAnywhere: false },
     clock: { monotonicMs: () => 0, wallMs: () => 0, after: () => () => undefined },
     random: { below: () => 1 },
     requestTimeoutMs: 1_000,
