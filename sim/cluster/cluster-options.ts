@@ -25,6 +25,7 @@ export interface SimClusterOptions {
   /** Unless given, mostly nothing or little, so that snapshots are sent often. */
   readonly logBytesKept?: number;
   readonly missedBytesMax?: number;
+  readonly snapshotLogBytesMax?: number;
   readonly valueBytesMax?: number;
   /** Default: twice what asks for a checkpoint. */
   readonly unsavedBytesMax?: number;

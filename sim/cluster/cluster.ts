@@ -392,6 +392,7 @@ export class SimCluster {
           this.#options.logBytesKept ?? LOG_BYTES_KEPT[this.#options.seed % LOG_BYTES_KEPT.length],
         missedBytesMax:
           this.#options.missedBytesMax ?? (this.#options.seed % 4 === 0 ? UNSAVED_BYTES_MAX : 0),
+        snapshotLogBytesMax: this.#options.snapshotLogBytesMax,
         unsavedBytesMax: this.#options.unsavedBytesMax ?? UNSAVED_BYTES_MAX,
         hintsMax: this.eventual?.settings.hintsMax,
         calmWritesMax: (this.#options.seed % 2) * CALM_WRITES_MAX,

@@ -40,6 +40,8 @@ export interface NodeOptions extends Silences {
   readonly logBytesKept: number;
   /** And at most for voters that are further behind, or away. */
   readonly missedBytesMax: number;
+  /** And for those that get a snapshot, at the first attempt. Left out: 128 MiB. */
+  readonly snapshotLogBytesMax?: number | undefined;
   /** Of writes that the disk engine has not saved yet, in memory: beyond, writes wait for it. */
   readonly unsavedBytesMax: number;
   /** Own writes to each eventual partition that are remembered for replicas that are away; left out: 100,000. */

@@ -57,6 +57,7 @@ export interface GroupHost {
   replicasOf(group: GroupId): number;
   /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
   hasLostReplicas(): boolean;
+  sendsSnapshotTo(memberNumber: number): boolean;
   /** The group has something to do in this turn. */
   wake(group: GroupReplica): void;
   onApplied(group: GroupReplica, batch: AppliedBatch, index: LogIndex): void;
@@ -130,6 +131,7 @@ export class GroupReplica {
       logger: host.logger,
       monotonicMs: () => host.monotonicMs(),
       isSpare: (member) => this.#isSpare(member),
+      isAnySentTo: (member) => host.sendsSnapshotTo(memberNumberOf(member)),
       awaitTurn: async (...turn) => await host.awaitSnapshotTurn(...turn),
       wake: () => host.wake(this),
       onInstalled: () => this.#onInstalled(),
@@ -298,6 +300,10 @@ export class GroupReplica {
   /** Whether followers are on their way here by a snapshot. */
   get sendsSnapshots(): boolean {
     return this.#sender.isNeeded;
+  }
+
+  sendsSnapshotTo(memberNumber: number): boolean {
+    return this.#sender.receivers.some((replica) => memberNumberOf(replica) === memberNumber);
   }
 
   /** A checkpoint has made the store durable: a restart needs nothing that comes before it in the log. */

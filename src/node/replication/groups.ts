@@ -279,6 +279,12 @@ export class Groups implements GroupHost {
     return await this.#pace.awaitTurn(...turn);
   }
 
+  sendsSnapshotTo(memberNumber: number): boolean {
+    for (const group of this.#groups.values())
+      if (group.sendsSnapshots && group.sendsSnapshotTo(memberNumber)) return true;
+    return false;
+  }
+
   hasLostReplicas(): boolean {
     return this.#events.hasLostReplicas();
   }

@@ -19,6 +19,7 @@ export interface LogTrimmingParts {
   /** As `NodeOptions` has them. */
   readonly logBytesKept: number;
   readonly missedBytesMax: number;
+  readonly snapshotLogBytesMax?: number | undefined;
   readonly view: {
     stateOf(node: NodeId): string;
     readonly sizes: { of(group: GroupId, nodes: readonly NodeId[]): number | undefined };
@@ -49,8 +50,9 @@ export class LogTrimming {
     const bytesKept = this.#parts.logBytesKept / groups.length;
     const long = groups.filter((group) => group.isLogBeyond(bytesKept));
     if (long.length === 0) return;
+    const { snapshotLogBytesMax = SNAPSHOT_KEPT_BYTES_MAX } = this.#parts;
     const snapshotBytesMax =
-      SNAPSHOT_KEPT_BYTES_MAX / Math.max(1, groups.filter((group) => group.sendsSnapshots).length);
+      snapshotLogBytesMax / Math.max(1, groups.filter((group) => group.sendsSnapshots).length);
     const kept = this.#choose(
       long.flatMap((group) => this.#missedIn(group) ?? []),
       bytesKept,

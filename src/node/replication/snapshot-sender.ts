@@ -8,7 +8,7 @@
  * Whoever has a snapshot needs the log behind it: else the next one is due before the first is installed, and so
  * on for ever, when writes go on. So the log is kept from there on (`sentTo`) until the follower has come as far
  * as others are served from the log, within bounds that the group sets. Past them the snapshot is given up for a
- * newer one.
+ * newer one. That waits for those of other groups: alone it is through sooner, and has all the room for its log.
  */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { SnapshotMeta } from "../../codec/raft-types.js";
@@ -64,6 +64,11 @@ export class SnapshotSender {
 
   read(request: SnapshotRead): void {
     if (this.#busy.has(request.to)) return;
+    if (this.#mustWait(request.to)) {
+      // It is asked for again after a heartbeat.
+      this.#group.core.snapshotFailed(request.to);
+      return;
+    }
     this.#busy.add(request.to);
     this.#answer(request)
       .catch((error: unknown) => {
@@ -78,6 +83,15 @@ export class SnapshotSender {
         this.#busy.delete(request.to);
         this.#group.wake();
       });
+  }
+
+  #mustWait(to: ReplicaId): boolean {
+    return this.#outrun.has(to) && !this.#transfers.has(to) && this.#group.isAnySentTo(to);
+  }
+
+  /** Of the snapshots under way. */
+  get receivers(): readonly ReplicaId[] {
+    return [...this.#busy, ...this.#transfers.keys()];
   }
 
   /** Whether a member needs the log behind a snapshot. */
@@ -115,10 +129,10 @@ export class SnapshotSender {
     if (!this.#busy.has(to)) this.#drop(to);
   }
 
-  /** Lets go of transfers to members that no longer wait for one, and of what only a leader, or a member, needs. */
+  /** Lets go of transfers to members that no longer wait for one, and of what only a leader, or a member that is behind, needs. */
   sweep(): void {
     if (this.#transfers.size === 0 && this.#sent.size === 0) return;
-    const { progress } = this.#group.core.status();
+    const { progress, lastIndex } = this.#group.core.status();
     const nowMs = this.#group.monotonicMs();
     for (const [to, transfer] of [...this.#transfers]) {
       const member = progress.find(({ id }) => id === to);
@@ -127,7 +141,7 @@ export class SnapshotSender {
       if (!isWaiting && !this.#busy.has(to)) this.#drop(to);
     }
     for (const to of [...this.#sent.keys()]) {
-      if (!progress.some((member) => member.id === to)) this.#forget(to);
+      if (!progress.some(({ id, match }) => id === to && match < lastIndex)) this.#forget(to);
     }
   }
 

@@ -69,7 +69,8 @@ for (const [name, options] of [
 
 test("so does one in a command over partitions", async () => {
   const cluster = await settledCluster();
-  narrow(cluster);
+  // Longer than a transaction stays open otherwise.
+  narrow(cluster, 600);
   const largeFrames = countLargeFrames(cluster);
   const [first, second, third] = keysApart(3, 3);
   for (const sim of cluster.nodes) {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { SimCluster, type SimNode } from "../../../../sim/cluster/cluster.js";
 import { SimStore } from "../../../../sim/disk/durable.js";
-import { ask, pass, until } from "../scenario.js";
+import { ask, keysApart, narrowLinesTo, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 /** What happened, as the nodes log it. */
 interface Story {
@@ -107,6 +107,29 @@ test("a snapshot that writes outrun by more than memory may hold is given up, an
   stop();
   await until(cluster, "it has caught up", isCaughtUp, 300_000);
   assert.equal(linesWith(lines, "installed a snapshot").length, 1);
+});
+
+test("snapshots that writes outrun while they share a line get through one at a time", async () => {
+  const lines: string[] = [];
+  const log = (line: string) => lines.push(line);
+  const cluster = await startedCluster({ partitions: 8, storage: "model", snapshotLogBytesMax: 15_000, log });
+  const [first, , third] = cluster.nodes;
+  const tags = keysApart(8, 8);
+  cluster.crash(third);
+  for (const tag of tags) {
+    for (let i = 0; i < 100; i += 1)
+      assert.equal(await ask(cluster, first, ["SET", `{${tag}}${i}`, "v".repeat(8_000)]), "OK");
+  }
+  narrowLinesTo(cluster, third, 400);
+  cluster.startSoon(third);
+  const count = (words: string) => lines.filter((line) => line.includes(words)).length;
+  const sets = tags.map((tag) => ["SET", tag, "w".repeat(2_000)]);
+  for (let ms = 0; ms < 25_000; ms += 250) {
+    pipeline(cluster, 0, sets);
+    await pass(cluster, 250);
+  }
+  assert.equal(count("installed a snapshot"), 8);
+  assert(count("outrun") > 0 && count("outrun") <= 16, `${count("outrun")} were outrun`);
 });
 
 test("the snapshot for a node that has died meanwhile is let go of, though nothing is written", async (t) => {
