@@ -4,8 +4,9 @@
  *
  * Invariant: appends to one replica keep their order. Heartbeats pass them.
  */
-import type { Message } from "../../codec/raft-types.js";
-import type { GroupId, NodeId } from "../../core/ids.js";
+import type { Entry, Message } from "../../codec/raft-types.js";
+import { type GroupId, META_GROUP, type NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { BulkGate } from "../pacing/bulk-gate.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
@@ -14,8 +15,9 @@ type Carrier = Extract<Message, { type: "append" | "snapshot" }>;
 
 export interface BulkMessagesParts {
   readonly transport: Pick<Transport, "send" | "drain">;
+  readonly clock: Pick<Clock, "after">;
   readonly bulkRoundBytes?: number | undefined;
-  /** Up to so much of one group goes at once. */
+  /** An append with no more of committed entries goes at once. */
   smallBytesMax(): number;
 }
 
@@ -35,13 +37,18 @@ export class BulkMessages {
 
   constructor(parts: BulkMessagesParts) {
     this.#parts = parts;
-    this.#gate = new BulkGate(parts.transport, parts.bulkRoundBytes);
+    // One round in a turn, also on a wide line: many small entries take long to encode.
+    const drain = (node: NodeId, onDrained: () => void): boolean => {
+      if (parts.transport.drain(node, onDrained)) parts.clock.after(0, onDrained);
+      return false;
+    };
+    this.#gate = new BulkGate({ drain }, parts.bulkRoundBytes);
   }
 
   /** Sends it in its turn. False for a message that the caller is to send at once. */
   take(node: NodeId, group: GroupId, message: Message): boolean {
     if (message.type !== "append" && message.type !== "snapshot") return false;
-    const isBulk = this.#isBulk(message);
+    const isBulk = group !== META_GROUP && this.#isBulk(message);
     if (!isBulk && this.#queues.size === 0) return false;
     const name = `${group} ${message.to}`;
     const queue = this.#queues.get(name);
@@ -50,10 +57,19 @@ export class BulkMessages {
     return isBulk || queue !== undefined;
   }
 
+  /** The group is not led here any more. */
+  forget(group: GroupId): void {
+    for (const queue of this.#queues.values()) {
+      if (queue.group !== group) continue;
+      queue.messages.length = 0;
+      this.#queues.delete(queue.name);
+    }
+  }
+
   #isBulk(message: Carrier): boolean {
     if (message.type === "snapshot") return true;
     const { commit, entries, prevIndex } = message;
-    return entries.length > 0 && prevIndex < commit && sizeOf(message) > this.#parts.smallBytesMax();
+    return prevIndex < commit && bytesOf(entries.slice(0, commit - prevIndex)) > this.#parts.smallBytesMax();
   }
 
   #sendOn(queue: Queue): void {
@@ -86,7 +102,8 @@ function enqueue(messages: Carrier[], message: Carrier): void {
   messages.push(message);
 }
 
+const bytesOf = (entries: readonly Entry[]): number =>
+  entries.reduce((sum, { data }) => sum + data.length, 0);
+
 const sizeOf = (message: Carrier): number =>
-  message.type === "snapshot"
-    ? message.data.length
-    : message.entries.reduce((sum, { data }) => sum + data.length, 0);
+  message.type === "snapshot" ? message.data.length : bytesOf(message.entries);

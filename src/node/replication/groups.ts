@@ -165,6 +165,7 @@ export class Groups implements GroupHost {
 
   remove(id: GroupId): void {
     this.#groups.delete(id);
+    this.#bulk.forget(id);
     const keyspace = keyspaceOf(id);
     const won = (this.formerElections.get(keyspace) ?? 0) + this.electionsWon(id);
     this.formerElections.set(keyspace, won);
@@ -280,8 +281,7 @@ export class Groups implements GroupHost {
   }
 
   sendsSnapshotTo(memberNumber: number): boolean {
-    for (const group of this.#groups.values())
-      if (group.sendsSnapshots && group.sendsSnapshotTo(memberNumber)) return true;
+    for (const group of this.#groups.values()) if (group.sendsSnapshotTo(memberNumber)) return true;
     return false;
   }
 
@@ -301,7 +301,7 @@ export class Groups implements GroupHost {
     if (group.isLeader) {
       this.#elections.set(group.id, this.electionsWon(group.id) + 1);
       this.#electedMs.set(group.id, this.#clock.monotonicMs());
-    }
+    } else this.#bulk.forget(group.id);
     this.#events.onRoleChange(group);
   }
 

@@ -15,7 +15,7 @@ export interface SnapshotGroup {
   monotonicMs(): number;
   /** That member is to take the place of another, or to be one more: it makes up for none that was lost. */
   isSpare(member: ReplicaId): boolean;
-  /** Whether any group of this node has a snapshot under way to that member's node. */
+  /** Whether any group of this node counts that member's node among its `SnapshotSender.receivers`. */
   isAnySentTo(member: ReplicaId): boolean;
   /** As `SnapshotPace` has it. */
   awaitTurn(sizeBytes: number, restTimes: number, beforeMs: number | undefined): Promise<number>;

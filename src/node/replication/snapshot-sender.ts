@@ -8,7 +8,7 @@
  * Whoever has a snapshot needs the log behind it: else the next one is due before the first is installed, and so
  * on for ever, when writes go on. So the log is kept from there on (`sentTo`) until the follower has come as far
  * as others are served from the log, within bounds that the group sets. Past them the snapshot is given up for a
- * newer one. That waits for those of other groups: alone it is through sooner, and has all the room for its log.
+ * newer one. That waits for those of other groups: alone it is through sooner, and has more room for its log.
  */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { SnapshotMeta } from "../../codec/raft-types.js";
@@ -86,12 +86,12 @@ export class SnapshotSender {
   }
 
   #mustWait(to: ReplicaId): boolean {
-    return this.#outrun.has(to) && !this.#transfers.has(to) && this.#group.isAnySentTo(to);
+    return this.#outrun.has(to) && !this.#sent.has(to) && this.#group.isAnySentTo(to);
   }
 
-  /** Of the snapshots under way. */
+  /** Those that get a snapshot in a hurry, or catch up behind one. */
   get receivers(): readonly ReplicaId[] {
-    return [...this.#busy, ...this.#transfers.keys()];
+    return [...this.#sent.keys()].filter((to) => !this.#hasTime(to));
   }
 
   /** Whether a member needs the log behind a snapshot. */
@@ -131,7 +131,7 @@ export class SnapshotSender {
 
   /** Lets go of transfers to members that no longer wait for one, and of what only a leader, or a member that is behind, needs. */
   sweep(): void {
-    if (this.#transfers.size === 0 && this.#sent.size === 0) return;
+    if (this.#transfers.size + this.#sent.size + this.#outrun.size === 0) return;
     const { progress, lastIndex } = this.#group.core.status();
     const nowMs = this.#group.monotonicMs();
     for (const [to, transfer] of [...this.#transfers]) {
@@ -140,7 +140,7 @@ export class SnapshotSender {
       const isWaiting = member?.state === "snapshot" && nowMs - transfer.heardMs < UNHEARD_MS;
       if (!isWaiting && !this.#busy.has(to)) this.#drop(to);
     }
-    for (const to of [...this.#sent.keys()]) {
+    for (const to of [...this.#sent.keys(), ...this.#outrun.keys()]) {
       if (!progress.some(({ id, match }) => id === to && match < lastIndex)) this.#forget(to);
     }
   }
