@@ -179,7 +179,7 @@ class Life {
   async #heal(): Promise<void> {
     const { submissions, departures, world, requestTimeoutMs } = this.#cluster;
     // What a client gave up may wait on its connection for as long as a request before it, and be done then.
-    const overMs = world.nowMs + 1.1 * requestTimeoutMs;
+    const overMs = Math.max(world.nowMs, world.network.congestedUntilMs) + 1.1 * requestTimeoutMs;
     this.#faults.heal();
     this.#openedLibrary?.heal();
     this.#connections?.heal();

@@ -99,7 +99,7 @@ export class EventualHomes implements SimWorkload {
         const watched = new Watched(load, home);
         const words = world.random.chance(0.5) ? ["GET", "h-all"] : ["SET", "h-all", "1"];
         client.send(words, (answer) => {
-          watched.checkTime(words.join(" "), answer);
+          watched.checkTime(words.join(" "), answer, true);
           world.schedule(10 * load.pauseMs * world.random.unit(), next);
         });
       });
@@ -139,18 +139,19 @@ class Watched {
     if (!isExcused && this.#hadDisk && !this.#home.hasLostDisk) {
       this.#load.expect(false, `${what} at one at ${this.#home.id}, which has a replica: ${answer.message}`);
     }
-    this.checkTime(what, answer);
+    this.checkTime(what, answer, !this.#hadDisk || this.#load.eventual.isMoved(group));
   }
 
-  /** Answered in time, by a process that ran all the time, with a disk like any. */
-  checkTime(what: string, answer: Answer): void {
+  /** Answered in time, by a process that ran all the time, with a disk like any. `needsOthers`: it waits for a full connection. */
+  checkTime(what: string, answer: Answer, needsOthers: boolean): void {
     const { cluster, world } = this.#load;
     const process = this.#process;
     const ran = process?.isAlive === true && !process.isPaused && process.pauses === this.#pauses;
     const wasSlow = this.#home.durable.slowUntilMs >= this.#invokedMs;
     if (!ran || wasSlow || this.#pauses > 0) return;
     const tookMs = world.nowMs - this.#invokedMs;
-    const limitMs = cluster.requestTimeoutMs * 1.1 + LATE_MS_MAX;
+    const congestedMs = needsOthers ? cluster.world.network.congestedUntilMs - this.#invokedMs : 0;
+    const limitMs = Math.max(cluster.requestTimeoutMs * 1.1, congestedMs) + LATE_MS_MAX;
     const said = answer === undefined ? "not answered" : "answered";
     this.#load.expect(
       tookMs <= limitMs,

@@ -111,6 +111,8 @@ export class Network {
   readonly observers: ((from: NodeId, frame: Bytes, to: NodeId) => void)[] = [];
   /** What becomes of each frame on its way; undefined: what was sent. */
   tamper: ((from: NodeId, to: NodeId, frame: Bytes) => Bytes) | undefined;
+  /** When the last line that `congest` has taken is free again. */
+  congestedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #world: World;
   readonly #endpoints = new Map<NodeId, Endpoint>();
   readonly #random: SeededRandom;
@@ -181,7 +183,9 @@ export class Network {
   congest(from: NodeId, to: NodeId, timeMs: number): void {
     const path = this.#path(from, to);
     const { nowMs } = this.#world;
-    if (this.#isUp(from, to) && path.leftMs <= nowMs) path.occupy(nowMs, timeMs);
+    if (!this.#isUp(from, to) || path.leftMs > nowMs) return;
+    path.occupy(nowMs, timeMs);
+    this.congestedUntilMs = Math.max(this.congestedUntilMs, path.leftMs);
   }
 
   /** Cuts two nodes off from each other; returns what undoes it. */
