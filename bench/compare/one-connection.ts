@@ -143,3 +143,16 @@ export async function countBySecond(request: Request, seconds: number): Promise<
 
 /** As Zipf's law has it: the second is asked for half as often as the first. */
 export const popularKey = (): string => `app:${Math.floor(KEYS ** Math.random())}`;
+
+export async function withIoredis<Result>(
+  port: number,
+  db: number,
+  use: (client: Redis) => Promise<Result>,
+): Promise<Result> {
+  const connection = openIoredis(port, db);
+  try {
+    return await use(connection.client);
+  } finally {
+    connection.close();
+  }
+}

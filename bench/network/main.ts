@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Redis } from "ioredis";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
-import { openIoredis } from "../compare/one-connection.js";
+import { withIoredis } from "../compare/one-connection.js";
 import { runBenchmark } from "../compare/redis.js";
 import { inOwnNetwork } from "./own-network.js";
 
@@ -38,19 +38,6 @@ async function withNarrowLines<Result>({ nodes }: Cluster, run: () => Promise<Re
   }
 }
 
-async function withClient<Result>(
-  port: number,
-  db: number,
-  use: (client: Redis) => Promise<Result>,
-): Promise<Result> {
-  const connection = openIoredis(port, db);
-  try {
-    return await use(connection.client);
-  } finally {
-    connection.close();
-  }
-}
-
 async function countFailed(writes: readonly Promise<unknown>[]): Promise<number> {
   return (await Promise.allSettled(writes)).filter(({ status }) => status === "rejected").length;
 }
@@ -63,7 +50,7 @@ function load(keys: number, valueBytes: number, prefix = "key", nodes = ["n1"]):
   return (cluster) =>
     Promise.resolve(async () => {
       const failed = await Promise.all(
-        nodes.map((id) => withClient(cluster.node(id).respPort, STRONG, write)),
+        nodes.map((id) => withIoredis(cluster.node(id).respPort, STRONG, write)),
       );
       return failed.reduce((a, b) => a + b);
     });
@@ -72,7 +59,7 @@ function load(keys: number, valueBytes: number, prefix = "key", nodes = ["n1"]):
 /** A node that has `keysBefore` misses so many more. */
 function catchUp(db: number, keys: number, valueBytes: number, keysBefore = 0): Case {
   return async (cluster) => {
-    const countOn = (id: string) => withClient(cluster.node(id).respPort, db, (client) => client.dbsize());
+    const countOn = (id: string) => withIoredis(cluster.node(id).respPort, db, (client) => client.dbsize());
     const write = (count: number) => {
       const writes = `--dbnum ${db} -t set -c 8 -P 32 -n ${count} -r 1000000000 -d ${valueBytes}`;
       return runBenchmark(cluster.node("n1").respPort, writes.split(" "));
@@ -138,7 +125,7 @@ await inOwnNetwork("ip link set lo mtu 9000", async () => {
   );
   for (const [name, prepare] of Object.entries(CASES)) {
     const figures = await withCluster({ ...flags }, (cluster) =>
-      withClient(cluster.node("n1").respPort, 0, (client) => measure(cluster, client, prepare)),
+      withIoredis(cluster.node("n1").respPort, 0, (client) => measure(cluster, client, prepare)),
     );
     console.log(`| ${[name, ...figures].join(" | ")} |`);
   }

@@ -1,6 +1,8 @@
 /** What a simulated cluster is made with. */
+
 import type { NodeId } from "../../src/core/ids.js";
 import type { NodeOptions } from "../../src/node/node-options.js";
+import { type Preloader } from "../../src/ports/preloader.js";
 import type { EventualSettings } from "./eventual-keyspace.js";
 import type { StorageKind } from "./node-storage.js";
 
@@ -26,6 +28,8 @@ export interface SimClusterOptions {
   readonly logBytesKept?: number;
   readonly missedBytesMax?: number;
   readonly snapshotLogBytesMax?: number;
+  /** Default: stores are cold at times in one life of eleven. */
+  readonly preloaderOf?: (id: string) => Preloader | undefined;
   readonly valueBytesMax?: number;
   /** Default: twice what asks for a checkpoint. */
   readonly unsavedBytesMax?: number;

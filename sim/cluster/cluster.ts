@@ -1,4 +1,5 @@
 /** Whole nodes in a simulated world: starting, crashing, stopping, pausing, losing disks. */
+
 import type { Bytes } from "../../src/core/bytes.js";
 import {
   type GroupId,
@@ -34,6 +35,7 @@ import { type Report, Violation } from "../checks/violation.js";
 import { DurableState } from "../disk/durable.js";
 import { MapDisk } from "../disk/map-disk.js";
 import { SimDisk } from "../disk/sim-disk.js";
+import { preloaderFor } from "../disk/sim-preloader.js";
 import type { InspectedEngine } from "../disk/slow-disk.js";
 import { isRaftFrame, isSyncFrame } from "../world/network.js";
 import { SimProcess, World } from "../world/world.js";
@@ -412,6 +414,7 @@ export class SimCluster {
         recovery,
         diskEngine,
         memoryEngine,
+        preloader: this.#options.preloaderOf?.(sim.id) ?? preloaderFor(this.#options.seed, process, random),
         scripts: new NodeScripts(process),
         // In one life of three no node is ever idle, so that each keeps a follower in reserve.
         idleMs: this.#options.seed % 3 === 0 ? () => 0 : undefined,

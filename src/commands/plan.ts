@@ -20,7 +20,7 @@ export function slotOfArg(args: Args, i: number): number {
 export const keyIndexes = (spec: CommandSpec, args: Args): number[] => keyArguments(spec.keys, args);
 
 /** In their order, each as often as it is named. */
-export function namedKeys({ keys }: CommandSpec, args: Args): Key[] {
+export function namedKeys({ keys }: Pick<CommandSpec, "keys">, args: Args): Key[] {
   if (keys.first === 0) return [];
   const first = firstKeyArgument(keys, args);
   const last = lastKeyArgument(keys, args);
@@ -28,6 +28,17 @@ export function namedKeys({ keys }: CommandSpec, args: Args): Key[] {
   const named = [args.key(first)];
   for (let i = nextKeyArgument(keys, first); i <= last; i = nextKeyArgument(keys, i)) named.push(args.key(i));
   return named;
+}
+
+/** Those that it names, and those inside its arguments. */
+export function allKeysOf(
+  spec: Pick<CommandSpec, "keys"> & Partial<Pick<CommandSpec, "keysInside">>,
+  args: Args,
+): Key[] {
+  const keys = namedKeys(spec, args);
+  const inside = spec.keysInside?.(args) ?? [];
+  for (let i = 0; i < inside.length; i += 2) keys.push(args.bytes.latin1Slice(inside[i], inside[i + 1]));
+  return keys;
 }
 
 /** The partition that holds all of the command's keys, or −1 when they lie in several. The command has keys. */

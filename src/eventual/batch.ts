@@ -203,3 +203,9 @@ export function checkBatch(bytes: Bytes): void {
 
 const malformed = (problem: string): MinikeyError =>
   new MinikeyError("PROTOCOL", `malformed batch of records: ${problem}`);
+
+export function keysOfBatch(batch: Bytes): Key[] {
+  const keys: Key[] = [];
+  for (const reader = new BatchReader(batch); reader.next(); ) keys.push(reader.key);
+  return keys;
+}

@@ -169,7 +169,7 @@ export class NodeCore {
 
   #makeRequests(): Requests {
     const { groups, router } = this;
-    const { clock, random, transport, scripts } = this.#parts;
+    const { clock, random, transport, scripts, preloader } = this.#parts;
     const { requestTimeoutMs, valueBytesMax, batchBudgetBytes } = this.#options;
     return new Requests({
       self: this.self,
@@ -177,6 +177,7 @@ export class NodeCore {
       random,
       transport,
       scripts,
+      preloader,
       requestTimeoutMs,
       valueBytesMax,
       batchBudgetBytes,

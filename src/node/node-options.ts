@@ -1,9 +1,11 @@
 /** What a node is told, and what it is given to work with. */
+
 import type { Scripts } from "../commands/script-runner.js";
 import type { Clock } from "../ports/clock.js";
 import type { Disk } from "../ports/disk.js";
 import type { Logger } from "../ports/logger.js";
 import type { PeerTrust } from "../ports/peer-trust.js";
+import { type Preloader } from "../ports/preloader.js";
 import type { Random } from "../ports/random.js";
 import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
@@ -70,6 +72,8 @@ export interface NodeParts {
   readonly recovery: RecoveryReport;
   readonly diskEngine: StorageEngine;
   readonly memoryEngine: StorageEngine;
+  /** That of `diskEngine`. */
+  readonly preloader?: Preloader | undefined;
   /** Absent: EVAL is refused. */
   readonly scripts?: Scripts;
   /** For how long the thread has had nothing to do, all times together. Left out: the node is never short of time. */

@@ -6,8 +6,10 @@
  * after the next `checkpoint` that began later. A checkpoint is atomic for each group: after a crash a group
  * is as of one `AppliedState`, with exactly the writes made up to that moment.
  */
+
 import type { Bytes, Key } from "../core/bytes.js";
 import type { GroupId, LogIndex, Term } from "../core/ids.js";
+import { type Preloader } from "./preloader.js";
 
 /** `data`: keys to records. `expiry`: due times to keys. `meta`: what belongs to the group itself. */
 export type TableName = "data" | "expiry" | "meta";
@@ -34,6 +36,8 @@ export interface AppliedState {
 
 export interface StorageEngine {
   readonly kind: "disk" | "memory";
+  /** Absent where all data are in memory. */
+  readonly preloader?: Preloader;
   /** Opens or creates a group. The same id opens the same store; a second open before `close` is a mistake. */
   openGroup(group: GroupId): Promise<GroupStore>;
   /** Groups that exist on disk. */

@@ -243,6 +243,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       recovery: report,
       diskEngine,
       memoryEngine,
+      preloader: diskEngine.preloader,
       onFatal,
       onCheckpoint: measures.onCheckpoint,
     },

@@ -82,6 +82,8 @@ export class ClusterNode {
   readonly dataDir: string;
   /** The command `minikey` of its next life. */
   program: string;
+  /** A command that starts it, and becomes it, as `nice` does. */
+  under: readonly string[] = [];
   #child: ChildProcess | undefined;
   #exit: Promise<Exit> = Promise.resolve({ code: null, signal: null });
   #log = "";
@@ -120,7 +122,8 @@ export class ClusterNode {
 
   start(args: readonly string[], environment: Readonly<Record<string, string>> = {}): void {
     if (this.#child !== undefined) throw new Error(`${this.id} runs already`);
-    const child = spawn(process.execPath, [this.program, "start", ...args], {
+    const [command, ...words] = [...this.under, process.execPath, this.program, "start", ...args];
+    const child = spawn(command, words, {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, ...environment },
     });

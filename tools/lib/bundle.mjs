@@ -10,6 +10,7 @@
  *             in-bundle.js       the same for a bundler, which puts it into a program's own bundle
  *             node-thread.js     a node with peers inside a program, which the library starts in a thread
  *             writer-thread.js   which the LMDB engine starts, and looks for beside itself
+ *             preload-thread.js  the same, while its data are not in memory
  *             liblua5.1.wasm     which runs scripts, and is loaded for the first
  *             *.gz               what the pages / and /docs load, compressed
  *             licenses.txt       of the packages that are in it
@@ -38,6 +39,7 @@ const ENTRIES = {
   index: "src/client/index.ts",
   "node-thread": "src/client/thread/node-thread.ts",
   "writer-thread": "src/platform/lmdb/writer-thread.ts",
+  "preload-thread": "src/platform/lmdb/preload/preload-thread.ts",
 };
 
 /**

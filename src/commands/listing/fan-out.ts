@@ -40,6 +40,8 @@ export interface FanOutContext {
   readonly random: () => number;
   /** In an eventual keyspace keys are removed one by one: each leaves a deletion for the other replicas. */
   readonly isEventual: boolean;
+  /** Keys have to be read from the disk. */
+  readonly isCold?: () => boolean;
 }
 
 /** The scatter-gather of a command of routing `all`. Throws `MinikeyError` for arguments that are not right. */
@@ -48,13 +50,13 @@ export function fanOut(spec: CommandSpec, args: Args, context: FanOutContext): F
     case "SCAN":
       return new Scan(parseScan(args), context);
     case "KEYS":
-      return new AllKeys(patternArg(args, 1), context.partitions);
+      return new AllKeys(patternArg(args, 1), context);
     case "KV.LIST":
       return new SortedPage(args, context.partitions);
     case "RANDOMKEY":
       return new RandomKey(context);
     case "FLUSHDB":
-      return context.isEventual ? new FlushKeys(context.partitions) : new Flush(context.partitions);
+      return context.isEventual ? new FlushKeys(context) : new Flush(context.partitions);
     default:
       throw new AssertionFailure(`${spec.name} does not concern every partition`);
   }
@@ -63,6 +65,7 @@ export function fanOut(spec: CommandSpec, args: Args, context: FanOutContext): F
 /** The most keys that one part looks at, and about as many as those of one step do together: a few milliseconds. */
 const PART_KEYS_MAX = 1_000;
 const STEP_KEYS = 2_000;
+const COLD_STEP_KEYS = 256;
 /** As above, where looking at a key costs less. */
 const FIND_KEYS_MAX = 10_000;
 
@@ -78,7 +81,8 @@ function part(partition: number, ...words: string[]): Question {
 }
 
 /** Keys that each of so many parts asked side by side looks at. */
-const keysAPart = (parts: number): number => Math.min(PART_KEYS_MAX, Math.ceil(STEP_KEYS / parts));
+const keysAPart = (parts: number, { isCold }: FanOutContext): number =>
+  Math.min(PART_KEYS_MAX, Math.ceil((isCold?.() === true ? COLD_STEP_KEYS : STEP_KEYS) / parts));
 
 const ask = (questions: readonly Question[]): FanOutStep => ({ kind: "ask", questions });
 const done = (reply: Reply): FanOutStep => ({ kind: "done", reply });
@@ -160,7 +164,8 @@ class Scan implements FanOut {
     const { partition, hash, after } = this.#position;
     if (hash !== 0 && after === undefined) {
       this.#asked = "find";
-      return ask([part(partition, "SCANFIND", `${hash}`, this.#searchedUpTo ?? "", `${FIND_KEYS_MAX}`)]);
+      const count = this.#context.isCold?.() === true ? COLD_STEP_KEYS : FIND_KEYS_MAX;
+      return ask([part(partition, "SCANFIND", `${hash}`, this.#searchedUpTo ?? "", `${count}`)]);
     }
     this.#asked = "keys";
     return ask(this.#questions());
@@ -169,7 +174,7 @@ class Scan implements FanOut {
   #questions(): Question[] {
     const { partition: first, after } = this.#position;
     const { pattern, type } = this.#request;
-    this.#count = Math.max(1, Math.min(this.#left, keysAPart(this.#width)));
+    this.#count = Math.max(1, Math.min(this.#left, keysAPart(this.#width, this.#context)));
     const end = Math.min(first + this.#width, this.#context.partitions);
     const questions: Question[] = [];
     for (let partition = first; partition < end; partition += 1) {
@@ -222,12 +227,22 @@ class Scan implements FanOut {
 
 class AllKeys implements FanOut {
   readonly #pattern: Key;
+  readonly #context: FanOutContext;
   readonly #keys: Key[] = [];
   #questions: readonly Question[];
 
-  constructor(pattern: Key, partitions: number) {
+  constructor(pattern: Key, context: FanOutContext) {
+    const { partitions } = context;
+    this.#context = context;
     this.#pattern = pattern;
-    this.#questions = everyPartition(partitions, "SCANPART", "", `${keysAPart(partitions)}`, pattern, "");
+    this.#questions = everyPartition(
+      partitions,
+      "SCANPART",
+      "",
+      `${keysAPart(partitions, context)}`,
+      pattern,
+      "",
+    );
   }
 
   next(answers: readonly Reply[]): FanOutStep {
@@ -239,7 +254,7 @@ class AllKeys implements FanOut {
       for (const key of listOf(keys)) this.#keys.push(keyOf(key));
       if (lastKey !== null) rest.push([this.#questions[i].partition, keyOf(lastKey)]);
     }
-    const count = `${keysAPart(rest.length)}`;
+    const count = `${keysAPart(rest.length, this.#context)}`;
     const more = rest.map(([partition, lastKey]) =>
       part(partition, "SCANPART", lastKey, count, this.#pattern, ""),
     );
@@ -411,8 +426,9 @@ class FlushKeys implements FanOut {
   /** Keys that each part looks at. */
   readonly #count: string;
 
-  constructor(partitions: number) {
-    this.#count = `${keysAPart(partitions)}`;
+  constructor(context: FanOutContext) {
+    const { partitions } = context;
+    this.#count = `${keysAPart(partitions, context)}`;
     this.#questions = everyPartition(partitions, "SCANPART", "", this.#count, "*", "");
   }
 

@@ -1,6 +1,7 @@
 /**
  * Opens and closes groups as the cluster map says, and restores each from its store and the log.
  */
+
 import type { Configuration, SnapshotMeta } from "../../codec/raft-types.js";
 import {
   type GroupId,
@@ -21,8 +22,9 @@ import type { RaftOptions, RestoredState } from "../../raft/types.js";
 import { overlappingPartitions } from "../../sharding/partitions.js";
 import type { RecoveredGroup } from "../../storage/log/types.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
+import { type OpcodeLookup } from "../partition/entry-keys.js";
 import { InnerPageRoom } from "../partition/inner-pages.js";
-import { configurationOf, type OpcodeLookup, PartitionMachine } from "../partition/partition-machine.js";
+import { configurationOf, PartitionMachine } from "../partition/partition-machine.js";
 import { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
 import { type ClusterMap, type Keyspace, type Member, partitionReplica } from "./map/cluster-map.js";

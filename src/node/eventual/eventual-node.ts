@@ -34,7 +34,10 @@ import { EventualReplicas } from "./replicas/replicas.js";
 const HINTS_MAX = 100_000;
 
 export interface EventualNodeParts
-  extends Pick<EventualHost, "self" | "clock" | "random" | "transport" | "congestion" | "requestTimeoutMs"> {
+  extends Pick<
+    EventualHost,
+    "self" | "clock" | "random" | "transport" | "congestion" | "requestTimeoutMs" | "preloader"
+  > {
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly background: BackgroundWork;
@@ -86,6 +89,7 @@ export class EventualNode {
       clock,
       background: parts.background,
       log: parts.log,
+      preloader: parts.preloader,
       notifications: parts.notifications,
       hintsMax: parts.hintsMax ?? HINTS_MAX,
       events: {
@@ -110,6 +114,7 @@ export class EventualNode {
         random,
         transport,
         congestion,
+        preloader: parts.preloader,
         requestTimeoutMs,
         epoch,
         holdersOf: (group) => {

@@ -5,6 +5,7 @@ import type { Args, CommandSpec, KeyValueView } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { Random } from "../../ports/random.js";
 import type { StoredValue } from "../../ports/storage-engine.js";
 import type { Transport } from "../../ports/transport.js";
@@ -75,6 +76,7 @@ export interface EventualHost {
   readonly transport: Transport;
   readonly congestion: Pick<Congestion, "graceMs">;
   readonly copies: Copies;
+  readonly preloader?: Preloader | undefined;
   readonly requestTimeoutMs: number;
   /** This node's replica of the group, complete or not. */
   replica(group: GroupId): CommandReplica | undefined;

@@ -116,3 +116,6 @@ export function firstCommand(batch: Bytes, args: Args): number | undefined {
   const reader = new ByteReader(batch, "batch", "PROTOCOL", BATCH_HEADER_BYTES);
   return reader.remaining === 0 ? undefined : decodeCommandFrom(reader, args);
 }
+
+export const commandsOf = (batch: Bytes): ByteReader =>
+  new ByteReader(batch, "batch", "DATA_CORRUPT", BATCH_HEADER_BYTES);

@@ -216,9 +216,9 @@ interface DecodedPart extends Omit<PreparePart, "writes"> {
   readonly writes: EncodedWrites;
 }
 
-/** Its writes lie in `bytes`. */
-function decodePreparePart(bytes: Bytes): DecodedPart {
-  const reader = new ByteReader(bytes, "transaction");
+/** Its writes lie in `args`. */
+function decodePreparePart(args: Args): DecodedPart {
+  const reader = new ByteReader(args.bytes.subarray(args.start(2), args.end(2)), "transaction");
   const participants = reader.list(() => groupId(reader.varint()));
   const checks = reader.list(() => ({ key: reader.latin1(), version: reader.varint() - 1 }));
   const writes = EncodedWrites.read(reader);
@@ -227,6 +227,9 @@ function decodePreparePart(bytes: Bytes): DecodedPart {
   const guarded = reader.remaining > 0 ? reader.list(() => reader.latin1()) : undefined;
   return { participants, checks, writes, wantsValues, holder: id === NO_HOLDER ? undefined : id, guarded };
 }
+
+/** Of a `TXN.PREPARE` or `TXN.APPLY`. Those that it writes are among them. */
+export const checkedKeysOf = (args: Args): Key[] => decodePreparePart(args).checks.map(({ key }) => key);
 
 /**
  * `FENCED`: not prepared, as nothing more of this generation is. `FULL`: too many wait to be confirmed. `FORGOTTEN`:
@@ -257,7 +260,7 @@ export const TXN_PREPARE: NodeCommandSpec = {
     const fence = transactions.fenceOf(id);
     if (fence !== undefined) return ["FENCED", fence];
     if (transactions.isFull) return "FULL";
-    const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
+    const part = decodePreparePart(args);
     const { participants, writes, holder, guarded } = part;
     // Somebody has ended it, and the keys may have changed since.
     if (holder !== undefined && transactions.prepared(holder) === undefined) return "CONFLICT";
@@ -296,7 +299,7 @@ export const TXN_APPLY: NodeCommandSpec = {
   keys: NO_KEYS,
   ignoresLocks: true,
   apply(state, args): Reply {
-    const part = decodePreparePart(args.bytes.subarray(args.start(2), args.end(2)));
+    const part = decodePreparePart(args);
     const obstacle = obstacleTo(part, state);
     if (obstacle !== undefined) return obstacle;
     part.writes.applyTo(state.view);

@@ -10,6 +10,7 @@
  * - A batch is applied up to the first command that meets a key locked by a transaction, or finds the batch's budget spent.
  *   The session is then closed, so that nothing that the origin sent after it can overtake; the origin goes on in a new one.
  */
+
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { readConfiguration, writeConfiguration } from "../../codec/raft-entry.js";
@@ -22,7 +23,7 @@ import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import { Args, type CommandSpec, type EventRecorder, type Run } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
@@ -30,10 +31,12 @@ import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
   type BatchLevel,
+  commandsOf,
   readBatchHeader,
   timeCorrectionIn,
 } from "./batch.js";
 import { refusalOf, stopsAt } from "./batch-limits.js";
+import { keysOfEntry, type OpcodeLookup } from "./entry-keys.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { LEFT_OUT, LeavingOut, LOGGED_READ } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
@@ -54,9 +57,6 @@ const PAGES_STATE_FORMAT = 5;
 /** Pages of collections that are gone, removed with each batch: so many, and more for those that it has written. */
 const SWEPT_PAGES = 64;
 const SWEPT_PAGES_MAX = 65_536;
-
-/** Finds a command by the number it has in the log. */
-export type OpcodeLookup = (opcode: number) => CommandSpec | NodeCommandSpec | undefined;
 
 type RunStatus = "applied" | "blocked" | "stopped";
 
@@ -167,6 +167,10 @@ export class PartitionMachine {
   skip(entry: Entry, configuration: Configuration | undefined): void {
     this.#advance(entry);
     if (configuration !== undefined) this.#configuration = configuration;
+  }
+
+  keysOf(entry: Entry): Key[] {
+    return keysOfEntry(entry, this.#lookup);
   }
 
   /** Of the first command of the next entry, if that may be heavy and will be carried out. `events`: while they are notified. */
@@ -395,9 +399,6 @@ export class PartitionMachine {
     }
   }
 }
-
-const commandsOf = (batch: Bytes): ByteReader =>
-  new ByteReader(batch, "batch", "DATA_CORRUPT", BATCH_HEADER_BYTES);
 
 /** `spans`: of the commands' first arguments, which are their keys as a rule. */
 const hasKeyOfNext = (bytes: Bytes, spans: readonly number[], i: number): boolean =>

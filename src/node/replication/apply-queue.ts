@@ -1,12 +1,16 @@
 /**
  * The entries of a group that are committed and not applied yet. They are applied in order for as long as the turn has time,
- * and a heavy one is precomputed over as many turns as that takes (docs/adr/0041). Consensus goes on meanwhile.
+ * and a heavy one is precomputed over as many turns as that takes (docs/adr/0041). One whose keys are not in memory
+ * waits for them (docs/adr/0053). Consensus goes on meanwhile.
  */
+
 import type { Entry } from "../../codec/raft-types.js";
 import type { Run } from "../../commands/types.js";
+import { type PreloadWindow } from "../pacing/preload-window.js";
 import type { Precomputation } from "../partition/precomputation.js";
 
 export interface ApplyHost {
+  readonly preloads?: Pick<PreloadWindow<Entry>, "mustWait">;
   monotonicMs(): number;
   precompute(entry: Entry): Precomputation | undefined;
   apply(entry: Entry, precomputed: Run | undefined): void;
@@ -53,6 +57,11 @@ export class ApplyQueue {
     return this.#steps >= HELD_UP_STEPS;
   }
 
+  /** There is no work until more is preloaded, or added. */
+  get awaitsDisk(): boolean {
+    return this.#host.preloads?.mustWait(this.#entries, this.#head) === true && this.#mayPause;
+  }
+
   add(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#entries.push(entry);
@@ -60,13 +69,13 @@ export class ApplyQueue {
     }
   }
 
-  /** One step at least, and more until `endMs`. */
+  /** One step at least unless it awaits the disk, and more until `endMs`. When that is infinite, nothing is left. */
   work(endMs: number): void {
     let next = this.#entries.at(this.#head);
-    while (next !== undefined) {
+    while (next !== undefined && !(Number.isFinite(endMs) && this.awaitsDisk)) {
       this.#step(next);
       next = this.#entries.at(this.#head);
-      if (next !== undefined && this.#mayPause(next, endMs)) break;
+      if (next !== undefined && this.#mayPause && this.#host.monotonicMs() >= endMs) break;
     }
     if (next === undefined || this.#head >= APPLIED_KEPT_MAX) {
       this.#entries = this.#entries.slice(this.#head);
@@ -76,8 +85,8 @@ export class ApplyQueue {
     this.#backlogSinceMs = next === undefined ? undefined : this.#host.monotonicMs();
   }
 
-  #mayPause({ data }: Entry, endMs: number): boolean {
-    return this.#sizeBytes - data.length <= WAITING_BYTES_MAX && this.#host.monotonicMs() >= endMs;
+  get #mayPause(): boolean {
+    return this.#sizeBytes - (this.#entries[this.#head]?.data.length ?? 0) <= WAITING_BYTES_MAX;
   }
 
   #step(entry: Entry): void {

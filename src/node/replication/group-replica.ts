@@ -26,9 +26,11 @@ import {
   term,
 } from "../../core/ids.js";
 import type { Logger } from "../../ports/logger.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
 import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
+import { PreloadWindow } from "../pacing/preload-window.js";
 import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
 import type { EventSink } from "../protocol/event-sink.js";
@@ -41,6 +43,7 @@ import { SnapshotSender } from "./snapshot-sender.js";
 export interface GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
+  readonly preloader?: Preloader | undefined;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
@@ -140,6 +143,14 @@ export class GroupReplica {
     this.#sender = new SnapshotSender(snapshotGroup);
     this.#receiver = new SnapshotReceiver(snapshotGroup);
     this.#committed = new ApplyQueue({
+      preloads: new PreloadWindow<Entry>({
+        preloader: host.preloader,
+        group: id,
+        keysOf: (entry) => machine.keysOf(entry),
+        onLoaded: () => {
+          if (this.hasBacklog) host.wake(this);
+        },
+      }),
       monotonicMs: () => host.monotonicMs(),
       precompute: (entry) => machine.precompute(entry, this.#eventLogFor(entry)),
       apply: (entry, precomputed) => this.#apply(entry, precomputed),
@@ -279,7 +290,12 @@ export class GroupReplica {
     return this.#committed.hasBacklog && !this.#isClosed;
   }
 
-  /** For how long that has been so, all times together. */
+  /** It has a backlog, and that does not wait for the disk. */
+  get canApply(): boolean {
+    return this.hasBacklog && !this.#committed.awaitsDisk;
+  }
+
+  /** For how long it has had a backlog, all times together. */
   get backlogMs(): number {
     return this.#committed.backlogMs;
   }

@@ -15,6 +15,7 @@ import {
 } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { Transport } from "../../ports/transport.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
@@ -56,6 +57,7 @@ export interface GroupsParts {
   readonly transport: Transport;
   readonly notifications: EventSink;
   readonly background: BackgroundWork;
+  readonly preloader?: Preloader | undefined;
   readonly turnMs?: number | undefined;
   readonly bulkRoundBytes?: number | undefined;
   readonly logBytesKept: number;
@@ -71,6 +73,7 @@ export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
   readonly notifications: EventSink;
+  readonly preloader: Preloader | undefined;
   readonly heartbeats: SharedHeartbeats;
   readonly reserve: Reserve;
   readonly #clock: Clock;
@@ -99,6 +102,7 @@ export class Groups implements GroupHost {
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
     const { log, logger, clock, transport } = parts;
     this.notifications = parts.notifications;
+    this.preloader = parts.preloader;
     this.log = log;
     this.logger = logger;
     this.#clock = clock;
@@ -198,7 +202,7 @@ export class Groups implements GroupHost {
       group.isAwake = false;
       if (this.#groups.get(group.id) !== group) continue;
       group.advance(endMs);
-      if (group.hasBacklog) this.#behind.add(group);
+      if (group.canApply) this.#behind.add(group);
       this.#events.onProgress(group);
       if (this.#clock.monotonicMs() >= endMs) break;
     }
@@ -240,7 +244,7 @@ export class Groups implements GroupHost {
       this.#behind.delete(group);
       if (this.#groups.get(group.id) !== group || !group.hasBacklog) continue;
       group.applyUntil(endMs);
-      if (group.hasBacklog) this.#behind.add(group);
+      if (group.canApply) this.#behind.add(group);
       if (this.#clock.monotonicMs() >= endMs) break;
     }
   }

@@ -25,6 +25,7 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection } from "../../core/value-types.js";
 import type { Clock } from "../../ports/clock.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
@@ -50,6 +51,7 @@ import { TransactionRunner, type TransactionRunnerParts } from "./transactions/t
 
 export interface CoordinatorParts extends TransactionRunnerParts {
   readonly notifications: EventSink;
+  readonly preloader?: Preloader | undefined;
   readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
 
@@ -58,6 +60,7 @@ export class Coordinator implements KeyLister {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #cursors: ScanCursors;
+  readonly #preloader: Preloader | undefined;
   readonly #reads: SnapshotReads;
   readonly #transactionHost: CommandTransactionHost;
   readonly transactions: TransactionRunner;
@@ -69,6 +72,7 @@ export class Coordinator implements KeyLister {
     this.#requests = requests;
     this.#clock = clock;
     this.#random = parts.random;
+    this.#preloader = parts.preloader;
     this.#cursors = new ScanCursors();
     this.transactions = new TransactionRunner(parts, this);
     this.#reads = new SnapshotReads({
@@ -256,6 +260,7 @@ export class Coordinator implements KeyLister {
         cursors: this.#cursors,
         random: () => this.#random.unit(),
         isEventual: false,
+        isCold: () => this.#preloader?.isCold === true,
       });
     } catch (error) {
       done(asReply(error));

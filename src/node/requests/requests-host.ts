@@ -4,6 +4,7 @@ import type { Scripts } from "../../commands/script-runner.js";
 import type { CommandSpec } from "../../commands/types.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { Random } from "../../ports/random.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { Congestion } from "../cluster/congestion.js";
@@ -22,6 +23,7 @@ export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "ma
   readonly requestTimeoutMs: number;
   /** The longest value that a transaction may write. */
   readonly valueBytesMax: number;
+  readonly preloader?: Preloader | undefined;
   /** As `NodeOptions` has it. */
   readonly batchBudgetBytes?: number | undefined;
   readonly scripts?: Scripts | undefined;

@@ -7,6 +7,7 @@ import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
+import { type Preloader } from "../../ports/preloader.js";
 import type { Route } from "../cluster/router.js";
 import { type BatchLevel, firstCommand } from "../partition/batch.js";
 import { type NodeCommandSpec, PURGE } from "../partition/node-commands.js";
@@ -57,6 +58,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly scripts: Scripts | undefined;
+  readonly preloader: Preloader | undefined;
   /** Lookups over partitions that have a replica here, if anybody asks for such. */
   localReads: LocalReads | undefined;
   readonly endingKeys = new EndingKeys();
@@ -93,6 +95,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
     this.scripts = host.scripts;
+    this.preloader = host.preloader;
     this.#open = new OpenPartitions(host, this);
     this.handover = new Handover(this.#open);
     this.deadlines = new Deadlines(host.clock, host.requestTimeoutMs);

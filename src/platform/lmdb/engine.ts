@@ -50,6 +50,10 @@ import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
 import { LmdbInstall } from "./install.js";
 import { encodeGroupRecord, FORMAT_VERSION, type TreeState, UNFINISHED } from "./layout.js";
 import { readMemoryLimits } from "./memory-limits.js";
+import { type CacheSizes } from "./preload/cache-watch.js";
+import { ExactReads } from "./preload/exact-reads.js";
+import { PreloadQueue } from "./preload/preload-queue.js";
+import { PreloadThreads } from "./preload/preload-threads.js";
 import { newScope, Reader, scopedKeyEncoder } from "./reader.js";
 import { LmdbSnapshot } from "./snapshot.js";
 import { LmdbTable } from "./table.js";
@@ -67,11 +71,12 @@ export interface LmdbEngineOptions {
   readonly logger: Logger;
   /** Called once, as soon as nothing more can be written, with what every checkpoint will reject with. */
   readonly onFailure?: (error: MinikeyError) => void;
+  readonly cache?: CacheSizes;
 }
 
 /** Rejects with `DATA_NEWER`, `DATA_CORRUPT` or `DISK_FAILED`, naming the path, or with `BAD_CONFIG`. */
 export async function openLmdbEngine(options: LmdbEngineOptions): Promise<StorageEngine> {
-  const { path, clock, onFailure = () => {} } = options;
+  const { path, clock, cache, onFailure = () => {} } = options;
   // Before anything is opened.
   writerThreadFile();
   const lmdb = await loadLmdb();
@@ -89,7 +94,7 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
   const scope = newScope();
   const store = openStore(lmdb, path, scopedKeyEncoder(scope), mapBytes);
   const copies = new BlockCopies();
-  const reader = new Reader(store, scope, copies, clock);
+  const reader = new Reader(store, scope, copies, clock, new ExactReads(path, cache));
   const version = reader.formatVersion();
   if (version !== FORMAT_VERSION) {
     await reader.close();
@@ -101,7 +106,7 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<Storag
     copies,
     pool: new BlockPool(clock),
   };
-  const writer = new Writer({ path, mapBytes, mayNest: overcommits, onFailure });
+  const writer = new Writer({ path, mapBytes, cache, mayNest: overcommits, onFailure });
   return new LmdbEngine(options, overlayParts, reader, writer);
 }
 
@@ -116,6 +121,7 @@ function wrongVersion(path: string, version: number | undefined): MinikeyError {
 
 class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   readonly kind = "disk";
+  readonly preloader: PreloadQueue;
   readonly #path: string;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -144,6 +150,12 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#reader = reader;
     this.#writer = writer;
     this.#chunkCommits = new ChunkCommits(writer, options.clock);
+    this.preloader = new PreloadQueue({
+      ...options,
+      watch: reader.watch,
+      threads: new PreloadThreads(options.path),
+      storedKey: ({ group, key }) => this.#stores.get(group)?.keyToPreload(key),
+    });
     this.#garbage = reader.garbageTrees();
     this.#nextTree = 1 + Math.max(0, ...this.#garbage, ...this.#usedTrees());
     this.#collectGarbage();
@@ -215,6 +227,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   async close(): Promise<void> {
     this.#closing = true;
+    await this.preloader.close();
     await this.#writer.hurryFor(this.#exclusive.idle().then(() => this.#collecting));
     await this.#writer.close();
     await this.#reader.close();

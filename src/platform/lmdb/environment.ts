@@ -14,21 +14,26 @@
  */
 import { chmod, type FileHandle, mkdir, open, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { asBytes, type Bytes } from "../../core/bytes.js";
+import { allocBytes, asBytes, type Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { COMPLETE_KEYS, type LmdbModule, openStore } from "./binding.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION } from "./layout.js";
 
 /** LMDB makes files that everybody can read, so nobody else gets into their directory. */
 const OWNER_ONLY = 0o700;
-const DATA_FILE = "data.mdb";
+export const DATA_FILE = "data.mdb";
 const META_BYTES = 160;
 const MAGIC_AT = 24;
 const MAGIC = 0xbeef_c0de;
 const VERSION_AT = 28;
 const VERSION = 2;
 const PAGE_SIZE_AT = 48;
+const DEPTH_AT = 102;
 const ROOT_AT = 136;
+const LAST_PAGE_AT = 144;
+const TRANSACTION_AT = 152;
+/** LMDB's cursors go no deeper. */
+const DEPTH_MAX = 32;
 const NO_PAGE = 0xffff_ffff_ffff;
 const PAGE_SIZES = new Set([4096, 8192, 16_384, 32_768, 65_536]);
 /** The lock file and the first pages, of the largest size. */
@@ -88,6 +93,31 @@ export async function checkEnvironment(path: string): Promise<void> {
   } finally {
     await file.close();
   }
+}
+
+export interface MainTree {
+  readonly pageBytes: number;
+  /** That the file has. */
+  readonly pages: number;
+  readonly root: number;
+  /** Of the root above the leaves. */
+  readonly height: number;
+}
+
+/** Of an environment that was checked, as its newer meta page has it. */
+export function readMainTree(file: { read(target: Bytes, positionBytes: number): void }): MainTree {
+  const [first, second] = [allocBytes(META_BYTES), allocBytes(META_BYTES)];
+  file.read(first, 0);
+  const pageBytes = first.readUInt32LE(PAGE_SIZE_AT);
+  file.read(second, pageBytes);
+  const meta = first.readUIntLE(TRANSACTION_AT, 6) > second.readUIntLE(TRANSACTION_AT, 6) ? first : second;
+  const height = Math.max(0, Math.min(meta[DEPTH_AT], DEPTH_MAX) - 1);
+  return {
+    pageBytes,
+    pages: meta.readUIntLE(LAST_PAGE_AT, 6) + 1,
+    root: meta.readUIntLE(ROOT_AT, 6),
+    height,
+  };
 }
 
 async function readMeta(file: FileHandle, name: string, position: number): Promise<Bytes> {

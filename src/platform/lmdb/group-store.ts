@@ -1,8 +1,11 @@
 /** One group on the disk engine. */
+
+import { type Key } from "../../core/bytes.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
 import { EngineGroup } from "../../storage/engine-group.js";
+import { tableNumber } from "../../storage/tables.js";
 import type { HeldRead } from "./binding.js";
-import type { TreeState } from "./layout.js";
+import { type TreeState, treeKey } from "./layout.js";
 import type { LmdbTable } from "./table.js";
 
 /** What a checkpoint has to save of one group. */
@@ -17,6 +20,12 @@ export class LmdbGroupStore extends EngineGroup<LmdbTable> {
   /** Whether the group has a record on disk. */
   get isOnDisk(): boolean {
     return this.durable !== undefined;
+  }
+
+  /** A key of `data` as the environment stores it; undefined when it is at hand. */
+  keyToPreload(key: Key): Key | undefined {
+    const table = this.tables[tableNumber("data")];
+    return table.needsTree(key) ? treeKey(table.tree, key) : undefined;
   }
 
   /**

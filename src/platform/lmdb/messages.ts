@@ -1,5 +1,7 @@
 /** What the engine and its writer thread say to each other. A job is one transaction. */
+
 import type { RecordBlock } from "../../storage/overlay/records.js";
+import { type CacheSizes } from "./preload/cache-watch.js";
 
 /** What the thread starts with. */
 export interface WriterData {
@@ -9,6 +11,7 @@ export interface WriterData {
   readonly mapBytes: number | undefined;
   /** See transaction.ts. */
   readonly mayNest: boolean;
+  readonly cache?: CacheSizes | undefined;
   /** See gate.ts. */
   readonly gate: Int32Array;
 }

@@ -22,6 +22,8 @@ import {
   treeKey,
   treeOfGarbageKey,
 } from "./layout.js";
+import { type CacheWatch } from "./preload/cache-watch.js";
+import { type BeforeStep, type ExactReads } from "./preload/exact-reads.js";
 
 const TREE_BYTES = 4;
 /** As the tree of a key: the key is complete, as the environment stores it. */
@@ -32,17 +34,30 @@ export class Reader {
   readonly #scope: { tree: number };
   readonly #cursors: TurnCursors;
   readonly #copies: BlockCopies;
+  readonly #exact: ExactReads;
   #shared: Bytes | undefined;
   #sharedView: Bytes | undefined;
 
-  constructor(store: LmdbStore, scope: { tree: number }, copies: BlockCopies, clock: Clock) {
+  constructor(
+    store: LmdbStore,
+    scope: { tree: number },
+    copies: BlockCopies,
+    clock: Clock,
+    exact: ExactReads,
+  ) {
+    this.#exact = exact;
     this.#store = store;
     this.#copies = copies;
     this.#scope = scope;
     this.#cursors = new TurnCursors(clock);
   }
 
+  get watch(): CacheWatch {
+    return this.#exact.watch;
+  }
+
   get(tree: number, key: Key, held?: HeldRead): StoredValue | undefined {
+    this.#exact.beforeLookup(tree, key);
     this.#scope.tree = tree;
     const found = this.#store.getBinaryFast(key, held && { transaction: held });
     this.#scope.tree = COMPLETE;
@@ -50,6 +65,7 @@ export class Reader {
   }
 
   has(tree: number, key: Key, held?: HeldRead): boolean {
+    this.#exact.beforeLookup(tree, key);
     this.#scope.tree = tree;
     const found = this.#store.getBinaryFast(key, held && { transaction: held });
     this.#scope.tree = COMPLETE;
@@ -58,7 +74,9 @@ export class Reader {
 
   /** The keys of a tree in order. Without `held` it sees the newest commit, and goes on with a newer one. */
   cursor(tree: number, bounds: CursorBounds, held?: HeldRead): TreeCursor {
-    return new TreeCursor(this.#store, held === undefined ? this.#cursors : undefined, tree, bounds, held);
+    const beforeStep = this.#exact.forCursor(bounds.keysOnly === true ? 0 : Number.POSITIVE_INFINITY);
+    const cursors = held === undefined ? this.#cursors : undefined;
+    return new TreeCursor({ store: this.#store, cursors, held, beforeStep }, tree, bounds);
   }
 
   formatVersion(): number | undefined {
@@ -98,10 +116,12 @@ export class Reader {
   refresh(): void {
     this.#cursors.closeAll();
     this.#store.resetReadTxn();
+    this.#exact.refresh();
   }
 
   close(): Promise<void> {
     this.#cursors.closeAll();
+    this.#exact.close();
     return this.#store.close();
   }
 
@@ -147,6 +167,13 @@ export interface CursorBounds {
   readonly keysOnly?: boolean | undefined;
 }
 
+interface CursorParts {
+  readonly store: LmdbStore;
+  readonly cursors: TurnCursors | undefined;
+  readonly held: HeldRead | undefined;
+  readonly beforeStep: BeforeStep;
+}
+
 /** Goes through the keys of one tree. */
 export class TreeCursor {
   readonly #store: LmdbStore;
@@ -154,6 +181,7 @@ export class TreeCursor {
   readonly #end: Key;
   readonly #held: HeldRead | undefined;
   readonly #keysOnly: boolean;
+  readonly #beforeStep: BeforeStep;
   #iterator: Iterator<Key | LmdbEntry> | undefined;
   #position: Key;
   #exclusive: boolean;
@@ -163,13 +191,8 @@ export class TreeCursor {
   #key: Key | undefined;
   #value = EMPTY_BYTES;
 
-  constructor(
-    store: LmdbStore,
-    cursors: TurnCursors | undefined,
-    tree: number,
-    bounds: CursorBounds,
-    held: HeldRead | undefined,
-  ) {
+  constructor({ store, cursors, held, beforeStep }: CursorParts, tree: number, bounds: CursorBounds) {
+    this.#beforeStep = beforeStep;
     this.#store = store;
     this.#cursors = cursors;
     this.#end = bounds.end === undefined ? treeEnd(tree) : treeKey(tree, bounds.end);
@@ -206,6 +229,7 @@ export class TreeCursor {
 
   #read(): void {
     this.#isCurrent = true;
+    this.#beforeStep(this.#position, this.#exclusive);
     this.#iterator ??= this.#open();
     const step = this.#iterator.next();
     if (step.done === true) {

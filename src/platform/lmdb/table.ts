@@ -79,6 +79,8 @@ export class LmdbTable {
   #floor: Key = "";
   /** When it was counted last; undefined when that is long ago. */
   #countedMs: number | undefined;
+  /** Its keys are at hand when they are written, and may no longer be when they are counted. */
+  #isPreloaded = false;
   /** Keys looked at by ranges and counts so far: for tests, which prove that these read little. */
   visits = 0;
 
@@ -150,6 +152,13 @@ export class LmdbTable {
     const found = this.#heads.has(key) || this.#hasBelow(key);
     this.#noteProbe(key, found);
     return found;
+  }
+
+  /** For who preloads: whether a lookup of the key would search the tree. */
+  needsTree(key: Key): boolean {
+    this.#isPreloaded = true;
+    if (this.#treeCount === 0 || this.#active.cleared || this.#frozen?.cleared === true) return false;
+    return (this.#active.has(key) ?? this.#frozen?.has(key) ?? this.#cache.has(key)) === undefined;
   }
 
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
@@ -356,7 +365,8 @@ export class LmdbTable {
     }
     if (this.#treeCount === 0) return BELOW_ABSENT;
     if (key === this.#probedKey) return this.#probedBelow;
-    if (this.#countedMs === undefined || this.#active.doubts < WATCHED_DOUBTS_MAX) return BELOW_UNKNOWN;
+    const isWatched = this.#countedMs !== undefined && this.#active.doubts >= WATCHED_DOUBTS_MAX;
+    if (!isWatched && !(this.#isPreloaded && this.#reader.watch.isCold)) return BELOW_UNKNOWN;
     return this.#hasInTree(key) ? BELOW_PRESENT : BELOW_ABSENT;
   }
 }

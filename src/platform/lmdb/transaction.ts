@@ -14,7 +14,6 @@ import { allocOwnBytes, type Bytes, copyBytes, copyInto, isShared, type Key } fr
 import { BLOCK_BYTES_MAX, type RecordBlock } from "../../storage/overlay/records.js";
 import type { LmdbStats, LmdbStore } from "./binding.js";
 import { endPrintedLine } from "./full-disk.js";
-import type { GentleWork } from "./gentle-work.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION, UNFINISHED } from "./layout.js";
 import { SortedWrites } from "./sorted-writes.js";
 
@@ -74,14 +73,14 @@ export class Transaction {
   }
 
   /** Returns by how many keys the store grew. */
-  apply(blocks: readonly RecordBlock[], gentle?: GentleWork): number {
+  apply(blocks: readonly RecordBlock[], beforeWrite?: (key: Key) => void): number {
     const store = this.#store;
     const entriesBefore = store.getStats().entryCount;
     const writes = new SortedWrites(blocks);
     const writeSlice = (): void =>
       writes.visitNext(WRITES_A_SLICE, (key, value) => {
+        beforeWrite?.(key);
         this.#write(key, value);
-        gentle?.step();
       });
     while (!writes.isDone) {
       const isNested = this.#dirtyPages >= NESTED_PAGES_MIN && this.#dirtyPages < this.#nestedPagesMax;

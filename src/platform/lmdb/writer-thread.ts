@@ -2,12 +2,13 @@
  * The thread that writes: it alone opens write transactions, so that neither the B-tree work nor waiting for
  * the disk ever holds up the event loop. Started by writer.ts with the environment's path.
  */
+
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
-import { copyBytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
-import { type LmdbModule, type LmdbStore, loadLmdb, openStore } from "./binding.js";
+import { type LmdbModule, type LmdbRange, type LmdbStore, loadLmdb, openStore } from "./binding.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { passGate, passGateSlowly, waitersAt } from "./gate.js";
 import { GentleWork } from "./gentle-work.js";
@@ -20,12 +21,16 @@ import type {
   WriterMessage,
   WriterReply,
 } from "./messages.js";
+import { ExactReads } from "./preload/exact-reads.js";
 import { COMPLETE, newScope, scopedKeyEncoder } from "./reader.js";
 import { NESTED_PAGES_MAX, transact } from "./transaction.js";
 
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
+/** To free a large value, LMDB looks at its first page. */
+const VALUE_PAGES = 1;
 
 class WriterThread {
+  readonly #exact: ExactReads;
   readonly #store: LmdbStore;
   readonly #waiters: Int32Array;
   readonly #nestedPagesMax: number;
@@ -33,9 +38,10 @@ class WriterThread {
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
 
-  constructor(lmdb: LmdbModule, { path, mapBytes, mayNest, gate }: WriterData) {
+  constructor(lmdb: LmdbModule, { path, mapBytes, mayNest, cache, gate }: WriterData) {
     this.#nestedPagesMax = mayNest ? NESTED_PAGES_MAX : 0;
     this.#waiters = waitersAt(gate);
+    this.#exact = new ExactReads(path, cache);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
   }
 
@@ -51,12 +57,17 @@ class WriterThread {
     this.#writes.delete(message.job);
     const store = this.#store;
     const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
+    const beforeWrite = (key: Key): void => {
+      work?.step();
+      this.#exact.beforeLookup(this.#scope.tree, key, VALUE_PAGES);
+    };
+    this.#exact.refresh();
     const deltas = transact(store, this.#nestedPagesMax, (transaction) => {
       const deltas = new Map<number, number>();
       try {
         for (const [tree, blocks] of writes) {
           this.#scope.tree = tree;
-          deltas.set(tree, transaction.apply(blocks, work));
+          deltas.set(tree, transaction.apply(blocks, beforeWrite));
         }
       } finally {
         this.#scope.tree = COMPLETE;
@@ -80,7 +91,7 @@ class WriterThread {
     const range = { start: treeKey(message.tree, ""), end: treeEnd(message.tree), limit: message.limit };
     const work = new GentleWork(this.#waiters);
     const done = store.transactionSync(() => {
-      const keys = [...store.getKeys(range)];
+      const keys = this.#keysIn(range);
       for (const key of keys) {
         store.remove(key);
         work.step();
@@ -92,7 +103,18 @@ class WriterThread {
     return { job: message.job, deltas: EMPTY_DELTAS, done, error: undefined };
   }
 
+  #keysIn(range: LmdbRange): Key[] {
+    this.#exact.refresh();
+    const beforeStep = this.#exact.forCursor(VALUE_PAGES);
+    beforeStep(range.start, false);
+    return Array.from(this.#store.getKeys(range), (key) => {
+      beforeStep(key, true);
+      return key;
+    });
+  }
+
   close(): Promise<void> {
+    this.#exact.close();
     return this.#store.close();
   }
 }

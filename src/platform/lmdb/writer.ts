@@ -142,8 +142,8 @@ export class Writer {
   #start(): void {
     if (this.#running !== undefined) return;
     clearTimeout(this.#startsLatest);
-    const { path, mapBytes, mayNest } = this.#options;
-    const workerData: WriterData = { path, mapBytes, mayNest, gate: this.#gate };
+    const { path, mapBytes, mayNest, cache } = this.#options;
+    const workerData: WriterData = { path, mapBytes, mayNest, cache, gate: this.#gate };
     let worker: Worker;
     try {
       worker = new Worker(writerThreadFile(), {

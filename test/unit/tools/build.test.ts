@@ -12,6 +12,7 @@ const LAYERS = ["core", "platform", "dashboard", "client", "cli"];
 const SOURCES: Readonly<Record<string, string>> = {
   "core/old.ts": "export const old = 1;\n",
   "platform/lmdb/writer-thread.ts": "export const thread = 1;\n",
+  "platform/lmdb/preload/preload-thread.ts": "export const thread = 1;\n",
   "client/index.ts": 'export const library = (): Promise<unknown> => import("../core/old.js");\n',
   "client/in-bundle.ts": "export const inBundle = 1;\n",
   "client/thread/node-thread.ts": "export const thread = 1;\n",

@@ -21,6 +21,7 @@ const SHARE_TIMES = 2;
 
 /** A replica with batches that wait. */
 export interface Intake {
+  /** Not while the oldest waits for its keys to be preloaded: it is enqueued again then. */
   readonly hasTaken: boolean;
   /** Its oldest batch goes into the next write of the log. Returns its weight. */
   admitTaken(): number;

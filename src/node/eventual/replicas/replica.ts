@@ -39,13 +39,15 @@ import {
   type ReplicaId,
   term,
 } from "../../../core/ids.js";
-import { BatchReader, BatchWriter } from "../../../eventual/batch.js";
+import { BatchReader, BatchWriter, keysOfBatch } from "../../../eventual/batch.js";
 import { writesOf } from "../../../eventual/merge.js";
 import { readEventual } from "../../../eventual/record.js";
 import type { Dot } from "../../../eventual/types.js";
 import type { VersionVector } from "../../../eventual/version-vector.js";
+import { type Preloader } from "../../../ports/preloader.js";
 import type { GroupStore } from "../../../ports/storage-engine.js";
 import type { RecoveredGroup, WriteAheadLog } from "../../../storage/log/types.js";
+import { PreloadWindow } from "../../pacing/preload-window.js";
 import { retainReply } from "../../partition/retain-reply.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import { nodeStopping } from "../../protocol/refusal.js";
@@ -72,6 +74,7 @@ export interface ReplicaHost {
   readonly hintsMax: number;
   readonly events: ReplicaEvents;
   readonly merges: MergePace;
+  readonly preloader?: Preloader | undefined;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
@@ -151,6 +154,7 @@ export class EventualReplica implements CommandReplica, Intake {
   #lastOwn: OwnBatch | undefined;
   /** Until `MergePace` admits them. Own writes go first. */
   #taken: Taken[] = [];
+  readonly #preloads: PreloadWindow<Taken>;
   /** For the next append. */
   #added: Underway[] = [];
   #underway: Underway[] = [];
@@ -169,6 +173,12 @@ export class EventualReplica implements CommandReplica, Intake {
     this.self = self;
     this.store = store;
     this.#host = host;
+    this.#preloads = new PreloadWindow({
+      preloader: host.preloader,
+      group,
+      keysOf: ({ kind, data }) => (kind === "command" ? keysOfBatch(data) : []),
+      onLoaded: () => this.#offerTaken(),
+    });
     this.state = new EventualState(store, self, isFounder, host.hintsMax);
     this.#lastIndex = this.#replay(recovered);
     this.isFilling = options.isHeir === true && !this.state.hasInherited;
@@ -267,12 +277,17 @@ export class EventualReplica implements CommandReplica, Intake {
   #take(taken: Taken): void {
     this.#taken.push(taken);
     this.#underwayBytes += taken.data.length;
+    this.#offerTaken();
+  }
+
+  #offerTaken(): void {
+    if (!this.hasTaken) return;
     this.#host.merges.enqueue(this);
     this.#host.wake(this);
   }
 
   get hasTaken(): boolean {
-    return this.#taken.length > 0;
+    return this.#taken.length > 0 && !this.#preloads.mustWait(this.#taken, 0);
   }
 
   admitTaken(): number {

@@ -1,7 +1,9 @@
 /** All replicas of eventual partitions on a node: wakes those with something to do, once a turn, and keeps them small. */
+
 import { HybridClock } from "../../../core/hybrid-clock.js";
 import type { GroupId, ReplicaId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
+import { type Preloader } from "../../../ports/preloader.js";
 import type { WriteAheadLog } from "../../../storage/log/types.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
 import type { EventSink } from "../../protocol/event-sink.js";
@@ -16,6 +18,7 @@ export interface ReplicasParts {
   readonly log: WriteAheadLog;
   readonly events: ReplicaEvents;
   readonly notifications?: EventSink;
+  readonly preloader?: Preloader | undefined;
   /** Own writes that a replica remembers for those that are away. */
   readonly hintsMax: number;
   /** The cluster's time, in milliseconds since 1970. */
@@ -44,6 +47,7 @@ export class EventualReplicas implements ReplicaHost {
   readonly notifications: EventSink | undefined;
   readonly hintsMax: number;
   readonly merges: MergePace;
+  readonly preloader: Preloader | undefined;
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
@@ -55,6 +59,7 @@ export class EventualReplicas implements ReplicaHost {
     this.log = parts.log;
     this.events = parts.events;
     this.notifications = parts.notifications;
+    this.preloader = parts.preloader;
     this.hintsMax = parts.hintsMax;
     this.#pace = new LogPace(parts.clock, () => parts.log.flush());
     this.merges = new MergePace(parts.background);

@@ -9,8 +9,10 @@
 import type { AdmissionRules } from "../../../commands/check.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { pooledCopy } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Clock } from "../../../ports/clock.js";
+import { NOTHING_TO_PRELOAD, type Preloader } from "../../../ports/preloader.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { Keyspaces } from "../../cluster/keyspaces.js";
 import type { Keyspace } from "../../cluster/map/cluster-map.js";
@@ -20,19 +22,21 @@ import { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { isStaleLevel } from "../../protocol/levels.js";
 import { releasing } from "../../protocol/pending.js";
+import { asReply } from "../../protocol/refusal.js";
 import { settleNumber } from "../../protocol/select-number.js";
 import { NO_SLOTS } from "../../protocol/taken-slots.js";
 import type { Homes } from "../../replication/homes.js";
 import { RUNS } from "../../replication/log-versions.js";
 import type { Coordinator } from "../coordinator.js";
 import type { Requests } from "../requests.js";
-import { carriedOutAs, partitionFor } from "./admission.js";
+import { carriedOutAs, checkKeysInside, partitionFor } from "./admission.js";
 import { CommandGate, type CommandGateParts } from "./command-gate.js";
 import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js";
 import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
 import { hasOneKeyForm, oneKeyForm } from "./one-key-forms.js";
 import type { PlacedCommand } from "./placed-command.js";
+import { PreloadGate } from "./preload-gate.js";
 import { ReadBreaks } from "./read-breaks.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ScriptCompany } from "./script-company.js";
@@ -45,6 +49,7 @@ export interface DispatchParts extends CommandGateParts {
   readonly rules: Required<AdmissionRules>;
   readonly clock: Clock;
   readonly transport: Transport;
+  readonly preloader?: Preloader | undefined;
   /** As `NodeOptions` has them. */
   readonly turnMs?: number | undefined;
   readonly writeWindow?: WindowSizes | undefined;
@@ -71,6 +76,7 @@ export class CommandDispatch {
   readonly #takeovers: ReplacedKeyspaces;
   readonly #breaks: ReadBreaks;
   readonly #window: WriteWindow;
+  readonly #preloads: PreloadGate;
   readonly #unused: UnusedNumbers;
 
   constructor(parts: DispatchParts) {
@@ -81,6 +87,7 @@ export class CommandDispatch {
     this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
     this.#breaks = new ReadBreaks(parts.clock, parts.turnMs);
+    this.#preloads = new PreloadGate(parts.clock, parts.preloader);
     const peers = () => parts.reconciler.map.members.map(({ id }) => id).filter((id) => id !== parts.self);
     this.#window = new WriteWindow({ ...parts, peers }, parts.writeWindow);
     this.#starter = new CommandStarter({
@@ -109,13 +116,14 @@ export class CommandDispatch {
     return this.#takeovers.pending;
   }
 
-  /** No command waits for the next turn, or for room. */
+  /** No command waits for the next turn, for room, or for the disk. */
   get isIdle(): boolean {
-    return this.#breaks.count === 0 && !this.#window.hasWaiting;
+    return this.#breaks.count === 0 && !this.#window.hasWaiting && this.#preloads.isEmpty;
   }
 
   /** The node stops, and its requests are closed next. */
   close(): void {
+    this.#preloads.close();
     this.#window.close();
     this.#breaks.close();
     this.#takeovers.close();
@@ -141,8 +149,39 @@ export class CommandDispatch {
     this.#parts.homes.count(route.keyspace.id);
     if (hasOneKeyForm(asked, admitted)) {
       const form = oneKeyForm(asked, admitted, sink);
-      this.#place(form.spec, form.args, route, context, form.sink);
-    } else this.#place(carriedOutAs(asked, args, admitted), admitted, route, context, sink);
+      this.#enter(form.spec, form.args, route, context, form.sink);
+    } else this.#enter(carriedOutAs(asked, args, admitted), admitted, route, context, sink);
+  }
+
+  #enter(spec: CommandSpec, args: Args, route: Route, context: RequestContext, sink: ReplySink): void {
+    if (this.#preloads.isInUse) this.#placeWhenLoaded(spec, args, route, context, sink);
+    else this.#place(spec, args, route, context, sink);
+  }
+
+  #placeWhenLoaded(
+    spec: CommandSpec,
+    args: Args,
+    route: Route,
+    context: RequestContext,
+    sink: ReplySink,
+  ): void {
+    const order = (context.order ??= new ContextOrder());
+    const preload = this.#preloads.preload(order, spec, args, route);
+    if (!this.#preloads.mustWait(order, preload)) {
+      this.#place(spec, args, route, context, sink);
+      return;
+    }
+    const kept = copyArgs(args, pooledCopy);
+    this.#preloads.hold(order, preload, kept.bytesUsed, () => {
+      const now = this.#router.current(route);
+      try {
+        if (now !== route) checkKeysInside(spec, kept, now.partitionOf);
+      } catch (error) {
+        sink.onReply(asReply(error));
+        return;
+      }
+      this.#place(spec, kept, now, context, sink);
+    });
   }
 
   #place(spec: CommandSpec, args: Args, route: Route, context: RequestContext, sink: ReplySink): void {
@@ -221,8 +260,11 @@ export class CommandDispatch {
       },
     };
     const start = () => this.#submitInOrder(number, command);
-    if (order.tryStart(kind)) start();
-    else order.defer({ kind, sizeBytes: command.args.bytes.length, start });
+    const sizeBytes = command.args.bytes.length;
+    const place = () => (order.tryStart(kind) ? start() : order.defer({ kind, sizeBytes, start }));
+    if (this.#preloads.mustWait(order, NOTHING_TO_PRELOAD))
+      this.#preloads.hold(order, NOTHING_TO_PRELOAD, sizeBytes, place);
+    else place();
   }
 
   /** A write that waits for a keyspace is carried out in a context of its own, which the client's order does not see. */

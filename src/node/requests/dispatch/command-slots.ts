@@ -35,7 +35,7 @@ export function claimOf(spec: CommandSpec, args: Args, kind: SlotsKind): Claim {
   return { kind, slots, holdsWrites: kind === "slots-write" || (slots.size > 1 && paths?.count !== 1) };
 }
 
-function pathsOf(spec: CommandSpec, args: Args): PathList {
+export function pathsOf(spec: CommandSpec, args: Args): PathList {
   const paths = new PathList();
   try {
     planQuery(spec, args, paths);

@@ -526,7 +526,7 @@ export class PartitionReader implements BatchPlaces {
     const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
     if (hasNoPlace) return refusalError("unreachable");
     const spec = batch.specs[i];
-    if (!isTimed(spec)) return machine.read(spec, this.#args, nowMs);
+    if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
     const reply = machine.read(spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);

@@ -1,7 +1,9 @@
 /** What a partition's reader needs of its node. */
+
 import type { Reply } from "../../../commands/reply.js";
 import type { Bytes, Key } from "../../../core/bytes.js";
 import type { GroupId } from "../../../core/ids.js";
+import { type Preloader } from "../../../ports/preloader.js";
 import type { RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import type { Sending } from "../../protocol/refusal.js";
@@ -11,6 +13,8 @@ import type { ReplyBudget } from "./reply-budget.js";
 
 export interface ReaderHost<Reader> extends RequestClockHost {
   readonly replyBudget: ReplyBudget;
+  /** While the store is cold any read may take long: those of other nodes are not preloaded. */
+  readonly preloader?: Preloader | undefined;
   readonly writtenElsewhere: { has(group: GroupId): boolean };
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;

@@ -184,6 +184,7 @@ test("backlogs get a quarter of the time that the foreground owes them, from 5 t
   groups.add({
     id: 1,
     hasBacklog: true,
+    canApply: true,
     sendAhead: idle,
     advance: idle,
     applyUntil,
@@ -214,4 +215,20 @@ test("no more than 64 MiB of entries wait behind the one that is next", () => {
   assert.deepEqual(applied, [1, 2, 3]);
   queue.work(0);
   assert.deepEqual(applied, [1, 2, 3, 4]);
+});
+
+test("nor do more wait for the disk, and none when all are to be applied", () => {
+  let applied = 0;
+  const queue = new ApplyQueue({
+    preloads: { mustWait: () => true },
+    monotonicMs: () => 1,
+    precompute: () => undefined,
+    apply: () => (applied += 1),
+  });
+  const data = allocOwnBytes(16 * 1024 * 1024);
+  queue.add(Array.from({ length: 8 }, (_, i) => commandEntry(i + 1, data)));
+  queue.work(100);
+  assert.equal(applied, 3);
+  queue.work(Number.POSITIVE_INFINITY);
+  assert.equal(applied, 8);
 });

@@ -1,0 +1,84 @@
+/**
+ * `npm run bench -- cold`: three nodes whose data are not in the page cache. `--under COMMAND` starts each under a command that
+ * limits its memory and its disk; `--program FILE` measures another build's `minikey` first, on the same data. Needs Linux.
+ */
+import { randomInt } from "node:crypto";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import type { Redis } from "ioredis";
+import { listOf } from "../../src/core/lists.js";
+import { type Cluster, withCluster } from "../../test/support/cluster.js";
+import { dropFromPageCache } from "../../test/support/page-cache.js";
+import { minikeyPath } from "../../test/support/repository.js";
+import { withIoredis } from "../compare/one-connection.js";
+import { whilePinged } from "../compare/pinged.js";
+
+const KEYS = 1_000_000;
+const VALUE = "v".repeat(1_000);
+const CASE_MS = 8_000;
+
+const { values: flags } = parseArgs({ options: { program: { type: "string" }, under: { type: "string" } } });
+
+const keyOf = (i: number): string => `key:${KEYS + i}`;
+const anyKey = (): string => keyOf(randomInt(KEYS));
+
+type Case = readonly [atOnce: number, ask: (client: Redis) => Promise<unknown>];
+
+const CASES: Readonly<Record<string, Case>> = {
+  "`GET`, 200 at once": [200, (client) => client.get(anyKey())],
+  "`MGET` of 2,000 keys": [1, (client) => client.mget(listOf(2_000, anyKey))],
+  "`SET` with a time to live, 200 at once": [200, (client) => client.set(anyKey(), VALUE, "EX", 86_400)],
+  "`DEL` of 2,000 keys": [1, (client) => client.del(listOf(2_000, anyKey))],
+};
+
+async function fill(client: Redis): Promise<void> {
+  let next = 0;
+  const write = async (): Promise<void> => {
+    while (next < KEYS) await client.mset(listOf(500, () => [keyOf(next++), VALUE]).flat());
+  };
+  await Promise.all(listOf(4, write));
+}
+
+async function startAnew(cluster: Cluster, program: string, under: readonly string[]): Promise<void> {
+  await Promise.all(cluster.ids.map((id) => cluster.stop(id)));
+  for (const node of cluster.nodes) {
+    if (!dropFromPageCache(join(node.dataDir, "disk", "data.mdb"))) throw new Error("this needs GNU dd");
+    node.program = program;
+    node.under = under;
+    cluster.startNode(node.id);
+  }
+  await cluster.waitReady();
+}
+
+async function drive(client: Redis, [atOnce, ask]: Case): Promise<Record<"fulfilled" | "rejected", number>> {
+  const endMs = performance.now() + CASE_MS;
+  const counts = { fulfilled: 0, rejected: 0 };
+  const loop = async (): Promise<void> => {
+    while (performance.now() < endMs) {
+      const [{ status }] = await Promise.allSettled([ask(client)]);
+      counts[status] += 1;
+    }
+  };
+  await Promise.all(listOf(atOnce, loop));
+  return counts;
+}
+
+await withCluster({}, async (cluster) => {
+  const ports = cluster.nodes.map(({ respPort }) => respPort);
+  await withIoredis(ports[0], 0, fill);
+  for (const program of flags.program === undefined ? [minikeyPath] : [flags.program, minikeyPath]) {
+    // Without limits first, so that no log is left to replay.
+    await startAnew(cluster, program, []);
+    await startAnew(cluster, program, flags.under?.split(" ") ?? []);
+    console.log(
+      `\n${program}\n| random keys | a second | failed | longest \`PING\`, ms |\n| --- | --- | --- | --- |`,
+    );
+    for (const [name, asked] of Object.entries(CASES)) {
+      const { result, tookMs, delaysMs } = await whilePinged(ports, () =>
+        withIoredis(ports[0], 0, (client) => drive(client, asked)),
+      );
+      const rate = Number(((1_000 * result.fulfilled) / tookMs).toPrecision(2));
+      console.log(`| ${name} | ${rate} | ${result.rejected} | ${Math.round(Math.max(...delaysMs.flat()))} |`);
+    }
+  }
+});

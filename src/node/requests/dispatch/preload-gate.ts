@@ -1,0 +1,119 @@
+/**
+ * While the store is cold, commands wait here until their keys are in memory (docs/adr/0053). To all that follows it is as if
+ * they had been sent later: they have no place in the order of their context yet, and their time has not begun. So those of one
+ * context leave in the order in which they came, while their keys are loaded side by side.
+ */
+
+import { allKeysOf } from "../../../commands/plan.js";
+import type { Args, CommandSpec } from "../../../commands/types.js";
+import type { Key } from "../../../core/bytes.js";
+import { listOf } from "../../../core/lists.js";
+import type { CancelTimer, Clock } from "../../../ports/clock.js";
+import { type GroupKey, NOTHING_TO_PRELOAD, type Preload, type Preloader } from "../../../ports/preloader.js";
+import type { Route } from "../../cluster/router.js";
+import { ONCE } from "../../partition/node-commands.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
+import { groupOfKey } from "../reads/local-reads.js";
+import { pathsOf } from "./command-slots.js";
+
+/** Each counts as so much, for the reply that it will have: a connection is read no further while 128 wait. */
+const COUNTED_BYTES_MIN = 32 * 1024;
+/** For which the commands of one context leave in a row. */
+const SLICE_MS = 2;
+
+interface Held {
+  readonly preload: Preload;
+  readonly countedBytes: number;
+  readonly goOn: () => void;
+}
+
+interface Line {
+  readonly held: Held[];
+  /** Set while it waits for the next turn. */
+  cancelPause?: CancelTimer | undefined;
+}
+
+export class PreloadGate {
+  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly #preloader: Preloader | undefined;
+  readonly #lines = new Map<ContextOrder, Line>();
+
+  constructor(clock: Pick<Clock, "after" | "monotonicMs">, preloader: Preloader | undefined) {
+    this.#clock = clock;
+    this.#preloader = preloader;
+  }
+
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
+  /** Else no command needs to be shown to it. */
+  get isInUse(): boolean {
+    return this.#preloader?.isCold === true || !this.isEmpty;
+  }
+
+  /** Begins to load the command's keys. */
+  preload(order: ContextOrder, spec: CommandSpec, args: Args, route: Route): Preload {
+    if (this.#preloader?.isCold !== true || route.keyspace.storage !== "disk") return NOTHING_TO_PRELOAD;
+    const keys = keysOf(spec, args).map((key): GroupKey => ({ group: groupOfKey(key, route), key }));
+    return this.#preloader.preload(keys, order, () => this.#release(order));
+  }
+
+  mustWait(order: ContextOrder, preload: Preload): boolean {
+    return !preload.isDone || this.#lines.has(order);
+  }
+
+  /** Of a command that must wait. */
+  hold(order: ContextOrder, preload: Preload, sizeBytes: number, goOn: () => void): void {
+    const line = this.#lines.get(order) ?? { held: [] };
+    const countedBytes = Math.max(sizeBytes, COUNTED_BYTES_MIN);
+    order.keep(countedBytes);
+    line.held.push({ preload, countedBytes, goOn });
+    this.#lines.set(order, line);
+  }
+
+  /** The node stops: what waits goes on at once, while the replicas are open. */
+  close(): void {
+    for (const [order, line] of this.#lines) {
+      line.cancelPause?.();
+      while (line.held.length > 0) this.#releaseFirst(order, line);
+    }
+  }
+
+  #release(order: ContextOrder): void {
+    const line = this.#lines.get(order);
+    if (line === undefined || line.cancelPause !== undefined) return;
+    const endMs = this.#clock.monotonicMs() + SLICE_MS;
+    while (line.held.at(0)?.preload.isDone === true) {
+      if (this.#clock.monotonicMs() > endMs) {
+        this.#pause(order, line);
+        return;
+      }
+      this.#releaseFirst(order, line);
+    }
+  }
+
+  #pause(order: ContextOrder, line: Line): void {
+    line.cancelPause = this.#clock.after(0, () => {
+      line.cancelPause = undefined;
+      this.#release(order);
+    });
+  }
+
+  #releaseFirst(order: ContextOrder, { held }: Line): void {
+    const [{ countedBytes, goOn }] = held;
+    held.shift();
+    if (held.length === 0) this.#lines.delete(order);
+    order.letGo(countedBytes);
+    goOn();
+  }
+}
+
+/** Of a query, all that its paths may mean. */
+function keysOf(spec: CommandSpec, args: Args): Key[] {
+  if (spec.routing !== "query") return allKeysOf(spec.opcode === ONCE.opcode ? ONCE : spec, args);
+  const paths = pathsOf(spec, args);
+  return listOf(paths.count, (path) => paths.candidatesAt(path)).flatMap((candidates) =>
+    listOf(candidates.count, (meaning) => candidates.keyAt(meaning)),
+  );
+}

@@ -1,0 +1,89 @@
+/**
+ * Tells whether the store is *cold*: its lookups wait for the disk. Nobody can ask that of a page, so it goes by the counters of
+ * the process. Page faults make a store cold. They end once pages are preloaded; so it stays cold while anything is read.
+ *
+ * Time does not count: a store that nobody asks gets no warmer.
+ */
+import { freemem } from "node:os";
+import { availableBytes } from "../../memory.js";
+import type { ReadableFile } from "./data-file.js";
+
+/** What is left out goes by the system. */
+export interface CacheSizes {
+  /** A smaller file is never cold. */
+  readonly fileBytesMin?: number;
+  /** About what the page cache can keep of the file. */
+  readonly roomBytes?: number;
+}
+
+/** Since the process began. */
+interface Counters {
+  readonly majorFaults: number;
+  readonly readBytes: number;
+}
+
+/** On other systems the counters mean other things. */
+const FILE_BYTES_MIN = process.platform === "linux" ? 64 * 1024 * 1024 : Number.POSITIVE_INFINITY;
+const SECTOR_BYTES = 512;
+
+function processCounters(): Counters {
+  const { majorPageFault, fsRead } = process.resourceUsage();
+  return { majorFaults: majorPageFault, readBytes: fsRead * SECTOR_BYTES };
+}
+
+const LOOKUPS_A_LOOK = 32;
+const LOOKUPS_A_WINDOW = 4_096;
+/** In a window. They take about as long as preloading all its keys does. */
+const MISSES_MIN = 16;
+const PAGE_BYTES = 4_096;
+
+export class CacheWatch {
+  readonly #file: Pick<ReadableFile, "sizeBytes">;
+  readonly #sizes: CacheSizes;
+  readonly #counters: () => Counters;
+  #state: "warm" | "warming" | "beyond memory" = "warm";
+  /** In this window, and the counters at its start. */
+  #lookups = 0;
+  #before: Counters;
+
+  /** It begins cold: the machine may have just been started. */
+  constructor(file: Pick<ReadableFile, "sizeBytes">, sizes: CacheSizes = {}, counters = processCounters) {
+    this.#file = file;
+    this.#sizes = sizes;
+    this.#counters = counters;
+    this.#before = counters();
+    this.#judge(true);
+  }
+
+  get isCold(): boolean {
+    return this.#state !== "warm";
+  }
+
+  /** It is cold, and will stay so: whatever is read in vain pushes something else out. */
+  get isBeyondMemory(): boolean {
+    return this.#state === "beyond memory";
+  }
+
+  noteLookup(): void {
+    this.#lookups += 1;
+    if (this.#lookups % LOOKUPS_A_LOOK === 0) this.#look();
+  }
+
+  #look(): void {
+    const now = this.#counters();
+    const faults = now.majorFaults - this.#before.majorFaults;
+    const pages = this.isCold ? (now.readBytes - this.#before.readBytes) / PAGE_BYTES : 0;
+    const hasMissed = Math.max(faults, pages) >= MISSES_MIN;
+    if (this.#lookups < LOOKUPS_A_WINDOW && (this.isCold || !hasMissed)) return;
+    this.#lookups = 0;
+    this.#before = now;
+    this.#judge(hasMissed);
+  }
+
+  #judge(hasMissed: boolean): void {
+    this.#state = "warm";
+    if (!hasMissed || this.#file.sizeBytes < (this.#sizes.fileBytesMin ?? FILE_BYTES_MIN)) return;
+    const { roomBytes = Math.min(availableBytes() / 2, freemem()) } = this.#sizes;
+    this.#state = this.#file.sizeBytes > roomBytes ? "beyond memory" : "warming";
+  }
+}

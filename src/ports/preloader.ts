@@ -1,0 +1,28 @@
+/**
+ * Brings keys from the disk into memory beside the event loop, so that looking them up waits for nothing (docs/adr/0053).
+ * Only time depends on it: a key that was not preloaded reads the same.
+ */
+import type { Key } from "../core/bytes.js";
+import type { GroupId } from "../core/ids.js";
+
+/** Of the table `data`. */
+export interface GroupKey {
+  readonly group: GroupId;
+  readonly key: Key;
+}
+
+export interface Preload {
+  readonly isDone: boolean;
+}
+
+export const NOTHING_TO_PRELOAD: Preload = { isDone: true };
+
+export interface Preloader {
+  /** Lookups have lately waited for the disk. Else preloading is not worth its time. */
+  readonly isCold: boolean;
+  /**
+   * Keys of groups that the engine does not have are passed over. Owners take turns. Unless the result is done at once, `onDone` is
+   * called when it is, also after a failure; but no more once the engine is closed.
+   */
+  preload(keys: readonly GroupKey[], owner: object, onDone: () => void): Preload;
+}

@@ -1,0 +1,114 @@
+/** A store that is not in the page cache is read without page faults, for each of which Linux reads much (docs/adr/0053). */
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { groupId } from "../../src/core/ids.js";
+import { listOf } from "../../src/core/lists.js";
+import { systemClock } from "../../src/platform/clock.js";
+import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import { Reader } from "../../src/platform/lmdb/reader.js";
+import { appliedState, storedValue } from "../support/engine-model.js";
+import { LogRecorder } from "../support/log-recorder.js";
+import { dropFromPageCache } from "../support/page-cache.js";
+import { makeTempDir } from "../support/temp-dir.js";
+
+const group = groupId(1);
+const KEYS = listOf(40_000, (i) => String(100_000 + i));
+const SOME = KEYS.filter((_, i) => i % 400 === 200).toReversed();
+const VALUE = storedValue("v".repeat(1_000));
+/** Without exact reads, most of the 100 keys have one. */
+const FAULTS_MAX = 10;
+
+async function costOf(work: () => unknown): Promise<{ faults: number; megabytes: number }> {
+  const before = process.resourceUsage();
+  await work();
+  const { majorPageFault, fsRead } = process.resourceUsage();
+  return { faults: majorPageFault - before.majorPageFault, megabytes: (fsRead - before.fsRead) / 2_048 };
+}
+
+async function readsFromDisk(): Promise<boolean> {
+  const file = join(makeTempDir({ after }), "file");
+  writeFileSync(file, Buffer.alloc(2 ** 20, 1), { flush: true });
+  return (
+    process.platform === "linux" &&
+    dropFromPageCache(file) &&
+    (await costOf(() => readFileSync(file))).megabytes >= 1
+  );
+}
+
+const skip = (await readsFromDisk()) ? false : "temporary files cannot be dropped from the page cache";
+
+async function open(path: string, roomBytes: number) {
+  const engine = await openLmdbEngine({
+    path,
+    clock: systemClock(),
+    logger: new LogRecorder(),
+    cache: { fileBytesMin: 0, roomBytes },
+  });
+  const store = await engine.openGroup(group);
+  store.onCheckpoint(() => appliedState(store.durableIndex() + 1));
+  return { engine, store };
+}
+
+async function openCold(t: TestContext, roomBytes = 0) {
+  const path = makeTempDir(t);
+  const filled = await open(path, roomBytes);
+  for (const key of KEYS) filled.store.put("data", key, VALUE);
+  await filled.engine.checkpoint();
+  await filled.engine.close();
+  dropFromPageCache(join(path, "data.mdb"));
+  const { engine, store } = await open(path, roomBytes);
+  t.after(() => engine.close());
+  const preload = (keys: readonly string[]) =>
+    new Promise<"at once" | "later">((resolve) => {
+      const asked = keys.map((key) => ({ group, key }));
+      if (engine.preloader?.preload(asked, {}, () => resolve("later")).isDone === true) resolve("at once");
+    });
+  return { engine, store, preload };
+}
+
+for (const lookUp of ["get", "has"] as const) {
+  test(`beyond memory, \`${lookUp}\` reads the pages of its key`, { skip }, async (t) => {
+    const { store } = await openCold(t);
+    const cost = await costOf(() => SOME.forEach((key) => assert(store[lookUp]("data", key))));
+    assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+  });
+}
+
+test("so does a checkpoint", { skip }, async (t) => {
+  const { engine, store } = await openCold(t);
+  await engine.checkpoint();
+  for (const key of SOME) store.put("data", key, VALUE);
+  const cost = await costOf(() => engine.checkpoint());
+  assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+});
+
+test("a range reads ahead along the tree", { skip }, async (t) => {
+  const { store } = await openCold(t);
+  const countFrom = (start: string) =>
+    [...store.range("data", { start, end: String(Number(start) + 30) })].length;
+  const cost = await costOf(() => SOME.forEach((start) => assert.equal(countFrom(start), 30)));
+  assert(cost.faults < FAULTS_MAX, JSON.stringify(cost));
+});
+
+test("keys that were preloaded are found without the disk, and those at hand need no thread", {
+  skip,
+}, async (t) => {
+  const { store, preload } = await openCold(t, Number.POSITIVE_INFINITY);
+  assert.equal(await preload(SOME), "later");
+  const cost = await costOf(() => SOME.forEach((key) => assert(store.has("data", key))));
+  assert(cost.faults < FAULTS_MAX, JSON.stringify(cost));
+  store.put("data", "written", VALUE);
+  assert.equal(await preload(["written"]), "at once");
+});
+
+test("writes to a cold store leave no lookups to the next count", { skip }, async (t) => {
+  const { store, preload } = await openCold(t);
+  await preload(SOME);
+  for (const key of [...SOME, "new"]) store.put("data", key, VALUE);
+  const lookups = t.mock.method(Reader.prototype, "has").mock;
+  assert.equal(store.count("data"), KEYS.length + 1);
+  assert.equal(lookups.callCount(), 0);
+});

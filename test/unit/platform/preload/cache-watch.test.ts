@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CacheWatch } from "../../../../src/platform/lmdb/preload/cache-watch.js";
+
+function watched(sizeBytes: number) {
+  const file = { sizeBytes };
+  const counters = { majorFaults: 0, readBytes: 0 };
+  const watch = new CacheWatch(file, { fileBytesMin: 10, roomBytes: 100 }, () => ({ ...counters }));
+  const isColdAfter = (lookups: number, { faults = 0, pages = 0 } = {}): boolean => {
+    counters.majorFaults += faults;
+    counters.readBytes += 4_096 * pages;
+    for (let i = 0; i < lookups; i += 1) watch.noteLookup();
+    return watch.isCold;
+  };
+  return { file, watch, isColdAfter };
+}
+
+test("a store begins cold, and stays so for as long as the disk is read", () => {
+  const { isColdAfter } = watched(50);
+  assert.deepEqual(
+    [isColdAfter(0), isColdAfter(4_096, { pages: 16 }), isColdAfter(4_096, { pages: 15 })],
+    [true, true, false],
+  );
+});
+
+test("page faults make it cold soon; rare ones and other reads do not", () => {
+  const { isColdAfter } = watched(50);
+  isColdAfter(4_096);
+  for (let i = 0; i < 3; i += 1) assert.equal(isColdAfter(4_096, { faults: 15, pages: 1_000 }), false);
+  assert.equal(isColdAfter(32, { faults: 16 }), true);
+});
+
+test("a small store is never cold, and one that grows gets beyond memory", () => {
+  const { file, watch, isColdAfter } = watched(5);
+  const states = [5, 50, 500].map((sizeBytes) => {
+    file.sizeBytes = sizeBytes;
+    return `${isColdAfter(4_096, { faults: 100 })} ${watch.isBeyondMemory}`;
+  });
+  assert.deepEqual(states, ["false false", "true false", "true true"]);
+});
