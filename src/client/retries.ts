@@ -41,7 +41,8 @@ export class Retries {
   #isUnsettled(outgoing: Outgoing, reply: MinikeyError): boolean {
     if (reply.code === "OVERLOADED" && this.#host.retriesOverloaded) return true;
     if (reply.code === "OUTCOME_UNKNOWN" || reply.code === "CONNECTION_LOST") return true;
-    return outgoing.sequence !== 0 && outgoing.isUncertain && reply.retryable;
+    const isRefusedUnseen = reply.retryable || reply.code === "OUT_OF_MEMORY";
+    return outgoing.sequence !== 0 && outgoing.isUncertain && isRefusedUnseen;
   }
 
   #sendLater(outgoing: Outgoing, reply: MinikeyError): void {

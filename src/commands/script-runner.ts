@@ -24,6 +24,8 @@ export interface ScriptRun {
   readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
+  /** Why there is no memory for that command. The script ends with it, and has done nothing. */
+  readonly memoryRefusal?: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
   /** The script runs from its start, for the first time or again. */
   readonly onTry: () => void;
   /** The script has called a command that has this `refusal`. */

@@ -63,6 +63,7 @@ export const ERROR_CLASSES = {
   PROTOCOL: row("ERR", 400, 1, false, "none"),
   TOO_MANY_CLIENTS: row("ERR", 503, 1, true, "not-applied"),
   OVERLOADED: row("OVERLOADED", 429, 1, true, "not-applied"),
+  OUT_OF_MEMORY: row("OOM", 507, 1, false, "not-applied"),
   NO_QUORUM: row("CLUSTERDOWN", 503, 1, true, "not-applied"),
   NOT_READY: row("LOADING", 503, 1, true, "not-applied"),
   CONFLICT: row("TRYAGAIN", 409, 1, true, "not-applied"),

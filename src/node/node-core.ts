@@ -19,6 +19,7 @@ import type { Identity } from "./cluster/identity.js";
 import { type ClusterMap, foundersIn } from "./cluster/map/cluster-map.js";
 import { hasLostDisks } from "./cluster/map/members.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
+import { MemoryLimit } from "./cluster/memory-limit.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
 import { Router } from "./cluster/router.js";
 import { EventualNode } from "./eventual/eventual-node.js";
@@ -51,6 +52,7 @@ export class NodeCore {
   readonly bootstrap: Bootstrap;
   readonly peers: PeerRegistry;
   readonly view: ClusterView;
+  readonly memoryLimit: MemoryLimit;
   readonly versions: LogVersions;
   readonly time: ClusterTime;
   readonly background: BackgroundWork;
@@ -76,6 +78,7 @@ export class NodeCore {
     this.bootstrap = this.#makeBootstrap(identity);
     this.peers = new PeerRegistry({ clock, logger, identity: this.identity, onFatal: parts.onFatal });
     this.view = new ClusterView(clock, options);
+    this.memoryLimit = new MemoryLimit({ ...options, ...parts, self, view: this.view });
     this.versions = new LogVersions({ self, clock, transport, map, founders: () => foundersIn(map()) });
     this.time = new ClusterTime({ self, clock, logger, versions: this.versions, nodes: () => map().members });
     this.background = new BackgroundWork(clock, options.turnMs);

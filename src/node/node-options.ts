@@ -46,6 +46,8 @@ export interface NodeOptions extends Silences {
   readonly snapshotLogBytesMax?: number | undefined;
   /** Of writes that the disk engine has not saved yet, in memory: beyond, writes wait for it. */
   readonly unsavedBytesMax: number;
+  /** Of the data of keyspaces in memory: beyond, nothing is added. Left out: what the engine can hold. */
+  readonly memoryBytesMax?: number | undefined;
   /** Own writes to each eventual partition that are remembered for replicas that are away; left out: 100,000. */
   readonly hintsMax?: number | undefined;
   /** Own writes to eventual keyspaces in a tenth of a second: with more, they are sent together; left out: 500. */

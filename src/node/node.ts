@@ -4,7 +4,8 @@
  * and node-services.ts say what it is made of.
  */
 
-import type { Args } from "../commands/types.js";
+import type { Args, CommandSpec } from "../commands/types.js";
+import type { MinikeyError } from "../core/errors.js";
 import { type KeyspaceId, type LogIndex, META_GROUP } from "../core/ids.js";
 import { pauseUntil } from "../core/pause.js";
 import { within } from "../core/within.js";
@@ -247,6 +248,11 @@ export class MinikeyNode implements Database {
 
   submit(args: Args, context: RequestContext, sink: ReplySink): void {
     this.#clients.dispatch.submit(args, context, sink);
+  }
+
+  memoryRefusal(spec: CommandSpec, args: Args, keyspace: number): MinikeyError | undefined {
+    const selected = this.#core.router.publicKeyspace(keyspace);
+    return selected && this.#core.memoryLimit.refusalOf(spec, args, selected);
   }
 
   // --- Keyspaces and status ---

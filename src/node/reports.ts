@@ -11,6 +11,7 @@ import type { Transport } from "../ports/transport.js";
 import { ClusterView, type Report } from "./cluster/cluster-view.js";
 import { fillNews, type OwnReplicas } from "./cluster/map/filled-replicas.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
+import type { MemoryLimit } from "./cluster/memory-limit.js";
 import { OwnSizes } from "./cluster/own-sizes.js";
 import type { NotificationSetting } from "./notifications/notification-setting.js";
 import { encodeNoteFrame } from "./protocol/peer-frames.js";
@@ -44,6 +45,7 @@ export interface ReportsParts {
   readonly eventual: OwnReplicas;
   readonly diskEngine: Pick<StorageEngine, "sizes">;
   readonly memoryEngine: Pick<StorageEngine, "sizes">;
+  readonly memoryLimit: Pick<MemoryLimit, "tick" | "isFull">;
   readonly reconciler: MapReconciler;
   readonly requests: Requests;
   readonly notifications: Pick<NotificationSetting, "version" | "follow" | "onTold">;
@@ -75,6 +77,7 @@ export class Reports {
   tick(): void {
     if (this.#isStopped) return;
     this.#watch.tick();
+    if (this.#parts.memoryLimit.tick()) this.reportSoon();
     const nowMs = this.#parts.clock.monotonicMs() + TICK_MS / 2;
     if (nowMs - this.#reportedMs >= REPORT_MS) this.#report();
     if (nowMs - this.#balancedMs < BALANCE_MS) return;
@@ -147,7 +150,13 @@ export class Reports {
     };
     const filled = fillNews(reconciler.map, self, this.#parts.eventual);
     const news = { ...this.#sizes.news(), ...filled, ...homes.news(), ...time.news(), ...versions.news() };
-    const report = { ...view.report(groups, state), ...news, ...this.#parts.requests.leaders.news() };
+    const full = this.#parts.memoryLimit.isFull ? { memoryFull: true } : {};
+    const report = {
+      ...view.report(groups, state),
+      ...news,
+      ...full,
+      ...this.#parts.requests.leaders.news(),
+    };
     this.onReport(self, report);
     const notifyVersion = this.#parts.notifications.version;
     const frame = encodeNoteFrame(

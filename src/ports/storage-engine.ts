@@ -59,6 +59,8 @@ export interface StorageEngine {
   sizes(): EngineSizes;
   /** Memory that its data takes: all of it, or what is not on disk yet. */
   memoryBytes(): number;
+  /** Of an engine with all its data in memory: the part that is taken of `bytesMax`, or of what it can hold at all. */
+  fullness?(bytesMax: number): number;
   close(): Promise<void>;
 }
 

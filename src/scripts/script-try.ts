@@ -107,6 +107,8 @@ export class ScriptTry implements RunOptions {
   }
 
   #runOnView({ spec, args }: BundledCommand, onStep: () => void): Reply {
+    const refusal = this.#run.asked.memoryRefusal?.(spec, args);
+    if (refusal !== undefined) throw new GivenUp(refusal);
     if (spec.weigh === undefined) return runInTransaction(spec, this.#view, args);
     return atOnce(runInSteps(spec, this.#view, args), onStep);
   }

@@ -17,7 +17,7 @@ import { systemClock } from "../platform/clock.js";
 import { type DirectoryLock, lockDirectory } from "../platform/directory-lock.js";
 import { openDisk } from "../platform/disk.js";
 import { openLmdbEngine } from "../platform/lmdb/engine.js";
-import { availableBytes } from "../platform/memory.js";
+import { availableBytes, memoryKeyspacesBytesMax } from "../platform/memory.js";
 import { noTransport } from "../platform/no-transport.js";
 import type { PeerSecurity } from "../platform/peer-security/peer-security.js";
 import { systemRandom } from "../platform/random.js";
@@ -204,6 +204,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
   const { log, report, diskEngine, memoryEngine } = storage;
   if (report.tornTail !== undefined) logger.warn("cut off a torn tail of the log", report.tornTail);
   const transport = transportOf(identity);
+  const others = known.members.filter(({ id }) => id !== identity.nodeId).map(({ address }) => address);
   return new MinikeyNode(
     identity,
     {
@@ -223,6 +224,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       logBytesKept: LOG_BYTES_KEPT,
       missedBytesMax: unsavedBytesMax() / 2,
       unsavedBytesMax: unsavedBytesMax(),
+      memoryBytesMax: memoryKeyspacesBytesMax(settings.advertise, others),
       version: settings.version,
     },
     {

@@ -174,6 +174,8 @@ export class Loader {
     } else if (reply.retryable || reply.outcome === "unknown") {
       // The last attempt had no time left for an answer; what the cluster said before is the reason.
       this.#fail(batch, batch.refusal ?? reply);
+    } else if (reply.code === "OUT_OF_MEMORY") {
+      this.#fail(batch, reply);
     } else if (count > 1) {
       this.#sendInParts(partition, batch).catch((error: unknown) => {
         this.#fail(batch, new MinikeyError("INTERNAL", String(error), { cause: error }));

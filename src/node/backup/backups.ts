@@ -46,6 +46,7 @@ export interface BackupsParts {
   readonly dispatch: Pick<CommandDispatch, "submit">;
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
   readonly bootstrap: { readonly identity: { readonly clusterId: string } };
+  readonly memoryLimit: RestoreHost["memoryLimit"];
   readonly checkpoints: { readonly lag: StorageLag };
   leaderOf(group: GroupId): NodeId | undefined;
   /** The cluster's time, in milliseconds since 1970. */

@@ -23,6 +23,7 @@ import type { ClusterMap, Keyspace } from "../cluster/map/cluster-map.js";
 import { disksGone } from "../cluster/map/members.js";
 import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/map/restore-map.js";
 import { isPublic } from "../cluster/map/split-map.js";
+import type { MemoryLimit } from "../cluster/memory-limit.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
 import { type NodeCommandSpec } from "../partition/node-commands.js";
 import { RESTORE_PUT } from "../partition/restore-command.js";
@@ -41,6 +42,7 @@ export interface RestoreHost {
   /** Nodes that cannot apply all that a backup may hold; undefined as long as some have not said. */
   readonly olderNodes: () => readonly NodeId[] | undefined;
   readonly awayNodes: () => readonly NodeId[];
+  readonly memoryLimit: Pick<MemoryLimit, "refusalIn">;
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: "majority", sink: ReplySink): void;
   submit(args: Args, context: RequestContext, sink: ReplySink): void;
   /** This node's disk is behind: what can wait is to wait. */
@@ -189,6 +191,8 @@ export class Restore {
   }
 
   async #gather(filled: Filled, record: BackedUpRecord): Promise<void> {
+    const refusal = this.#host.memoryLimit.refusalIn(filled.keyspace);
+    if (refusal !== undefined) throw refusal;
     // Transactions that were under way at the backup's moment have versions above its revision.
     filled.revision = Math.max(filled.revision, record.version, 1);
     const { keyspace, gathered, revision } = filled;

@@ -39,6 +39,8 @@ export interface Report extends FillNews, HomeNews, ClockNews, VersionNews {
   readonly slow?: boolean;
   /** The sender is about to stop. */
   readonly leaving?: boolean;
+  /** Its keyspaces in memory are at their limit (memory-limit.ts). Left out otherwise, and by version 0.1.0. */
+  readonly memoryFull?: boolean;
   /** What the sender keeps to, as `LogVersions` has it. Left out by version 0.1.0. */
   readonly logVersion?: number;
   /** What it could write, where that is more. */
@@ -89,6 +91,8 @@ export class ClusterView {
   readonly #slow = new Set<NodeId>();
   /** The same. */
   readonly #leaving = new Set<NodeId>();
+  /** The same. */
+  readonly #full = new Set<NodeId>();
   /** The same: the terms of their elections. Only of nodes that are in any. */
   readonly #elections = new Map<NodeId, ReadonlyMap<GroupId, number>>();
   /** Whose connection broke, and who has not been heard since. */
@@ -162,6 +166,11 @@ export class ClusterView {
     return this.#leaving.has(node);
   }
 
+  /** Those without memory for more data. One that is away holds up nobody. */
+  fullNodes(): NodeId[] {
+    return [...this.#full].filter((node) => this.stateOf(node) !== "inactive");
+  }
+
   /** What this node tells the others. */
   report(
     groups: Groups,
@@ -206,6 +215,8 @@ export class ClusterView {
     else this.#slow.delete(from);
     if (report.leaving === true) this.#leaving.add(from);
     else this.#leaving.delete(from);
+    if (report.memoryFull === true) this.#full.add(from);
+    else this.#full.delete(from);
     if (report.electing === undefined) this.#elections.delete(from);
     else this.#elections.set(from, new Map(report.electing));
     const learners = new Map((report.learners ?? []).map(([group, ...replicas]) => [group, replicas]));

@@ -26,6 +26,8 @@ export const UNIT_MASK = UNITS_A_PAGE - 1;
 const PAGE_BYTES = UNITS_A_PAGE << UNIT_SHIFT;
 /** 16 GiB. */
 const PAGES_MAX = 1 << 16;
+/** The arena counts as full from here on. The rest is for writes under way, and for snapshots that are installed. */
+export const ARENA_FULL_BYTES = 13 * 1024 ** 3;
 
 const EXACT_UNITS_MAX = 64;
 const SLOT_UNITS_MAX = 1024;

@@ -28,9 +28,13 @@ import { ChunkReader } from "../snapshot-chunk.js";
 import { ChunkStream } from "../snapshot-chunk-stream.js";
 import { TABLES } from "../tables.js";
 import { TurnSlices } from "../turn-slices.js";
+import { ARENA_FULL_BYTES } from "./arena.js";
 import { MemoryTable, TrieEntries, TrieMemory } from "./memory-table.js";
 import { SnapshotStore } from "./snapshot-store.js";
 import type { Trie, TrieVersion } from "./trie.js";
+
+/** Free slots count as room for only an eighth of all pages: they serve no records of other sizes. */
+const PAGES_TAKEN_PART_MIN = 7 / 8;
 
 export interface MemoryEngineOptions {
   readonly disk: Disk;
@@ -120,6 +124,12 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
   memoryBytes(): number {
     const { arena, leaves } = this.#memory;
     return arena.reservedBytes + leaves.outsideBytes;
+  }
+
+  fullness(bytesMax: number): number {
+    const { arena, leaves } = this.#memory;
+    const arenaBytes = Math.max(arena.usedBytes, PAGES_TAKEN_PART_MIN * arena.reservedBytes);
+    return Math.max(arenaBytes / ARENA_FULL_BYTES, (arenaBytes + leaves.outsideBytes) / bytesMax);
   }
 
   close(): Promise<void> {

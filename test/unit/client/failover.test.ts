@@ -187,6 +187,14 @@ test("a refusal does not say that nothing was done when an earlier attempt was l
   await assert.rejects(sure.put("k", "v"), { code: "NO_QUORUM", outcome: "not-applied" });
 });
 
+test("nor does a refusal for lack of memory", async () => {
+  const first = await startNode(() => HANG_UP);
+  const full = await startNode(() => "-OOM command not allowed\r\n");
+  const lost = open([first.address, full.address], { session: true, timeoutMs: 300 });
+  await assert.rejects(lost.put("k", "v"), { outcome: "unknown" });
+  await assert.rejects(open([full.address], { session: true }).put("k", "v"), { code: "OUT_OF_MEMORY" });
+});
+
 test("an unnumbered one is not", async () => {
   const node = await startNode(() => "-TIMEOUT no answer from the leader\r\n");
   const client = open([node.address], { session: false });

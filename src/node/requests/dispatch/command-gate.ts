@@ -5,6 +5,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { MapReconciler } from "../../cluster/map-reconciler.js";
+import type { MemoryLimit } from "../../cluster/memory-limit.js";
 import type { Route } from "../../cluster/router.js";
 import { upgradeFirst } from "../../cluster/upgrade.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
@@ -20,6 +21,7 @@ export interface CommandGateParts {
   readonly transport: Pick<Transport, "isUp">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "olderThan">;
   readonly eventual: { refusalOf(spec: CommandSpec, route: Route): MinikeyError | undefined };
+  readonly memoryLimit: Pick<MemoryLimit, "refusalOf">;
   /** From then on every command is refused. */
   readonly isStopping: () => boolean;
 }
@@ -66,6 +68,10 @@ export class CommandGate {
     const { needs, name } = spec.opcode === ONCE.opcode ? (unwrapped(args).spec ?? spec) : spec;
     if (needs !== undefined && !this.#parts.versions.mayClientsUse(KNOWN_SINCE[needs])) {
       return this.#notYet(needs === "transactions" ? "MULTI and WATCH" : name, KNOWN_SINCE[needs]);
+    }
+    if (route?.keyspace.storage === "memory") {
+      const refusal = this.#parts.memoryLimit.refusalOf(spec, args, route.keyspace);
+      if (refusal !== undefined) return refusal;
     }
     if (route?.eventual !== undefined) {
       return refusedEventually(spec, args, route) ?? this.#parts.eventual.refusalOf(spec, route);

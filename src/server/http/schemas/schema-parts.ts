@@ -52,6 +52,7 @@ const ERROR_TEXTS: Readonly<Record<number, string>> = {
   429: "Overloaded: nothing was done, try again",
   503: "No majority can be reached, or the node is starting or stopping; see Retry-After",
   504: "Timed out: the write may or may not have happened",
+  507: "The keyspace is in memory, and a node has none left: nothing was done",
 };
 
 export const errors = (...codes: readonly number[]): Schema =>

@@ -170,7 +170,7 @@ export const putKeySchema = (named: boolean): Schema => ({
   response: {
     200: json("Replaced", updatedAnswer),
     201: json("Created", createdAnswer),
-    ...errors(...WRITE_ERRORS, 409, 413, 415),
+    ...errors(...WRITE_ERRORS, 409, 413, 415, 507),
   },
 });
 
@@ -316,7 +316,7 @@ export const commandSchema = (named: boolean): Schema => ({
     200: json("The replies; of several commands, those that failed have theirs as `Error`", {
       oneOf: [object({ reply: {} }), object({ replies: { type: "array", items: {} } })],
     }),
-    ...errors(400, 404, 409, 412, 413, 415, 429, 503, 504),
+    ...errors(400, 404, 409, 412, 413, 415, 429, 503, 504, 507),
   },
 });
 

@@ -67,6 +67,10 @@ export class Evaluation extends Forwarded implements ScriptRun {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
   }
 
+  memoryRefusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
+    return this.#services.database.memoryRefusal?.(spec, args, this.#selected.keyspace);
+  }
+
   onTry(): void {
     this.#denials?.beginTry();
   }

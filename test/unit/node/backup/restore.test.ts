@@ -62,6 +62,7 @@ async function begunRestore(
       olderNodes: () => [],
       writeOwn: (_group, _command, args, _level, sink) => write(args, sink),
       submit: (args, _context, sink) => write(args, sink),
+      memoryLimit: { refusalIn: () => undefined },
       isPressed: () => false,
       nowMs: () => 1,
     },

@@ -1,0 +1,95 @@
+/** A real node that is told of 16 MiB of memory, with keyspaces in memory that fill it. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Redis } from "ioredis";
+import { type Cluster, withCluster } from "../support/cluster.js";
+import { runMinikey } from "../support/run-minikey.js";
+import { waitFor } from "../support/wait.js";
+
+const LITTLE_MEMORY = "--import=data:text/javascript,process.constrainedMemory=()=>2**24";
+const OOM = /OOM command not allowed: node n1 has no memory left for the keyspace fast/;
+const VALUE = "x".repeat(1_500);
+
+const isStored = async (redis: Redis, key: string): Promise<boolean> =>
+  (await redis.set(key, VALUE).catch((error: Error) => assert.match(error.message, OOM))) === "OK";
+
+/** Returns the keys that it has tried. */
+async function fill(redis: Redis): Promise<string[]> {
+  const keys: string[] = [];
+  for (;;) {
+    assert(keys.length < 20_000, "nothing is refused");
+    const more = Array.from({ length: 20 }, (_, i) => `key:${keys.length + i}`);
+    keys.push(...more);
+    if ((await Promise.all(more.map((key) => isStored(redis, key)))).includes(false)) return keys;
+  }
+}
+
+async function withKeyspace(run: (redis: Redis, cluster: Cluster) => Promise<void>): Promise<void> {
+  await withCluster({ nodes: 1, environment: { NODE_OPTIONS: LITTLE_MEMORY } }, async (cluster) => {
+    const redis = new Redis(cluster.nodes[0].respPort, "127.0.0.1").on("error", () => undefined);
+    try {
+      await redis.call("KEYSPACE", "CREATE", "fast", "STORAGE", "memory");
+      await redis.select(1);
+      await run(redis, cluster);
+    } finally {
+      redis.disconnect();
+    }
+  });
+}
+
+test("a full keyspace refuses transactions and scripts that add, as a whole, and carries the others out", async () => {
+  await withKeyspace(async (redis) => {
+    await fill(redis);
+    await assert.rejects(redis.multi().del("key:0").set("a", "1").exec(), OOM);
+    await assert.rejects(
+      redis.multi(Array.from({ length: 3_000 }, (_, i) => ["sadd", `s${i}`, "1"])).exec(),
+      OOM,
+    );
+    const script = "redis.call('del', KEYS[1]) redis.pcall('set', KEYS[1], 1)";
+    await assert.rejects(redis.eval(script, 1, "key:0"), OOM);
+    await assert.rejects(redis.multi().del("key:1").eval(script, 1, "key:0").exec(), OOM);
+    await assert.rejects(redis.restore("key:0", 0, await redis.dumpBuffer("key:1"), "REPLACE"), OOM);
+    assert.deepEqual(await redis.multi().del("key:0").exec(), [[null, 1]]);
+    assert.equal(await redis.eval("return redis.call('del', KEYS[1])", 1, "key:1"), 1);
+  });
+});
+
+test("it refuses HTTP, and a load and a restore end with the reason", async () => {
+  await withKeyspace(async (redis, cluster) => {
+    const connect = ["--connect", cluster.addresses[0]];
+    const file = join(cluster.directory, "backup");
+    await redis.set("a", "1");
+    assert.equal((await runMinikey(["backup", file, ...connect])).status, 0);
+    await fill(redis);
+    const put = await fetch(`${cluster.http("n1")}/keyspaces/fast/kv/a`, {
+      method: "PUT",
+      headers: { "content-type": "application/octet-stream" },
+      body: "1",
+    });
+    assert.equal(put.status, 507);
+    const lines = '{"key":"a","value":1}\n{"key":"b","value":2}\n';
+    for (const { status, err } of [
+      await runMinikey(["load", "-", "--keyspace", "fast", ...connect], lines),
+      await runMinikey(["restore", file, "--keyspace", "fast=again", ...connect]),
+    ]) {
+      assert.deepEqual([status, err.match(/no memory left/g)?.length], [1, 1], err);
+    }
+  });
+});
+
+test("it opens again after a crash, and takes writes after deletions and after FLUSHDB", async () => {
+  await withKeyspace(async (redis, cluster) => {
+    const keys = await fill(redis);
+    const count = await redis.dbsize();
+    await cluster.kill("n1");
+    await cluster.restart("n1");
+    await waitFor("all is back", async () => (await redis.dbsize().catch(() => 0)) === count);
+    await waitFor("it is full", async () => !(await isStored(redis, "key:0")));
+    await redis.del(keys.slice(count / 4));
+    await waitFor("there is room", () => isStored(redis, "a"));
+    await fill(redis);
+    await redis.flushdb();
+    await waitFor("there is room again", () => isStored(redis, "a"));
+  });
+});
