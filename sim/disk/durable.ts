@@ -307,8 +307,9 @@ export class SimEngine implements StorageEngine {
     return { ofGroups, freeBytes: this.freeBytes };
   }
 
+  /** The model counts far more for a write than it holds: that is not to make it a large memory engine. */
   memoryBytes(): number {
-    return this.unsavedBytes();
+    return Math.min(this.unsavedBytes(), 64 * 1024 * 1024);
   }
 
   close(): Promise<void> {

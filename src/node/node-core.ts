@@ -88,8 +88,15 @@ export class NodeCore {
     this.requests = this.#makeRequests();
     this.reconciler = this.#makeReconciler();
     this.checkpoints = new Checkpoints(
-      { ...parts, groups: this.groups, eventual: this.eventual.replicas, onFailure: parts.onFatal },
+      {
+        ...parts,
+        router: this.router,
+        groups: this.groups,
+        eventual: this.eventual.replicas,
+        onFailure: parts.onFatal,
+      },
       options.unsavedBytesMax,
+      options.memoryBytesMax,
     );
   }
 

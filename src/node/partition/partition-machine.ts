@@ -27,6 +27,7 @@ import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
+import { replayBytesOf } from "../replay-bytes.js";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
@@ -108,6 +109,8 @@ export class PartitionMachine {
   readonly transactions = new Transactions();
   readonly sessions = new Sessions();
   readonly split: Split;
+  /** Of all entries that this process has applied (replay-bytes.ts). */
+  replayBytes = 0;
   readonly #store: GroupStore;
   readonly #lookup: OpcodeLookup;
   readonly #args = new Args(EMPTY_BYTES);
@@ -328,6 +331,7 @@ export class PartitionMachine {
       this.#appliedIndex,
     );
     this.#appliedIndex = entry.index;
+    this.replayBytes += replayBytesOf(entry);
     this.#appliedTerm = entry.term;
   }
 

@@ -7,6 +7,7 @@
  * time is over). What the others lead it still follows, up to twice the bound. Then it takes no more of that either:
  * the rest of the cluster goes on without it, and brings it up to date later.
  */
+import { type GroupId, keyspaceOf } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { StorageEngine } from "../../ports/storage-engine.js";
@@ -21,18 +22,33 @@ const LOG_BYTES_MAX = 192 * 1024 * 1024;
 /** … and when nothing else asks for one. */
 const CHECKPOINT_PERIOD_MS = 60_000;
 /**
- * The memory engine writes each changed group anew. A large one is not saved for `UNCHECKPOINTED_BYTES_MAX`, but when a part of
- * its size was written, as Redis rewrites its append-only file. The other bounds hold for it as well.
+ * The memory engine writes each changed group anew. A large one is saved apart from the disk engine, by bounds that grow with its
+ * size and never by the clock, as Redis rewrites its append-only file. So saving costs a bounded multiple of what is written.
  */
 const LARGE_MEMORY_BYTES = 64 * 1024 * 1024;
 const MEMORY_WRITTEN_PART = 1 / 2;
+/** Of the memory engine's limit: the entries that a restart loads must fit beside a full one. */
+const REPLAY_PART_OF_LIMIT = 1 / 8;
+/** … and into V8's heap, when they are tiny. */
+const REPLAY_BYTES_MAX = 1024 * 1024 * 1024;
+
+/** Counters of a state machine, which only grow. */
+interface AppliedWork {
+  readonly replayBytes: number;
+  /** Left out where entries hold all that they write. */
+  readonly writtenBytes?: number;
+}
 
 export interface CheckpointParts {
   readonly diskEngine: StorageEngine;
   readonly memoryEngine: StorageEngine;
   readonly groups: Groups;
   /** Told when what they wrote is saved. */
-  readonly eventual: { onCheckpointed(): void };
+  readonly eventual: {
+    onCheckpointed(): void;
+    all(): Iterable<{ readonly group: GroupId; readonly state: AppliedWork }>;
+  };
+  readonly router: { keyspaceById(id: number): { readonly storage: StorageEngine["kind"] } | undefined };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onFailure: (error: unknown) => void;
@@ -55,19 +71,26 @@ function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
 export class Checkpoints {
   readonly #parts: CheckpointParts;
   readonly #unsavedBytesMax: number;
-  /** When the last checkpoint of both engines began. */
+  readonly #replayBytesMax: number;
+  /** When the last checkpoint of the disk engine began. */
   #lastMs: number;
   /** The log's size after it: what it could not shorten asks for no other. */
   #logBytesLeft = 0;
   /** What each had written when it began. */
   readonly #writtenBefore = new WeakMap<GroupReplica, number>();
+  /** The same two, of the last checkpoint of the memory engine. */
+  #logBytesLeftByMemory = 0;
+  readonly #workBefore = new WeakMap<AppliedWork, AppliedWork>();
+  /** A large memory engine, beside `#running`. */
+  #isSavingMemory = false;
   #lag: StorageLag = "none";
   #running: Promise<void> | undefined;
 
-  /** `unsavedBytesMax`: what the disk engine may hold in memory before writes have to wait for it. */
-  constructor(parts: CheckpointParts, unsavedBytesMax: number) {
+  /** The limits are as `NodeOptions` has them. */
+  constructor(parts: CheckpointParts, unsavedBytesMax: number, memoryBytesMax = Number.POSITIVE_INFINITY) {
     this.#parts = parts;
     this.#unsavedBytesMax = unsavedBytesMax;
+    this.#replayBytesMax = Math.min(REPLAY_BYTES_MAX, REPLAY_PART_OF_LIMIT * memoryBytesMax);
     this.#lastMs = parts.clock.monotonicMs();
   }
 
@@ -79,28 +102,55 @@ export class Checkpoints {
   /** Looks at how much there is to save, and starts a checkpoint when one is due. */
   run(): void {
     this.#look();
-    const due = this.#running === undefined ? this.#dueEngines() : undefined;
-    if (due !== undefined) this.#runNext(due).catch(this.#parts.onFailure);
+    if (this.#running !== undefined) return;
+    const { memoryEngine, onFailure } = this.#parts;
+    if (!this.#isSavingMemory && memoryEngine.memoryBytes() <= LARGE_MEMORY_BYTES) {
+      if (this.#isDue("both")) this.#runNext("both").catch(onFailure);
+    } else if (!this.#isSavingMemory && this.#isLargeMemoryDue()) this.#saveLargeMemory().catch(onFailure);
+    else if (this.#isDue("disk")) this.#runNext("disk").catch(onFailure);
   }
 
-  #dueEngines(): Engines | undefined {
+  #isDue(engines: Engines): boolean {
     const { diskEngine, memoryEngine, groups, clock } = this.#parts;
-    const diskDirtyBytes = diskEngine.uncheckpointedBytes();
-    const memoryDirtyBytes = memoryEngine.uncheckpointedBytes();
-    const isOld = clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS;
-    // Entries that change nothing make the log longer, too.
-    const isLogLong = groups.log.neededBytes() > this.#logBytesLeft + LOG_BYTES_MAX;
-    if (
-      isLogLong ||
+    const isOfBoth = engines === "both";
+    const dirtyBytes = diskEngine.uncheckpointedBytes() + (isOfBoth ? memoryEngine.uncheckpointedBytes() : 0);
+    const logBytesLeft = isOfBoth ? Math.min(this.#logBytesLeft, LOG_BYTES_MAX) : this.#logBytesLeft;
+    return (
+      dirtyBytes > UNCHECKPOINTED_BYTES_MAX ||
+      this.#lag !== "none" ||
+      // Entries that change nothing make the log longer, too.
+      groups.log.neededBytes() > logBytesLeft + LOG_BYTES_MAX ||
       this.#writtenBytes() > WRITTEN_BYTES_MAX ||
-      (isOld && diskDirtyBytes + memoryDirtyBytes > 0)
-    )
-      return "both";
+      (dirtyBytes > 0 && clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS)
+    );
+  }
+
+  #isLargeMemoryDue(): boolean {
+    const { memoryEngine, groups } = this.#parts;
     const heldBytes = memoryEngine.memoryBytes();
-    const memoryWaits = heldBytes > LARGE_MEMORY_BYTES && memoryDirtyBytes < MEMORY_WRITTEN_PART * heldBytes;
-    const dirtyBytes = memoryWaits ? diskDirtyBytes : diskDirtyBytes + memoryDirtyBytes;
-    if (dirtyBytes <= UNCHECKPOINTED_BYTES_MAX && this.#lag === "none") return undefined;
-    return memoryWaits ? "disk" : "both";
+    const partBytes = MEMORY_WRITTEN_PART * heldBytes;
+    const logBytesMax = Math.max(LOG_BYTES_MAX, heldBytes);
+    let replayBytes = 0;
+    let writtenBytes = 0;
+    for (const machine of this.#machinesInMemory()) {
+      const before = this.#workBefore.get(machine);
+      replayBytes += machine.replayBytes - (before?.replayBytes ?? 0);
+      writtenBytes += (machine.writtenBytes ?? 0) - (before?.writtenBytes ?? 0);
+    }
+    return (
+      memoryEngine.uncheckpointedBytes() >= partBytes ||
+      replayBytes > Math.max(LOG_BYTES_MAX, Math.min(partBytes, this.#replayBytesMax)) ||
+      writtenBytes > Math.max(WRITTEN_BYTES_MAX, heldBytes) ||
+      // One unsaved entry keeps all later segments, whoever fills them.
+      groups.log.neededBytes() > Math.min(this.#logBytesLeftByMemory, logBytesMax) + logBytesMax
+    );
+  }
+
+  *#machinesInMemory(): Generator<AppliedWork> {
+    const { groups, eventual, router } = this.#parts;
+    const isInMemory = (group: GroupId) => router.keyspaceById(keyspaceOf(group))?.storage === "memory";
+    for (const { id, machine } of groups.all()) if (isInMemory(id)) yield machine;
+    for (const { group, state } of eventual.all()) if (isInMemory(group)) yield state;
   }
 
   #writtenBytes(): number {
@@ -125,23 +175,46 @@ export class Checkpoints {
   }
 
   async #checkpoint(engines: Engines): Promise<void> {
-    const { diskEngine, memoryEngine, groups, eventual, clock, onFailure, onCheckpoint } = this.#parts;
+    const { diskEngine, groups, clock, onFailure } = this.#parts;
     const beganMs = clock.monotonicMs();
-    const isOfBoth = engines === "both";
-    if (isOfBoth) {
-      this.#lastMs = beganMs;
-      for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
-    }
+    this.#lastMs = beganMs;
+    for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {
-      await Promise.all([diskEngine.checkpoint(), isOfBoth ? memoryEngine.checkpoint() : undefined]);
-      for (const group of groups.all()) group.onCheckpointed();
-      eventual.onCheckpointed();
-      groups.log.flush();
-      onCheckpoint?.(clock.monotonicMs() - beganMs);
-      if (isOfBoth) this.#logBytesLeft = Math.min(groups.log.neededBytes(), LOG_BYTES_MAX);
+      await Promise.all([diskEngine.checkpoint(), engines === "both" ? this.#saveMemory() : undefined]);
+      this.#onSaved(engines, beganMs);
     } catch (error) {
       onFailure(error);
     }
+  }
+
+  /** The disk engine begins with it, or it would keep the log. Its next checkpoints do not wait. */
+  async #saveLargeMemory(): Promise<void> {
+    const beganMs = this.#parts.clock.monotonicMs();
+    this.#isSavingMemory = true;
+    await Promise.all([this.#runNext("disk"), this.#saveMemory()]);
+    this.#onSaved("both", beganMs);
+    this.#isSavingMemory = false;
+  }
+
+  #saveMemory(): Promise<void> {
+    for (const machine of this.#machinesInMemory()) {
+      this.#workBefore.set(machine, {
+        replayBytes: machine.replayBytes,
+        writtenBytes: machine.writtenBytes ?? 0,
+      });
+    }
+    return this.#parts.memoryEngine.checkpoint();
+  }
+
+  /** The other engine may be saving: each replica goes by what its own store has made durable. */
+  #onSaved(engines: Engines, beganMs: number): void {
+    const { groups, eventual, clock, onCheckpoint } = this.#parts;
+    for (const group of groups.all()) group.onCheckpointed();
+    eventual.onCheckpointed();
+    groups.log.flush();
+    onCheckpoint?.(clock.monotonicMs() - beganMs);
+    this.#logBytesLeft = groups.log.neededBytes();
+    if (engines === "both") this.#logBytesLeftByMemory = this.#logBytesLeft;
   }
 
   #look(): void {

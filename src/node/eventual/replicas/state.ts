@@ -53,6 +53,7 @@ import {
   type StoredValue,
 } from "../../../ports/storage-engine.js";
 import { dueKeys, moveExpiry } from "../../partition/expiry-table.js";
+import { replayBytesOf } from "../../replay-bytes.js";
 import { FingerprintSeal, type SealedState } from "./fingerprint-seal.js";
 import { Hints } from "./hints.js";
 import { decodeInheritance } from "./inheritance.js";
@@ -83,6 +84,8 @@ export class EventualState {
   readonly hints: Hints;
   /** Counts batches of others merged by this process. */
   othersMerged = 0;
+  /** Of all entries that this process has applied (replay-bytes.ts). */
+  replayBytes = 0;
   /** Of values and deletions in the latest of them, the latest stamp. */
   othersStamp: Stamp = NO_STAMP;
   readonly #store: GroupStore;
@@ -248,6 +251,7 @@ export class EventualState {
       this.#appliedIndex,
     );
     this.#appliedIndex = entry.index;
+    this.replayBytes += replayBytesOf(entry);
     if (entry.kind === "command") this.#mergeBatch(entry.data, keys);
     else this.#applyMark(entry.data);
     this.#seal.renew(this.#sealed);
