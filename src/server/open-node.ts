@@ -70,6 +70,8 @@ export interface NodeSettings {
   readonly suspectAfterMs?: number;
   readonly inactiveAfterMs?: number;
   readonly replaceAfterMs?: number;
+  /** Of keyspaces in memory; left out: by the memory there is. */
+  readonly memoryBytesMax?: number | undefined;
   readonly leaders?: "follow" | "even";
   readonly version: string;
   /** Throw away what is here, once the cluster can do without it, and fetch it again from the other replicas. */
@@ -224,7 +226,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       logBytesKept: LOG_BYTES_KEPT,
       missedBytesMax: unsavedBytesMax() / 2,
       unsavedBytesMax: unsavedBytesMax(),
-      memoryBytesMax: memoryKeyspacesBytesMax(settings.advertise, others),
+      memoryBytesMax: settings.memoryBytesMax ?? memoryKeyspacesBytesMax(settings.advertise, others),
       version: settings.version,
     },
     {

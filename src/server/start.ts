@@ -90,6 +90,7 @@ export async function startServer(
     replicas: config.replicas,
     partitions: config.partitions,
     valueBytesMax: config.maxValueSize,
+    memoryBytesMax: config.memoryKeyspacesSize,
     readMode: config.readMode,
     requestTimeoutMs: host === undefined ? REQUEST_TIMEOUT_MS : PROGRAM_REQUEST_TIMEOUT_MS,
     suspectAfterMs: 1_000 * config.suspectAfter,

@@ -93,3 +93,13 @@ test("it opens again after a crash, and takes writes after deletions and after F
     await waitFor("there is room again", () => isStored(redis, "a"));
   });
 });
+
+test("a full node that is started with a higher limit takes more", async () => {
+  await withKeyspace(async (redis, cluster) => {
+    const before = await fill(redis);
+    await cluster.stop("n1");
+    cluster.startNode("n1", ["--memory-keyspaces-size", "20mb"]);
+    await cluster.waitReady();
+    assert((await fill(redis)).length > before.length);
+  });
+});

@@ -59,6 +59,8 @@ export interface NodeConfig {
   readonly leaders: "follow" | "even";
   /** Bytes. */
   readonly maxValueSize: number;
+  /** Bytes of all keyspaces in memory on this node; undefined: by the memory there is. */
+  readonly memoryKeyspacesSize: number | undefined;
   /** Clients at once, on RESP and HTTP together. */
   readonly maxClients: number;
   /** Whom clients of Redis clusters are told to be masters. */
@@ -280,6 +282,13 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     default: 8 * MIB,
     defaultText: "8mb",
     help: "the longest value, as 512kb or 8mb",
+  },
+  memoryKeyspacesSize: {
+    kind: { type: "size", min: MIB, max: 65_536 * 1024 * MIB },
+    placeholder: "<size>",
+    default: undefined,
+    defaultText: "3/4 of the memory",
+    help: "what keyspaces in memory may hold on this node, as 4gb",
   },
   maxClients: {
     kind: { type: "count", min: 1, max: 1_000_000 },
