@@ -28,6 +28,7 @@ import { Queue } from "../core/queue.js";
 import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
 import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
+import { unknownCommand } from "../server/resp/bad-requests.js";
 import { Forwarded, type Outbox } from "../server/resp/forwarded.js";
 import { type LocalOutcome } from "../server/resp/local/services.js";
 import { InTurn } from "../server/resp/replies/in-turn.js";
@@ -118,6 +119,7 @@ export class DirectChannel implements Channel {
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
     const refusal = spec === undefined ? unsupportedCommand(args) : undefined;
     if (refusal !== undefined) this.#answer(request, refusal);
+    else if (spec?.internal === true) this.#answer(request, unknownCommand(args));
     else if (spec?.routing === "local") this.#runLocal(spec, args, request);
     else this.#submitToNode(args, request);
   }

@@ -376,6 +376,7 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     for (const [call, code] of [
       [(): Promise<unknown> => client.incr("text"), "NOT_AN_INTEGER"],
       [(): Promise<unknown> => client.command("NOPE"), "UNKNOWN_COMMAND"],
+      [(): Promise<unknown> => client.command("SCANPART", "", "1", "*", ""), "UNKNOWN_COMMAND"],
       [(): Promise<unknown> => client.command("GET"), "WRONG_ARITY"],
       [(): Promise<unknown> => client.command("SET", "k", "v", "PX"), "SYNTAX"],
       [(): Promise<unknown> => client.put("", "v"), "KEY_EMPTY"],
