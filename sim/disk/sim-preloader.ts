@@ -29,7 +29,7 @@ class SimPreloader implements Preloader {
     return Math.floor(this.#process.clock.monotonicMs() / PHASE_MS) % 4 !== 0;
   }
 
-  preload(keys: readonly GroupKey[], _owner: object, onDone: () => void): Preload {
+  preload(keys: readonly GroupKey[], _owner: unknown, onDone: () => void): Preload {
     const delayMs = DELAYS_MS[this.#random.below(DELAYS_MS.length)];
     if (keys.length === 0 || delayMs === 0) return NOTHING_TO_PRELOAD;
     const preload = { isDone: false };

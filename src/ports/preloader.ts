@@ -6,10 +6,18 @@ import type { Key } from "../core/bytes.js";
 import type { GroupId } from "../core/ids.js";
 
 /** Of the table `data`. */
-export interface GroupKey {
-  readonly group: GroupId;
+export interface WantedKey {
   readonly key: Key;
+  /** No more than `GroupStore.head` will be asked for. */
+  readonly isHeadEnough?: boolean;
 }
+
+export interface GroupKey extends WantedKey {
+  readonly group: GroupId;
+}
+
+/** A replica, or what stands for a client. */
+export type PreloadOwner = GroupId | object;
 
 export interface Preload {
   readonly isDone: boolean;
@@ -24,5 +32,5 @@ export interface Preloader {
    * Keys of groups that the engine does not have are passed over. Owners take turns. Unless the result is done at once, `onDone` is
    * called when it is, also after a failure; but no more once the engine is closed.
    */
-  preload(keys: readonly GroupKey[], owner: object, onDone: () => void): Preload;
+  preload(keys: readonly GroupKey[], owner: PreloadOwner, onDone: () => void): Preload;
 }

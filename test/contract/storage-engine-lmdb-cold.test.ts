@@ -58,12 +58,12 @@ async function openCold(t: TestContext, roomBytes = 0) {
   for (const key of KEYS) filled.store.put("data", key, VALUE);
   await filled.engine.checkpoint();
   await filled.engine.close();
-  dropFromPageCache(join(path, "data.mdb"));
+  assert(dropFromPageCache(join(path, "data.mdb")));
   const { engine, store } = await open(path, roomBytes);
   t.after(() => engine.close());
-  const preload = (keys: readonly string[]) =>
+  const preload = (keys: readonly string[], isHeadEnough = false) =>
     new Promise<"at once" | "later">((resolve) => {
-      const asked = keys.map((key) => ({ group, key }));
+      const asked = keys.map((key) => ({ group, key, isHeadEnough }));
       if (engine.preloader?.preload(asked, {}, () => resolve("later")).isDone === true) resolve("at once");
     });
   return { engine, store, preload };
@@ -111,4 +111,17 @@ test("writes to a cold store leave no lookups to the next count", { skip }, asyn
   const lookups = t.mock.method(Reader.prototype, "has").mock;
   assert.equal(store.count("data"), KEYS.length + 1);
   assert.equal(lookups.callCount(), 0);
+});
+
+test("a large value whose head is known is not read to be replaced", { skip }, async (t) => {
+  const { engine, store, preload } = await openCold(t);
+  // The second checkpoint takes the first out of the read cache.
+  for (const key of ["large", "other"]) {
+    store.put("data", key, storedValue("v".repeat(100_000)));
+    await engine.checkpoint();
+  }
+  assert.deepEqual([await preload(["large"], true), await preload(["large"])], ["at once", "later"]);
+  const lookups = t.mock.method(Reader.prototype, "has").mock;
+  store.put("data", "large", VALUE);
+  assert.deepEqual([store.count("data"), lookups.callCount()], [KEYS.length + 2, 0]);
 });

@@ -1,7 +1,6 @@
 /** Preloads the keys of the next few items of a replica's queue side by side, while they wait in their order (docs/adr/0053). */
-import type { Key } from "../../core/bytes.js";
 import type { GroupId } from "../../core/ids.js";
-import type { Preload, Preloader } from "../../ports/preloader.js";
+import type { Preload, Preloader, WantedKey } from "../../ports/preloader.js";
 
 /** What is loaded much sooner may be gone again. */
 const ITEMS_AHEAD = 16;
@@ -9,7 +8,7 @@ const ITEMS_AHEAD = 16;
 export interface PreloadWindowParts<Item> {
   readonly preloader: Preloader | undefined;
   readonly group: GroupId;
-  keysOf(item: Item): readonly Key[];
+  keysOf(item: Item): readonly WantedKey[];
   /** Of some item. */
   readonly onLoaded: () => void;
 }
@@ -37,8 +36,8 @@ export class PreloadWindow<Item extends object> {
 
   #begin(item: Item, preloader: Preloader): Preload {
     const { group, onLoaded } = this.#parts;
-    const keys = this.#parts.keysOf(item).map((key) => ({ group, key }));
-    const preload = preloader.preload(keys, this, onLoaded);
+    const keys = this.#parts.keysOf(item).map((wanted) => ({ group, ...wanted }));
+    const preload = preloader.preload(keys, group, onLoaded);
     this.#preloads.set(item, preload);
     return preload;
   }

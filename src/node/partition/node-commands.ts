@@ -21,6 +21,7 @@ import {
 import { type Bytes, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
+import { type WantedKey } from "../../ports/preloader.js";
 import { retainReply } from "./retain-reply.js";
 import { Sessions } from "./sessions.js";
 import type { Split } from "./split.js";
@@ -229,7 +230,10 @@ function decodePreparePart(args: Args): DecodedPart {
 }
 
 /** Of a `TXN.PREPARE` or `TXN.APPLY`. Those that it writes are among them. */
-export const checkedKeysOf = (args: Args): Key[] => decodePreparePart(args).checks.map(({ key }) => key);
+export function checkedKeysOf(args: Args): WantedKey[] {
+  const { checks, wantsValues } = decodePreparePart(args);
+  return checks.map(({ key, version }) => ({ key, isHeadEnough: version === ANY_VERSION && !wantsValues }));
+}
 
 /**
  * `FENCED`: not prepared, as nothing more of this generation is. `FULL`: too many wait to be confirmed. `FORGOTTEN`:

@@ -23,9 +23,10 @@ import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import { Args, type CommandSpec, type EventRecorder, type Run } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
+import { type WantedKey } from "../../ports/preloader.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import { replayBytesOf } from "../replay-bytes.js";
 import {
@@ -172,7 +173,7 @@ export class PartitionMachine {
     if (configuration !== undefined) this.#configuration = configuration;
   }
 
-  keysOf(entry: Entry): Key[] {
+  keysOf(entry: Entry): WantedKey[] {
     return keysOfEntry(entry, this.#lookup);
   }
 

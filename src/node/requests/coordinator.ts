@@ -260,7 +260,7 @@ export class Coordinator implements KeyLister {
         cursors: this.#cursors,
         random: () => this.#random.unit(),
         isEventual: false,
-        isCold: () => this.#preloader?.isCold === true,
+        isCold: () => route.keyspace.storage === "disk" && this.#preloader?.isCold === true,
       });
     } catch (error) {
       done(asReply(error));

@@ -154,7 +154,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
       ...options,
       watch: reader.watch,
       threads: new PreloadThreads(options.path),
-      storedKey: ({ group, key }) => this.#stores.get(group)?.keyToPreload(key),
+      storedKey: (wanted) => this.#stores.get(wanted.group)?.keyToPreload(wanted),
     });
     this.#garbage = reader.garbageTrees();
     this.#nextTree = 1 + Math.max(0, ...this.#garbage, ...this.#usedTrees());

@@ -1,6 +1,7 @@
 /** One group on the disk engine. */
 
 import { type Key } from "../../core/bytes.js";
+import { type WantedKey } from "../../ports/preloader.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
 import { EngineGroup } from "../../storage/engine-group.js";
 import { tableNumber } from "../../storage/tables.js";
@@ -23,9 +24,9 @@ export class LmdbGroupStore extends EngineGroup<LmdbTable> {
   }
 
   /** A key of `data` as the environment stores it; undefined when it is at hand. */
-  keyToPreload(key: Key): Key | undefined {
+  keyToPreload(wanted: WantedKey): Key | undefined {
     const table = this.tables[tableNumber("data")];
-    return table.needsTree(key) ? treeKey(table.tree, key) : undefined;
+    return table.needsTree(wanted) ? treeKey(table.tree, wanted.key) : undefined;
   }
 
   /**

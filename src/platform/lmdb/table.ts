@@ -12,9 +12,11 @@
  * that came before it, as in every read-modify-write, has just told. For the others the next count asks, all at
  * once; so in a table that is counted again and again, as monitoring does, few are left to it.
  */
+
 import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
+import { type WantedKey } from "../../ports/preloader.js";
 import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
 import {
   BELOW_ABSENT,
@@ -155,8 +157,9 @@ export class LmdbTable {
   }
 
   /** For who preloads: whether a lookup of the key would search the tree. */
-  needsTree(key: Key): boolean {
+  needsTree({ key, isHeadEnough }: WantedKey): boolean {
     this.#isPreloaded = true;
+    if (isHeadEnough === true && this.#heads.has(key)) return false;
     if (this.#treeCount === 0 || this.#active.cleared || this.#frozen?.cleared === true) return false;
     return (this.#active.has(key) ?? this.#frozen?.has(key) ?? this.#cache.has(key)) === undefined;
   }
@@ -179,8 +182,7 @@ export class LmdbTable {
   /** Begins a write; undefined when the key has yet to be added to the active overlay. */
   #replace(key: Key, sizeBytes: number): StoredValue | undefined {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
-    this.#writes += 1;
-    this.#heads.onWrite(key, sizeBytes);
+    this.#noteWrite(key, sizeBytes);
     if (this.#floor !== "" && key < this.#floor) this.#floor = key;
     return this.#active.replace(key, sizeBytes);
   }
@@ -197,9 +199,14 @@ export class LmdbTable {
 
   /** Begins a delete; false when the key is not in the active overlay. */
   #bury(key: Key): boolean {
-    this.#writes += 1;
-    this.#heads.onWrite(key, 0);
+    this.#noteWrite(key, 0);
     return this.#active.bury(key);
+  }
+
+  #noteWrite(key: Key, sizeBytes: number): void {
+    this.#writes += 1;
+    if (this.#heads.has(key)) this.#noteProbe(key, true);
+    this.#heads.onWrite(key, sizeBytes);
   }
 
   clear(): void {

@@ -111,7 +111,7 @@ export class WideCommands {
         cursors: this.#cursors,
         random: () => this.#host.random.unit(),
         isEventual: true,
-        isCold: () => this.#host.preloader?.isCold === true,
+        isCold: () => route.keyspace.storage === "disk" && this.#host.preloader?.isCold === true,
       });
     } catch (error) {
       done(asReply(error));

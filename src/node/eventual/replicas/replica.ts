@@ -176,7 +176,7 @@ export class EventualReplica implements CommandReplica, Intake {
     this.#preloads = new PreloadWindow({
       preloader: host.preloader,
       group,
-      keysOf: ({ kind, data }) => (kind === "command" ? keysOfBatch(data) : []),
+      keysOf: ({ kind, data }) => (kind === "command" ? keysOfBatch(data).map((key) => ({ key })) : []),
       onLoaded: () => this.#offerTaken(),
     });
     this.state = new EventualState(store, self, isFounder, host.hintsMax);

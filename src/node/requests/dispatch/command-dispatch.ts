@@ -111,14 +111,14 @@ export class CommandDispatch {
     });
   }
 
-  /** Commands that wait for partitions to take over from others. */
+  /** Commands that wait for partitions to take over from others, or for the disk. */
   get pending(): number {
-    return this.#takeovers.pending;
+    return this.#takeovers.pending + this.#preloads.pending;
   }
 
   /** No command waits for the next turn, for room, or for the disk. */
   get isIdle(): boolean {
-    return this.#breaks.count === 0 && !this.#window.hasWaiting && this.#preloads.isEmpty;
+    return this.#breaks.count === 0 && !this.#window.hasWaiting && this.#preloads.pending === 0;
   }
 
   /** The node stops, and its requests are closed next. */

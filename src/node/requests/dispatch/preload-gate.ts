@@ -4,13 +4,19 @@
  * context leave in the order in which they came, while their keys are loaded side by side.
  */
 
-import { allKeysOf } from "../../../commands/plan.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
-import type { Key } from "../../../core/bytes.js";
+import { assert } from "../../../core/assert.js";
 import { listOf } from "../../../core/lists.js";
+import { Queue } from "../../../core/queue.js";
 import type { CancelTimer, Clock } from "../../../ports/clock.js";
-import { type GroupKey, NOTHING_TO_PRELOAD, type Preload, type Preloader } from "../../../ports/preloader.js";
+import {
+  NOTHING_TO_PRELOAD,
+  type Preload,
+  type Preloader,
+  type WantedKey,
+} from "../../../ports/preloader.js";
 import type { Route } from "../../cluster/router.js";
+import { keysOfCommand } from "../../partition/entry-keys.js";
 import { ONCE } from "../../partition/node-commands.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import { groupOfKey } from "../reads/local-reads.js";
@@ -28,7 +34,7 @@ interface Held {
 }
 
 interface Line {
-  readonly held: Held[];
+  readonly held: Queue<Held>;
   /** Set while it waits for the next turn. */
   cancelPause?: CancelTimer | undefined;
 }
@@ -37,25 +43,31 @@ export class PreloadGate {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
   readonly #preloader: Preloader | undefined;
   readonly #lines = new Map<ContextOrder, Line>();
+  #pending = 0;
 
   constructor(clock: Pick<Clock, "after" | "monotonicMs">, preloader: Preloader | undefined) {
     this.#clock = clock;
     this.#preloader = preloader;
   }
 
-  get isEmpty(): boolean {
-    return this.#lines.size === 0;
+  /** Commands that wait. */
+  get pending(): number {
+    return this.#pending;
   }
 
   /** Else no command needs to be shown to it. */
   get isInUse(): boolean {
-    return this.#preloader?.isCold === true || !this.isEmpty;
+    return this.#preloader?.isCold === true || this.#pending > 0;
   }
 
   /** Begins to load the command's keys. */
   preload(order: ContextOrder, spec: CommandSpec, args: Args, route: Route): Preload {
     if (this.#preloader?.isCold !== true || route.keyspace.storage !== "disk") return NOTHING_TO_PRELOAD;
-    const keys = keysOf(spec, args).map((key): GroupKey => ({ group: groupOfKey(key, route), key }));
+    const keys = keysOf(spec, args).map(({ key, isHeadEnough = false }) => ({
+      group: groupOfKey(key, route),
+      key,
+      isHeadEnough: isHeadEnough && route.eventual === undefined,
+    }));
     return this.#preloader.preload(keys, order, () => this.#release(order));
   }
 
@@ -65,8 +77,9 @@ export class PreloadGate {
 
   /** Of a command that must wait. */
   hold(order: ContextOrder, preload: Preload, sizeBytes: number, goOn: () => void): void {
-    const line = this.#lines.get(order) ?? { held: [] };
+    const line = this.#lines.get(order) ?? { held: new Queue() };
     const countedBytes = Math.max(sizeBytes, COUNTED_BYTES_MIN);
+    this.#pending += 1;
     order.keep(countedBytes);
     line.held.push({ preload, countedBytes, goOn });
     this.#lines.set(order, line);
@@ -84,7 +97,7 @@ export class PreloadGate {
     const line = this.#lines.get(order);
     if (line === undefined || line.cancelPause !== undefined) return;
     const endMs = this.#clock.monotonicMs() + SLICE_MS;
-    while (line.held.at(0)?.preload.isDone === true) {
+    while (line.held.peek()?.preload.isDone === true) {
       if (this.#clock.monotonicMs() > endMs) {
         this.#pause(order, line);
         return;
@@ -101,19 +114,20 @@ export class PreloadGate {
   }
 
   #releaseFirst(order: ContextOrder, { held }: Line): void {
-    const [{ countedBytes, goOn }] = held;
-    held.shift();
+    const first = held.shift();
+    assert(first !== undefined, "a line has a command");
+    this.#pending -= 1;
     if (held.length === 0) this.#lines.delete(order);
-    order.letGo(countedBytes);
-    goOn();
+    order.letGo(first.countedBytes);
+    first.goOn();
   }
 }
 
 /** Of a query, all that its paths may mean. */
-function keysOf(spec: CommandSpec, args: Args): Key[] {
-  if (spec.routing !== "query") return allKeysOf(spec.opcode === ONCE.opcode ? ONCE : spec, args);
+function keysOf(spec: CommandSpec, args: Args): WantedKey[] {
+  if (spec.routing !== "query") return keysOfCommand(spec.opcode === ONCE.opcode ? ONCE : spec, args);
   const paths = pathsOf(spec, args);
   return listOf(paths.count, (path) => paths.candidatesAt(path)).flatMap((candidates) =>
-    listOf(candidates.count, (meaning) => candidates.keyAt(meaning)),
+    listOf(candidates.count, (meaning) => ({ key: candidates.keyAt(meaning) })),
   );
 }

@@ -1,12 +1,13 @@
 /**
  * Tells whether the store is *cold*: its lookups wait for the disk. Nobody can ask that of a page, so it goes by the counters of
- * the process. Page faults make a store cold. They end once pages are preloaded; so it stays cold while anything is read.
+ * the process. Page faults make a store cold. They end once pages are preloaded; so it stays cold while its reads are
+ * slow, and the process reads from a disk. Either alone may have other reasons.
  *
  * Time does not count: a store that nobody asks gets no warmer.
  */
 import { freemem } from "node:os";
 import { availableBytes } from "../../memory.js";
-import type { ReadableFile } from "./data-file.js";
+import type { DataFile } from "./data-file.js";
 
 /** What is left out goes by the system. */
 export interface CacheSizes {
@@ -37,17 +38,20 @@ const LOOKUPS_A_WINDOW = 4_096;
 const MISSES_MIN = 16;
 const PAGE_BYTES = 4_096;
 
+type WatchedFile = Pick<DataFile, "sizeBytes" | "takeSlowReads">;
+
 export class CacheWatch {
-  readonly #file: Pick<ReadableFile, "sizeBytes">;
+  readonly #file: WatchedFile;
   readonly #sizes: CacheSizes;
   readonly #counters: () => Counters;
   #state: "warm" | "warming" | "beyond memory" = "warm";
   /** In this window, and the counters at its start. */
   #lookups = 0;
+  #slowReads = 0;
   #before: Counters;
 
   /** It begins cold: the machine may have just been started. */
-  constructor(file: Pick<ReadableFile, "sizeBytes">, sizes: CacheSizes = {}, counters = processCounters) {
+  constructor(file: WatchedFile, sizes: CacheSizes = {}, counters = processCounters) {
     this.#file = file;
     this.#sizes = sizes;
     this.#counters = counters;
@@ -69,13 +73,20 @@ export class CacheWatch {
     if (this.#lookups % LOOKUPS_A_LOOK === 0) this.#look();
   }
 
+  /** Of other threads. */
+  noteSlowReads(count: number): void {
+    this.#slowReads += count;
+  }
+
   #look(): void {
+    this.#slowReads += this.#file.takeSlowReads();
     const now = this.#counters();
     const faults = now.majorFaults - this.#before.majorFaults;
-    const pages = this.isCold ? (now.readBytes - this.#before.readBytes) / PAGE_BYTES : 0;
-    const hasMissed = Math.max(faults, pages) >= MISSES_MIN;
+    const pages = (now.readBytes - this.#before.readBytes) / PAGE_BYTES;
+    const hasMissed = Math.max(faults, Math.min(pages, this.#slowReads)) >= MISSES_MIN;
     if (this.#lookups < LOOKUPS_A_WINDOW && (this.isCold || !hasMissed)) return;
     this.#lookups = 0;
+    this.#slowReads = 0;
     this.#before = now;
     this.#judge(hasMissed);
   }

@@ -5,7 +5,6 @@ import { allocOwnBytes, type Bytes } from "../../../core/bytes.js";
 import { DATA_FILE } from "../environment.js";
 
 export interface ReadableFile {
-  readonly sizeBytes: number;
   /** What lies beyond the file's end is left as it was. */
   read(target: Bytes, positionBytes: number): void;
 }
@@ -18,6 +17,8 @@ export class DataFile implements ReadableFile {
   /** After a short read that came from the disk, its surroundings are read as well. */
   readsAround = false;
   readonly #descriptor: number;
+  #isClosed = false;
+  #slowReads = 0;
   #around: Bytes | undefined;
 
   /** `path`: of the environment. */
@@ -32,13 +33,22 @@ export class DataFile implements ReadableFile {
   read(target: Bytes, positionBytes: number): void {
     const beganMs = performance.now();
     readSync(this.#descriptor, target, 0, target.length, positionBytes);
-    if (!this.readsAround || target.length >= AROUND_BYTES || performance.now() - beganMs < CACHED_MS_MAX)
-      return;
+    if (performance.now() - beganMs < CACHED_MS_MAX) return;
+    this.#slowReads += 1;
+    if (!this.readsAround || target.length >= AROUND_BYTES) return;
     this.#around ??= allocOwnBytes(AROUND_BYTES);
     readSync(this.#descriptor, this.#around, 0, AROUND_BYTES, positionBytes - (positionBytes % AROUND_BYTES));
   }
 
+  /** Those since the last call that may have come from the disk. */
+  takeSlowReads(): number {
+    const count = this.#slowReads;
+    this.#slowReads = 0;
+    return count;
+  }
+
   close(): void {
-    closeSync(this.#descriptor);
+    if (!this.#isClosed) closeSync(this.#descriptor);
+    this.#isClosed = true;
   }
 }

@@ -1,15 +1,23 @@
-/** Keys that wait to be preloaded. Owners take turns key by key, so one `GET` does not wait for another's `MGET`. */
+/** Hands the keys that are to be preloaded to threads, in jobs of a few milliseconds. */
+
 import type { Key } from "../../../core/bytes.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
-import { type GroupKey, NOTHING_TO_PRELOAD, type Preload, type Preloader } from "../../../ports/preloader.js";
+import {
+  type GroupKey,
+  NOTHING_TO_PRELOAD,
+  type Preload,
+  type Preloader,
+  type PreloadOwner,
+} from "../../../ports/preloader.js";
 import type { CacheWatch } from "./cache-watch.js";
-import type { PreloadThreads } from "./preload-threads.js";
+import type { JobResult, PreloadThreads } from "./preload-threads.js";
+import { WaitingKeys } from "./waiting-keys.js";
 
 export interface PreloadParts {
   readonly clock: Pick<Clock, "atTurnEnd" | "monotonicMs">;
   readonly logger: Logger;
-  readonly watch: Pick<CacheWatch, "isCold" | "isBeyondMemory" | "noteLookup">;
+  readonly watch: Pick<CacheWatch, "isCold" | "isBeyondMemory" | "noteLookup" | "noteSlowReads">;
   readonly threads: Pick<PreloadThreads, "run" | "close">;
   /** As the environment stores it; undefined when a lookup would not come so far. */
   storedKey(key: GroupKey): Key | undefined;
@@ -25,33 +33,21 @@ const JOB_KEYS_MAX = 256;
 const RECENT_MS = 1_000;
 const PAUSE_AFTER_FAILURE_MS = 60_000;
 
-class Request implements Preload {
-  /** Of its keys: given to a thread, and back from there. */
-  taken = 0;
-  loaded = 0;
-  readonly keys: readonly Key[];
+interface Request {
+  isDone: boolean;
+  keysLeft: number;
   readonly onDone: () => void;
-
-  constructor(keys: readonly Key[], onDone: () => void) {
-    this.keys = keys;
-    this.onDone = onDone;
-  }
-
-  get isDone(): boolean {
-    return this.loaded === this.keys.length;
-  }
 }
 
-interface Job {
-  readonly keys: readonly Key[];
-  /** That of each key. */
-  readonly requests: readonly Request[];
+interface Item {
+  readonly key: Key;
+  readonly owner: PreloadOwner;
+  readonly request: Request;
 }
 
 export class PreloadQueue implements Preloader {
   readonly #parts: PreloadParts;
-  /** The owner at the front is next. */
-  readonly #waiting = new Map<object, Request[]>();
+  readonly #waiting = new WaitingKeys<Item>();
   readonly #recent = new Set<Key>();
   #recentUntilMs = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -68,25 +64,22 @@ export class PreloadQueue implements Preloader {
     return this.#parts.watch.isCold;
   }
 
-  preload(asked: readonly GroupKey[], owner: object, onDone: () => void): Preload {
+  preload(asked: readonly GroupKey[], owner: PreloadOwner, onDone: () => void): Preload {
     const keys = this.#mayRun ? this.#lacking(asked) : [];
     if (keys.length === 0) return NOTHING_TO_PRELOAD;
-    if (this.#waiting.size === 0) this.#parts.clock.atTurnEnd(() => this.#startJobs());
-    const request = new Request(keys, onDone);
-    const requests = this.#waiting.get(owner) ?? [];
-    requests.push(request);
-    this.#waiting.set(owner, requests);
+    if (this.#waiting.isEmpty) this.#parts.clock.atTurnEnd(() => this.#startJobs());
+    const request = { isDone: false, keysLeft: keys.length, onDone };
+    for (const key of keys) this.#waiting.add({ key, owner, request });
     return request;
   }
 
   close(): Promise<void> {
     this.#isClosed = true;
-    this.#waiting.clear();
     return this.#parts.threads.close();
   }
 
   get #mayRun(): boolean {
-    return !this.#isClosed && this.#parts.clock.monotonicMs() >= this.#pausedUntilMs;
+    return this.isCold && !this.#isClosed && this.#parts.clock.monotonicMs() >= this.#pausedUntilMs;
   }
 
   #lacking(asked: readonly GroupKey[]): Key[] {
@@ -104,52 +97,44 @@ export class PreloadQueue implements Preloader {
   }
 
   #startJobs(): void {
-    const jobsMax = this.#keyMs > CACHED_KEY_MS ? JOBS_MAX : 1;
-    while (this.#waiting.size > 0 && this.#jobs < jobsMax) this.#startJob();
-  }
-
-  #startJob(): void {
+    if (this.#isClosed) return;
+    if (!this.#mayRun) finish(this.#waiting.take(Number.POSITIVE_INFINITY));
     const { threads, watch } = this.#parts;
-    const job = this.#take(Math.min(JOB_MS / this.#keyMs, JOB_KEYS_MAX));
-    this.#jobs += 1;
-    threads.run({ keys: job.keys, readsAround: !watch.isBeyondMemory }, (outcome) => {
-      this.#jobs -= 1;
-      if (this.#isClosed) return;
-      if (typeof outcome === "number") this.#keyMs = Math.max(outcome / job.keys.length, this.#keyMs / 2);
-      else this.#giveUp(outcome);
-      this.#startJobs();
-      this.#finish(job);
-    });
-  }
-
-  #giveUp(error: Error): void {
-    const { clock, logger } = this.#parts;
-    this.#pausedUntilMs = clock.monotonicMs() + PAUSE_AFTER_FAILURE_MS;
-    logger.warn("keys cannot be preloaded: all clients wait for reads of the disk", { error: String(error) });
-    this.#finish(this.#take(Number.POSITIVE_INFINITY));
-  }
-
-  #finish({ keys, requests }: Job): void {
-    for (const key of keys) this.#recent.add(key);
-    for (const request of requests) {
-      this.#parts.watch.noteLookup();
-      request.loaded += 1;
-      if (request.isDone) request.onDone();
+    const jobsMax = this.#keyMs > CACHED_KEY_MS ? JOBS_MAX : 1;
+    for (; !this.#waiting.isEmpty && this.#jobs < jobsMax; this.#jobs += 1) {
+      const items = this.#waiting.take(Math.min(JOB_MS / this.#keyMs, JOB_KEYS_MAX));
+      const job = { keys: items.map(({ key }) => key), readsAround: !watch.isBeyondMemory };
+      threads.run(job, (result) => this.#onJobEnd(items, result));
     }
   }
 
-  #take(countMax: number): Job {
-    const keys: Key[] = [];
-    const requests: Request[] = [];
-    for (const [owner, own] of this.#waiting) {
-      const [request] = own;
-      requests.push(request);
-      keys.push(request.keys[request.taken++]);
-      if (request.taken === request.keys.length) own.shift();
-      this.#waiting.delete(owner);
-      if (own.length > 0) this.#waiting.set(owner, own);
-      if (keys.length >= countMax) break;
+  #onJobEnd(items: Item[], result: JobResult | Error): void {
+    if (this.#isClosed) return;
+    const { watch, clock, logger } = this.#parts;
+    this.#jobs -= 1;
+    if ("tookMs" in result) {
+      this.#keyMs = Math.max(result.tookMs / result.keys, this.#keyMs / 2);
+      this.#waiting.putBack(items.splice(result.keys));
+      watch.noteSlowReads(result.slowReads);
+    } else {
+      this.#pausedUntilMs = clock.monotonicMs() + PAUSE_AFTER_FAILURE_MS;
+      logger.warn("keys cannot be preloaded: all clients wait for reads of the disk", {
+        error: String(result),
+      });
     }
-    return { keys, requests };
+    for (const { key } of items) {
+      this.#recent.add(key);
+      watch.noteLookup();
+    }
+    this.#startJobs();
+    finish(items);
+  }
+}
+
+function finish(items: readonly Item[]): void {
+  for (const { request } of items) {
+    request.keysLeft -= 1;
+    request.isDone = request.keysLeft === 0;
+    if (request.isDone) request.onDone();
   }
 }

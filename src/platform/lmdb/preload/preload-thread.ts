@@ -2,21 +2,25 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../../core/assert.js";
 import { DataFile } from "./data-file.js";
-import type { PreloadJob } from "./preload-threads.js";
+import type { JobResult, PreloadJob } from "./preload-threads.js";
 import { TreeWalk } from "./tree-walk.js";
+
+/** Then the rest of a job is handed back: its values may be large. */
+const JOB_MS_MAX = 10;
 
 const port = parentPort;
 assert(port !== null, "keys are preloaded in a worker thread");
 const file = new DataFile(workerData as string);
 const walk = new TreeWalk(file);
 
-/** Returns how long it took. */
-function run({ keys, readsAround }: PreloadJob): number {
+function run({ keys, readsAround }: PreloadJob): JobResult {
   const beganMs = performance.now();
   file.readsAround = readsAround;
   walk.refresh();
-  for (const key of keys) walk.readKey(key);
-  return performance.now() - beganMs;
+  let done = 0;
+  do walk.readKey(keys[done++]);
+  while (done < keys.length && performance.now() - beganMs < JOB_MS_MAX);
+  return { keys: done, tookMs: performance.now() - beganMs, slowReads: file.takeSlowReads() };
 }
 
 // Node.js closes the files of a thread that ends.

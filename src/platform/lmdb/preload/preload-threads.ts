@@ -12,8 +12,14 @@ export interface PreloadJob {
   readonly readsAround: boolean;
 }
 
-/** How long a job took in its thread, in milliseconds; or why it failed. */
-export type JobEnd = (outcome: number | Error) => void;
+export interface JobResult {
+  /** So many of the first were loaded, at least one. */
+  readonly keys: number;
+  readonly tookMs: number;
+  readonly slowReads: number;
+}
+
+export type JobEnd = (result: JobResult | Error) => void;
 
 const YOUNG_GENERATION_MB = 2;
 const IDLE_MS = 60_000;
@@ -52,14 +58,15 @@ export class PreloadThreads {
       execArgv: [],
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
-    worker.on("message", (tookMs: number) => {
+    worker.on("message", (result: JobResult) => {
       const onEnd = this.#forget(worker);
       if (onEnd === undefined) return;
       const timer = setTimeout(() => this.#retire(worker), IDLE_MS);
       this.#idle.set(worker, timer);
-      onEnd(tookMs);
+      onEnd(result);
     });
     worker.on("error", (error) => this.#forget(worker)?.(error));
+    worker.on("exit", (status) => this.#forget(worker)?.(new Error(`a thread ended with status ${status}`)));
     return worker;
   }
 

@@ -3,10 +3,11 @@ import { test } from "node:test";
 import { CacheWatch } from "../../../../src/platform/lmdb/preload/cache-watch.js";
 
 function watched(sizeBytes: number) {
-  const file = { sizeBytes };
+  const file = { sizeBytes, takeSlowReads: () => 0 };
   const counters = { majorFaults: 0, readBytes: 0 };
   const watch = new CacheWatch(file, { fileBytesMin: 10, roomBytes: 100 }, () => ({ ...counters }));
-  const isColdAfter = (lookups: number, { faults = 0, pages = 0 } = {}): boolean => {
+  const isColdAfter = (lookups: number, { faults = 0, pages = 0, slowReads = 0 } = {}): boolean => {
+    watch.noteSlowReads(slowReads);
     counters.majorFaults += faults;
     counters.readBytes += 4_096 * pages;
     for (let i = 0; i < lookups; i += 1) watch.noteLookup();
@@ -15,12 +16,18 @@ function watched(sizeBytes: number) {
   return { file, watch, isColdAfter };
 }
 
-test("a store begins cold, and stays so for as long as the disk is read", () => {
-  const { isColdAfter } = watched(50);
-  assert.deepEqual(
-    [isColdAfter(0), isColdAfter(4_096, { pages: 16 }), isColdAfter(4_096, { pages: 15 })],
-    [true, true, false],
-  );
+test("a store begins cold, and stays so for as long as its own reads come from the disk", () => {
+  for (const quiet of [
+    { pages: 15, slowReads: 1_000 },
+    { pages: 1_000, slowReads: 15 },
+  ]) {
+    const { isColdAfter } = watched(50);
+    const busy = { pages: 16, slowReads: 16 };
+    assert.deepEqual(
+      [isColdAfter(0), isColdAfter(4_096, busy), isColdAfter(4_096, quiet)],
+      [true, true, false],
+    );
+  }
 });
 
 test("page faults make it cold soon; rare ones and other reads do not", () => {

@@ -4,7 +4,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { groupId } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { PreloadQueue } from "../../../../src/platform/lmdb/preload/preload-queue.js";
-import { PreloadThreads } from "../../../../src/platform/lmdb/preload/preload-threads.js";
+import { type JobEnd, PreloadThreads } from "../../../../src/platform/lmdb/preload/preload-threads.js";
+import { type PreloadOwner } from "../../../../src/ports/preloader.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
@@ -14,11 +15,17 @@ const MANY = listOf(2_000, String);
 
 function newQueue(threads?: PreloadThreads) {
   const [clock, logger] = [new HandClock(), new LogRecorder()];
-  const jobs: { keys: readonly string[]; end(tookMs: number): void }[] = [];
+  const jobs: { keys: readonly string[]; end: JobEnd }[] = [];
+  const watch = {
+    isCold: true,
+    isBeyondMemory: true,
+    noteLookup: () => undefined,
+    noteSlowReads: () => undefined,
+  };
   const queue = new PreloadQueue({
     clock,
     logger,
-    watch: { isCold: true, isBeyondMemory: true, noteLookup: () => undefined },
+    watch,
     storedKey: ({ key }) => (key === "at hand" ? undefined : key),
     threads: threads ?? {
       run: ({ keys }, end) => jobs.push({ keys, end }),
@@ -27,18 +34,21 @@ function newQueue(threads?: PreloadThreads) {
   });
   /** Of each request, its first key. */
   const done: string[] = [];
-  const ask = (keys: readonly string[]) =>
+  const ask = (keys: readonly string[], owner: PreloadOwner = {}) =>
     queue.preload(
       keys.map((key) => ({ group: groupId(1), key })),
-      {},
+      owner,
       () => done.push(keys[0]),
     );
-  const endJobs = async (keyMs: number): Promise<void> => {
+  const endJobs = async (keyMs: number, keysMax = 256): Promise<void> => {
     await nextTurn();
-    for (const job of jobs.splice(0)) job.end(keyMs * job.keys.length);
+    for (const job of jobs.splice(0)) {
+      const keys = Math.min(job.keys.length, keysMax);
+      job.end({ keys, tookMs: keyMs * keys, slowReads: 0 });
+    }
     await nextTurn();
   };
-  return { queue, clock, logger, jobs, done, ask, endJobs };
+  return { queue, watch, clock, logger, jobs, done, ask, endJobs };
 }
 
 test("cached keys go in one long job at a time, and those on the disk in four short ones", async () => {
@@ -59,6 +69,33 @@ test("one key passes the thousands of another, and each is told once", async () 
   assert.deepEqual(done, ["one"]);
   while (!long.isDone) await endJobs(1);
   assert.deepEqual(done, ["one", "0"]);
+});
+
+test("a replica's entry does not wait for hundreds of clients, nor they for all of it", async () => {
+  const { ask, endJobs, done } = newQueue();
+  for (const key of MANY) ask([`client ${key}`]);
+  const entry = ask(MANY.slice(0, 600), groupId(1));
+  while (!entry.isDone) await endJobs(1);
+  assert.equal(done.indexOf("0"), 199);
+});
+
+test("what a job has left is next", async () => {
+  const { ask, endJobs, jobs } = newQueue();
+  ask(MANY);
+  await endJobs(10, 1);
+  assert.deepEqual(
+    jobs.map(({ keys }) => keys.join()),
+    ["1", "2", "3", "4"],
+  );
+});
+
+test("all go on once the store is warm", async () => {
+  const { ask, endJobs, watch } = newQueue();
+  const long = ask(MANY);
+  await endJobs(1);
+  watch.isCold = false;
+  await endJobs(1);
+  assert.equal(long.isDone, true);
 });
 
 test("nothing waits for a key that is at hand, or was loaded a moment ago", async () => {

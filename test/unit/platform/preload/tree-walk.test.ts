@@ -41,7 +41,6 @@ const FILE = commit(KEYS);
 function walkOver(file: () => Buffer) {
   const reads: Buffer[] = [];
   const walk = new TreeWalk({
-    sizeBytes: file().length,
     read(target, at) {
       const read = file().subarray(at, at + target.length);
       reads.push(read);

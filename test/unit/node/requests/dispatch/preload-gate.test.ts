@@ -21,7 +21,7 @@ class HandPreloader implements Preloader {
   readonly asked = new Set<string>();
   readonly #ends: (() => void)[] = [];
 
-  preload(keys: readonly GroupKey[], _owner: object, onDone: () => void): Preload {
+  preload(keys: readonly GroupKey[], _owner: unknown, onDone: () => void): Preload {
     const lacking = keys.filter(({ key }) => key.startsWith("cold"));
     if (lacking.length === 0) return NOTHING_TO_PRELOAD;
     for (const { key } of lacking) this.asked.add(key);
@@ -84,6 +84,7 @@ test("they keep it when the store turns warm in between, and count towards what 
     );
     disk.isCold = false;
   }
+  assert.equal(cluster.nodes[0].node?.pendingRequests, 128);
   assert.equal(context.order?.keptBytes, 4 * 1024 * 1024);
   disk.loadAll();
   await pass(cluster, 1_000);
