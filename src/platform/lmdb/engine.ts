@@ -227,8 +227,8 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   async close(): Promise<void> {
     this.#closing = true;
-    await this.preloader.close();
     await this.#writer.hurryFor(this.#exclusive.idle().then(() => this.#collecting));
+    await this.preloader.close();
     await this.#writer.close();
     await this.#reader.close();
   }
