@@ -51,6 +51,8 @@ export function parseRespError(line: string): MinikeyError {
   const space = line.indexOf(" ");
   const word = space < 0 ? line : line.slice(0, space);
   const text = space < 0 ? line : line.slice(space + 1);
+  // So a numbered write is refused.
+  if (word === "OVERLOADED" && text.startsWith("OOM ")) return parseRespError(text);
   const byWord = CODE_BY_WORD.get(word);
   if (byWord !== undefined) return new MinikeyError(byWord, text);
   // A word that is no code of ours, such as `NOSCRIPT`, stays visible.

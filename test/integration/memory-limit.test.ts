@@ -1,8 +1,10 @@
 /** A real node that is told of 16 MiB of memory, with keyspaces in memory that fill it. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Redis } from "ioredis";
+import { parseRespError } from "../../src/client/resp-errors.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { runMinikey } from "../support/run-minikey.js";
 import { waitFor } from "../support/wait.js";
@@ -68,6 +70,9 @@ test("it refuses HTTP, and a load and a restore end with the reason", async () =
       body: "1",
     });
     assert.equal(put.status, 507);
+    const numbered = await redis.call("ONCE", "me", 1, "INCR", "a").catch((error: Error) => error.message);
+    assert.match(String(numbered), /^OVERLOADED OOM /);
+    assert.equal(parseRespError(String(numbered)).code, "OUT_OF_MEMORY");
     const lines = '{"key":"a","value":1}\n{"key":"b","value":2}\n';
     for (const { status, err } of [
       await runMinikey(["load", "-", "--keyspace", "fast", ...connect], lines),

@@ -82,7 +82,9 @@ export class MemoryLimit {
   refusalOf(spec: CommandSpec, args: Args, keyspace: Keyspace): MinikeyError | undefined {
     const refusal = this.refusalIn(keyspace);
     try {
-      return refusal !== undefined && mayAddData(spec, args) ? refusal : undefined;
+      if (refusal === undefined || !mayAddData(spec, args)) return undefined;
+      // It may be a repeat. The library of 0.1.0 would take an unknown word for the outcome of all its attempts.
+      return spec.opcode === ONCE.opcode ? new MinikeyError("OVERLOADED", `OOM ${refusal.message}`) : refusal;
     } catch (error) {
       return asReply(error);
     }

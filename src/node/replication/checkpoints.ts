@@ -23,10 +23,12 @@ const LOG_BYTES_MAX = 192 * 1024 * 1024;
 const CHECKPOINT_PERIOD_MS = 60_000;
 /**
  * The memory engine writes each changed group anew. A large one is saved apart from the disk engine, by bounds that grow with its
- * size and never by the clock, as Redis rewrites its append-only file. So saving costs a bounded multiple of what is written.
+ * size, as Redis rewrites its append-only file.
  */
 const LARGE_MEMORY_BYTES = 64 * 1024 * 1024;
 const MEMORY_WRITTEN_PART = 1 / 2;
+/** It has one period for each so many. Only the clock bounds the replay of commands that take long and write little. */
+const MEMORY_BYTES_A_PERIOD = 256 * 1024 * 1024;
 /** Of the memory engine's limit: the entries that a restart loads must fit beside a full one. */
 const REPLAY_PART_OF_LIMIT = 1 / 8;
 /** … and into V8's heap, when they are tiny. */
@@ -78,7 +80,8 @@ export class Checkpoints {
   #logBytesLeft = 0;
   /** What each had written when it began. */
   readonly #writtenBefore = new WeakMap<GroupReplica, number>();
-  /** The same two, of the last checkpoint of the memory engine. */
+  /** The same three, of the last checkpoint of the memory engine. */
+  #lastOfMemoryMs: number;
   #logBytesLeftByMemory = 0;
   readonly #workBefore = new WeakMap<AppliedWork, AppliedWork>();
   /** A large memory engine, beside `#running`. */
@@ -92,6 +95,7 @@ export class Checkpoints {
     this.#unsavedBytesMax = unsavedBytesMax;
     this.#replayBytesMax = Math.min(REPLAY_BYTES_MAX, REPLAY_PART_OF_LIMIT * memoryBytesMax);
     this.#lastMs = parts.clock.monotonicMs();
+    this.#lastOfMemoryMs = this.#lastMs;
   }
 
   /** As of the last look. */
@@ -126,10 +130,11 @@ export class Checkpoints {
   }
 
   #isLargeMemoryDue(): boolean {
-    const { memoryEngine, groups } = this.#parts;
+    const { memoryEngine, groups, clock } = this.#parts;
     const heldBytes = memoryEngine.memoryBytes();
     const partBytes = MEMORY_WRITTEN_PART * heldBytes;
     const logBytesMax = Math.max(LOG_BYTES_MAX, heldBytes);
+    const periodMs = CHECKPOINT_PERIOD_MS * Math.max(1, heldBytes / MEMORY_BYTES_A_PERIOD);
     let replayBytes = 0;
     let writtenBytes = 0;
     for (const machine of this.#machinesInMemory()) {
@@ -139,6 +144,7 @@ export class Checkpoints {
     }
     return (
       memoryEngine.uncheckpointedBytes() >= partBytes ||
+      (replayBytes > 0 && clock.monotonicMs() - this.#lastOfMemoryMs > periodMs) ||
       replayBytes > Math.max(LOG_BYTES_MAX, Math.min(partBytes, this.#replayBytesMax)) ||
       writtenBytes > Math.max(WRITTEN_BYTES_MAX, heldBytes) ||
       // One unsaved entry keeps all later segments, whoever fills them.
@@ -197,6 +203,7 @@ export class Checkpoints {
   }
 
   #saveMemory(): Promise<void> {
+    this.#lastOfMemoryMs = this.#parts.clock.monotonicMs();
     for (const machine of this.#machinesInMemory()) {
       this.#workBefore.set(machine, {
         replayBytes: machine.replayBytes,

@@ -33,7 +33,7 @@ import { MemoryTable, TrieEntries, TrieMemory } from "./memory-table.js";
 import { SnapshotStore } from "./snapshot-store.js";
 import type { Trie, TrieVersion } from "./trie.js";
 
-/** Free slots count as room for only an eighth of all pages: they serve no records of other sizes. */
+/** Towards the end of the arena, free slots count as room for only an eighth of all pages: they serve no records of other sizes. */
 const PAGES_TAKEN_PART_MIN = 7 / 8;
 
 export interface MemoryEngineOptions {
@@ -129,7 +129,7 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
   fullness(bytesMax: number): number {
     const { arena, leaves } = this.#memory;
     const arenaBytes = Math.max(arena.usedBytes, PAGES_TAKEN_PART_MIN * arena.reservedBytes);
-    return Math.max(arenaBytes / ARENA_FULL_BYTES, (arenaBytes + leaves.outsideBytes) / bytesMax);
+    return Math.max(arenaBytes / ARENA_FULL_BYTES, (arena.usedBytes + leaves.outsideBytes) / bytesMax);
   }
 
   close(): Promise<void> {

@@ -49,7 +49,8 @@ test("a command goes by what it does, also where its flags do not tell", async (
   await outcome("JSON.SET j $ [1,2]");
   await outcome("XGROUP CREATE s g $ MKSTREAM");
   await setFullness(0, 1);
-  for (const line of ["ONCE me 1 SET a 1", "XGROUP create t g $ MKSTREAM", "RPUSH l 1"]) {
+  assert.equal(await outcome("ONCE me 1 SET a 1"), "OVERLOADED");
+  for (const line of ["XGROUP create t g $ MKSTREAM", "RPUSH l 1"]) {
     assert.equal(await outcome(line), "OUT_OF_MEMORY", line);
   }
   for (const line of [

@@ -103,6 +103,8 @@ for (const [what, load, counts] of [
   ["or 1 GiB", { held: 10_000, replay: 100 }, [1, 1]],
   ["a small one is saved after a minute", { held: 64, memory: 1, stepMs: 11_000 }, [2, 2]],
   ["beside a large one only the disk engine is", { held: 900, disk: 1, memory: 1, stepMs: 11_000 }, [2, 0]],
+  ["a large one has a minute for each 256 MiB", { held: 1_024, replay: 0.001, stepMs: 61_000 }, [3, 3]],
+  ["unless nothing was asked of it", { held: 1_024, stepMs: 61_000 }, [0, 0]],
   ["the disk engine does not wait for it", { held: 200, disk: 33, memory: 100, isStalled: true }, [12, 1]],
 ] as const) {
   test(what, async (t) => assert.deepEqual(await countCheckpoints(t, load), counts));

@@ -13,7 +13,7 @@ for (const [what, { used, reserved, outside, limit }, isFull] of [
   ["large values count", { used: 1, reserved: 1, outside: 7, limit: 8 }, true],
   ["but not for the arena's limit", { used: 1, reserved: 1, outside: 40, limit: 48 }, false],
   ["which holds with any memory", { used: 13, reserved: 13, outside: 0, limit: 48 }, true],
-  ["free slots are room", { used: 7, reserved: 8, outside: 0, limit: 8 }, false],
+  ["free slots are room", { used: 7, reserved: 12, outside: 0, limit: 8 }, false],
   ["until the pages run out", { used: 1, reserved: 15, outside: 0, limit: 48 }, true],
 ] as const) {
   test(`how full the engine is: ${what}`, async (t) => {
