@@ -31,6 +31,8 @@ const JOB_MS = 4;
 const JOB_KEYS_MAX = 256;
 /** A write is preloaded where it is asked, and a moment later before it is applied. */
 const RECENT_MS = 1_000;
+/** So many keys that are at hand cost as much as one that goes to a thread. Else a store with only such would stay cold. */
+const AT_HAND_A_LOOKUP = 16;
 const PAUSE_AFTER_FAILURE_MS = 60_000;
 
 interface Request {
@@ -51,6 +53,7 @@ export class PreloadQueue implements Preloader {
   readonly #recent = new Set<Key>();
   #recentUntilMs = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #atHand = 0;
   #jobs = 0;
   /** It rises at once and falls by halves. */
   #keyMs = CACHED_KEY_MS;
@@ -92,6 +95,7 @@ export class PreloadQueue implements Preloader {
     for (const one of asked) {
       const key = this.#parts.storedKey(one);
       if (key !== undefined && !this.#recent.has(key)) keys.push(key);
+      else if (++this.#atHand % AT_HAND_A_LOOKUP === 0) this.#parts.watch.noteLookup();
     }
     return keys;
   }

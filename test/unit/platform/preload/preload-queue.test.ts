@@ -98,6 +98,13 @@ test("all go on once the store is warm", async () => {
   assert.equal(long.isDone, true);
 });
 
+test("keys at hand count towards a warm store, too", (t) => {
+  const { ask, watch } = newQueue();
+  const lookups = t.mock.method(watch, "noteLookup").mock;
+  ask(listOf(160, () => "at hand"));
+  assert.equal(lookups.callCount(), 10);
+});
+
 test("nothing waits for a key that is at hand, or was loaded a moment ago", async () => {
   const { ask, endJobs, clock } = newQueue();
   assert.deepEqual([ask(["at hand"]).isDone, ask(["k"]).isDone], [true, false]);
