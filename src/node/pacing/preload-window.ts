@@ -36,7 +36,9 @@ export class PreloadWindow<Item extends object> {
 
   #begin(item: Item, preloader: Preloader): Preload {
     const { group, onLoaded } = this.#parts;
-    const keys = this.#parts.keysOf(item).map((wanted) => ({ group, ...wanted }));
+    const keys = this.#parts
+      .keysOf(item)
+      .map(({ key, isHeadEnough = false }) => ({ group, key, isHeadEnough }));
     const preload = preloader.preload(keys, group, onLoaded);
     this.#preloads.set(item, preload);
     return preload;

@@ -27,7 +27,7 @@ const CHECKPOINT_PERIOD_MS = 60_000;
  */
 const LARGE_MEMORY_BYTES = 64 * 1024 * 1024;
 const MEMORY_WRITTEN_PART = 1 / 2;
-/** It has one period for each so many. Only the clock bounds the replay of commands that take long and write little. */
+/** A large one has one period for so many bytes that it holds. Only the clock bounds the replay of commands that take long and write little. */
 const MEMORY_BYTES_A_PERIOD = 256 * 1024 * 1024;
 /** Of the memory engine's limit: the entries that a restart loads must fit beside a full one. */
 const REPLAY_PART_OF_LIMIT = 1 / 8;
