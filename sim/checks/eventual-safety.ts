@@ -259,6 +259,7 @@ export class EventualSafety {
 
   /** What is new in what a node is about to log is its own: nobody else's leaves before it is durable. */
   #checkDominance(node: NodeId, group: GroupId, seen: Seen, key: string, record: EventualRecord): void {
+    this.lookBack();
     const { store, storedMs } = seen.diskOf(node);
     // Commands that were carried out while the log was writing have not seen what was merged when it came back,
     // and are logged some turns later.
