@@ -28,7 +28,7 @@ export interface SimClusterOptions {
   readonly logBytesKept?: number;
   readonly missedBytesMax?: number;
   readonly snapshotLogBytesMax?: number;
-  /** Default: stores are cold at times in one life of eleven. */
+  /** Default: stores are cold at times in two lives of 33. */
   readonly preloaderOf?: (id: string) => Preloader | undefined;
   readonly valueBytesMax?: number;
   /** Default: twice what asks for a checkpoint. */

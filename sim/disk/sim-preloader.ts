@@ -12,9 +12,9 @@ const DELAYS_MS = [0, 0, 0.1, 0.5, 0.5, 2, 8];
 /** One such time in four is warm. */
 const PHASE_MS = 300;
 
-/** For one life of eleven. */
+/** For two lives of 33. */
 export const preloaderFor = (seed: number, process: SimProcess, random: Random): Preloader | undefined =>
-  seed % 11 === 10 ? new SimPreloader(process, random) : undefined;
+  [10, 21].includes(seed % 33) ? new SimPreloader(process, random) : undefined;
 
 class SimPreloader implements Preloader {
   readonly #process: SimProcess;
