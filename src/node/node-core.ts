@@ -32,6 +32,7 @@ import { PubSub } from "./pubsub/pubsub.js";
 import { Checkpoints, type StorageLag } from "./replication/checkpoints.js";
 import { ClusterTime } from "./replication/cluster-time.js";
 import { type GroupEvents, Groups } from "./replication/groups.js";
+import { LogTrimming } from "./replication/log-trimming.js";
 import { LogVersions } from "./replication/log-versions.js";
 import { Requests } from "./requests/requests.js";
 
@@ -58,6 +59,7 @@ export class NodeCore {
   readonly background: BackgroundWork;
   readonly congestion: Congestion;
   readonly groups: Groups;
+  readonly logTrimming: LogTrimming;
   readonly eventual: EventualNode;
   readonly requests: Requests;
   readonly reconciler: MapReconciler;
@@ -84,6 +86,8 @@ export class NodeCore {
     this.background = new BackgroundWork(clock, options.turnMs);
     this.congestion = this.#makeCongestion();
     this.groups = this.#makeGroups();
+    const { groups, view, nodeOf } = this;
+    this.logTrimming = new LogTrimming({ ...options, self, groups, view, nodeOf });
     this.eventual = this.#makeEventual();
     this.requests = this.#makeRequests();
     this.reconciler = this.#makeReconciler();
@@ -151,6 +155,7 @@ export class NodeCore {
       onProgress: (group) => this.requests.onProgress(group),
       onDiskFailure: (error) => this.#parts.onFatal(error),
       replicasOf: (group) => this.reconciler.wantedOn(group).length,
+      isLogWantedOnDisk: (group) => this.logTrimming.isWantedOnDisk(group),
       hasLostReplicas: () => hasLostDisks(this.reconciler.map),
     });
   }

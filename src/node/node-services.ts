@@ -19,7 +19,6 @@ import { ConfigurationChanges } from "./replication/configuration-changes.js";
 import { FirstElections } from "./replication/first-elections.js";
 import { Homes } from "./replication/homes.js";
 import { LastHandOver } from "./replication/last-hand-over.js";
-import { LogTrimming } from "./replication/log-trimming.js";
 import { Reports } from "./reports.js";
 import { Coordinator } from "./requests/coordinator.js";
 import { admissionRules } from "./requests/dispatch/admission.js";
@@ -41,7 +40,6 @@ export class ClusterServices {
   readonly reports: Reports;
   readonly firstElections: FirstElections;
   readonly lastHandOver: LastHandOver;
-  readonly logTrimming: LogTrimming;
   readonly moves: ReplicaMoves;
   readonly configurations: ConfigurationChanges;
 
@@ -68,7 +66,6 @@ export class ClusterServices {
     };
     this.firstElections = new FirstElections(groups, clock, isUp);
     this.lastHandOver = new LastHandOver(groups, clock, isUp, () => this.reports.leave());
-    this.logTrimming = new LogTrimming(context);
     this.moves = new ReplicaMoves(context);
     this.configurations = new ConfigurationChanges({
       ...context,

@@ -220,7 +220,7 @@ export class MinikeyNode implements Database {
     abandoned.run();
     firstElections.run();
     for (const group of groups.all()) group.sweep();
-    this.#cluster.logTrimming.run();
+    this.#core.logTrimming.run();
     if (this.#state !== "running") return;
     this.#readiness.isReady(this.#statusSource());
     configurations.run();

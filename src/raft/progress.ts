@@ -142,7 +142,8 @@ export class Progress {
   loseContact(): void {
     this.activeTick = NEVER;
     if (this.snapshot === undefined) {
-      this.becomeProbe();
+      // A probe stays where it is. To a new leader `match` is 0, and to go back there would take a snapshot.
+      if (this.state === "replicate") this.becomeProbe();
       this.paused = true;
     } else if (this.snapshot.phase === "sent") {
       this.snapshot.tick = NEVER;

@@ -60,6 +60,8 @@ export interface GroupHost {
   replicasOf(group: GroupId): number;
   /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
   hasLostReplicas(): boolean;
+  /** As `LogTrimming` has it. */
+  isLogWantedOnDisk(group: GroupReplica): boolean;
   sendsSnapshotTo(memberNumber: number): boolean;
   /** The group has something to do in this turn. */
   wake(group: GroupReplica): void;
@@ -329,6 +331,7 @@ export class GroupReplica {
     if (durable === 0 || covered?.index !== durable) return;
     // The log has yet to hear of the snapshot. Shortened to it, it would take what follows for entries of the same history.
     if (this.#receiver.isCommitting || this.#isInstallUnlogged) return;
+    if (this.#host.isLogWantedOnDisk(this)) return;
     // As in memory: who does not know the members has no snapshot for those who need what was dropped.
     if (covered.configuration.voters.length > 0) this.#host.log.compact(this.id, covered);
   }

@@ -48,6 +48,7 @@ export interface GroupEvents {
   replicasOf(group: GroupId): number;
   /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
   hasLostReplicas(): boolean;
+  isLogWantedOnDisk(group: GroupReplica): boolean;
 }
 
 export interface GroupsParts {
@@ -287,6 +288,10 @@ export class Groups implements GroupHost {
   sendsSnapshotTo(memberNumber: number): boolean {
     for (const group of this.#groups.values()) if (group.sendsSnapshotTo(memberNumber)) return true;
     return false;
+  }
+
+  isLogWantedOnDisk(group: GroupReplica): boolean {
+    return this.#events.isLogWantedOnDisk(group);
   }
 
   hasLostReplicas(): boolean {

@@ -12,16 +12,19 @@ import type { Groups } from "./groups.js";
 const SNAPSHOT_KEPT_BYTES_MAX = 128 * 1024 * 1024;
 /** Of a partition's size. For more, a snapshot is no worse. */
 const MISSED_SHARE_MAX = 1 / 2;
+/** Of the log on disk, which a restart reads: two segments. */
+const DISK_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface LogTrimmingParts {
   readonly self: NodeId;
-  readonly groups: Pick<Groups, "all">;
+  readonly groups: Pick<Groups, "all" | "log">;
   /** As `NodeOptions` has them. */
   readonly logBytesKept: number;
   readonly missedBytesMax: number;
   readonly snapshotLogBytesMax?: number | undefined;
   readonly view: {
     stateOf(node: NodeId): string;
+    isLeaving(node: NodeId): boolean;
     readonly sizes: { of(group: GroupId, nodes: readonly NodeId[]): number | undefined };
   };
   nodeOf(replica: ReplicaId): NodeId | undefined;
@@ -58,6 +61,18 @@ export class LogTrimming {
       bytesKept,
     );
     for (const group of long) group.trimLog(bytesKept, snapshotBytesMax, kept.get(group));
+  }
+
+  /** Whether a checkpoint is to leave the group's log on disk: this node may stop before a voter is back. */
+  isWantedOnDisk(group: GroupReplica): boolean {
+    const { groups, view, missedBytesMax } = this.#parts;
+    // The first segment also has entries that nobody needs.
+    const hasRoom = groups.log.neededBytes() < Math.min(DISK_BYTES_MAX, 2 * missedBytesMax);
+    if (!hasRoom || this.#givenUp.has(group)) return false;
+    return group.core.configuration.voters.some((voter) => {
+      const node = voter === group.replica ? undefined : this.#parts.nodeOf(voter);
+      return node !== undefined && (view.isLeaving(node) || this.#isAway(voter));
+    });
   }
 
   /** The smallest first: they spare the most snapshots. */

@@ -6,7 +6,16 @@ import { logIndex, META_GROUP } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { SnapshotSender } from "../../../../src/node/replication/snapshot-sender.js";
-import { ask, keysApart, narrowLinesTo, pass, pipeline, startedCluster, until } from "../scenario.js";
+import {
+  ask,
+  keysApart,
+  narrowLinesTo,
+  outcomeOf,
+  pass,
+  pipeline,
+  startedCluster,
+  until,
+} from "../scenario.js";
 
 const MB = 1_000_000;
 const VALUE = "v".repeat(MB / 10);
@@ -77,6 +86,32 @@ test("so does one that was silent", async (t) => {
   undo();
   assert.equal(await snapshotsFor(silent), 0);
 });
+
+test("and a leader whose connections break after another was elected", async (t) => {
+  const { cluster, nodes, snapshotsFor } = await filledCluster(t);
+  const [silent, ...others] = nodes;
+  const undos = others.map(({ id }) => cluster.world.network.stall(silent.id, id));
+  await pass(cluster, 3_000);
+  cluster.crash(silent);
+  for (const undo of undos) undo();
+  await pass(cluster, 1_000);
+  assert.equal(await snapshotsFor(silent), 0);
+});
+
+for (const [room, missedBytesMax, snapshots] of [
+  ["the log", 100 * MB, 0],
+  ["a snapshot, when the log on disk had no room", 0, 1],
+] as const) {
+  test(`of nodes that stop in turn, the first gets ${room}`, async (t) => {
+    const { cluster, nodes, snapshotsFor } = await filledCluster(t, missedBytesMax);
+    for (const sim of nodes) {
+      await outcomeOf(cluster, "it stops", new Promise<void>((resolve) => cluster.stop(sim, resolve)));
+      if (sim === nodes[0]) assert.equal(await ask(cluster, nodes[2], ["SET", "missed", "v"]), "OK");
+    }
+    for (const sim of nodes.slice(1)) cluster.startSoon(sim);
+    assert.equal(await snapshotsFor(nodes[0]), snapshots);
+  });
+}
 
 test("also from a replica that has come to lead since", async (t) => {
   const { cluster, nodes, snapshotsFor } = await filledCluster(t);

@@ -84,6 +84,7 @@ export class LoneReplica {
       mayCorrectTime: () => true,
       awaitSnapshotTurn: async () => await Promise.resolve(0),
       replicasOf: () => 3,
+      isLogWantedOnDisk: () => false,
       hasLostReplicas: () => false,
       sendsSnapshotTo: () => false,
       sendMessage: (_, message) => this.sent.push(message),
