@@ -29,6 +29,14 @@ class SimPreloader implements Preloader {
     return Math.floor(this.#process.clock.monotonicMs() / PHASE_MS) % 4 !== 0;
   }
 
+  holds(): boolean {
+    return true;
+  }
+
+  lacks(): boolean {
+    return this.#random.below(3) === 0;
+  }
+
   preload(keys: readonly GroupKey[], _owner: unknown, onDone: () => void): Preload {
     const delayMs = DELAYS_MS[this.#random.below(DELAYS_MS.length)];
     if (keys.length === 0 || delayMs === 0) return NOTHING_TO_PRELOAD;

@@ -1,4 +1,5 @@
 /** Which child of an inner node a key belongs to. */
+
 import { type Bytes, copyBytes } from "../core/bytes.js";
 import {
   behindChild,
@@ -6,6 +7,7 @@ import {
   countAt,
   LEVEL_BYTES,
   type NodeBytes,
+  pageAt,
   type Span,
   separatorAt,
 } from "./node.js";
@@ -84,4 +86,18 @@ function isBehind(bytes: Bytes, at: number, key: Span): boolean {
   return (
     compareSpans(bytes, separatorAt(bytes, at), behindChild(bytes, at), key.bytes, key.start, key.end) > 0
   );
+}
+
+/** With the positions of their items. `before`: how many come before the node. */
+export function childrenOf(
+  { bytes, start, end }: NodeBytes,
+  before: number,
+): { page: number; from: number; to: number }[] {
+  const children = [];
+  for (let at = start + LEVEL_BYTES, from = before; at < end; at = behindChild(bytes, at)) {
+    const to = from + countAt(bytes, at);
+    children.push({ page: pageAt(bytes, at), from, to });
+    from = to;
+  }
+  return children;
 }

@@ -43,8 +43,8 @@ export interface Pages extends PageReader {
   /** The node's bytes stay as they are: they may be kept, and handed to readers. */
   write(page: number, node: NodeBytes): void;
   drop(page: number): void;
-  /** The page, and all below it: they may go one by one, later. */
-  dropTree(page: number): void;
+  /** The page, and all below it: they may go one by one, later. `isLeaf`: if that is known. */
+  dropTree(page: number, isLeaf?: boolean): void;
 }
 
 /** A root, and every page, is split beyond this. */

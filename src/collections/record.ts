@@ -11,6 +11,7 @@
  * A *whole* collection is a record of one leaf with all of its items, however many: so it travels to another partition,
  * into a backup and to those who ask for a value. `buildRecord` makes a record of it, with pages.
  */
+
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { CollectionType } from "../core/value-types.js";
 import { atOnce, countUpTo, type Work } from "../core/work.js";
@@ -25,6 +26,7 @@ import {
   isLeaf,
   itemBytes,
   LEVEL_BYTES,
+  levelOf,
   type NodeBytes,
   pageAt,
   type Shape,
@@ -197,7 +199,12 @@ export function* partsOfTree(tree: Tree, sizeBytes: number): IterableIterator<Co
 
 /** Lets go of all pages of a collection. */
 export function dropPages(record: NodeBytes, pages: Pages): void {
-  for (const root of rootsOf(record)) for (const page of childPages(root)) pages.dropTree(page);
+  for (const root of rootsOf(record)) dropChildren(root, pages);
+}
+
+export function dropChildren(node: NodeBytes, pages: Pages): void {
+  const areLeaves = levelOf(node) === 1;
+  for (const page of childPages(node)) pages.dropTree(page, areLeaves);
 }
 
 /** The pages that a node leads to. */

@@ -144,17 +144,17 @@ export class Stream<T extends Tree = Tree> {
     return this.tree.size - position - (isFound ? 1 : 0);
   }
 
-  /** The entries from `first` to `last`, both included; backwards they begin with that of `last`. */
-  *entries(first: StreamId, last: StreamId, direction: 1 | -1 = 1): IterableIterator<Walk> {
+  /** The entries from `first` to `last`, both included; backwards they begin with that of `last`. `wanted`: a hint, of how many. */
+  *entries(first: StreamId, last: StreamId, direction: 1 | -1 = 1, wanted = 0): IterableIterator<Walk> {
     if (compareIds(first, last) > 0) return;
     const from = this.tree.seek(entryKey(first)).position;
     const { isFound, position } = this.tree.seek(entryKey(last));
-    yield* this.#walk(from, isFound ? position + 1 : position, direction);
+    yield* this.#walk(from, isFound ? position + 1 : position, direction, wanted);
   }
 
   /** The same walk each time, at the next item. */
-  *#walk(from: number, to: number, direction: 1 | -1 = 1): IterableIterator<Walk> {
-    const walk = this.tree.walk(direction === 1 ? from : to - 1, direction);
+  *#walk(from: number, to: number, direction: 1 | -1 = 1, wanted = 0): IterableIterator<Walk> {
+    const walk = this.tree.walk(direction === 1 ? from : to - 1, direction, Math.min(wanted, to - from));
     for (let left = to - from; left > 0 && walk.advance(); left -= 1) yield walk;
   }
 

@@ -35,6 +35,15 @@ import {
 export interface PageReader {
   /** Stays as it is until the turn ends. */
   read(page: number): NodeBytes;
+  /** For who loads pages ahead: these items are about to be read. */
+  readonly expect?: ((range: ItemRange) => void) | undefined;
+}
+
+/** Positions in the tree of that shape; `to` is not among them. */
+export interface ItemRange {
+  readonly shape: Shape;
+  readonly from: number;
+  readonly to: number;
 }
 
 /** Where a key is, or would be. */
@@ -103,16 +112,18 @@ export class Tree {
     return seekIn(node, shape, key, before);
   }
 
-  /** The leaf that a hashed key belongs to, and the separator of the next. */
-  #leafFor(order: Span): { leaf: NodeBytes; next: Span | undefined } {
+  /** The leaf that a hashed key belongs to, how many items come before it, and the separator of the next. */
+  #leafFor(order: Span): { leaf: NodeBytes; before: number; next: Span | undefined } {
+    let before = 0;
     let node = this.root;
     let next: Span | undefined;
     while (!isLeaf(node)) {
-      const { at } = childFor(node, order);
+      const { at, before: passed } = childFor(node, order);
+      before += passed;
       next = separatorBehind(node, at) ?? next;
       node = this.nodeOf(pageAt(node.bytes, at));
     }
-    return { leaf: node, next };
+    return { leaf: node, before, next };
   }
 
   /**
@@ -123,10 +134,8 @@ export class Tree {
   scan(from: number, isEnough: () => boolean, onItem: (item: Cursor, bytes: Bytes) => void): number {
     if (from >= HASHES) return 0;
     const item = new Cursor();
-    const start = allocUnsafeBytes(HASH_BYTES);
-    start.writeUIntBE(from, 0, HASH_BYTES);
     let isFirstLeaf = true;
-    for (let next: Span | undefined = spanOf(start); next !== undefined; ) {
+    for (let next: Span | undefined = orderOfCursor(from); next !== undefined; ) {
       const found = this.#leafFor(next);
       const { bytes, end } = found.leaf;
       for (let at = found.leaf.start + LEVEL_BYTES; at < end; at = item.next) {
@@ -161,8 +170,19 @@ export class Tree {
     return { leaf: node, before };
   }
 
-  /** Goes through the items from `position` on, forwards or backwards. The tree must not change meanwhile. */
-  walk(position: number, direction: 1 | -1 = 1): Walk {
+  /** A hint: a `scan` from that cursor will go through about so many items. */
+  expectScan(cursor: number, count: number): void {
+    if (this.#pages.expect === undefined || cursor >= HASHES) return;
+    const { before } = this.#leafFor(orderOfCursor(cursor));
+    this.#pages.expect({ shape: this.shape, from: before, to: before + count });
+  }
+
+  /**
+   * Goes through the items from `position` on, forwards or backwards. The tree must not change meanwhile. `count`: a hint, of how many.
+   */
+  walk(position: number, direction: 1 | -1 = 1, count = 0): Walk {
+    const from = direction === 1 ? position : position + 1 - count;
+    this.#pages.expect?.({ shape: this.shape, from, to: from + count });
     return new Walk(this, position, direction);
   }
 
@@ -176,6 +196,12 @@ export class Tree {
       yield { bytes: leaf.bytes, start: leaf.start + LEVEL_BYTES, end: leaf.end };
     }
   }
+}
+
+function orderOfCursor(cursor: number): Span {
+  const hash = allocUnsafeBytes(HASH_BYTES);
+  hash.writeUIntBE(cursor, 0, HASH_BYTES);
+  return spanOf(hash);
 }
 
 /** `keyEnd`: of the item that was found. */

@@ -38,6 +38,7 @@ type Optional =
   | "prepare"
   | "run"
   | "steps"
+  | "items"
   | "weigh"
   | "rewrites"
   | "query"
@@ -74,6 +75,7 @@ export function command(fields: CommandFields): CommandSpec {
     prepare: fields.prepare,
     run: fields.run,
     steps: fields.steps,
+    items: fields.items,
     weigh: fields.weigh,
     rewrites: fields.rewrites ?? false,
     query: fields.query,

@@ -402,6 +402,8 @@ export interface CommandSpec {
   readonly run: Run | undefined;
   /** Of one that may go through any number of items: the same in steps, for a node to take between other things. */
   readonly steps: ((view: LastingView, args: Args) => Steps) | undefined;
+  /** Where those items are its last arguments: how many each has, and which is the first. */
+  readonly items: { readonly width: number; firstIn(view: LastingView, args: Args): number } | undefined;
   /** Where those items are not its arguments. */
   readonly weigh: Weigh | undefined;
   /** Of a write: however short it is, it may write the whole value of its first key anew, or answer it. */

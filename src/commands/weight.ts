@@ -21,7 +21,8 @@ export const CONNECTION_WEIGHT_MAX = 16_384;
 const SEARCH_WEIGHT = 64;
 const STORE_WEIGHT = 256;
 
-const isBundle = ({ group, access }: CommandSpec): boolean => group === "transactions" && access === "write";
+export const isBundle = ({ group, access }: CommandSpec): boolean =>
+  group === "transactions" && access === "write";
 
 /** As far as it can be told without the data. A transaction is counted up to `CONNECTION_WEIGHT_MAX`. */
 export function guessWeight(spec: CommandSpec | undefined, args: Args): number {

@@ -5,8 +5,9 @@
 import type { Key } from "../core/bytes.js";
 import type { GroupId } from "../core/ids.js";
 
-/** Of the table `data`. */
 export interface WantedKey {
+  /** Else it is of `data`. */
+  readonly table?: "meta";
   readonly key: Key;
   /** No more than `GroupStore.head` will be asked for. */
   readonly isHeadEnough?: boolean;
@@ -28,6 +29,10 @@ export const NOTHING_TO_PRELOAD: Preload = { isDone: true };
 export interface Preloader {
   /** Lookups have lately waited for the disk. Else preloading is not worth its time. */
   readonly isCold: boolean;
+  /** Whether the group is one of this engine's. */
+  holds(group: GroupId): boolean;
+  /** Whether `preload` would load the key. */
+  lacks(key: GroupKey): boolean;
   /**
    * Keys of groups that the engine does not have are passed over. Owners take turns. Unless the result is done at once, `onDone` is
    * called when it is, also after a failure; but no more once the engine is closed.

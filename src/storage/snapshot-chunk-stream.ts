@@ -10,6 +10,8 @@ export interface EntryCursor {
   /** Undefined at the end. */
   readonly key: Key | undefined;
   readonly value: StoredValue;
+  /** What to wait for before `key` is asked for, so that the event loop does not wait for the disk. */
+  preload?(): Promise<void> | undefined;
   advance(): void;
 }
 
@@ -43,6 +45,9 @@ export class ChunkStream {
     const end = this.#records + recordsMax;
     while (this.#table < this.#cursors.length && this.#records < end && !this.#closed) {
       const cursor = this.#cursors[this.#table];
+      const loading = cursor.preload?.();
+      if (loading !== undefined) await loading;
+      if (this.#closed) break;
       const key = cursor.key;
       if (key === undefined) {
         this.#table += 1;

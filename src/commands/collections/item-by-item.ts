@@ -24,7 +24,8 @@ const ITEMS_A_STEP = 64;
 export const itemByItem = (
   width: 1 | 2,
   begin: (view: LastingView, args: Args) => ItemEdit,
-): Pick<CommandSpec, "run" | "steps"> => ({
+): Pick<CommandSpec, "run" | "steps" | "items"> => ({
+  items: { width, firstIn: (view, args) => begin(view, args).first },
   run(view, args) {
     const { first, take, finish } = begin(view, args);
     for (let i = first; i + width <= args.count; i += width) take(i);
@@ -43,7 +44,8 @@ export const itemByItem = (
 /** Of a read `… key item [item …]` with one answer for each. `begin` returns what answers for argument `i`. */
 export const answeringEach = (
   begin: (view: LastingView, args: Args) => (i: number) => Reply,
-): Pick<CommandSpec, "run" | "steps"> => ({
+): Pick<CommandSpec, "run" | "steps" | "items"> => ({
+  items: { width: 1, firstIn: () => 2 },
   run(view, args) {
     const answer = begin(view, args);
     return listOf(args.count - 2, (i) => answer(i + 2));

@@ -74,7 +74,7 @@ function visitRow(
   { from, count, direction, shown }: ItemRow,
   visit: (bytes: Bytes, start: number, end: number) => void,
 ): void {
-  const walk = tree?.walk(from, direction);
+  const walk = tree?.walk(from, direction, count);
   for (let i = 0; i < count; i += 1) {
     assert(walk?.advance() === true, "a tree has as many items as it says");
     if (shown !== "values") visit(walk.bytes, walk.keyStart, walk.keyEnd);

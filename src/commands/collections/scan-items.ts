@@ -62,7 +62,9 @@ export function scanItems(
   let scanned = 0;
   let scannedBytes = 0;
   const isEnough = (): boolean => scanned >= count || scannedBytes >= SCANNED_BYTES_MAX;
-  const next = tree.scan(parseCursor(args.text(2)), isEnough, (item, bytes) => {
+  const cursor = parseCursor(args.text(2));
+  tree.expectScan(cursor, count);
+  const next = tree.scan(cursor, isEnough, (item, bytes) => {
     scanned += 1;
     // A byte that is searched counts once more for each step that it may take.
     scannedBytes += item.next - item.keyStart + stepsPerByte * (item.keyEnd - item.keyStart);

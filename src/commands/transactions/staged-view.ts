@@ -285,6 +285,7 @@ export class StagedView implements KeyValueView {
 
 /** Pages that are held back. One that is replaced before the end is never written, and does not count. */
 class StagedPages implements Pages {
+  readonly expect: Pages["expect"];
   readonly #below: Pages;
   readonly #count: (sizeBytes: number) => void;
   readonly #written = new Map<number, NodeBytes>();
@@ -293,6 +294,7 @@ class StagedPages implements Pages {
 
   /** `count`: is told how much more is held back, or less. */
   constructor(below: Pages, count: (sizeBytes: number) => void) {
+    this.expect = below.expect;
     this.#below = below;
     this.#count = count;
   }

@@ -235,6 +235,13 @@ export function visitBundle(
   while (reader.remaining > 0) visit(readCommand(reader, own, lookup));
 }
 
+/** As `visitBundle`; each has arguments of its own. */
+export function* commandsInBundle(args: Args, lookup: OpcodeLookup): Generator<BundledCommand> {
+  const reader = bundleOf(args);
+  readWatched(reader);
+  while (reader.remaining > 0) yield readCommand(reader, new Args(EMPTY_BYTES), lookup);
+}
+
 /** The next one, into `args`. Throws `MinikeyError` when it could not be carried out. */
 function readCommand(reader: ByteReader, args: Args, lookup: OpcodeLookup): BundledCommand {
   const spec = lookup(decodeCommandFrom(reader, args));

@@ -30,7 +30,7 @@ import {
 export interface CapturesHost {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly groups: Pick<Groups, "serving">;
+  readonly groups: Pick<Groups, "serving" | "preloader">;
   /** The replicas of eventual partitions. */
   readonly eventual: {
     get(group: GroupId): { readonly store: GroupStore; readonly isComplete: boolean } | undefined;
@@ -209,7 +209,12 @@ export class Captures {
   }
 
   #captureGroup(capture: Capture, group: GroupId, replica: GroupReplica): CapturedGroup {
-    const partition = new PartitionCapture(replica, this.#host.clock, this.#host.nowMs());
+    const partition = new PartitionCapture(
+      replica,
+      this.#host.clock,
+      this.#host.nowMs(),
+      this.#host.groups.preloader,
+    );
     capture.partitions.set(group, partition);
     const { revision, prepared } = partition;
     return { group, revision, prepared: prepared.map(({ id, participants }) => ({ id, participants })) };

@@ -15,9 +15,11 @@ import { FIRST_NEW_PAGE, writePatch } from "../../collections/page-patch.js";
 import type { PageReader } from "../../collections/tree.js";
 import type { StagedWrite } from "../../commands/transactions/draft.js";
 import type { Entry } from "../../commands/types.js";
-import type { Bytes } from "../../core/bytes.js";
+import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { type GroupId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
+import { type GroupKey, type Preloader } from "../../ports/preloader.js";
 import { ChunkReader } from "../../storage/snapshot-chunk.js";
 import { tableNumber } from "../../storage/tables.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
@@ -25,6 +27,7 @@ import { BeforeImages } from "../partition/before-images.js";
 import { recordsOf } from "../partition/copied-records.js";
 import { readRecord } from "../partition/record.js";
 import type { Prepared, TransactionId } from "../partition/transactions.js";
+import { coldRecordsOf } from "../preloading/cold-records.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import { HeldSnapshot } from "./held-snapshot.js";
 import { Pieces, type RecordsPiece } from "./pieces.js";
@@ -35,6 +38,9 @@ const PIECE_BYTES = 512 * 1024;
 const RECORDS_A_LOOK = 64;
 const DATA = tableNumber("data");
 
+/** Or pages that are to be loaded before the next. */
+type RecordOrPages = BackedUpRecord | readonly GroupKey[];
+
 export class PartitionCapture {
   /** The latest version that any key has had. */
   readonly revision: number;
@@ -43,6 +49,8 @@ export class PartitionCapture {
   /** Resolves when the partition can be read; rejects with `CONFLICT` when the moment is lost. */
   readonly ready: Promise<void>;
   readonly #clock: Clock;
+  readonly #group: GroupId;
+  readonly #preloader: Preloader | undefined;
   readonly #nowMs: number;
   readonly #committed: ReadonlySet<TransactionId>;
   readonly #images: BeforeImages;
@@ -54,15 +62,22 @@ export class PartitionCapture {
   readonly #releasePages: () => void;
   readonly #snapshot = new HeldSnapshot();
   /** What is left of the snapshot's latest chunk, or of the images. Roots may lead to any number of pieces. */
-  #records: Iterator<BackedUpRecord> | undefined;
+  #records: Iterator<RecordOrPages> | undefined;
   /** Where the records after those come from: chunks of the snapshot, then what takes the place of some of its keys. */
   #upNext: "snapshot" | "images" | "nothing" = "snapshot";
 
   /** The partition as it is now. `nowMs`: the cluster's time. Throws `CONFLICT` while another backup captures it. */
-  constructor({ machine, store }: Pick<GroupReplica, "machine" | "store">, clock: Clock, nowMs: number) {
+  constructor(
+    { machine, store }: Pick<GroupReplica, "machine" | "store">,
+    clock: Clock,
+    nowMs: number,
+    preloader?: Preloader,
+  ) {
     const { view, transactions } = machine;
     if (view.before !== undefined) throw lostMoment("another backup is being taken");
     this.#clock = clock;
+    this.#group = store.group;
+    this.#preloader = preloader?.holds(store.group) === true ? preloader : undefined;
     this.#nowMs = nowMs;
     this.revision = view.revision;
     this.prepared = transactions.allPrepared();
@@ -146,7 +161,7 @@ export class PartitionCapture {
     return this.#upNext === "nothing" && this.#records === undefined;
   }
 
-  async #nextRecords(): Promise<Iterator<BackedUpRecord>> {
+  async #nextRecords(): Promise<Iterator<RecordOrPages>> {
     const chunk = this.#upNext === "snapshot" ? await this.#snapshot.next() : undefined;
     if (chunk !== undefined) return this.#unchangedRecords(chunk);
     this.#snapshot.finish();
@@ -155,7 +170,7 @@ export class PartitionCapture {
   }
 
   /** Until the piece is full or the records end. Returns how many keys it has begun. */
-  async #fill(writer: ByteWriter, records: Iterator<BackedUpRecord>): Promise<number> {
+  async #fill(writer: ByteWriter, records: Iterator<RecordOrPages>): Promise<number> {
     const slices = new TurnSlices(this.#clock);
     let count = 0;
     for (let written = 1; writer.length < PIECE_BYTES; written += 1) {
@@ -164,6 +179,11 @@ export class PartitionCapture {
         this.#records = undefined;
         break;
       }
+      if (!("key" in next.value)) {
+        await this.#load(next.value);
+        if (slices.isDue()) await slices.pause();
+        continue;
+      }
       writeBackupRecord(writer, next.value.key, next.value);
       if (isFirstRecord(next.value)) count += 1;
       if (written % RECORDS_A_LOOK === 0 && slices.isDue()) await slices.pause();
@@ -171,8 +191,20 @@ export class PartitionCapture {
     return count;
   }
 
+  #load(pages: readonly GroupKey[]): Promise<void> {
+    return new Promise((resolve) => {
+      // All partitions together have the turns of one client.
+      if (this.#preloader?.preload(pages, PartitionCapture, resolve).isDone !== false) resolve();
+    });
+  }
+
+  #recordsOf(key: Key, entry: Entry): IterableIterator<RecordOrPages> {
+    if (this.#preloader?.isCold !== true) return recordsOf(key, entry, this.#pages, PIECE_BYTES);
+    return coldRecordsOf(key, entry, { ...this.#pages, group: this.#group }, PIECE_BYTES);
+  }
+
   /** What was not changed since the moment. */
-  *#unchangedRecords(chunk: Bytes): IterableIterator<BackedUpRecord> {
+  *#unchangedRecords(chunk: Bytes): IterableIterator<RecordOrPages> {
     const reader = new ChunkReader(chunk);
     while (reader.advance()) {
       if (reader.table !== DATA) {
@@ -182,13 +214,13 @@ export class PartitionCapture {
       const { key } = reader;
       if (this.#images.entries.has(key)) continue;
       const entry = readRecord({ bytes: chunk, start: reader.valueStart, end: reader.valueEnd });
-      if (this.#isLive(entry)) yield* recordsOf(key, entry, this.#pages, PIECE_BYTES);
+      if (this.#isLive(entry)) yield* this.#recordsOf(key, entry);
     }
   }
 
-  *#changedRecords(): IterableIterator<BackedUpRecord> {
+  *#changedRecords(): IterableIterator<RecordOrPages> {
     for (const [key, entry] of this.#images.entries) {
-      if (entry !== undefined && this.#isLive(entry)) yield* recordsOf(key, entry, this.#pages, PIECE_BYTES);
+      if (entry !== undefined && this.#isLive(entry)) yield* this.#recordsOf(key, entry);
     }
   }
 

@@ -26,7 +26,6 @@ import { assert } from "../../core/assert.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type LogIndex, logIndex, type Term, term } from "../../core/ids.js";
-import { type WantedKey } from "../../ports/preloader.js";
 import { type AppliedState, type GroupStore, PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
 import { replayBytesOf } from "../replay-bytes.js";
 import {
@@ -38,7 +37,6 @@ import {
   timeCorrectionIn,
 } from "./batch.js";
 import { refusalOf, stopsAt } from "./batch-limits.js";
-import { keysOfEntry, type OpcodeLookup } from "./entry-keys.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { LEFT_OUT, LeavingOut, LOGGED_READ } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
@@ -59,6 +57,9 @@ const PAGES_STATE_FORMAT = 5;
 /** Pages of collections that are gone, removed with each batch: so many, and more for those that it has written. */
 const SWEPT_PAGES = 64;
 const SWEPT_PAGES_MAX = 65_536;
+
+/** Finds a command by the number it has in the log. */
+export type OpcodeLookup = (opcode: number) => CommandSpec | NodeCommandSpec | undefined;
 
 type RunStatus = "applied" | "blocked" | "stopped";
 
@@ -110,10 +111,10 @@ export class PartitionMachine {
   readonly transactions = new Transactions();
   readonly sessions = new Sessions();
   readonly split: Split;
+  readonly lookup: OpcodeLookup;
   /** Of all entries that this process has applied (replay-bytes.ts). */
   replayBytes = 0;
   readonly #store: GroupStore;
-  readonly #lookup: OpcodeLookup;
   readonly #args = new Args(EMPTY_BYTES);
   #appliedIndex: LogIndex = logIndex(0);
   #appliedTerm: Term = term(0);
@@ -132,7 +133,7 @@ export class PartitionMachine {
     pageRoom?: InnerPageRoom,
   ) {
     this.#store = store;
-    this.#lookup = lookup;
+    this.lookup = lookup;
     this.#configuration = configuration;
     this.view = new StoreView(store, valueBytesMax, pageRoom);
     this.split = new Split(this.view, this.transactions, sources);
@@ -173,14 +174,10 @@ export class PartitionMachine {
     if (configuration !== undefined) this.#configuration = configuration;
   }
 
-  keysOf(entry: Entry): WantedKey[] {
-    return keysOfEntry(entry, this.#lookup);
-  }
-
   /** Of the first command of the next entry, if that may be heavy and will be carried out. `events`: while they are notified. */
   precompute({ kind, data }: Entry, events?: EventRecorder): Precomputation | undefined {
     if (kind !== "command" || data.length <= BATCH_HEADER_BYTES) return undefined;
-    const spec = this.#lookup(commandsOf(data).varint());
+    const spec = this.lookup(commandsOf(data).varint());
     if (spec === undefined || !mayHaveSteps(spec)) return undefined;
     const header = readBatchHeader(data);
     const { lastSequence = 0, closed = this.#isForgotten(header) } =
@@ -361,7 +358,7 @@ export class PartitionMachine {
         this.view.nowMs = this.#timeMs;
       }
       const opcode = decodeCommandFrom(reader, args);
-      const spec = this.#lookup(opcode);
+      const spec = this.lookup(opcode);
       assert(spec !== undefined, "group %: entry % has opcode %", this.#store.group, entry.index, opcode);
       if (leavingOut.takeFollower()) {
         replies.push(LEFT_OUT);

@@ -13,7 +13,7 @@
  */
 import { PAGE_BYTES_MAX, type Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
-import { childPages } from "../../collections/record.js";
+import { dropChildren } from "../../collections/record.js";
 import { assert } from "../../core/assert.js";
 import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
@@ -50,6 +50,8 @@ export class StorePages implements Pages {
    * each time that it is asked for the next.
    */
   readonly #marks: Key[] = [];
+  /** Those of them that lead to no others: they go unread. */
+  readonly #markedLeaves = new Set<number>();
   /** The store may have others behind this key; undefined when it has none. */
   #unlistedAfter: Key | undefined = BEFORE_MARKS;
 
@@ -97,8 +99,13 @@ export class StorePages implements Pages {
     return this.made;
   }
 
+  /** Of a page that is read without the store. */
+  copyOf(page: number): NodeBytes | undefined {
+    return this.fresh.get(page) ?? this.#inner.get(page);
+  }
+
   read(page: number): NodeBytes {
-    const copy = this.fresh.get(page) ?? this.#inner.get(page);
+    const copy = this.copyOf(page);
     if (copy !== undefined) return copy;
     const node = this.#found(page, this.find(page));
     this.#inner.noteRead(page, node);
@@ -155,7 +162,8 @@ export class StorePages implements Pages {
     return copies;
   }
 
-  dropTree(page: number): void {
+  dropTree(page: number, isLeaf = false): void {
+    if (isLeaf) this.#markedLeaves.add(page);
     this.#mark(DROPPED_TREE, page);
   }
 
@@ -167,6 +175,7 @@ export class StorePages implements Pages {
 
   #forgetMarks(): void {
     this.#marks.length = 0;
+    this.#markedLeaves.clear();
     this.#unlistedAfter = BEFORE_MARKS;
   }
 
@@ -213,13 +222,14 @@ export class StorePages implements Pages {
 
   /** Returns how much it has read. */
   #remove(mark: Key): number {
-    const node = mark.startsWith(DROPPED_TREE) ? this.find(pageOf(mark)) : undefined;
-    const below = node === undefined ? [] : childPages(node);
-    this.#inner.forget(pageOf(mark));
-    if (node !== undefined && this.#copies.size > 0) this.#copyForReaders(pageOf(mark));
-    this.#store.delete("meta", keyOf(PAGE, pageOf(mark)));
+    const page = pageOf(mark);
+    const goesUnread = this.#markedLeaves.delete(page) && this.#copies.size === 0;
+    const node = mark.startsWith(DROPPED_TREE) && !goesUnread ? this.find(page) : undefined;
+    this.#inner.forget(page);
+    if (node !== undefined && this.#copies.size > 0) this.#copyForReaders(page);
+    this.#store.delete("meta", keyOf(PAGE, page));
     this.#store.delete("meta", mark);
-    for (const page of below) this.#mark(DROPPED_TREE, page);
+    if (node !== undefined) dropChildren(node, this);
     return node === undefined ? 0 : node.end - node.start;
   }
 
@@ -236,6 +246,8 @@ export class StorePages implements Pages {
     this.#forgetMarks();
   }
 }
+
+export const keyOfPage = (page: number): Key => keyOf(PAGE, page);
 
 /** So that pages made one after another lie beside each other. */
 function keyOf(kind: string, page: number): Key {

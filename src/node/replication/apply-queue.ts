@@ -6,8 +6,8 @@
 
 import type { Entry } from "../../codec/raft-types.js";
 import type { Run } from "../../commands/types.js";
-import { type PreloadWindow } from "../pacing/preload-window.js";
 import type { Precomputation } from "../partition/precomputation.js";
+import { type PreloadWindow } from "../preloading/preload-window.js";
 
 export interface ApplyHost {
   readonly preloads?: Pick<PreloadWindow<Entry>, "mustWait">;

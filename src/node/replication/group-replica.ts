@@ -26,13 +26,15 @@ import {
   term,
 } from "../../core/ids.js";
 import type { Logger } from "../../ports/logger.js";
-import { type Preloader } from "../../ports/preloader.js";
+import { type Preload, type Preloader } from "../../ports/preloader.js";
 import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
 import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
-import { PreloadWindow } from "../pacing/preload-window.js";
 import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
+import { roundsOfEntry } from "../preloading/entry-keys.js";
+import { PreloadWindow } from "../preloading/preload-window.js";
+import { preloadRounds, type RoundsClock } from "../preloading/rounds.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { ApplyQueue } from "./apply-queue.js";
 import type { SnapshotGroup } from "./snapshot-group.js";
@@ -40,7 +42,7 @@ import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 /** What a group needs of its node. */
-export interface GroupHost {
+export interface GroupHost extends RoundsClock {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
   readonly preloader?: Preloader | undefined;
@@ -48,7 +50,6 @@ export interface GroupHost {
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
-  monotonicMs(): number;
   /** The cluster's time is known, and every node can apply a correction of a partition's. */
   mayCorrectTime(): boolean;
   /** Reads of this node that have places among what the group applies. */
@@ -148,15 +149,23 @@ export class GroupReplica {
       preloads: new PreloadWindow<Entry>({
         preloader: host.preloader,
         group: id,
-        keysOf: (entry) => machine.keysOf(entry),
-        onLoaded: () => {
-          if (this.hasBacklog) host.wake(this);
-        },
+        begin: (entry, preloader) => this.#preload(entry, preloader),
       }),
       monotonicMs: () => host.monotonicMs(),
       precompute: (entry) => machine.precompute(entry, this.#eventLogFor(entry)),
       apply: (entry, precomputed) => this.#apply(entry, precomputed),
     });
+  }
+
+  #preload(entry: Entry, preloader: Preloader): Preload {
+    return preloadRounds(
+      { preloader, clock: this.#host },
+      roundsOfEntry(entry, this, preloader),
+      this.id,
+      () => {
+        if (this.hasBacklog) this.#host.wake(this);
+      },
+    );
   }
 
   /** Not once it is closed: its core never hears that others have gone on. */

@@ -13,7 +13,7 @@ import {
   memberNumberOf,
   type NodeId,
 } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
+import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { type Preloader } from "../../ports/preloader.js";
 import type { Transport } from "../../ports/transport.js";
@@ -252,6 +252,10 @@ export class Groups implements GroupHost {
 
   nowMs(): number {
     return this.#time.nowMs();
+  }
+
+  after(delayMs: number, run: () => void): CancelTimer {
+    return this.#clock.after(delayMs, run);
   }
 
   monotonicMs(): number {

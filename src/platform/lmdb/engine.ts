@@ -54,6 +54,7 @@ import { type CacheSizes } from "./preload/cache-watch.js";
 import { ExactReads } from "./preload/exact-reads.js";
 import { PreloadQueue } from "./preload/preload-queue.js";
 import { PreloadThreads } from "./preload/preload-threads.js";
+import { RangeLoader } from "./preload/range-loader.js";
 import { newScope, Reader, scopedKeyEncoder } from "./reader.js";
 import { LmdbSnapshot } from "./snapshot.js";
 import { LmdbTable } from "./table.js";
@@ -126,6 +127,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #reader: Reader;
+  readonly #ranges: RangeLoader;
   readonly #writer: Writer;
   readonly #chunkCommits: ChunkCommits;
   readonly #overlayParts: OverlayParts;
@@ -150,10 +152,11 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#reader = reader;
     this.#writer = writer;
     this.#chunkCommits = new ChunkCommits(writer, options.clock);
+    const loading = { ...options, watch: reader.watch, threads: new PreloadThreads(options.path) };
+    this.#ranges = new RangeLoader(loading);
     this.preloader = new PreloadQueue({
-      ...options,
-      watch: reader.watch,
-      threads: new PreloadThreads(options.path),
+      ...loading,
+      holds: (group) => this.#stores.has(group),
       storedKey: (wanted) => this.#stores.get(wanted.group)?.keyToPreload(wanted),
     });
     this.#garbage = reader.garbageTrees();
@@ -238,7 +241,8 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     const held = this.#reader.hold();
     const record = this.#reader.groupRecord(store.group, held);
     assert(record !== undefined, "group % is on disk after a checkpoint", store.group);
-    return new LmdbSnapshot(this.#reader, this.#clock, record, held);
+    const cursors = record.trees.map(({ tree }) => this.#reader.heldCursor(tree, held, this.#ranges));
+    return new LmdbSnapshot(this.#clock, record.applied, cursors, held);
   }
 
   beginInstall(store: LmdbGroupStore): GroupInstall {

@@ -23,9 +23,9 @@ export class LmdbGroupStore extends EngineGroup<LmdbTable> {
     return this.durable !== undefined;
   }
 
-  /** A key of `data` as the environment stores it; undefined when it is at hand. */
+  /** A key as the environment stores it; undefined when it is at hand. */
   keyToPreload(wanted: WantedKey): Key | undefined {
-    const table = this.tables[tableNumber("data")];
+    const table = this.tables[tableNumber(wanted.table ?? "data")];
     return table.needsTree(wanted) ? treeKey(table.tree, wanted.key) : undefined;
   }
 

@@ -24,8 +24,10 @@ import {
 } from "./layout.js";
 import { type CacheWatch } from "./preload/cache-watch.js";
 import { type BeforeStep, type ExactReads } from "./preload/exact-reads.js";
+import { type RangeLoader } from "./preload/range-loader.js";
 
 const TREE_BYTES = 4;
+const WHOLE_TREE = { start: "", exclusive: false, end: undefined };
 /** As the tree of a key: the key is complete, as the environment stores it. */
 export const COMPLETE = -1;
 
@@ -72,11 +74,16 @@ export class Reader {
     return found !== undefined;
   }
 
-  /** The keys of a tree in order. Without `held` it sees the newest commit, and goes on with a newer one. */
-  cursor(tree: number, bounds: CursorBounds, held?: HeldRead): TreeCursor {
+  /** The keys of a tree in order. It sees the newest commit, and goes on with a newer one. */
+  cursor(tree: number, bounds: CursorBounds): TreeCursor {
     const beforeStep = this.#exact.forCursor(bounds.keysOnly === true ? 0 : Number.POSITIVE_INFINITY);
-    const cursors = held === undefined ? this.#cursors : undefined;
-    return new TreeCursor({ store: this.#store, cursors, held, beforeStep }, tree, bounds);
+    return new TreeCursor({ store: this.#store, cursors: this.#cursors, beforeStep }, tree, bounds);
+  }
+
+  /** A whole tree, as of a commit that was held just now. */
+  heldCursor(tree: number, held: HeldRead, ranges: RangeLoader): TreeCursor {
+    const preload = ranges.forCursor(this.#exact.newestTree());
+    return new TreeCursor({ store: this.#store, held, preload }, tree, WHOLE_TREE);
   }
 
   formatVersion(): number | undefined {
@@ -169,9 +176,10 @@ export interface CursorBounds {
 
 interface CursorParts {
   readonly store: LmdbStore;
-  readonly cursors: TurnCursors | undefined;
-  readonly held: HeldRead | undefined;
-  readonly beforeStep: BeforeStep;
+  readonly cursors?: TurnCursors;
+  readonly held?: HeldRead;
+  readonly beforeStep?: BeforeStep;
+  readonly preload?: ReturnType<RangeLoader["forCursor"]>;
 }
 
 /** Goes through the keys of one tree. */
@@ -181,7 +189,8 @@ export class TreeCursor {
   readonly #end: Key;
   readonly #held: HeldRead | undefined;
   readonly #keysOnly: boolean;
-  readonly #beforeStep: BeforeStep;
+  readonly #beforeStep: BeforeStep | undefined;
+  readonly #preload: CursorParts["preload"];
   #iterator: Iterator<Key | LmdbEntry> | undefined;
   #position: Key;
   #exclusive: boolean;
@@ -191,8 +200,13 @@ export class TreeCursor {
   #key: Key | undefined;
   #value = EMPTY_BYTES;
 
-  constructor({ store, cursors, held, beforeStep }: CursorParts, tree: number, bounds: CursorBounds) {
+  constructor(
+    { store, cursors, held, beforeStep, preload }: CursorParts,
+    tree: number,
+    bounds: CursorBounds,
+  ) {
     this.#beforeStep = beforeStep;
+    this.#preload = preload;
     this.#store = store;
     this.#cursors = cursors;
     this.#end = bounds.end === undefined ? treeEnd(tree) : treeKey(tree, bounds.end);
@@ -214,6 +228,10 @@ export class TreeCursor {
     return { bytes, start: 0, end: bytes.length };
   }
 
+  preload(): Promise<void> | undefined {
+    return this.#preload?.(this.#position);
+  }
+
   advance(): void {
     this.#isCurrent = false;
   }
@@ -229,7 +247,7 @@ export class TreeCursor {
 
   #read(): void {
     this.#isCurrent = true;
-    this.#beforeStep(this.#position, this.#exclusive);
+    this.#beforeStep?.(this.#position, this.#exclusive);
     this.#iterator ??= this.#open();
     const step = this.#iterator.next();
     if (step.done === true) {

@@ -4,10 +4,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { AppliedState, GroupSnapshot } from "../../ports/storage-engine.js";
 import { ChunkStream } from "../../storage/snapshot-chunk-stream.js";
 import type { HeldRead } from "./binding.js";
-import type { GroupRecord } from "./layout.js";
-import type { Reader, TreeCursor } from "./reader.js";
-
-const WHOLE_TREE = { start: "", exclusive: false, end: undefined };
+import type { TreeCursor } from "./reader.js";
 
 export class LmdbSnapshot implements GroupSnapshot {
   readonly applied: AppliedState;
@@ -17,10 +14,10 @@ export class LmdbSnapshot implements GroupSnapshot {
   #released = false;
 
   /** Takes over `held`. */
-  constructor(reader: Reader, clock: Clock, record: GroupRecord, held: HeldRead) {
-    this.applied = record.applied;
+  constructor(clock: Clock, applied: AppliedState, cursors: readonly TreeCursor[], held: HeldRead) {
+    this.applied = applied;
     this.#held = held;
-    this.#cursors = record.trees.map(({ tree }) => reader.cursor(tree, WHOLE_TREE, held));
+    this.#cursors = cursors;
     this.#chunks = new ChunkStream(clock, this.#cursors);
   }
 

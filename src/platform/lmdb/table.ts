@@ -157,8 +157,9 @@ export class LmdbTable {
   }
 
   /** For who preloads: whether a lookup of the key would search the tree. */
-  needsTree({ key, isHeadEnough }: WantedKey): boolean {
-    this.#isPreloaded = true;
+  needsTree({ table, key, isHeadEnough }: WantedKey): boolean {
+    // Nobody counts pages.
+    this.#isPreloaded = table !== "meta";
     if (isHeadEnough === true && this.#heads.has(key)) return false;
     if (this.#treeCount === 0 || this.#active.cleared || this.#frozen?.cleared === true) return false;
     return (this.#active.has(key) ?? this.#frozen?.has(key) ?? this.#cache.has(key)) === undefined;

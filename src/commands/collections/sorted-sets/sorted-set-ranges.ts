@@ -152,8 +152,8 @@ function visiting(
   isReversed: boolean,
   visit: (member: Span, score: number) => void,
 ): () => boolean {
-  const walk = isReversed ? set.order.walk(range.to - 1, -1) : set.order.walk(range.from);
   let left = countIn(range);
+  const walk = isReversed ? set.order.walk(range.to - 1, -1, left) : set.order.walk(range.from, 1, left);
   return () => {
     if (left === 0 || !walk.advance()) return false;
     const { member, score } = scoredOf(walk);

@@ -110,7 +110,7 @@ export function entriesIn(
 ): EntryReplies {
   const entries = new EntryReplies();
   if (countMax === 0) return entries;
-  for (const walk of stream.entries(first, last, direction)) {
+  for (const walk of stream.entries(first, last, direction, countMax)) {
     entries.addAt(walk);
     if (entries.length === countMax) break;
   }

@@ -95,7 +95,7 @@ function* readingNew(reader: Reader, { groupName, countMax, needsNoAck }: Delive
     if (!needsNoAck) stream.putPending(group, id, pending);
     return entries.length < countMax;
   };
-  yield* visitWhile(before.entries(first, ID_MAX), deliver, TREE_ITEMS_A_STEP);
+  yield* visitWhile(before.entries(first, ID_MAX, 1, countMax), deliver, TREE_ITEMS_A_STEP);
   if (entries.length === 0) return undefined;
   stream.putGroup(groupName, { ...group, lastId, entriesRead });
   return entries.reply;

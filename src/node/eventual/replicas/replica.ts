@@ -47,8 +47,8 @@ import type { VersionVector } from "../../../eventual/version-vector.js";
 import { type Preloader } from "../../../ports/preloader.js";
 import type { GroupStore } from "../../../ports/storage-engine.js";
 import type { RecoveredGroup, WriteAheadLog } from "../../../storage/log/types.js";
-import { PreloadWindow } from "../../pacing/preload-window.js";
 import { retainReply } from "../../partition/retain-reply.js";
+import { PreloadWindow } from "../../preloading/preload-window.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
@@ -176,8 +176,10 @@ export class EventualReplica implements CommandReplica, Intake {
     this.#preloads = new PreloadWindow({
       preloader: host.preloader,
       group,
-      keysOf: ({ kind, data }) => (kind === "command" ? keysOfBatch(data).map((key) => ({ key })) : []),
-      onLoaded: () => this.#offerTaken(),
+      begin: ({ kind, data }, preloader) => {
+        const keys = kind === "command" ? keysOfBatch(data).map((key) => ({ group, key })) : [];
+        return preloader.preload(keys, group, () => this.#offerTaken());
+      },
     });
     this.state = new EventualState(store, self, isFounder, host.hintsMax);
     this.#lastIndex = this.#replay(recovered);

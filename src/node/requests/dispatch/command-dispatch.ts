@@ -87,7 +87,7 @@ export class CommandDispatch {
     this.#company = new ScriptCompany(parts);
     this.#takeovers = new ReplacedKeyspaces(parts);
     this.#breaks = new ReadBreaks(parts.clock, parts.turnMs);
-    this.#preloads = new PreloadGate(parts.clock, parts.preloader);
+    this.#preloads = new PreloadGate(parts);
     const peers = () => parts.reconciler.map.members.map(({ id }) => id).filter((id) => id !== parts.self);
     this.#window = new WriteWindow({ ...parts, peers }, parts.writeWindow);
     this.#starter = new CommandStarter({

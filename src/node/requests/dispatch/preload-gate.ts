@@ -4,22 +4,28 @@
  * context leave in the order in which they came, while their keys are loaded side by side.
  */
 
-import type { Args, CommandSpec } from "../../../commands/types.js";
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
 import { assert } from "../../../core/assert.js";
+import { type Key, pooledCopy } from "../../../core/bytes.js";
 import { listOf } from "../../../core/lists.js";
 import { Queue } from "../../../core/queue.js";
-import type { CancelTimer, Clock } from "../../../ports/clock.js";
+import type { CancelTimer } from "../../../ports/clock.js";
 import {
+  type GroupKey,
   NOTHING_TO_PRELOAD,
   type Preload,
   type Preloader,
   type WantedKey,
 } from "../../../ports/preloader.js";
 import type { Route } from "../../cluster/router.js";
-import { keysOfCommand } from "../../partition/entry-keys.js";
 import { ONCE } from "../../partition/node-commands.js";
+import { mayReadPages, pagesOfCommand } from "../../preloading/command-pages.js";
+import { type DrySource } from "../../preloading/dry-run.js";
+import { keysOfCommand } from "../../preloading/entry-keys.js";
+import { preloadRounds, type Rounds, type RoundsClock } from "../../preloading/rounds.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import { groupOfKey } from "../reads/local-reads.js";
+import { type Requests } from "../requests.js";
 import { pathsOf } from "./command-slots.js";
 
 /** Each counts as so much, for the reply that it will have: a connection is read no further while 128 wait. */
@@ -39,13 +45,21 @@ interface Line {
   cancelPause?: CancelTimer | undefined;
 }
 
+export interface PreloadGateParts {
+  readonly clock: RoundsClock;
+  readonly preloader?: Preloader | undefined;
+  readonly requests: Pick<Requests, "replica">;
+}
+
 export class PreloadGate {
-  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly #machineOf: DrySource["machineOf"];
+  readonly #clock: RoundsClock;
   readonly #preloader: Preloader | undefined;
   readonly #lines = new Map<ContextOrder, Line>();
   #pending = 0;
 
-  constructor(clock: Pick<Clock, "after" | "monotonicMs">, preloader: Preloader | undefined) {
+  constructor({ clock, preloader, requests }: PreloadGateParts) {
+    this.#machineOf = (group) => requests.replica(group)?.readable;
     this.#clock = clock;
     this.#preloader = preloader;
   }
@@ -60,15 +74,20 @@ export class PreloadGate {
     return this.#preloader?.isCold === true || this.#pending > 0;
   }
 
-  /** Begins to load the command's keys. */
+  /** Begins to load the command's keys, and the pages that it needs of their collections. */
   preload(order: ContextOrder, spec: CommandSpec, args: Args, route: Route): Preload {
-    if (this.#preloader?.isCold !== true || route.keyspace.storage !== "disk") return NOTHING_TO_PRELOAD;
+    const preloader = this.#preloader;
+    if (preloader?.isCold !== true || route.keyspace.storage !== "disk") return NOTHING_TO_PRELOAD;
     const keys = keysOf(spec, args).map(({ key, isHeadEnough = false }) => ({
       group: groupOfKey(key, route),
       key,
       isHeadEnough: isHeadEnough && route.eventual === undefined,
     }));
-    return this.#preloader.preload(keys, order, () => this.#release(order));
+    const onDone = () => this.#release(order);
+    if (!mayReadPages({ spec, args })) return preloader.preload(keys, order, onDone);
+    const source = { preloader, groupOf: (key: Key) => groupOfKey(key, route), machineOf: this.#machineOf };
+    const pages = pagesOfCommand(source, { spec, args: copyArgs(args, pooledCopy) });
+    return preloadRounds({ preloader, clock: this.#clock }, keysThen(keys, pages), order, onDone);
   }
 
   mustWait(order: ContextOrder, preload: Preload): boolean {
@@ -121,6 +140,11 @@ export class PreloadGate {
     order.letGo(first.countedBytes);
     first.goOn();
   }
+}
+
+function* keysThen(keys: readonly GroupKey[], pages: Rounds): Rounds {
+  yield keys;
+  yield* pages;
 }
 
 /** Of a query, all that its paths may mean. */

@@ -2,7 +2,9 @@
  * Comes before each use of LMDB's map, on the thread that uses it. While the store is beyond memory, it reads the pages that are
  * needed: for a fault, Linux would read 128 KiB to several MiB around each (docs/adr/0053).
  */
+
 import type { Key } from "../../../core/bytes.js";
+import { type MainTree, readMainTree } from "../environment.js";
 import { treeKey } from "../layout.js";
 import { type CacheSizes, CacheWatch } from "./cache-watch.js";
 import { DataFile } from "./data-file.js";
@@ -29,6 +31,10 @@ export class ExactReads {
   /** There may be a newer commit. */
   refresh(): void {
     this.#walk.refresh();
+  }
+
+  newestTree(): MainTree {
+    return readMainTree(this.#file);
   }
 
   beforeLookup(tree: number, key: Key, valuePagesMax?: number): void {

@@ -1,6 +1,7 @@
 /** Hands the keys that are to be preloaded to threads, in jobs of a few milliseconds. */
 
 import type { Key } from "../../../core/bytes.js";
+import { type GroupId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import {
@@ -19,6 +20,7 @@ export interface PreloadParts {
   readonly logger: Logger;
   readonly watch: Pick<CacheWatch, "isCold" | "isBeyondMemory" | "noteLookup" | "noteSlowReads">;
   readonly threads: Pick<PreloadThreads, "run" | "close">;
+  holds(group: GroupId): boolean;
   /** As the environment stores it; undefined when a lookup would not come so far. */
   storedKey(key: GroupKey): Key | undefined;
 }
@@ -65,6 +67,14 @@ export class PreloadQueue implements Preloader {
 
   get isCold(): boolean {
     return this.#parts.watch.isCold;
+  }
+
+  holds(group: GroupId): boolean {
+    return this.#parts.holds(group);
+  }
+
+  lacks(key: GroupKey): boolean {
+    return this.#mayRun && this.#lacking([key]).length > 0;
   }
 
   preload(asked: readonly GroupKey[], owner: PreloadOwner, onDone: () => void): Preload {

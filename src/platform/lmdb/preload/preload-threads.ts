@@ -2,19 +2,31 @@
  * The threads that preload: started when they are needed, ended after a minute without work. They are not those of Node.js's
  * pool, where writes of the log would wait behind them.
  */
+
 import { Worker } from "node:worker_threads";
 import type { Key } from "../../../core/bytes.js";
 import { threadFile } from "../../thread-file.js";
+import { type MainTree } from "../environment.js";
 
-export interface PreloadJob {
+export interface KeysJob {
   /** With their trees in front. */
   readonly keys: readonly Key[];
   readonly readsAround: boolean;
 }
 
+/** Some leaves of that commit, and their values. */
+export interface RangeJob {
+  readonly tree: MainTree;
+  readonly after: Key;
+}
+
+export type PreloadJob = KeysJob | RangeJob;
+
 export interface JobResult {
-  /** So many of the first were loaded, at least one. */
+  /** So many of the first were loaded; of a job that has any, at least one. */
   readonly keys: number;
+  /** Of a range: the last key that is loaded. */
+  readonly upTo?: Key | undefined;
   readonly tookMs: number;
   readonly slowReads: number;
 }
@@ -28,6 +40,7 @@ export class PreloadThreads {
   readonly #path: string;
   readonly #idle = new Map<Worker, NodeJS.Timeout>();
   readonly #busy = new Map<Worker, JobEnd>();
+  #isClosed = false;
 
   constructor(path: string) {
     this.#path = path;
@@ -35,6 +48,7 @@ export class PreloadThreads {
 
   /** In a thread that has no other job. `onEnd` is called in a later turn. */
   run(job: PreloadJob, onEnd: JobEnd): void {
+    if (this.#isClosed) return;
     try {
       const worker = [...this.#idle.keys()].at(-1) ?? this.#start();
       this.#forget(worker);
@@ -45,8 +59,9 @@ export class PreloadThreads {
     }
   }
 
-  /** Jobs under way never end. */
+  /** Jobs under way never end, nor do later ones. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     const workers = [...this.#idle.keys(), ...this.#busy.keys()];
     for (const worker of workers) this.#forget(worker);
     await Promise.all(workers.map((worker) => worker.terminate()));

@@ -34,9 +34,9 @@ export class TreeWalk {
     this.#file = file;
   }
 
-  /** There may be a newer commit. */
-  refresh(): void {
-    this.#knownTree = undefined;
+  /** There may be a newer commit. `held`: an older one, to go by in its place. */
+  refresh(held?: MainTree): void {
+    this.#knownTree = held;
     for (const page of this.#path) page.number = -1;
   }
 

@@ -17,13 +17,12 @@ import {
   stampBatch,
   tagBatch,
 } from "../../../../src/node/partition/batch.js";
-import { type OpcodeLookup } from "../../../../src/node/partition/entry-keys.js";
 import {
   NODE_COMMANDS,
   type PreparePart,
   prepareArgs,
 } from "../../../../src/node/partition/node-commands.js";
-import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
+import { type OpcodeLookup, PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { SPLIT_COMMANDS } from "../../../../src/node/partition/split-commands.js";
 import type { GroupStore } from "../../../../src/ports/storage-engine.js";
 

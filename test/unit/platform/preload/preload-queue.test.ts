@@ -26,9 +26,10 @@ function newQueue(threads?: PreloadThreads) {
     clock,
     logger,
     watch,
+    holds: () => true,
     storedKey: ({ key }) => (key === "at hand" ? undefined : key),
     threads: threads ?? {
-      run: ({ keys }, end) => jobs.push({ keys, end }),
+      run: (job, end) => jobs.push({ keys: "keys" in job ? job.keys : [], end }),
       close: () => Promise.resolve(),
     },
   });

@@ -21,8 +21,16 @@ class HandPreloader implements Preloader {
   readonly asked = new Set<string>();
   readonly #ends: (() => void)[] = [];
 
+  holds(): boolean {
+    return true;
+  }
+
+  lacks({ key, table }: GroupKey): boolean {
+    return key.startsWith("cold") || table === "meta";
+  }
+
   preload(keys: readonly GroupKey[], _owner: unknown, onDone: () => void): Preload {
-    const lacking = keys.filter(({ key }) => key.startsWith("cold"));
+    const lacking = keys.filter((key) => this.lacks(key));
     if (lacking.length === 0) return NOTHING_TO_PRELOAD;
     for (const { key } of lacking) this.asked.add(key);
     const preload = { isDone: false };

@@ -1,6 +1,6 @@
 /** Preloads the keys of the next few items of a replica's queue side by side, while they wait in their order (docs/adr/0053). */
 import type { GroupId } from "../../core/ids.js";
-import type { Preload, Preloader, WantedKey } from "../../ports/preloader.js";
+import type { Preload, Preloader } from "../../ports/preloader.js";
 
 /** What is loaded much sooner may be gone again. */
 const ITEMS_AHEAD = 16;
@@ -8,9 +8,8 @@ const ITEMS_AHEAD = 16;
 export interface PreloadWindowParts<Item> {
   readonly preloader: Preloader | undefined;
   readonly group: GroupId;
-  keysOf(item: Item): readonly WantedKey[];
-  /** Of some item. */
-  readonly onLoaded: () => void;
+  /** Its end is told to whoever waits for the window. */
+  begin(item: Item, preloader: Preloader): Preload;
 }
 
 export class PreloadWindow<Item extends object> {
@@ -21,12 +20,11 @@ export class PreloadWindow<Item extends object> {
     this.#parts = parts;
   }
 
-  /** Whether the item at `head` is to wait for `onLoaded`. */
+  /** Whether the item at `head` is to wait for its preload. */
   mustWait(items: readonly (Item | undefined)[], head: number): boolean {
-    const { preloader } = this.#parts;
-    return (
-      preloader?.isCold === true && !this.#isFirstLoaded(items.slice(head, head + ITEMS_AHEAD), preloader)
-    );
+    const { preloader, group } = this.#parts;
+    if (preloader?.isCold !== true || !preloader.holds(group)) return false;
+    return !this.#isFirstLoaded(items.slice(head, head + ITEMS_AHEAD), preloader);
   }
 
   #isFirstLoaded(items: readonly (Item | undefined)[], preloader: Preloader): boolean {
@@ -35,11 +33,7 @@ export class PreloadWindow<Item extends object> {
   }
 
   #begin(item: Item, preloader: Preloader): Preload {
-    const { group, onLoaded } = this.#parts;
-    const keys = this.#parts
-      .keysOf(item)
-      .map(({ key, isHeadEnough = false }) => ({ group, key, isHeadEnough }));
-    const preload = preloader.preload(keys, group, onLoaded);
+    const preload = this.#parts.begin(item, preloader);
     this.#preloads.set(item, preload);
     return preload;
   }

@@ -1,0 +1,103 @@
+/** Which dry runs find the pages of a command: one for each of its items, and for each command of a transaction. */
+import { allKeysOf } from "../../commands/plan.js";
+import { COMMANDS } from "../../commands/table.js";
+import { commandsInBundle } from "../../commands/transactions/transact.js";
+import { Args, type CommandSpec } from "../../commands/types.js";
+import { BATCH_WEIGHT_MAX, isBundle, weightOn } from "../../commands/weight.js";
+import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import { isPaged } from "../partition/copied-records.js";
+import { LOGGED_READ, loggedReadIn } from "../partition/logged-read.js";
+import { type NodeCommandSpec, ONCE, unwrapped } from "../partition/node-commands.js";
+import { DryRun, type DrySource, entryIn } from "./dry-run.js";
+import { type Rounds, together } from "./rounds.js";
+
+export interface AnyCommand {
+  readonly spec: CommandSpec | NodeCommandSpec | undefined;
+  /** They stay as they are. */
+  readonly args: Args;
+}
+
+const COLLECTION_GROUPS = new Set<CommandSpec["group"]>(["hash", "list", "set", "sorted-set", "stream"]);
+/** Of one command. The pages of more would push each other out of memory. */
+const ITEMS_MAX = 16_384;
+/** Of the arguments of one run, which may copy them. */
+const ARGS_BYTES_MAX = 256 * 1024;
+
+function inside(command: AnyCommand): { readonly spec: CommandSpec | undefined; readonly args: Args } {
+  const { spec, args } = command;
+  if (spec?.opcode === ONCE.opcode) return unwrapped(args);
+  if (spec === LOGGED_READ) return loggedReadIn(args);
+  return { spec: spec === undefined || "apply" in spec ? undefined : spec, args };
+}
+
+export function mayReadPages(command: AnyCommand): boolean {
+  const { spec } = inside(command);
+  return spec !== undefined && (isBundle(spec) || COLLECTION_GROUPS.has(spec.group));
+}
+
+/** Once its keys are loaded. Each command of a transaction runs on the data as they are before it. */
+export function* pagesOfCommand(source: DrySource, command: AnyCommand): Rounds {
+  try {
+    const { spec, args } = inside(command);
+    if (spec !== undefined && isBundle(spec)) {
+      yield* pagesOfCommands(
+        source,
+        commandsInBundle(args, (opcode) => COMMANDS.byOpcode(opcode)),
+      );
+    } else if (spec !== undefined && COLLECTION_GROUPS.has(spec.group)) yield* pagesOfOne(source, spec, args);
+  } catch (error) {
+    // That is its reply when it is carried out.
+    if (!(error instanceof MinikeyError)) throw error;
+  }
+}
+
+export function pagesOfCommands(source: DrySource, commands: Iterable<AnyCommand>): Rounds {
+  function* each(): Generator<Rounds> {
+    for (const command of commands) yield pagesOfCommand(source, command);
+  }
+  return together(each());
+}
+
+function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
+  if (spec.items === undefined && args.count > BATCH_WEIGHT_MAX) return;
+  const key = allKeysOf(spec, args).find((each) => hasPages(source, each));
+  if (key === undefined) return;
+  const { items } = spec;
+  if (items === undefined || args.count <= 2 + items.width) {
+    yield* dryRun(source, key, spec, args);
+    return;
+  }
+  const first = yield* new DryRun(source).rounds(key, (view) => items.firstIn(view, args));
+  // All that is pushed to a list goes the way of the first.
+  const countMax = spec.group === "list" ? 1 : ITEMS_MAX;
+  const run = (one: Args): Rounds => dryRun(source, key, spec, one);
+  yield* together(eachItem(args, { first: first ?? args.count, width: items.width, countMax }, run));
+}
+
+function hasPages(source: DrySource, key: Key): boolean {
+  const entry = entryIn(source, key);
+  return entry !== undefined && isPaged(entry);
+}
+
+/** `run` gets the command with one item. */
+function* eachItem(
+  args: Args,
+  { first, width, countMax }: Readonly<Record<"first" | "width" | "countMax", number>>,
+  run: (one: Args) => Rounds,
+): Generator<Rounds> {
+  for (let i = first; i + width <= Math.min(args.count, first + countMax * width); i += width) {
+    const one = new Args(args.bytes);
+    one.pushRange(args, 0, first);
+    one.pushRange(args, i, i + width);
+    yield run(one);
+  }
+}
+
+/** Not of a heavy command, which is carried out in steps. */
+function* dryRun(source: DrySource, key: Key, spec: CommandSpec, args: Args): Rounds {
+  if (args.bytesUsed > ARGS_BYTES_MAX) return;
+  yield* new DryRun(source).rounds(key, (view) => {
+    if (weightOn(view, spec, args) <= BATCH_WEIGHT_MAX) spec.run?.(view, args);
+  });
+}

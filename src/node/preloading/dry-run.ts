@@ -1,0 +1,155 @@
+/**
+ * Finds the pages that a command will read by running it on a view that is thrown away (docs/adr/0053). A run ends at the first
+ * page that is not in memory, or at a range of items; when that is loaded, it begins anew.
+ *
+ * Invariants:
+ * - Nothing of a replica changes: not its time, nor the numbers of its pages.
+ * - A run is short, and there are few. What they have not found is read when the command is carried out.
+ * - Between two runs the data may change, and the replica may go.
+ */
+import type { Pages } from "../../collections/editable-tree.js";
+import { isLeaf, type NodeBytes } from "../../collections/node.js";
+import { FIRST_NEW_PAGE } from "../../collections/page-patch.js";
+import { rootsOf } from "../../collections/record.js";
+import type { ItemRange } from "../../collections/tree.js";
+import { GivenUp, StagedView, type StagingBase } from "../../commands/transactions/staged-view.js";
+import type { Entry } from "../../commands/types.js";
+import { AssertionFailure } from "../../core/assert.js";
+import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import type { GroupId } from "../../core/ids.js";
+import type { GroupKey, Preloader } from "../../ports/preloader.js";
+import { isPaged } from "../partition/copied-records.js";
+import type { PartitionMachine } from "../partition/partition-machine.js";
+import { loadingLeaves, pageKey } from "./cold-pages.js";
+import type { Rounds } from "./rounds.js";
+
+export interface DrySource {
+  readonly preloader: Pick<Preloader, "lacks">;
+  groupOf(key: Key): GroupId;
+  /** Undefined when there is no replica that can be read. */
+  machineOf(group: GroupId): Pick<PartitionMachine, "view" | "timeMs"> | undefined;
+}
+
+export const entryIn = (source: DrySource, key: Key): Entry | undefined =>
+  source.machineOf(source.groupOf(key))?.view.peek(key);
+
+const RUNS_MAX = 24;
+/** Of one run. */
+const READ_BYTES_MAX = 64 * 1024;
+/** A range of no more is found page by page. After a longer one there is no further run. */
+const SHORT_ITEMS_MAX = 8;
+/** In a row: writes have replaced a page on the way down to a range. */
+const LOST_WAYS_MAX = 3;
+
+/** Thrown through the command. One serves for all: a stack trace would cost more than the run. */
+const STOP = new Error("a dry run has stopped");
+
+function neverApplied(): never {
+  throw new AssertionFailure("a dry run is not applied");
+}
+
+const NO_KEY_WRITES = { set: neverApplied, setExpiry: neverApplied, delete: neverApplied };
+const NO_PAGE_WRITES = { write: neverApplied, drop: neverApplied, dropTree: neverApplied };
+
+export class DryRun {
+  readonly #source: DrySource;
+  /** They count as being in memory, whatever the store says. */
+  readonly #loaded: GroupKey[] = [];
+  /** What the run has stopped at. */
+  #page: GroupKey | undefined;
+  #range: Rounds | undefined;
+  #readBytes = 0;
+  #nextPage = FIRST_NEW_PAGE;
+
+  constructor(source: DrySource) {
+    this.#source = source;
+  }
+
+  /** Ends with what `run` returns, if it comes so far. `key`: one of the command's, whose partition tells the time. */
+  *rounds<T>(key: Key, run: (view: StagedView) => T): Rounds<T | undefined> {
+    for (let runs = 0; runs < RUNS_MAX; runs += 1) {
+      const result = this.#try(key, run);
+      if (this.#range !== undefined) yield* this.#range;
+      if (this.#page === undefined) return result;
+      this.#loaded.push(this.#page);
+      yield [this.#page];
+    }
+    return undefined;
+  }
+
+  #try<T>(key: Key, run: (view: StagedView) => T): T | undefined {
+    this.#page = undefined;
+    this.#readBytes = 0;
+    const machine = this.#source.machineOf(this.#source.groupOf(key));
+    if (machine === undefined) return undefined;
+    const terms = { nowMs: machine.timeMs, valueBytesMax: machine.view.valueBytesMax };
+    try {
+      return run(new StagedView(terms, this.#base()));
+    } catch (error) {
+      // The command will come to its own error.
+      if (error === STOP || error instanceof MinikeyError || error instanceof GivenUp) return undefined;
+      throw error;
+    }
+  }
+
+  #base(): StagingBase {
+    const known = new Map<Key, Pages>();
+    const pagesOf = (key: Key): Pages => {
+      const pages = known.get(key) ?? this.#pagesOf(key);
+      known.set(key, pages);
+      return pages;
+    };
+    const get = (key: Key): Entry | undefined => {
+      const entry = entryIn(this.#source, key);
+      return entry && this.#counted(entry);
+    };
+    return { get, collections: { pagesOf, put: neverApplied, rename: neverApplied }, ...NO_KEY_WRITES };
+  }
+
+  #pagesOf(key: Key): Pages {
+    const group = this.#source.groupOf(key);
+    const read = (page: number): NodeBytes => this.#read(group, page);
+    const expect = (range: ItemRange): void => {
+      if (range.to - range.from <= SHORT_ITEMS_MAX) return;
+      this.#range = this.#loadingRange(key, range);
+      throw STOP;
+    };
+    return { read, peek: read, expect, newPage: () => this.#nextPage++, ...NO_PAGE_WRITES };
+  }
+
+  #read(group: GroupId, page: number): NodeBytes {
+    const pages = this.#source.machineOf(group)?.view.pages;
+    const copy = pages?.copyOf(page);
+    if (copy === undefined && this.#lacks(pageKey(group, page))) this.#page = pageKey(group, page);
+    const node = this.#page === undefined ? (copy ?? pages?.find(page)) : undefined;
+    if (node === undefined) throw STOP;
+    return this.#counted(node);
+  }
+
+  #lacks(wanted: GroupKey): boolean {
+    const isLoaded = this.#loaded.some(({ group, key }) => key === wanted.key && group === wanted.group);
+    return !isLoaded && this.#source.preloader.lacks(wanted);
+  }
+
+  #counted<T extends NodeBytes>(read: T): T {
+    this.#readBytes += read.end - read.start;
+    if (this.#readBytes > READ_BYTES_MAX) throw STOP;
+    return read;
+  }
+
+  /** Each part from the root that the key has by then. */
+  *#loadingRange(key: Key, { shape, from, to }: ItemRange): Rounds {
+    const group = this.#source.groupOf(key);
+    const find = (page: number) => this.#source.machineOf(group)?.view.pages.find(page);
+    for (let position = from, lost = 0; position < to && lost < LOST_WAYS_MAX; ) {
+      const entry = entryIn(this.#source, key);
+      // Of a sorted set's two trees, the second is hashed.
+      const root = entry && isPaged(entry) ? rootsOf(entry).at(shape.isHashed ? -1 : 0) : undefined;
+      if (root === undefined || isLeaf(root)) return;
+      const parent = yield* loadingLeaves({ group, find }, root, position, to);
+      position = parent?.to ?? position;
+      lost = parent === undefined ? lost + 1 : 0;
+    }
+  }
+}
