@@ -24,8 +24,13 @@ export interface ScriptRun {
   readonly emptyKeys: readonly number[];
   /** Why the user may not do that; undefined when he may. */
   readonly refusal: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
-  /** Why there is no memory for that command. The script ends with it, and has done nothing. */
-  readonly memoryRefusal?: (spec: CommandSpec, args: Args) => MinikeyError | undefined;
+  /** Why there is no memory for that command; without one, for any more data. */
+  readonly memoryRefusal?: (command?: {
+    readonly spec: CommandSpec;
+    readonly args: Args;
+  }) => MinikeyError | undefined;
+  /** It stands in a `MULTI`, which a lack of memory refuses as a whole. */
+  readonly isQueued?: boolean;
   /** The script runs from its start, for the first time or again. */
   readonly onTry: () => void;
   /** The script has called a command that has this `refusal`. */

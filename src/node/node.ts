@@ -4,7 +4,8 @@
  * and node-services.ts say what it is made of.
  */
 
-import type { Args, CommandSpec } from "../commands/types.js";
+import type { BundledCommand } from "../commands/transactions/bundle.js";
+import type { Args } from "../commands/types.js";
 import type { MinikeyError } from "../core/errors.js";
 import { type KeyspaceId, type LogIndex, META_GROUP } from "../core/ids.js";
 import { pauseUntil } from "../core/pause.js";
@@ -250,9 +251,10 @@ export class MinikeyNode implements Database {
     this.#clients.dispatch.submit(args, context, sink);
   }
 
-  memoryRefusal(spec: CommandSpec, args: Args, keyspace: number): MinikeyError | undefined {
+  memoryRefusal(keyspace: number, command?: BundledCommand): MinikeyError | undefined {
     const selected = this.#core.router.publicKeyspace(keyspace);
-    return selected && this.#core.memoryLimit.refusalOf(spec, args, selected);
+    if (command === undefined) return selected && this.#core.memoryLimit.refusalIn(selected);
+    return selected && this.#core.memoryLimit.refusalOf(command.spec, command.args, selected);
   }
 
   // --- Keyspaces and status ---

@@ -3,7 +3,7 @@ import type { Bytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { SizedCache } from "../core/sized-cache.js";
 import { sha1Hex } from "./host.js";
-import { readShebang } from "./shebang.js";
+import { readShebang, type ScriptFlags } from "./shebang.js";
 import { type LuaStack, REGISTRY } from "./state.js";
 
 /** A script's name in errors. */
@@ -19,7 +19,7 @@ interface Compiled {
   /** In the registry. */
   readonly place: number;
   readonly sizeBytes: number;
-  readonly mayWrite: boolean | undefined;
+  readonly flags: ScriptFlags | undefined;
 }
 
 export class CompiledScripts {
@@ -38,9 +38,9 @@ export class CompiledScripts {
   load(source: Bytes): string {
     const name = sha1Hex(source);
     if (this.#byName.has(name)) return name;
-    const { source: code, mayWrite } = readShebang(source);
+    const { source: code, flags } = readShebang(source);
     compile(this.#stack, code, CHUNK);
-    this.#byName.add(name, { place: this.#stack.keep(), sizeBytes: source.length + SCRIPT_BYTES, mayWrite });
+    this.#byName.add(name, { place: this.#stack.keep(), sizeBytes: source.length + SCRIPT_BYTES, flags });
     this.#stack.collect();
     return name;
   }
@@ -50,8 +50,8 @@ export class CompiledScripts {
   }
 
   /** As its first line says; undefined when that says nothing. */
-  mayWrite(name: string): boolean | undefined {
-    return this.#byName.use(name)?.mayWrite;
+  flagsOf(name: string): ScriptFlags | undefined {
+    return this.#byName.use(name)?.flags;
   }
 
   /** Puts its function on top. Throws `NO_SCRIPT`. */

@@ -23,6 +23,7 @@ import { atOnce } from "../core/work.js";
 import type { RunOptions } from "./engine.js";
 import { HELD_BYTES_MAX, type HeldPublications } from "./publications.js";
 import type { LogLevel, ScriptLog } from "./script-log.js";
+import type { ScriptFlags } from "./shebang.js";
 
 /** A script from when it is begun until it is answered. */
 export interface Run {
@@ -30,6 +31,8 @@ export interface Run {
   /** Kept here, since the node may forget the script before it runs. */
   readonly source: Bytes;
   readonly isReadOnly: boolean;
+  /** Undefined without a shebang. */
+  readonly flags: ScriptFlags | undefined;
   /** The same each time that it is carried out. */
   readonly seed: number;
   /** Of its last try. */
@@ -56,6 +59,7 @@ export class ScriptTry implements RunOptions {
   readonly #run: Run;
   readonly #view: KeyValueView;
   readonly #rules: AdmissionRules;
+  #hasWritten = false;
 
   /** `args`: of `SCRIPT.RUN`. */
   constructor(run: Run, view: KeyValueView, args: Args) {
@@ -102,13 +106,24 @@ export class ScriptTry implements RunOptions {
     }
     if (spec.routing === "local") return this.#answerLocally(spec, args, onStep);
     if (!FOR_SCRIPTS.has(spec)) return notAllowed();
-    if (this.#run.isReadOnly && spec.access === "write") return notReadOnly();
+    if (spec.access === "write") this.#admitWrite(spec, args);
     return this.#runOnView(admitted(spec, args, this.#rules), onStep);
   }
 
+  /**
+   * Throws `MinikeyError`. A full keyspace stops no script halfway: one with a shebang is refused at its start, any other only until
+   * its first write command, whatever that has changed.
+   */
+  #admitWrite(spec: CommandSpec, args: Args): void {
+    const { asked, flags, isReadOnly } = this.#run;
+    if (isReadOnly) throw notReadOnly();
+    if (this.#hasWritten || flags !== undefined) return;
+    const refusal = asked.memoryRefusal?.({ spec, args });
+    if (refusal !== undefined) throw asked.isQueued === true ? new GivenUp(refusal) : refusal;
+    this.#hasWritten = true;
+  }
+
   #runOnView({ spec, args }: BundledCommand, onStep: () => void): Reply {
-    const refusal = this.#run.asked.memoryRefusal?.(spec, args);
-    if (refusal !== undefined) throw new GivenUp(refusal);
     if (spec.weigh === undefined) return runInTransaction(spec, this.#view, args);
     return atOnce(runInSteps(spec, this.#view, args), onStep);
   }
@@ -124,7 +139,7 @@ export class ScriptTry implements RunOptions {
     const { name, check, flags } = spec;
     const derive = deriverOf(spec, args);
     if (derive !== undefined) {
-      if (this.#run.isReadOnly && flags.includes("write")) return notReadOnly();
+      if (flags.includes("write")) this.#admitWrite(spec, args);
       return this.#answerFrom(derive(args, this.#rules), onStep);
     }
     const kind = PUBLISHING.get(name);

@@ -135,8 +135,8 @@ export class LuaScripts implements Scripts {
   begin(asked: ScriptRun): number {
     const source = this.#sources.use(asked.name);
     if (source === undefined) throw unknownScript();
-    const mayWrite = this.#luaWith(asked.name, source).compiled.mayWrite(asked.name);
-    if (asked.isReadOnly && mayWrite === true) {
+    const flags = this.#luaWith(asked.name, source).compiled.flagsOf(asked.name);
+    if (asked.isReadOnly && flags?.mayWrite === true) {
       throw new MinikeyError("BAD_REQUEST", "Can not execute a script with write flag using *_ro command.");
     }
     this.#latest += 1;
@@ -144,7 +144,8 @@ export class LuaScripts implements Scripts {
     this.#runs.set(this.#latest, {
       asked,
       source,
-      isReadOnly: asked.isReadOnly || mayWrite === false,
+      isReadOnly: asked.isReadOnly || flags?.mayWrite === false,
+      flags,
       seed: this.#seed,
       publications: new HeldPublications(this.#published),
       log: this.#log,
@@ -228,7 +229,8 @@ export class LuaScripts implements Scripts {
     run.publications.take();
     run.asked.onTry();
     run.hasEnded = false;
-    return run;
+    const refusal = run.flags?.allowsOom === false ? run.asked.memoryRefusal?.() : undefined;
+    return refusal === undefined ? run : giveUp(view, refusal);
   }
 
   /** A script that was stopped has said and written nothing, and neither has the transaction that it stands in. */

@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 import { parseRespError } from "../../src/client/resp-errors.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import { skipWithoutRedis, startRedis } from "../support/redis-server.js";
 import { runMinikey } from "../support/run-minikey.js";
 import { waitFor } from "../support/wait.js";
 
@@ -40,7 +42,7 @@ async function withKeyspace(run: (redis: Redis, cluster: Cluster) => Promise<voi
   });
 }
 
-test("a full keyspace refuses transactions and scripts that add, as a whole, and carries the others out", async () => {
+test("a full keyspace refuses transactions that add, as a whole, and carries the others out", async () => {
   await withKeyspace(async (redis) => {
     await fill(redis);
     await assert.rejects(redis.multi().del("key:0").set("a", "1").exec(), OOM);
@@ -48,8 +50,8 @@ test("a full keyspace refuses transactions and scripts that add, as a whole, and
       redis.multi(Array.from({ length: 3_000 }, (_, i) => ["sadd", `s${i}`, "1"])).exec(),
       OOM,
     );
-    const script = "redis.call('del', KEYS[1]) redis.pcall('set', KEYS[1], 1)";
-    await assert.rejects(redis.eval(script, 1, "key:0"), OOM);
+    const script = "redis.pcall('set', KEYS[1], 1)";
+    await assert.rejects(redis.multi().del("key:1").eval("#!lua\nreturn 1", 0).exec(), OOM);
     await assert.rejects(redis.multi().del("key:1").eval(script, 1, "key:0").exec(), OOM);
     await assert.rejects(redis.restore("key:0", 0, await redis.dumpBuffer("key:1"), "REPLACE"), OOM);
     assert.deepEqual(await redis.multi().del("key:0").exec(), [[null, 1]]);
@@ -106,5 +108,80 @@ test("a full node that is started with a higher limit takes more", async () => {
     cluster.startNode("n1", ["--memory-keyspaces-size", "20mb"]);
     await cluster.waitReady();
     assert((await fill(redis)).length > before.length);
+  });
+});
+
+/** What `run` returns here and with redis-server. Both stay full after `makeFull`, though a little is deleted. */
+async function withBoth<T>(
+  run: (redis: Redis, makeFull: () => Promise<unknown>) => Promise<T>,
+): Promise<T[]> {
+  const results: T[] = [];
+  await withKeyspace(async (redis) => {
+    results.push(await run(redis, () => fill(redis)));
+  });
+  const server = await startRedis(1024 * 1024);
+  const redis = new Redis(server.port, "127.0.0.1", { db: 1 });
+  try {
+    return [...results, await run(redis, () => redis.config("SET", "maxmemory", 1))];
+  } finally {
+    redis.disconnect();
+    await server.stop();
+  }
+}
+
+const SHEBANGS = ["", "#!lua\n", "#!lua flags=allow-oom\n", "#!lua flags=no-writes\n"];
+const FIRST_CALLS = [
+  "'get', 'a'",
+  "'del', 'missing'",
+  "'del'",
+  "'expire', 'a', 'never'",
+  "'set', 'a', 1",
+  "'set', 'a', 1, 'nonsense'",
+  "'publish', 'channel', 1",
+  "'pfcount', 'missing'",
+  "'rpoplpush', 'missing', 'list'",
+  "'restore', 'b', 0, redis.call('dump', 'a'), 'replace'",
+];
+const BODIES = [
+  "return 1",
+  "return type(redis.pcall('incr', 'count'))",
+  ...FIRST_CALLS.map((words) => `redis.pcall(${words}) return redis.call('incr', 'count')`),
+];
+const skip = skipWithoutRedis();
+
+test("a full keyspace answers scripts as redis-server does", { skip }, async () => {
+  const scripts = SHEBANGS.flatMap((shebang) => BODIES.map((body) => shebang + body));
+  const [ours, theirs] = await withBoth(async (redis, makeFull) => {
+    await redis.set("a", 1);
+    await makeFull();
+    const outcomeOf = (script: string) =>
+      redis.eval(script, 0).catch((error: Error) => error.message.split(" ")[0]);
+    return await Promise.all(scripts.map(async (script) => [script, await outcomeOf(script)]));
+  });
+  assert.deepEqual(ours, theirs);
+});
+
+test("a full BullMQ queue is drained by a busy worker, and not by an idle one, as with redis-server", {
+  skip,
+}, async () => {
+  await withBoth(async (redis, makeFull) => {
+    const connection = { host: "127.0.0.1", port: Number(redis.options.port), db: 1 };
+    const queue = new Queue("jobs", { connection });
+    const idle = new Worker("jobs", null, { connection });
+    let isFull = false;
+    const busy = new Worker("jobs", () => waitFor("it is full", () => isFull), { connection });
+    busy.on("error", () => undefined);
+    try {
+      await queue.addBulk(Array.from({ length: 20 }, () => ({ name: "job", data: 1 })));
+      await waitFor("a job is taken", async () => (await queue.getActiveCount()) === 1);
+      await makeFull();
+      await assert.rejects(queue.add("job", 1), /OOM/);
+      // Its first write is RPOPLPUSH. The script that ends a job deletes first, and then takes the next.
+      await assert.rejects(idle.getNextJob("token"), /OOM/);
+      isFull = true;
+      await waitFor("all jobs are done", async () => (await queue.getCompletedCount()) === 20);
+    } finally {
+      await Promise.all([idle.close(true), busy.close(true), queue.close()]);
+    }
   });
 });

@@ -78,7 +78,7 @@ export class MemoryLimit {
     return this.#refusals.get(keyspace);
   }
 
-  /** Of a command that was admitted. A script passes, and asks for each command that it calls. */
+  /** Of a command that was admitted, or that a script calls. A script itself passes (script-try.ts). */
   refusalOf(spec: CommandSpec, args: Args, keyspace: Keyspace): MinikeyError | undefined {
     const refusal = this.refusalIn(keyspace);
     try {
@@ -93,7 +93,7 @@ export class MemoryLimit {
 
 /** Throws `MinikeyError` for a malformed transaction. */
 function mayAddData(spec: CommandSpec, args: Args): boolean {
-  if (spec.access !== "write") return false;
+  if (spec.access !== "write" && spec.routing !== "local") return false;
   if (spec.opcode === ONCE.opcode) {
     const inner = unwrapped(args);
     return inner.spec !== undefined && mayAddData(inner.spec, inner.args);

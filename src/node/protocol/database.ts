@@ -4,7 +4,8 @@
 
 import type { Reply } from "../../commands/reply.js";
 import type { Scripts } from "../../commands/script-runner.js";
-import type { Args, CommandSpec } from "../../commands/types.js";
+import type { BundledCommand } from "../../commands/transactions/bundle.js";
+import type { Args } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import type { KeyspaceId, NodeId } from "../../core/ids.js";
@@ -299,8 +300,8 @@ export interface Database {
    * or later. Commands of `routing` `local` are not taken here: the servers answer them.
    */
   submit(args: Args, context: RequestContext, sink: ReplySink): void;
-  /** For a command that a script calls: the error if it may add data, and the keyspace has no memory left. */
-  memoryRefusal?(spec: CommandSpec, args: Args, keyspace: number): MinikeyError | undefined;
+  /** For scripts: the error if the keyspace has no memory left, unless a command is given that adds no data. */
+  memoryRefusal?(keyspace: number, command?: BundledCommand): MinikeyError | undefined;
   /** Requests taken and not answered: servers stop reading from clients beyond a bound. */
   readonly pendingRequests: number;
   /** Keys of strong keyspaces that this node has had removed because their time had come. */

@@ -1,9 +1,11 @@
 /** One `EVAL`, or one of its kin, from when it is read until it is answered. Source: Redis 7.2, `eval.c`. */
+
 import { DeniedError } from "../../../access/denied.js";
 import type { Reply } from "../../../commands/reply.js";
 import type { Publication, ScriptRun, Scripts } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { numberArg } from "../../../commands/spec.js";
+import type { BundledCommand } from "../../../commands/transactions/bundle.js";
 import { Args, type CommandSpec } from "../../../commands/types.js";
 import { allocUnsafeBytes, copyInto, type Key, writeKey } from "../../../core/bytes.js";
 import { MinikeyError, SCRIPT_ERROR_MARK } from "../../../core/errors.js";
@@ -67,8 +69,8 @@ export class Evaluation extends Forwarded implements ScriptRun {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
   }
 
-  memoryRefusal(spec: CommandSpec, args: Args): MinikeyError | undefined {
-    return this.#services.database.memoryRefusal?.(spec, args, this.#selected.keyspace);
+  memoryRefusal(command?: BundledCommand): MinikeyError | undefined {
+    return this.#services.database.memoryRefusal?.(this.#selected.keyspace, command);
   }
 
   onTry(): void {
@@ -103,6 +105,11 @@ export class Evaluation extends Forwarded implements ScriptRun {
   abandon(): void {
     this.#scripts.end(this.#run);
   }
+}
+
+/** Inside `MULTI`. */
+export class QueuedEvaluation extends Evaluation {
+  readonly isQueued = true;
 }
 
 /** For MinikeyDB's own library, which has to tell the script's errors from the node's. */

@@ -16,7 +16,7 @@ import type { Outbox } from "../forwarded.js";
 import type { Session } from "../session.js";
 import type { QueuedCommand } from "../transaction.js";
 import { describeClient } from "./client-list.js";
-import { Evaluation } from "./evaluation.js";
+import { type Evaluation, QueuedEvaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
 import { publishIn } from "./pubsub-commands.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
@@ -109,7 +109,7 @@ export class Execution {
     }
     if (denied !== undefined) throw deniedSince(denied);
     if (isEvaluation(spec)) {
-      const evaluation = new Evaluation(scriptsOf(services), services, client, queued, this.#asker);
+      const evaluation = new QueuedEvaluation(scriptsOf(services), services, client, queued, this.#asker);
       return this.#bundle({ spec: SCRIPT_RUN, args: evaluation.args }, evaluation);
     }
     if (WITHOUT_EFFECT.has(spec.name)) return { make: () => OK };
