@@ -61,6 +61,8 @@ export interface StorageEngine {
   memoryBytes(): number;
   /** Of an engine with all its data in memory: the part that is taken of `bytesMax`, or of what it can hold at all. */
   fullness?(bytesMax: number): number;
+  /** Of such an engine, once a tick: closes the gaps in its memory, in the background, if they are large. */
+  defragment?(): void;
   close(): Promise<void>;
 }
 

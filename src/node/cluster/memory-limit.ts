@@ -26,7 +26,7 @@ const REMOVING = new Set(["JSON.DEL", "JSON.FORGET", "JSON.CLEAR", "JSON.ARRPOP"
 export interface MemoryLimitParts {
   readonly self: NodeId;
   readonly logger: Logger;
-  readonly memoryEngine: Pick<StorageEngine, "fullness">;
+  readonly memoryEngine: Pick<StorageEngine, "fullness" | "defragment">;
   /** As `NodeOptions` has it. */
   readonly memoryBytesMax?: number | undefined;
   readonly view: Pick<ClusterView, "fullNodes">;
@@ -57,6 +57,7 @@ export class MemoryLimit {
       logger,
       memoryBytesMax: limitBytes = Number.POSITIVE_INFINITY,
     } = this.#parts;
+    memoryEngine.defragment?.();
     const wasFull = this.#isFull;
     this.#isFull = (memoryEngine.fullness?.(limitBytes) ?? 0) >= (wasFull ? RESUME_PART : 1);
     this.#fullNodes = view.fullNodes().filter((node) => node !== self);

@@ -12,11 +12,14 @@
  * follows the data even when record sizes change. Slot sizes are exact up to 512 bytes, then 16 to a doubling,
  * so at most 6 % of a slot is lost.
  *
+ * A sparse page may be sealed, for its records to be moved out (defragmenter.ts). None of its slots is handed out
+ * again, so a view of a value that was moved stays right for as long as anybody holds it.
+ *
  * Invariants: unit 0 of page 0 is never handed out, so no reference is 0; a page with room is in its size's
- * list and a full one is not; `live[page]` counts the records in use.
+ * list, and a full or sealed one is not; `live[page]` counts the records in use.
  */
 import { assert } from "../../core/assert.js";
-import { allocBytes, type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
+import { allocBytes, type Bytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
 
 const UNIT_SHIFT = 3;
 /** `reference >>> PAGE_SHIFT` is the page, `reference & UNIT_MASK` the unit in it. */
@@ -71,8 +74,10 @@ export class Arena {
   readonly #fresh: number[] = [];
   readonly #previous: number[] = [];
   readonly #next: number[] = [];
+  readonly #isSealed: boolean[] = [];
   readonly #unusedPages: number[] = [];
   #usedUnits = 0;
+  #moves = 0;
 
   /** Bytes in slots that are in use. */
   get usedBytes(): number {
@@ -82,6 +87,11 @@ export class Arena {
   /** Bytes of all pages held. */
   get reservedBytes(): number {
     return (this.words.length - this.#unusedPages.length) * PAGE_BYTES;
+  }
+
+  /** Bytes of those pages that hold no record. */
+  get gapBytes(): number {
+    return this.reservedBytes - this.usedBytes;
   }
 
   /** A slot of at least `sizeBytes`, up to `RECORD_BYTES_MAX`; its content is undefined. */
@@ -114,9 +124,54 @@ export class Arena {
     this.#freeHead[page] = unit;
     this.#live[page] -= 1;
     this.#usedUnits -= slotUnits;
+    if (this.#isSealed[page]) {
+      if (this.#live[page] === 0) this.#dropPage(page);
+      return;
+    }
     if (!hadRoom) this.#link(page, slotClass);
     // One page of a size stays, lest its memory comes and goes with every record.
     if (this.#live[page] === 0 && this.#next[this.#withRoom[slotClass]] !== NO_PAGE) this.#dropPage(page);
+  }
+
+  /** Seals the sparsest pages of each size: as many as the others have room for. */
+  sealSparsePages(): void {
+    CLASS_UNITS.forEach((slotUnits, slotClass) => {
+      const slotsAPage = Math.floor((UNITS_A_PAGE - 1) / slotUnits);
+      // Count and page in one number: a typed array sorts several times as fast as a comparator.
+      const ranks: number[] = [];
+      let freeSlots = 0;
+      for (let page = this.#withRoom[slotClass]; page !== NO_PAGE; page = this.#next[page]) {
+        ranks.push(this.#live[page] * PAGES_MAX + page);
+        freeSlots += slotsAPage - this.#live[page];
+      }
+      const sparsest = new Uint32Array(ranks).toSorted().subarray(0, Math.floor(freeSlots / slotsAPage));
+      for (const rank of sparsest) this.#seal(rank % PAGES_MAX);
+    });
+  }
+
+  /** Moves a record out of a sealed page, and leaves any other. Returns where it is now. */
+  evacuate(reference: number): number {
+    const page = reference >>> PAGE_SHIFT;
+    if (!this.#isSealed[page]) return reference;
+    const sizeBytes = CLASS_UNITS[this.#class[page]] << UNIT_SHIFT;
+    const moved = this.alloc(sizeBytes);
+    const from = (reference & UNIT_MASK) << UNIT_SHIFT;
+    const to = (moved & UNIT_MASK) << UNIT_SHIFT;
+    copyInto(this.bytes[moved >>> PAGE_SHIFT], to, this.bytes[page], from, from + sizeBytes);
+    this.free(reference, sizeBytes);
+    this.#moves += 1;
+    return moved;
+  }
+
+  /** Records moved so far. A reference from before a move may be wrong. */
+  get moves(): number {
+    return this.#moves;
+  }
+
+  #seal(page: number): void {
+    this.#unlink(page, this.#class[page]);
+    this.#isSealed[page] = true;
+    if (this.#live[page] === 0) this.#dropPage(page);
   }
 
   #hasRoom(page: number, slotUnits: number): boolean {
@@ -130,6 +185,7 @@ export class Arena {
     this.bytes[page] = bytes;
     this.words[page] = new Int32Array(bytes.buffer, bytes.byteOffset, PAGE_BYTES >>> 2);
     this.#class[page] = slotClass;
+    this.#isSealed[page] = false;
     this.#live[page] = 0;
     this.#freeHead[page] = 0;
     // Unit 0 stands for "none" in the chain of free slots.
@@ -139,7 +195,7 @@ export class Arena {
   }
 
   #dropPage(page: number): void {
-    this.#unlink(page, this.#class[page]);
+    if (!this.#isSealed[page]) this.#unlink(page, this.#class[page]);
     this.words[page] = NO_WORDS;
     this.bytes[page] = EMPTY_BYTES;
     this.#unusedPages.push(page);

@@ -29,12 +29,15 @@ import { ChunkStream } from "../snapshot-chunk-stream.js";
 import { TABLES } from "../tables.js";
 import { TurnSlices } from "../turn-slices.js";
 import { ARENA_FULL_BYTES } from "./arena.js";
+import { Defragmenter, GAP_BYTES_MIN } from "./defragmenter.js";
 import { MemoryTable, TrieEntries, TrieMemory } from "./memory-table.js";
 import { SnapshotStore } from "./snapshot-store.js";
 import type { Trie, TrieVersion } from "./trie.js";
 
 /** Towards the end of the arena, free slots count as room for only an eighth of all pages: they serve no records of other sizes. */
 const PAGES_TAKEN_PART_MIN = 7 / 8;
+/** Gaps beyond this part of the limit count as data, so that writes cannot outrun the defragmenter. At rest it leaves fewer. */
+const UNCOUNTED_GAPS_PART = 1 / 4;
 
 export interface MemoryEngineOptions {
   readonly disk: Disk;
@@ -64,6 +67,7 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
   readonly #clock: Clock;
   readonly #files: SnapshotStore;
   readonly #memory: TrieMemory;
+  readonly #defragmenter: Defragmenter;
   readonly #estimates = new SizeEstimates();
   readonly #groups = new Map<GroupId, MemoryGroup>();
   /** Checkpoints, and all that replaces or removes a group's files. */
@@ -74,6 +78,9 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
     this.#clock = clock;
     this.#files = files;
     this.#memory = new TrieMemory(clock);
+    this.#defragmenter = new Defragmenter(this.#memory, clock, () =>
+      [...this.#groups.values()].flatMap(({ tables }) => tables.map(({ trie }) => trie)),
+    );
   }
 
   async openGroup(id: GroupId): Promise<GroupStore> {
@@ -129,10 +136,19 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
   fullness(bytesMax: number): number {
     const { arena, leaves } = this.#memory;
     const arenaBytes = Math.max(arena.usedBytes, PAGES_TAKEN_PART_MIN * arena.reservedBytes);
-    return Math.max(arenaBytes / ARENA_FULL_BYTES, (arena.usedBytes + leaves.outsideBytes) / bytesMax);
+    const gapBytes = Math.max(0, arena.gapBytes - Math.max(GAP_BYTES_MIN, UNCOUNTED_GAPS_PART * bytesMax));
+    return Math.max(
+      arenaBytes / ARENA_FULL_BYTES,
+      (arena.usedBytes + leaves.outsideBytes + gapBytes) / bytesMax,
+    );
+  }
+
+  defragment(): void {
+    this.#defragmenter.tick();
   }
 
   close(): Promise<void> {
+    this.#defragmenter.close();
     return this.#exclusive.idle();
   }
 

@@ -114,6 +114,11 @@ export class Leaves {
     return this.#arena.words[slot >>> PAGE_SHIFT][((slot & UNIT_MASK) << 1) + 1] >>> KEY_HIGH_BITS;
   }
 
+  /** As `Arena.evacuate`. A value outside the arena stays where it is. */
+  evacuate(leaf: number): number {
+    return this.#arena.evacuate(leaf & SLOT_MASK) | LEAF_BIT;
+  }
+
   free(leaf: number): void {
     const slot = leaf & SLOT_MASK;
     const page = slot >>> PAGE_SHIFT;

@@ -131,7 +131,10 @@ class MemoryRange implements IterableIterator<[Key, StoredValue]> {
   readonly #writesAtStart: number;
   readonly #cursor: TrieCursor;
   readonly #end: Key | undefined;
-  #start: { key: Key; exclusive: boolean } | undefined;
+  /** Where to seek: at first, and again when records have moved under the cursor. */
+  #start: Key;
+  #isExclusive: boolean;
+  #movesAtSeek = -1;
   #done = false;
 
   constructor(memory: TrieMemory, table: MemoryTable, options: RangeOptions | undefined) {
@@ -140,7 +143,8 @@ class MemoryRange implements IterableIterator<[Key, StoredValue]> {
     this.#table = table;
     this.#writesAtStart = table.writes;
     this.#cursor = new TrieCursor(memory.arena, memory.leaves);
-    this.#start = { key: start, exclusive };
+    this.#start = start;
+    this.#isExclusive = exclusive;
     this.#end = end;
   }
 
@@ -155,6 +159,8 @@ class MemoryRange implements IterableIterator<[Key, StoredValue]> {
     if (leaf === 0) return this.return();
     const key = this.#memory.leaves.key(leaf);
     if (this.#end !== undefined && key >= this.#end) return this.return();
+    this.#start = key;
+    this.#isExclusive = true;
     return { done: false, value: [key, this.#memory.leaves.value(leaf)] };
   }
 
@@ -166,12 +172,12 @@ class MemoryRange implements IterableIterator<[Key, StoredValue]> {
   #nextLeaf(): number {
     const cursor = this.#cursor;
     const visitsBefore = cursor.visits;
-    const start = this.#start;
-    if (start === undefined) {
+    const { moves } = this.#memory.arena;
+    if (moves === this.#movesAtSeek) {
       cursor.advance();
     } else {
-      cursor.seek(this.#table.trie.root, start.key, start.exclusive);
-      this.#start = undefined;
+      cursor.seek(this.#table.trie.root, this.#start, this.#isExclusive);
+      this.#movesAtSeek = moves;
     }
     this.#memory.visits += cursor.visits - visitsBefore;
     return cursor.leaf;

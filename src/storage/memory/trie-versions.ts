@@ -31,6 +31,10 @@ export class TrieVersions {
     return this.#epoch;
   }
 
+  get isHeld(): boolean {
+    return this.#live.length > 0;
+  }
+
   /** Whether a snapshot sees a record that was created in `epoch` and is still in place. */
   isShared(epoch: number): boolean {
     return epoch <= this.#newestSnapshot;

@@ -218,6 +218,17 @@ export class Trie {
     this.#versions.release(version.epoch);
   }
 
+  /** Whether any version is held. */
+  get isHeld(): boolean {
+    return this.#versions.isHeld;
+  }
+
+  /** For who moves records: the root is word 0. */
+  rootSlot(): Int32Array {
+    assert(!this.isHeld, "no record moves under a snapshot");
+    return this.#root;
+  }
+
   #putAtLeaf(slotWords: Int32Array, slot: number, depth: number, key: Key, leaf: number): void {
     const other = slotWords[slot];
     const leaves = this.#leaves;

@@ -83,3 +83,11 @@ test("nor does one that is away", async () => {
   await pass(cluster, 6_000);
   assert.equal(await outcome("SET a 1"), "done");
 });
+
+test("a node has its memory engine defragment, also while there is room", async (t) => {
+  const { cluster, setFullness } = await clusterWith("strong");
+  const defragment = t.mock.fn();
+  (cluster.nodes[0].memoryEngine ?? assert.fail()).defragment = defragment;
+  await setFullness(0, 0);
+  assert(defragment.mock.callCount() > 0);
+});

@@ -13,7 +13,9 @@ for (const [what, { used, reserved, outside, limit }, isFull] of [
   ["large values count", { used: 1, reserved: 1, outside: 7, limit: 8 }, true],
   ["but not for the arena's limit", { used: 1, reserved: 1, outside: 40, limit: 48 }, false],
   ["which holds with any memory", { used: 13, reserved: 13, outside: 0, limit: 48 }, true],
-  ["free slots are room", { used: 7, reserved: 12, outside: 0, limit: 8 }, false],
+  ["free slots are room", { used: 7, reserved: 9.9, outside: 0, limit: 8 }, false],
+  ["up to a quarter of the limit", { used: 7, reserved: 10, outside: 0, limit: 8 }, true],
+  ["or 64 MiB", { used: 0.009, reserved: 0.07, outside: 0, limit: 0.01 }, false],
   ["until the pages run out", { used: 1, reserved: 15, outside: 0, limit: 48 }, true],
 ] as const) {
   test(`how full the engine is: ${what}`, async (t) => {
