@@ -69,6 +69,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
           runbook: docs/monitoring.md#minikeydiskfull
+      - alert: MinikeyMemoryKeyspacesFull
+        expr: minikeydb_memory_keyspaces_used_ratio > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "keyspaces in memory take {{ $value | humanizePercentage }} of their limit on {{ $labels.instance }}"
+          runbook: docs/monitoring.md#minikeymemorykeyspacesfull
       - alert: MinikeyDiskSlow
         expr: histogram_quantile(0.99, rate(minikeydb_log_write_duration_seconds_bucket[5m])) > 0.2
         for: 10m

@@ -207,6 +207,8 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
   if (report.tornTail !== undefined) logger.warn("cut off a torn tail of the log", report.tornTail);
   const transport = transportOf(identity);
   const others = known.members.filter(({ id }) => id !== identity.nodeId).map(({ address }) => address);
+  const memoryBytesMax = settings.memoryBytesMax ?? memoryKeyspacesBytesMax(settings.advertise, others);
+  measures.memoryBytesMax = memoryBytesMax;
   return new MinikeyNode(
     identity,
     {
@@ -226,7 +228,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       logBytesKept: LOG_BYTES_KEPT,
       missedBytesMax: unsavedBytesMax() / 2,
       unsavedBytesMax: unsavedBytesMax(),
-      memoryBytesMax: settings.memoryBytesMax ?? memoryKeyspacesBytesMax(settings.advertise, others),
+      memoryBytesMax,
       version: settings.version,
     },
     {

@@ -111,6 +111,19 @@ test("a full node that is started with a higher limit takes more", async () => {
   });
 });
 
+test("the metrics tell the limit, and how much of it is taken", async () => {
+  await withKeyspace(async (redis, cluster) => {
+    const gauge = async (name: string): Promise<number> => {
+      const text = await (await fetch(`${cluster.http("n1")}/metrics`)).text();
+      return Number(new RegExp(`^minikeydb_memory_keyspaces_${name} (.*)`, "m").exec(text)?.[1]);
+    };
+    assert.equal(await gauge("limit_bytes"), 12 * 1024 * 1024);
+    assert((await gauge("used_ratio")) < 0.01);
+    await fill(redis);
+    assert((await gauge("used_ratio")) >= 0.99);
+  });
+});
+
 /** What `run` returns here and with redis-server. Both stay full after `makeFull`, though a little is deleted. */
 async function withBoth<T>(
   run: (redis: Redis, makeFull: () => Promise<unknown>) => Promise<T>,

@@ -245,6 +245,24 @@ const STORAGE_METRICS: readonly Metric[] = [
       (measures.storage?.engines ?? []).map((engine) => [{ engine: engine.kind }, engine.memoryBytes()]),
   },
   {
+    name: "memory_keyspaces_limit_bytes",
+    type: "gauge",
+    help: "The limit of keyspaces in memory, `--memory-keyspaces-size`.",
+    read: single(({ measures }) => measures.storage?.memoryBytesMax),
+  },
+  {
+    name: "memory_keyspaces_used_ratio",
+    type: "gauge",
+    help: "How full keyspaces in memory are: from 1 on, they take no more data.",
+    read: single(({ measures }) => measures.storage?.memoryFullness),
+  },
+  {
+    name: "disk_store_cold",
+    type: "gauge",
+    help: "1 while lookups in keyspaces on disk miss the page cache, so that keys are preloaded.",
+    read: single(({ measures }) => measures.storage && Number(measures.storage.isDiskCold)),
+  },
+  {
     name: "disk_used_bytes",
     type: "gauge",
     help: "Room that the data directory takes: the write-ahead log, and the files of each storage engine.",

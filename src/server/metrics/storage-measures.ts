@@ -24,6 +24,8 @@ export class StorageMeasures {
   readonly logWrites = new Durations();
   logBytes = 0;
   readonly checkpoints = new Durations();
+  /** The limit of keyspaces in memory. */
+  memoryBytesMax = Number.POSITIVE_INFINITY;
   readonly #dataDir: string;
   #onEvent: (event: "log-write" | "checkpoint", durationMs: number) => void = () => undefined;
   #log: WriteAheadLog | undefined;
@@ -61,6 +63,14 @@ export class StorageMeasures {
 
   get engines(): readonly StorageEngine[] {
     return this.#engines;
+  }
+
+  get memoryFullness(): number | undefined {
+    return this.#engines.find(({ kind }) => kind === "memory")?.fullness?.(this.memoryBytesMax);
+  }
+
+  get isDiskCold(): boolean {
+    return this.#engines.some(({ preloader }) => preloader?.isCold === true);
   }
 
   async sizes(): Promise<StorageSizes> {
