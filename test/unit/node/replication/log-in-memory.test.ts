@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { logIndex, type ReplicaId } from "../../../../src/core/ids.js";
+import { SnapshotSender } from "../../../../src/node/replication/snapshot-sender.js";
 import { batchOf } from "../partition/partition-fixture.js";
 import { LEADER as FRIEND, LoneReplica, OTHER, SELF } from "./lone-replica.js";
 
@@ -141,4 +142,31 @@ test("a snapshot that is outrun while a chunk of it is read is begun anew, not s
   const [, next] = leader.chunks;
   assert.equal(next.offsetBytes, 0);
   assert(next.meta.index > outrun);
+});
+
+test("entries that are kept only for a follower are packed, and no others", async (t) => {
+  const leader = await new LoneLeader().start();
+  await leader.has(OTHER, 1);
+  await leader.write(50);
+  const { group } = leader.replica;
+  const pack = t.mock.method(group.core, "pack");
+  group.trimLog(10_000, 0);
+  await leader.has(OTHER, leader.lastIndex);
+  group.trimLog(10_000, 0);
+  assert.deepEqual(
+    pack.mock.calls.map((call) => call.arguments[0]),
+    [leader.firstIndex - 1],
+  );
+});
+
+test("twice the log is kept for a member whose snapshot was outrun, until it has caught up", async (t) => {
+  const giveUp = t.mock.method(SnapshotSender.prototype, "giveUp");
+  const leader = await sending();
+  leader.replica.group.trimLog(1_000, 0);
+  const sender = giveUp.mock.calls[0].this as SnapshotSender;
+  sender.sweep();
+  assert.equal(sender.logBytesMax(OTHER, 100), 200);
+  await leader.has(OTHER, leader.lastIndex);
+  sender.sweep();
+  assert.equal(sender.logBytesMax(OTHER, 100), 100);
 });

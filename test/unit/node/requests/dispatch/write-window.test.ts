@@ -5,8 +5,11 @@ import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
-import { WINDOW_SIZES } from "../../../../../src/node/requests/dispatch/write-window.js";
+import type { ContextOrder } from "../../../../../src/node/protocol/context-order.js";
+import type { PlacedCommand } from "../../../../../src/node/requests/dispatch/placed-command.js";
+import { WINDOW_SIZES, WriteWindow } from "../../../../../src/node/requests/dispatch/write-window.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
+import { HandClock } from "../../../../support/hand-clock.js";
 import { ask, keysApart, partitionOfKey, pass, pipeline, startedCluster, until } from "../../scenario.js";
 
 const KIB = 1024;
@@ -131,4 +134,20 @@ test("a node that stops refuses those that still wait", async (t) => {
   cluster.stop(cluster.nodes[0], onStopped);
   await until(cluster, "it has stopped", () => onStopped.mock.callCount() > 0);
   assert.deepEqual([...replies[0], ...replies[99]].map(codeOf), ["OK", "STOPPING"]);
+});
+
+test("a window that closes starts what waits, holds nothing back, and leaves no timer", (t) => {
+  const clock = new HandClock();
+  const window = new WriteWindow({ clock, transport: { drain: () => false }, peers: () => [] });
+  const goOn = t.mock.fn();
+  const order = { windowBytes: 0, keptBytes: 0, goOn: () => goOn() } as ContextOrder;
+  const args = { bytesUsed: WINDOW_SIZES.roundBytes };
+  const write = { spec: { access: "write" }, args, route: {}, context: { order }, sink: {} } as PlacedCommand;
+  const state = () => [window.mustWait(write, order), goOn.mock.callCount(), clock.pendingTimers];
+  window.enter(write);
+  window.enqueue(order);
+  assert.deepEqual(state(), [true, 0, 1]);
+  window.close();
+  assert.deepEqual(state(), [false, 1, 0]);
+  assert.equal(window.enter(write), write);
 });
