@@ -151,9 +151,12 @@ test("gaps are left alone unless they are large, in bytes and beside the data", 
 
 test("a range goes on while records move under it", async () => {
   const bench = await Bench.sparse();
-  const keys: string[] = [];
-  for (const [key] of bench.table.range(undefined)) if (keys.push(key) % 50 === 0) bench.run(2);
-  assert.deepEqual(keys, [...bench.model.keys()].toSorted());
+  const keys = [...bench.model.keys()].toSorted();
+  const ranges = keys.map((start) => bench.table.range({ start }));
+  const step = () => ranges.flatMap((range) => range.next().value?.[0] ?? []);
+  assert.deepEqual(step(), keys);
+  bench.run();
+  assert.deepEqual(step(), keys.slice(1));
 });
 
 test("a value that was read stays as it is, though it moves and other keys are written", async () => {
