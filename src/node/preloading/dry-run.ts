@@ -8,7 +8,7 @@
  * - Between two runs the data may change, and the replica may go.
  */
 import type { Pages } from "../../collections/editable-tree.js";
-import { isLeaf, type NodeBytes } from "../../collections/node.js";
+import { copyOfSpan, isLeaf, type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE } from "../../collections/page-patch.js";
 import { rootsOf } from "../../collections/record.js";
 import type { ItemRange } from "../../collections/tree.js";
@@ -54,8 +54,10 @@ const NO_PAGE_WRITES = { write: neverApplied, drop: neverApplied, dropTree: neve
 
 export class DryRun {
   readonly #source: DrySource;
-  /** They count as being in memory, whatever the store says. */
-  readonly #loaded: GroupKey[] = [];
+  /** Of the pages that earlier runs have read, by group and number. */
+  readonly #copies = new Map<string, NodeBytes>();
+  /** The page that the last run has stopped at: it is read, whatever the store says. */
+  #loaded: GroupKey | undefined;
   /** What the run has stopped at. */
   #page: GroupKey | undefined;
   #range: Rounds | undefined;
@@ -72,7 +74,7 @@ export class DryRun {
       const result = this.#try(key, run);
       if (this.#range !== undefined) yield* this.#range;
       if (this.#page === undefined) return result;
-      this.#loaded.push(this.#page);
+      this.#loaded = this.#page;
       yield [this.#page];
     }
     return undefined;
@@ -119,17 +121,25 @@ export class DryRun {
   }
 
   #read(group: GroupId, page: number): NodeBytes {
-    const pages = this.#source.machineOf(group)?.view.pages;
-    const copy = pages?.copyOf(page);
-    if (copy === undefined && this.#lacks(pageKey(group, page))) this.#page = pageKey(group, page);
-    const node = this.#page === undefined ? (copy ?? pages?.find(page)) : undefined;
-    if (node === undefined) throw STOP;
-    return this.#counted(node);
+    const name = `${group} ${page}`;
+    const known = this.#copies.get(name);
+    if (known !== undefined) return this.#counted(known);
+    const copy = copyOfSpan(this.#counted(this.#fetch(group, page)));
+    this.#copies.set(name, copy);
+    return copy;
   }
 
-  #lacks(wanted: GroupKey): boolean {
-    const isLoaded = this.#loaded.some(({ group, key }) => key === wanted.key && group === wanted.group);
-    return !isLoaded && this.#source.preloader.lacks(wanted);
+  #fetch(group: GroupId, page: number): NodeBytes {
+    const pages = this.#source.machineOf(group)?.view.pages;
+    const wanted = pageKey(group, page);
+    const isLoaded = pages?.copyOf(page) !== undefined || wanted.key === this.#loaded?.key;
+    if (!isLoaded && this.#source.preloader.lacks(wanted)) {
+      this.#page = wanted;
+      throw STOP;
+    }
+    const node = pages?.copyOf(page) ?? pages?.find(page);
+    if (node === undefined) throw STOP;
+    return node;
   }
 
   #counted<T extends NodeBytes>(read: T): T {
