@@ -175,7 +175,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: "sweep-forgets-children",
     mistake: "The sweep deletes a dropped page without marking those below it.",
     file: "src/node/partition/store-pages.ts",
-    text: "    for (const page of below) this.#mark(DROPPED_TREE, page);\n",
+    text: "    if (node !== undefined) dropChildren(node, this);\n",
     replacement: "",
     attack: SORTED_SETS,
   },

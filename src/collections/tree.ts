@@ -173,8 +173,8 @@ export class Tree {
   /** A hint: a `scan` from that cursor will go through about so many items. */
   expectScan(cursor: number, count: number): void {
     if (this.#pages.expect === undefined || cursor >= HASHES) return;
-    const { before } = this.#leafFor(orderOfCursor(cursor));
-    this.#pages.expect({ shape: this.shape, from: before, to: before + count });
+    const { leaf, before } = this.#leafFor(orderOfCursor(cursor));
+    this.#pages.expect({ shape: this.shape, from: before, to: before + countOf(leaf, this.shape) + count });
   }
 
   /**

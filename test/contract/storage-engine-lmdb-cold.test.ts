@@ -8,7 +8,10 @@ import { groupId } from "../../src/core/ids.js";
 import { listOf } from "../../src/core/lists.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import { DataFile } from "../../src/platform/lmdb/preload/data-file.js";
+import { PreloadThreads } from "../../src/platform/lmdb/preload/preload-threads.js";
 import { Reader } from "../../src/platform/lmdb/reader.js";
+import { ChunkReader } from "../../src/storage/snapshot-chunk.js";
 import { appliedState, storedValue } from "../support/engine-model.js";
 import { LogRecorder } from "../support/log-recorder.js";
 import { dropFromPageCache } from "../support/page-cache.js";
@@ -83,6 +86,44 @@ test("so does a checkpoint", { skip }, async (t) => {
   for (const key of SOME) store.put("data", key, VALUE);
   const cost = await costOf(() => engine.checkpoint());
   assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+});
+
+test("and one that empties leaves, for which LMDB looks at their neighbours", { skip }, async (t) => {
+  const { engine, store } = await openCold(t);
+  await engine.checkpoint();
+  for (const key of SOME) for (let i = 0; i < 3; i += 1) store.delete("data", String(Number(key) + i));
+  const cost = await costOf(() => engine.checkpoint());
+  assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+});
+
+test("a thread reads a snapshot ahead, as of its own commit", { skip }, async (t) => {
+  const { engine, store } = await openCold(t);
+  const snapshot = await store.snapshot();
+  store.clear("data");
+  await engine.checkpoint();
+  const readsHere = t.mock.method(DataFile.prototype, "read").mock;
+  const jobs = t.mock.method(PreloadThreads.prototype, "run").mock;
+  const keys: string[] = [];
+  for (let chunk = await snapshot.next(2 ** 20); chunk !== undefined; chunk = await snapshot.next(2 ** 20)) {
+    for (const reader = new ChunkReader(chunk); reader.advance(); ) keys.push(reader.key);
+  }
+  snapshot.release();
+  assert.deepEqual(keys, KEYS);
+  assert.equal(readsHere.callCount(), 0);
+  assert(jobs.callCount() > 150 && jobs.callCount() < 400, `${jobs.callCount()} jobs`);
+});
+
+test("the pages of collections are preloaded from their own table, and only for groups on disk", {
+  skip,
+}, async (t) => {
+  const { engine, store } = await openCold(t);
+  const page = { group, table: "meta", key: KEYS[0] } as const;
+  store.put("meta", page.key, VALUE);
+  assert.deepEqual(
+    [engine.preloader?.lacks(page), engine.preloader?.lacks({ group, key: page.key })],
+    [false, true],
+  );
+  assert.deepEqual([engine.preloader?.holds(group), engine.preloader?.holds(groupId(2))], [true, false]);
 });
 
 test("a range reads ahead along the tree", { skip }, async (t) => {

@@ -73,13 +73,13 @@ export class Transaction {
   }
 
   /** Returns by how many keys the store grew. */
-  apply(blocks: readonly RecordBlock[], beforeWrite?: (key: Key) => void): number {
+  apply(blocks: readonly RecordBlock[], beforeWrite?: (key: Key, isDelete: boolean) => void): number {
     const store = this.#store;
     const entriesBefore = store.getStats().entryCount;
     const writes = new SortedWrites(blocks);
     const writeSlice = (): void =>
       writes.visitNext(WRITES_A_SLICE, (key, value) => {
-        beforeWrite?.(key);
+        beforeWrite?.(key, value === undefined);
         this.#write(key, value);
       });
     while (!writes.isDone) {

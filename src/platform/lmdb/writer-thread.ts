@@ -57,9 +57,10 @@ class WriterThread {
     this.#writes.delete(message.job);
     const store = this.#store;
     const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
-    const beforeWrite = (key: Key): void => {
+    const beforeWrite = (key: Key, isDelete: boolean): void => {
       work?.step();
       this.#exact.beforeLookup(this.#scope.tree, key, VALUE_PAGES);
+      if (isDelete) this.#exact.beforeDelete(this.#scope.tree, key);
     };
     this.#exact.refresh();
     const deltas = transact(store, this.#nestedPagesMax, (transaction) => {

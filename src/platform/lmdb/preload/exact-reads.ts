@@ -42,6 +42,11 @@ export class ExactReads {
     if (this.watch.isBeyondMemory) this.#walk.readKey(treeKey(tree, key), valuePagesMax);
   }
 
+  /** After `beforeLookup` of that key. */
+  beforeDelete(tree: number, key: Key): void {
+    if (this.watch.isBeyondMemory) this.#walk.readBesideDeleted(treeKey(tree, key));
+  }
+
   forCursor(valuePagesMax: number): BeforeStep {
     let readUpTo = "";
     let leaves = LEAVES_MIN;

@@ -18,6 +18,7 @@ export const LEAF = 2;
 const PAGE_HEAD_BYTES = 24;
 const NODE_HEAD_BYTES = 8;
 const HAS_OVERFLOW = 1;
+const OVERFLOW_LINK_BYTES = 24;
 
 /** So many pages from one on. */
 export interface Extent {
@@ -51,6 +52,16 @@ export function overflowAt(leaf: Bytes, i: number): Extent | undefined {
   const first = u48(leaf, node + NODE_HEAD_BYTES + u16(leaf, node + 6));
   return { first, count: Math.ceil((PAGE_HEAD_BYTES + u32(leaf, node)) / leaf.length) };
 }
+
+/** About what node `i` takes of its leaf. */
+export function nodeBytesAt(leaf: Bytes, i: number): number {
+  const node = nodeAt(leaf, i);
+  const valueBytes = (leaf[node + 4] & HAS_OVERFLOW) === 0 ? u32(leaf, node) : OVERFLOW_LINK_BYTES;
+  return NODE_HEAD_BYTES + u16(leaf, node + 6) + valueBytes;
+}
+
+/** Of all nodes, which fill a page from its end. The u16 at 22 is the offset of the lowest. */
+export const nodesBytes = (page: Bytes): number => page.length - PAGE_HEAD_BYTES - u16(page, 22);
 
 /** The last node whose key is not beyond `key`; else the first. */
 export function search(page: Bytes, key: Key): number {

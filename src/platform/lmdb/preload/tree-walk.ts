@@ -13,7 +13,9 @@ import {
   isPage,
   keyAt,
   LEAF,
+  nodeBytesAt,
   nodeCount,
+  nodesBytes,
   overflowAt,
   search,
 } from "./page-layout.js";
@@ -22,6 +24,8 @@ import {
 const READ_BYTES_MAX = 1024 * 1024;
 /** Pages with no more between them are read at once: disks count requests, too. */
 const GAP_PAGES_MAX = 8;
+/** A leaf with less takes from a neighbour, or joins it (mdb.c: `FILL_THRESHOLD`). */
+const LEAF_FILL_MIN = 1 / 4;
 
 export class TreeWalk {
   readonly #file: ReadableFile;
@@ -29,6 +33,8 @@ export class TreeWalk {
   /** By height, the page that was read last; leaves have 0. */
   readonly #path: { number: number; readonly bytes: Bytes }[] = [];
   #scratch: Bytes | undefined;
+  /** The leaf that was last deleted from, and what it has left. */
+  #shrunk: { readonly number: number; leftBytes: number } | undefined;
 
   constructor(file: ReadableFile) {
     this.#file = file;
@@ -37,6 +43,7 @@ export class TreeWalk {
   /** There may be a newer commit. `held`: an older one, to go by in its place. */
   refresh(held?: MainTree): void {
     this.#knownTree = held;
+    this.#shrunk = undefined;
     for (const page of this.#path) page.number = -1;
   }
 
@@ -49,6 +56,25 @@ export class TreeWalk {
     const value = overflowAt(leaf, i);
     if (value !== undefined && keyAt(leaf, i) === key)
       this.#read(value.first, Math.min(value.count, valuePagesMax));
+  }
+
+  /**
+   * The other leaves that deleting the key touches: a neighbour when its own gets too empty, and the next when it is the last in
+   * its own (mdb.c: `mdb_rebalance`, `mdb_cursor_del0`). Keys come in their order.
+   */
+  readBesideDeleted(key: Key): void {
+    const [number] = this.#leavesFrom(key, 1);
+    const leaf = number === undefined || this.#tree.height === 0 ? undefined : this.#page(number, 0);
+    if (leaf === undefined) return;
+    const i = search(leaf, key);
+    if (keyAt(leaf, i) !== key) return;
+    if (this.#shrunk?.number !== number) this.#shrunk = { number, leftBytes: nodesBytes(leaf) };
+    this.#shrunk.leftBytes -= nodeBytesAt(leaf, i);
+    const parent = this.#path[1].bytes;
+    const place = search(parent, key);
+    if (this.#shrunk.leftBytes < LEAF_FILL_MIN * leaf.length)
+      this.#read(childAt(parent, place === 0 ? 1 : place - 1), 1);
+    if (i === nodeCount(leaf) - 1 && place + 1 < nodeCount(parent)) this.#read(childAt(parent, place + 1), 1);
   }
 
   /** The leaf of `start` and those that follow. Returns up to which key all is read; undefined when nothing is. */

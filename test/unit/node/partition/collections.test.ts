@@ -183,6 +183,17 @@ test("a backup of many collections comes in pieces that are bounded by what thei
   assert.deepEqual(lengthsOfLists(target), Array(LISTS).fill(20));
 });
 
+test("the leaves of a deleted collection go unread", async (t) => {
+  const { store, machine } = await newReplica();
+  fill(machine, "h", FIELDS);
+  const pages = store.count("meta");
+  const found = t.mock.method(machine.view.pages, "find").mock;
+  write(machine, ["DEL", "h"]);
+  machine.view.pages.sweep(pages);
+  assert.equal(store.count("meta"), 0);
+  assert(found.callCount() < pages / 10);
+});
+
 test("a backup reads no page of a collection whose time had come", async (t) => {
   const { store, machine } = await newReplica();
   fill(machine, "h", 3000);

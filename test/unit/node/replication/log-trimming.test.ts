@@ -100,7 +100,7 @@ test("and a leader whose connections break after another was elected", async (t)
 
 for (const [room, missedBytesMax, snapshots] of [
   ["the log", 100 * MB, 0],
-  ["a snapshot, when the log on disk had no room", 0, 1],
+  ["snapshots of partition and metadata, when the log on disk had no room", 0, 2],
 ] as const) {
   test(`of nodes that stop in turn, the first gets ${room}`, async (t) => {
     const { cluster, nodes, snapshotsFor } = await filledCluster(t, missedBytesMax);

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { LiveKeys } from "../../../../../src/node/partition/live-keys.js";
+import { PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
 import { StoreView } from "../../../../../src/node/partition/store-view.js";
 import { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import {
@@ -18,11 +19,12 @@ import { ask, keysApart, outcomeOf, pass, pipeline, until } from "../../scenario
 
 class HandPreloader implements Preloader {
   isCold = false;
+  hasGroups = true;
   readonly asked = new Set<string>();
   readonly #ends: (() => void)[] = [];
 
   holds(): boolean {
-    return true;
+    return this.hasGroups;
   }
 
   lacks({ key, table }: GroupKey): boolean {
@@ -145,6 +147,32 @@ for (const kind of ["strong", "eventual"] as const) {
     });
   }
 }
+
+for (const [who, asked] of [
+  ["a command", 0],
+  ["another node's entry", 1],
+] as const) {
+  test(`${who} waits for the pages of its collection`, async (t) => {
+    const { cluster, disk } = await coldCluster();
+    await ask(cluster, cluster.nodes[0], ["SADD", "set", ...listOf(1_000, String)], { writeLevel: "all" });
+    await pass(cluster, 300);
+    const applies = t.mock.method(PartitionMachine.prototype, "apply").mock;
+    const replies = pipeline(cluster, asked, [["SREM", "set", "7"]]);
+    await pass(cluster, 300);
+    assert.deepEqual([disk.asked.size, applies.callCount()], [1, 2 * asked]);
+    disk.loadAll();
+    await pass(cluster, 100);
+    assert.deepEqual([replies, applies.callCount()], [[1], 3]);
+  });
+}
+
+test("a replica of another engine waits for nothing", async () => {
+  const { cluster, disk } = await coldCluster();
+  disk.hasGroups = false;
+  await ask(cluster, cluster.nodes[1], ["SET", A, "v"]);
+  await pass(cluster, 300);
+  assert.equal(disk.asked.size, 0);
+});
 
 test("a listing takes smaller steps", async (t) => {
   const { cluster } = await coldCluster();
