@@ -15,17 +15,24 @@ import { whilePinged } from "../compare/pinged.js";
 
 const KEYS = 1_000_000;
 const VALUE = "v".repeat(1_000);
+/** Of each of two hashes, and of a sorted set. */
+const ITEMS = 200_000;
 const CASE_MS = 8_000;
 
 const { values: flags } = parseArgs({ options: { program: { type: "string" }, under: { type: "string" } } });
 
 const keyOf = (i: number): string => `key:${KEYS + i}`;
 const anyKey = (): string => keyOf(randomInt(KEYS));
+const itemOf = (i: number): string => String(i).padEnd(120, ".");
+const anyItem = (): string => itemOf(randomInt(ITEMS));
 
 type Case = readonly [atOnce: number, ask: (client: Redis) => Promise<unknown>];
 
 const CASES: Readonly<Record<string, Case>> = {
   "`GET`, 200 at once": [200, (client) => client.get(anyKey())],
+  "`HGET` in a large hash, 200 at once": [200, (client) => client.hget("hash", anyItem())],
+  "`HVALS` of 200,000 fields": [1, (client) => client.hvals("whole")],
+  "`ZINCRBY`, 200 at once": [200, (client) => client.zincrby("zset", Math.random() - 0.5, anyItem())],
   "`MGET` of 2,000 keys": [1, (client) => client.mget(listOf(2_000, anyKey))],
   "`SET` with a time to live, 200 at once": [200, (client) => client.set(anyKey(), VALUE, "EX", 86_400)],
   "`DEL` of 2,000 keys": [1, (client) => client.del(listOf(2_000, anyKey))],
@@ -37,6 +44,14 @@ async function fill(client: Redis): Promise<void> {
     while (next < KEYS) await client.mset(listOf(500, () => [keyOf(next++), VALUE]).flat());
   };
   await Promise.all(listOf(4, write));
+  for (let first = 0; first < ITEMS; first += 500) {
+    const items = listOf(500, (i) => itemOf(first + i));
+    await Promise.all([
+      client.hset("hash", ...items.flatMap((item) => [item, VALUE])),
+      client.hset("whole", ...items.flatMap((item) => [item, "v"])),
+      client.zadd("zset", ...items.flatMap((item) => [Math.random(), item])),
+    ]);
+  }
 }
 
 async function startAnew(cluster: Cluster, program: string, under: readonly string[]): Promise<void> {
@@ -71,7 +86,7 @@ await withCluster({}, async (cluster) => {
     await startAnew(cluster, program, []);
     await startAnew(cluster, program, flags.under?.split(" ") ?? []);
     console.log(
-      `\n${program}\n| random keys | a second | failed | longest \`PING\`, ms |\n| --- | --- | --- | --- |`,
+      `\n${program}\n| random keys or items | a second | failed | longest \`PING\`, ms |\n| --- | --- | --- | --- |`,
     );
     for (const [name, asked] of Object.entries(CASES)) {
       const { result, tookMs, delaysMs } = await whilePinged(ports, () =>

@@ -170,11 +170,13 @@ export class Tree {
     return { leaf: node, before };
   }
 
-  /** A hint: a `scan` from that cursor will go through about so many items. */
-  expectScan(cursor: number, count: number): void {
+  /** A hint: a `scan` from that cursor will go through about so many items, or bytes. */
+  expectScan(cursor: number, countMax: number, bytesMax: number): void {
     if (this.#pages.expect === undefined || cursor >= HASHES) return;
     const { leaf, before } = this.#leafFor(orderOfCursor(cursor));
-    this.#pages.expect({ shape: this.shape, from: before, to: before + countOf(leaf, this.shape) + count });
+    const inLeaf = countOf(leaf, this.shape);
+    const count = Math.min(countMax, Math.ceil((inLeaf * bytesMax) / (leaf.end - leaf.start)));
+    this.#pages.expect({ shape: this.shape, from: before, to: before + inLeaf + count });
   }
 
   /**

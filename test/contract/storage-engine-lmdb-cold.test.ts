@@ -1,9 +1,11 @@
 /** A store that is not in the page cache is read without page faults, for each of which Linux reads much (docs/adr/0053). */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { Worker } from "node:worker_threads";
 import { groupId } from "../../src/core/ids.js";
 import { listOf } from "../../src/core/lists.js";
 import { systemClock } from "../../src/platform/clock.js";
@@ -143,6 +145,17 @@ test("keys that were preloaded are found without the disk, and those at hand nee
   assert(cost.faults < FAULTS_MAX, JSON.stringify(cost));
   store.put("data", "written", VALUE);
   assert.equal(await preload(["written"]), "at once");
+});
+
+test("a thread ends after a minute without work", { skip }, async (t) => {
+  const { preload } = await openCold(t);
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const posts = t.mock.method(Worker.prototype, "postMessage").mock;
+  await preload([KEYS[0]]);
+  t.mock.timers.tick(60_000);
+  t.mock.timers.reset();
+  const exit = once(posts.calls[0].this as Worker, "exit", { signal: AbortSignal.timeout(30_000) });
+  assert.deepEqual(await exit, [0]);
 });
 
 test("writes to a cold store leave no lookups to the next count", { skip }, async (t) => {

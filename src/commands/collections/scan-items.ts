@@ -63,7 +63,7 @@ export function scanItems(
   let scannedBytes = 0;
   const isEnough = (): boolean => scanned >= count || scannedBytes >= SCANNED_BYTES_MAX;
   const cursor = parseCursor(args.text(2));
-  tree.expectScan(cursor, count);
+  tree.expectScan(cursor, count, SCANNED_BYTES_MAX);
   const next = tree.scan(cursor, isEnough, (item, bytes) => {
     scanned += 1;
     // A byte that is searched counts once more for each step that it may take.

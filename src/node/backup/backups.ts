@@ -39,7 +39,7 @@ export interface BackupsParts {
   readonly versions: Pick<LogVersions, "olderThan" | "unawareOf">;
   /** Members that are inactive. */
   readonly awayNodes: () => readonly NodeId[];
-  readonly groups: Pick<Groups, "serving" | "get" | "preloader">;
+  readonly groups: Pick<Groups, "serving" | "get" | "preloads">;
   readonly eventual: CapturesHost["eventual"];
   readonly requests: Pick<Requests, "writeOwn" | "write" | "read" | "paused">;
   readonly requestTimeoutMs: number;

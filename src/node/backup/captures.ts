@@ -30,7 +30,7 @@ import {
 export interface CapturesHost {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly groups: Pick<Groups, "serving" | "preloader">;
+  readonly groups: Pick<Groups, "serving" | "preloads">;
   /** The replicas of eventual partitions. */
   readonly eventual: {
     get(group: GroupId): { readonly store: GroupStore; readonly isComplete: boolean } | undefined;
@@ -213,7 +213,7 @@ export class Captures {
       replica,
       this.#host.clock,
       this.#host.nowMs(),
-      this.#host.groups.preloader,
+      this.#host.groups.preloads?.preloader,
     );
     capture.partitions.set(group, partition);
     const { revision, prepared } = partition;

@@ -11,6 +11,8 @@ export interface LeafParent {
   readonly node: NodeBytes;
   readonly from: number;
   readonly to: number;
+  /** Those that were loaded. */
+  readonly leaves: readonly number[];
 }
 
 export interface ColdPages {
@@ -41,8 +43,9 @@ export function* loadingLeaves(
     const wanted = children.filter((child) => child.to > from && child.from < to);
     if (wanted.length === 0) break;
     if (levelOf(node) === 1) {
-      const parent = { node: copyOfSpan(node), from: before, to: children[children.length - 1].to };
-      yield wanted.map(({ page }) => pageKey(pages.group, page));
+      const leaves = wanted.map(({ page }) => page);
+      const parent = { leaves, node: copyOfSpan(node), from: before, to: children[children.length - 1].to };
+      yield leaves.map((page) => pageKey(pages.group, page));
       return parent;
     }
     yield [pageKey(pages.group, wanted[0].page)];

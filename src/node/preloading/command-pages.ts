@@ -10,7 +10,7 @@ import { isPaged } from "../partition/copied-records.js";
 import { LOGGED_READ, loggedReadIn } from "../partition/logged-read.js";
 import { type NodeCommandSpec, ONCE, unwrapped } from "../partition/node-commands.js";
 import { DryRun, type DrySource, entryIn } from "./dry-run.js";
-import { type Rounds, together } from "./rounds.js";
+import { type Rounds, TOGETHER_MAX, together } from "./rounds.js";
 
 export interface AnyCommand {
   readonly spec: CommandSpec | NodeCommandSpec | undefined;
@@ -71,8 +71,19 @@ function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
   const first = yield* new DryRun(source).rounds(key, (view) => items.firstIn(view, args));
   // All that is pushed to a list goes the way of the first.
   const countMax = spec.group === "list" ? 1 : ITEMS_MAX;
-  const run = (one: Args): Rounds => dryRun(source, key, spec, one);
-  yield* together(eachItem(args, { first: first ?? args.count, width: items.width, countMax }, run));
+  const some = (from: number, to: number): Rounds =>
+    together(
+      eachItem(args, { first: first ?? args.count, width: items.width, from, to }, (one) =>
+        dryRun(source, key, spec, one),
+      ),
+    );
+  let hasLacked = false;
+  for (const keys of some(0, Math.min(countMax, TOGETHER_MAX))) {
+    hasLacked ||= keys.length > 0;
+    yield keys;
+  }
+  // Else the collection seems to be in memory.
+  if (hasLacked) yield* some(TOGETHER_MAX, countMax);
 }
 
 function hasPages(source: DrySource, key: Key): boolean {
@@ -80,13 +91,13 @@ function hasPages(source: DrySource, key: Key): boolean {
   return entry !== undefined && isPaged(entry);
 }
 
-/** `run` gets the command with one item. */
+/** `run` gets the command with one item, for those `from` to before `to`. */
 function* eachItem(
   args: Args,
-  { first, width, countMax }: Readonly<Record<"first" | "width" | "countMax", number>>,
+  { first, width, from, to }: Readonly<Record<"first" | "width" | "from" | "to", number>>,
   run: (one: Args) => Rounds,
 ): Generator<Rounds> {
-  for (let i = first; i + width <= Math.min(args.count, first + countMax * width); i += width) {
+  for (let i = first + from * width; i + width <= Math.min(args.count, first + to * width); i += width) {
     const one = new Args(args.bytes);
     one.pushRange(args, 0, first);
     one.pushRange(args, i, i + width);

@@ -7,11 +7,13 @@
  * - A run is short, and there are few. What they have not found is read when the command is carried out.
  * - Between two runs the data may change, and the replica may go.
  */
+
 import type { Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, isLeaf, type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE } from "../../collections/page-patch.js";
 import { rootsOf } from "../../collections/record.js";
 import type { ItemRange } from "../../collections/tree.js";
+import { ITEM_BYTES_MAX } from "../../commands/read-size.js";
 import { GivenUp, StagedView, type StagingBase } from "../../commands/transactions/staged-view.js";
 import type { Entry } from "../../commands/types.js";
 import { AssertionFailure } from "../../core/assert.js";
@@ -148,16 +150,19 @@ export class DryRun {
     return read;
   }
 
-  /** Each part from the root that the key has by then. */
+  /** Each part from the root that the key has by then. No more than about what a reply may have. */
   *#loadingRange(key: Key, { shape, from, to }: ItemRange): Rounds {
     const group = this.#source.groupOf(key);
     const find = (page: number) => this.#source.machineOf(group)?.view.pages.find(page);
-    for (let position = from, lost = 0; position < to && lost < LOST_WAYS_MAX; ) {
+    let leftBytes = ITEM_BYTES_MAX;
+    for (let position = from, lost = 0; position < to && leftBytes > 0 && lost < LOST_WAYS_MAX; ) {
       const entry = entryIn(this.#source, key);
       // Of a sorted set's two trees, the second is hashed.
       const root = entry && isPaged(entry) ? rootsOf(entry).at(shape.isHashed ? -1 : 0) : undefined;
       if (root === undefined || isLeaf(root)) return;
       const parent = yield* loadingLeaves({ group, find }, root, position, to);
+      const sample = parent && find(parent.leaves[0]);
+      if (parent && sample) leftBytes -= parent.leaves.length * (sample.end - sample.start);
       position = parent?.to ?? position;
       lost = parent === undefined ? lost + 1 : 0;
     }

@@ -1,15 +1,11 @@
 /** Preloading where each round shows what the next one needs, as on the way down a tree (docs/adr/0053). */
-import type { Clock } from "../../ports/clock.js";
-import type { GroupKey, Preload, Preloader, PreloadOwner } from "../../ports/preloader.js";
+import type { GroupKey } from "../../ports/preloader.js";
 
 /** Is resumed when what it has yielded is loaded, maybe in a later turn. No keys: a place to pause. */
 export type Rounds<T = void> = Generator<readonly GroupKey[], T, undefined>;
 
-export type RoundsClock = Pick<Clock, "after" | "monotonicMs">;
-
 /** Enough to keep the disk busy. */
-const TOGETHER_MAX = 32;
-const SLICE_MS = 1;
+export const TOGETHER_MAX = 32;
 const NO_KEYS: readonly GroupKey[] = [];
 
 /** Side by side, a few at a time. */
@@ -33,30 +29,4 @@ function* nextRound(running: Set<Rounds>): Rounds {
     yield NO_KEYS;
   }
   yield wanted.flat();
-}
-
-/** As `Preloader.preload`. The rest is given up when the store is warm. */
-export function preloadRounds(
-  { preloader, clock }: { readonly preloader: Preloader; readonly clock: RoundsClock },
-  rounds: Rounds,
-  owner: PreloadOwner,
-  onDone: () => void,
-): Preload {
-  const preload = { isDone: false };
-  const advance = (): void => {
-    const endMs = clock.monotonicMs() + SLICE_MS;
-    do {
-      const keys = preloader.isCold ? rounds.next().value : undefined;
-      preload.isDone = keys === undefined;
-      if (keys === undefined) return;
-      if (keys.length > 0 && !preloader.preload(keys, owner, resume).isDone) return;
-    } while (clock.monotonicMs() < endMs);
-    clock.after(0, resume);
-  };
-  const resume = (): void => {
-    advance();
-    if (preload.isDone) onDone();
-  };
-  advance();
-  return preload;
 }

@@ -10,7 +10,7 @@ import type { Precomputation } from "../partition/precomputation.js";
 import { type PreloadWindow } from "../preloading/preload-window.js";
 
 export interface ApplyHost {
-  readonly preloads?: Pick<PreloadWindow<Entry>, "mustWait">;
+  readonly preloads?: Pick<PreloadWindow<Entry>, "mustWait"> | undefined;
   monotonicMs(): number;
   precompute(entry: Entry): Precomputation | undefined;
   apply(entry: Entry, precomputed: Run | undefined): void;

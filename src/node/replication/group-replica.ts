@@ -26,7 +26,6 @@ import {
   term,
 } from "../../core/ids.js";
 import type { Logger } from "../../ports/logger.js";
-import { type Preload, type Preloader } from "../../ports/preloader.js";
 import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
 import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
@@ -34,7 +33,7 @@ import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
 import { roundsOfEntry } from "../preloading/entry-keys.js";
 import { PreloadWindow } from "../preloading/preload-window.js";
-import { preloadRounds, type RoundsClock } from "../preloading/rounds.js";
+import type { RoundRunner } from "../preloading/round-runner.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { ApplyQueue } from "./apply-queue.js";
 import type { SnapshotGroup } from "./snapshot-group.js";
@@ -42,14 +41,15 @@ import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 /** What a group needs of its node. */
-export interface GroupHost extends RoundsClock {
+export interface GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
-  readonly preloader?: Preloader | undefined;
+  readonly preloads?: RoundRunner | undefined;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
+  monotonicMs(): number;
   /** The cluster's time is known, and every node can apply a correction of a partition's. */
   mayCorrectTime(): boolean;
   /** Reads of this node that have places among what the group applies. */
@@ -146,26 +146,22 @@ export class GroupReplica {
     this.#sender = new SnapshotSender(snapshotGroup);
     this.#receiver = new SnapshotReceiver(snapshotGroup);
     this.#committed = new ApplyQueue({
-      preloads: new PreloadWindow<Entry>({
-        preloader: host.preloader,
-        group: id,
-        begin: (entry, preloader) => this.#preload(entry, preloader),
-      }),
+      preloads: host.preloads && this.#newPreloadWindow(host.preloads),
       monotonicMs: () => host.monotonicMs(),
       precompute: (entry) => machine.precompute(entry, this.#eventLogFor(entry)),
       apply: (entry, precomputed) => this.#apply(entry, precomputed),
     });
   }
 
-  #preload(entry: Entry, preloader: Preloader): Preload {
-    return preloadRounds(
-      { preloader, clock: this.#host },
-      roundsOfEntry(entry, this, preloader),
-      this.id,
-      () => {
-        if (this.hasBacklog) this.#host.wake(this);
-      },
-    );
+  #newPreloadWindow(runner: RoundRunner): PreloadWindow<Entry> {
+    const onLoaded = (): void => {
+      if (this.hasBacklog) this.#host.wake(this);
+    };
+    return new PreloadWindow({
+      preloader: runner.preloader,
+      group: this.id,
+      begin: (entry, preloader) => runner.start(roundsOfEntry(entry, this, preloader), this.id, onLoaded),
+    });
   }
 
   /** Not once it is closed: its core never hears that others have gone on. */

@@ -13,7 +13,7 @@ import {
   memberNumberOf,
   type NodeId,
 } from "../../core/ids.js";
-import type { CancelTimer, Clock } from "../../ports/clock.js";
+import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { type Preloader } from "../../ports/preloader.js";
 import type { Transport } from "../../ports/transport.js";
@@ -21,6 +21,7 @@ import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
 import { TURN_MS, type TurnShare } from "../pacing/turn-share.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
+import { RoundRunner } from "../preloading/round-runner.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
 import { BulkMessages } from "./bulk-messages.js";
@@ -74,7 +75,7 @@ export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
   readonly notifications: EventSink;
-  readonly preloader: Preloader | undefined;
+  readonly preloads: RoundRunner | undefined;
   readonly heartbeats: SharedHeartbeats;
   readonly reserve: Reserve;
   readonly #clock: Clock;
@@ -103,7 +104,7 @@ export class Groups implements GroupHost {
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
     const { log, logger, clock, transport } = parts;
     this.notifications = parts.notifications;
-    this.preloader = parts.preloader;
+    this.preloads = parts.preloader && new RoundRunner(parts.preloader, clock);
     this.log = log;
     this.logger = logger;
     this.#clock = clock;
@@ -252,10 +253,6 @@ export class Groups implements GroupHost {
 
   nowMs(): number {
     return this.#time.nowMs();
-  }
-
-  after(delayMs: number, run: () => void): CancelTimer {
-    return this.#clock.after(delayMs, run);
   }
 
   monotonicMs(): number {

@@ -1,5 +1,5 @@
 /**
- * Keeps the logs of all groups short in memory. On disk they are kept from the last checkpoint on, which is what a restart needs.
+ * Keeps the logs of all groups short in memory. On disk a restart needs them from the last checkpoint on.
  *
  * A voter that is behind, or away, would need a snapshot of all the data for the few writes that it lacks. So those are kept for it,
  * while they are much less than the data and the node has room (docs/adr/0052). Followers keep them too: one may lead by then.

@@ -259,7 +259,7 @@ const STORAGE_METRICS: readonly Metric[] = [
   {
     name: "disk_store_cold",
     type: "gauge",
-    help: "1 while lookups in keyspaces on disk miss the page cache, so that keys are preloaded.",
+    help: "1 while lookups in keyspaces on disk miss the page cache, and after a start until that is known.",
     read: single(({ measures }) => measures.storage && Number(measures.storage.isDiskCold)),
   },
   {

@@ -2,8 +2,8 @@
  * Closes the gaps that deleted records leave in the arena, as Redis's active defragmentation does (`defrag.c`). A gap serves only
  * records of its own size, and one record keeps a whole page.
  *
- * A pass seals the sparsest pages, then walks all tries, one slice a turn, and moves what lies in those pages. A trie waits while a
- * snapshot holds it: the old record would have to stay beside the new one.
+ * A pass seals the sparsest pages, then walks all tries, one slice a turn, and moves what lies in those pages. A trie that a
+ * snapshot holds is left to a later pass: the old record would have to stay beside the new one.
  */
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import { TurnSlices } from "../turn-slices.js";
@@ -16,7 +16,7 @@ export const GAP_BYTES_MIN = 64 * 1024 * 1024;
 const GAP_PART_MIN = 1 / 8;
 /**
  * A pass moves nothing while the records are in no table: they are being installed, or freed. The next one waits so many times as
- * long as it has worked.
+ * long as it has worked, and so after a pass that has left a trie out.
  */
 const REST_TIMES = 20;
 const REST_MS_MIN = 1_000;
@@ -41,7 +41,7 @@ export class Defragmenter {
     this.#tries = tries;
   }
 
-  /** Begins a pass when one is due, or goes on with one that has waited for snapshots. */
+  /** Begins a pass when one is due. */
   tick(): void {
     if (this.#pass === undefined && this.#isDue()) this.#pass = this.#begin();
     if (this.#pass !== undefined) this.#schedule(this.#pass);
@@ -73,7 +73,7 @@ export class Defragmenter {
       const beganMs = this.#clock.monotonicMs();
       this.#runSlice(pass);
       pass.workedMs += this.#clock.monotonicMs() - beganMs;
-      if (pass.walks.size === 0) this.#end(pass);
+      if (this.#cancelSlice === undefined) this.#end(pass);
     });
   }
 
@@ -89,9 +89,9 @@ export class Defragmenter {
     }
   }
 
-  #end({ movesBefore, workedMs }: Pass): void {
+  #end({ walks, movesBefore, workedMs }: Pass): void {
     this.#pass = undefined;
-    if (this.#memory.arena.moves > movesBefore) return;
+    if (walks.size === 0 && this.#memory.arena.moves > movesBefore) return;
     this.#restsUntilMs = this.#clock.monotonicMs() + Math.max(REST_MS_MIN, REST_TIMES * workedMs);
   }
 }

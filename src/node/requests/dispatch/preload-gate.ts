@@ -9,7 +9,7 @@ import { assert } from "../../../core/assert.js";
 import { type Key, pooledCopy } from "../../../core/bytes.js";
 import { listOf } from "../../../core/lists.js";
 import { Queue } from "../../../core/queue.js";
-import type { CancelTimer } from "../../../ports/clock.js";
+import type { CancelTimer, Clock } from "../../../ports/clock.js";
 import {
   type GroupKey,
   NOTHING_TO_PRELOAD,
@@ -22,7 +22,8 @@ import { ONCE } from "../../partition/node-commands.js";
 import { mayReadPages, pagesOfCommand } from "../../preloading/command-pages.js";
 import { type DrySource } from "../../preloading/dry-run.js";
 import { keysOfCommand } from "../../preloading/entry-keys.js";
-import { preloadRounds, type Rounds, type RoundsClock } from "../../preloading/rounds.js";
+import { RoundRunner } from "../../preloading/round-runner.js";
+import { type Rounds } from "../../preloading/rounds.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import { type Requests } from "../requests.js";
@@ -46,22 +47,22 @@ interface Line {
 }
 
 export interface PreloadGateParts {
-  readonly clock: RoundsClock;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly preloader?: Preloader | undefined;
   readonly requests: Pick<Requests, "replica">;
 }
 
 export class PreloadGate {
   readonly #machineOf: DrySource["machineOf"];
-  readonly #clock: RoundsClock;
-  readonly #preloader: Preloader | undefined;
+  readonly #clock: PreloadGateParts["clock"];
+  readonly #runner: RoundRunner | undefined;
   readonly #lines = new Map<ContextOrder, Line>();
   #pending = 0;
 
   constructor({ clock, preloader, requests }: PreloadGateParts) {
     this.#machineOf = (group) => requests.replica(group)?.readable;
     this.#clock = clock;
-    this.#preloader = preloader;
+    this.#runner = preloader && new RoundRunner(preloader, clock);
   }
 
   /** Commands that wait. */
@@ -71,23 +72,24 @@ export class PreloadGate {
 
   /** Else no command needs to be shown to it. */
   get isInUse(): boolean {
-    return this.#preloader?.isCold === true || this.#pending > 0;
+    return this.#runner?.preloader.isCold === true || this.#pending > 0;
   }
 
   /** Begins to load the command's keys, and the pages that it needs of their collections. */
   preload(order: ContextOrder, spec: CommandSpec, args: Args, route: Route): Preload {
-    const preloader = this.#preloader;
-    if (preloader?.isCold !== true || route.keyspace.storage !== "disk") return NOTHING_TO_PRELOAD;
+    if (this.#runner?.preloader.isCold !== true || route.keyspace.storage !== "disk")
+      return NOTHING_TO_PRELOAD;
     const keys = keysOf(spec, args).map(({ key, isHeadEnough = false }) => ({
       group: groupOfKey(key, route),
       key,
       isHeadEnough: isHeadEnough && route.eventual === undefined,
     }));
+    const { preloader } = this.#runner;
     const onDone = () => this.#release(order);
     if (!mayReadPages({ spec, args })) return preloader.preload(keys, order, onDone);
     const source = { preloader, groupOf: (key: Key) => groupOfKey(key, route), machineOf: this.#machineOf };
     const pages = pagesOfCommand(source, { spec, args: copyArgs(args, pooledCopy) });
-    return preloadRounds({ preloader, clock: this.#clock }, keysThen(keys, pages), order, onDone);
+    return this.#runner.start(keysThen(keys, pages), order, onDone);
   }
 
   mustWait(order: ContextOrder, preload: Preload): boolean {

@@ -11,7 +11,6 @@ import { listOf } from "../../../../src/core/lists.js";
 import { PartitionCapture } from "../../../../src/node/backup/partition-capture.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { roundsOfEntry } from "../../../../src/node/preloading/entry-keys.js";
-import { preloadRounds, type Rounds } from "../../../../src/node/preloading/rounds.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { NOTHING_TO_PRELOAD, type Preloader } from "../../../../src/ports/preloader.js";
 import {
@@ -41,7 +40,7 @@ function encoded(machine: PartitionMachine, words: Words) {
 }
 
 /** With a collection of three levels of each type. */
-async function coldReplica(t: TestContext) {
+async function coldReplica(t: TestContext, more: readonly Words[] = []) {
   const store = await newStore();
   const machine = machineOn(store);
   for (const text of [
@@ -56,7 +55,7 @@ async function coldReplica(t: TestContext) {
       listOf(ITEMS, (i) => wordsOf(text.replaceAll("N", String(i)))),
     );
   }
-  run(machine, [wordsOf("XGROUP CREATE stream g 500")]);
+  run(machine, [wordsOf("XGROUP CREATE stream g 500"), ...more]);
   machine.restore(machine.capture());
   const onDisk = new Set(Array.from(store.range("meta"), ([key]) => key));
   const loaded: string[] = [];
@@ -106,6 +105,7 @@ const CASES: readonly (readonly [command: string | Words, pagesMax: number, roun
   ["HGET hash #7", 2, 3],
   ["HSET hash #7 w", 2, 3],
   [`HMGET hash ${SCATTERED.join(" ")}`, 45, 3],
+  [["SMISMEMBER", "set", ...listOf(100, item)], 110, 9],
   ["HGETALL hash", 400, 25],
   ["HSCAN hash 99999999999999 COUNT 300", 70, 10],
   ["ZSCAN zset 99999999999999 COUNT 300", 70, 10],
@@ -196,24 +196,17 @@ test("a backup loads each page before it reads it, and has all items", async (t)
   for (const words of reads.map(wordsOf)) assert.deepEqual(encoded(target, words), encoded(machine, words));
 });
 
-test("rounds that wait for nothing leave the event loop its turns", async (t) => {
-  const { preloader } = await coldReplica(t);
-  let nowMs = 0;
-  const timers: (() => void)[] = [];
-  const after = (_delayMs: number, resume: () => void) => {
-    timers.push(resume);
-    return () => undefined;
-  };
-  function* slow(): Rounds {
-    while ((nowMs += 0.5) < 10) yield [];
-  }
-  const onDone = t.mock.fn();
-  const preload = preloadRounds(
-    { preloader, clock: { after, monotonicMs: () => nowMs } },
-    slow(),
-    GROUP,
-    onDone,
-  );
-  for (const resume of timers) resume();
-  assert.deepEqual([timers.length, preload.isDone, onDone.mock.callCount()], [9, true, 1]);
+test("a scan of large values is loaded as far as it will go", async (t) => {
+  const values = listOf(600, (i) => ["HSET", "large", String(i), "v".repeat(20_000)]);
+  const { preload, loaded } = await coldReplica(t, values);
+  preload([wordsOf("HSCAN large 0 COUNT 10000")]);
+  assert(loaded.length > 200 && loaded.length < 250, `${loaded.length} pages`);
+});
+
+test("when the first items lack nothing, the others have no runs", async (t) => {
+  const { preload, preloader } = await coldReplica(t);
+  preload([wordsOf("HGETALL hash")]);
+  const looks = t.mock.method(preloader, "lacks").mock;
+  preload([["HMGET", "hash", ...listOf(1_000, item)]]);
+  assert(looks.callCount() < 100);
 });

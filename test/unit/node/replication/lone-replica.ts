@@ -81,7 +81,6 @@ export class LoneReplica {
       logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
       nowMs: () => 0,
       monotonicMs: () => 0,
-      after: (delayMs, run) => process.clock.after(delayMs, run),
       mayCorrectTime: () => true,
       awaitSnapshotTurn: async () => await Promise.resolve(0),
       replicasOf: () => 3,

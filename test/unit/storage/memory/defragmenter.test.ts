@@ -115,12 +115,14 @@ test("an engine whose values drift in size gives the gaps back, and then does no
   }
 });
 
-test("a pass waits for a snapshot, and then empties all sealed pages in many slices", async () => {
+test("a pass ends without a trie that a snapshot holds; after a rest, the next empties all sealed pages in many slices", async () => {
   const bench = await Bench.sparse();
   const { arena } = bench.memory;
   const release = bench.hold();
   assert.deepEqual([bench.run(), arena.moves], [1, 0]);
   release();
+  assert.equal(bench.run(), 0);
+  bench.clock.advance(60_000);
   const slices = bench.run();
   assert(slices > 20 && slices < 100, `${slices} slices`);
   const packed = new Bench();
