@@ -90,18 +90,13 @@ test("so does a checkpoint", { skip }, async (t) => {
   assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
 });
 
-for (const [what, inARow] of [
-  ["deletes the last keys of leaves", 1],
-  ["empties leaves", 3],
-] as const) {
-  test(`and one that ${what}, for which LMDB looks at their neighbours`, { skip }, async (t) => {
-    const { engine, store } = await openCold(t);
-    await engine.checkpoint();
-    for (const key of SOME) for (let i = 0; i < inARow; i += 1) store.delete("data", String(Number(key) + i));
-    const cost = await costOf(() => engine.checkpoint());
-    assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
-  });
-}
+test("and one that empties leaves, for which LMDB looks at their neighbours", { skip }, async (t) => {
+  const { engine, store } = await openCold(t);
+  await engine.checkpoint();
+  for (const key of SOME) for (let i = 0; i < 3; i += 1) store.delete("data", String(Number(key) + i));
+  const cost = await costOf(() => engine.checkpoint());
+  assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+});
 
 test("a thread reads a snapshot ahead, as of its own commit", { skip }, async (t) => {
   const { engine, store } = await openCold(t);

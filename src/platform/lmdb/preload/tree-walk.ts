@@ -58,10 +58,7 @@ export class TreeWalk {
       this.#read(value.first, Math.min(value.count, valuePagesMax));
   }
 
-  /**
-   * The other leaves that deleting the key touches: a neighbour when its own gets too empty, and the next when it is the last in
-   * its own (mdb.c: `mdb_rebalance`, `mdb_cursor_del0`). Keys come in their order.
-   */
+  /** The neighbour of the key's leaf, if that gets too empty without the key (mdb.c: `mdb_rebalance`). Keys come in their order. */
   readBesideDeleted(key: Key): void {
     const [number] = this.#leavesFrom(key, 1);
     const leaf = number === undefined || this.#tree.height === 0 ? undefined : this.#page(number, 0);
@@ -70,11 +67,10 @@ export class TreeWalk {
     if (keyAt(leaf, i) !== key) return;
     if (this.#shrunk?.number !== number) this.#shrunk = { number, leftBytes: nodesBytes(leaf) };
     this.#shrunk.leftBytes -= nodeBytesAt(leaf, i);
+    if (this.#shrunk.leftBytes >= LEAF_FILL_MIN * leaf.length) return;
     const parent = this.#path[1].bytes;
     const place = search(parent, key);
-    if (this.#shrunk.leftBytes < LEAF_FILL_MIN * leaf.length)
-      this.#read(childAt(parent, place === 0 ? 1 : place - 1), 1);
-    if (i === nodeCount(leaf) - 1 && place + 1 < nodeCount(parent)) this.#read(childAt(parent, place + 1), 1);
+    this.#read(childAt(parent, place === 0 ? 1 : place - 1), 1);
   }
 
   /** The leaf of `start` and those that follow. Returns up to which key all is read; undefined when nothing is. */
