@@ -76,7 +76,7 @@ export class GroupLife {
     this.#options = options;
     this.#mood = moodOf(options.seed, options.isLease);
     this.#random = new SeededRandom(options.seed);
-    this.#post = new Post(this.#random);
+    this.#post = new Post(this.#random, this.#mood);
     this.steps = new Steps(this.#random, options.part);
     this.#trace = new Trace(() => this.#stepsDone, options.trace);
     this.invariants = new Invariants(this.#hosts);

@@ -11,13 +11,21 @@ export interface Mood {
   readonly isBusy: boolean;
   /** Clocks run as differently as a lease allows, and leaders that nobody hears are soon replaced. */
   readonly isDrifting: boolean;
+  /** Appends may arrive without their last entries, as Raft allows any leader to send them. One life in 32. */
+  readonly isShortening: boolean;
 }
 
 /** A quarter of all lives each: neither, late, restless, both. With leases, two fifths of each are drifting, too. */
 export function moodOf(seed: number, isLease = false): Mood {
   const isLate = seed % 2 === 1;
   const isRestless = seed % 4 >= 2;
-  return { isLate, isRestless, isBusy: isLate || isRestless, isDrifting: isLease && seed % 5 < 2 };
+  return {
+    isLate,
+    isRestless,
+    isBusy: isLate || isRestless,
+    isDrifting: isLease && seed % 5 < 2,
+    isShortening: seed % 32 === 31,
+  };
 }
 
 /** How often things happen, beside each other. */

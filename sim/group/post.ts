@@ -5,6 +5,7 @@
 import type { Message } from "../../src/codec/raft-types.js";
 import type { ReplicaId } from "../../src/core/ids.js";
 import type { SeededRandom } from "../world/random.js";
+import type { Mood } from "./mood.js";
 
 /** More messages under way than this and the oldest are lost: what is repeated must not drown what is new. */
 const UNDER_WAY_MAX = 200;
@@ -17,6 +18,7 @@ interface Slow {
 
 export class Post {
   readonly #random: SeededRandom;
+  readonly #isShortening: boolean;
   #underWay: Message[] = [];
   /** In the order sent; each is under way once it is due. */
   #slow: Slow[] = [];
@@ -29,8 +31,9 @@ export class Post {
   /** That a copy of a message stays behind. */
   lateProbability = 0;
 
-  constructor(random: SeededRandom) {
+  constructor(random: SeededRandom, { isShortening }: Pick<Mood, "isShortening">) {
     this.#random = random;
+    this.#isShortening = isShortening;
   }
 
   send(message: Message, nowTick: number): void {
@@ -67,7 +70,8 @@ export class Post {
     const at = random.chance(0.7) ? 0 : random.below(this.#underWay.length);
     const message = this.#underWay[at];
     if (random.chance(0.95)) this.#underWay.splice(at, 1);
-    return message;
+    if (!this.#isShortening || message.type !== "append" || random.chance(0.8)) return message;
+    return { ...message, entries: message.entries.slice(0, random.below(message.entries.length + 1)) };
   }
 
   /** One that nobody waits for any more. */

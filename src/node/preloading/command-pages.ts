@@ -69,21 +69,26 @@ function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
     return;
   }
   const first = yield* new DryRun(source).rounds(key, (view) => items.firstIn(view, args));
+  if (first === undefined || first >= args.count) return;
   // All that is pushed to a list goes the way of the first.
-  const countMax = spec.group === "list" ? 1 : ITEMS_MAX;
-  const some = (from: number, to: number): Rounds =>
-    together(
-      eachItem(args, { first: first ?? args.count, width: items.width, from, to }, (one) =>
-        dryRun(source, key, spec, one),
-      ),
-    );
+  const count = Math.min(
+    Math.floor((args.count - first) / items.width),
+    spec.group === "list" ? 1 : ITEMS_MAX,
+  );
+  const stride = Math.ceil(count / TOGETHER_MAX);
+  const runs = function* (areSamples: boolean): Generator<Rounds> {
+    for (let i = 0; i < count; i += 1) {
+      if ((i % stride === 0) === areSamples)
+        yield dryRun(source, key, spec, withOneItem(args, first, items.width, i));
+    }
+  };
   let hasLacked = false;
-  for (const keys of some(0, Math.min(countMax, TOGETHER_MAX))) {
+  for (const keys of together(runs(true))) {
     hasLacked ||= keys.length > 0;
     yield keys;
   }
   // Else the collection seems to be in memory.
-  if (hasLacked) yield* some(TOGETHER_MAX, countMax);
+  if (hasLacked) yield* together(runs(false));
 }
 
 function hasPages(source: DrySource, key: Key): boolean {
@@ -91,18 +96,11 @@ function hasPages(source: DrySource, key: Key): boolean {
   return entry !== undefined && isPaged(entry);
 }
 
-/** `run` gets the command with one item, for those `from` to before `to`. */
-function* eachItem(
-  args: Args,
-  { first, width, from, to }: Readonly<Record<"first" | "width" | "from" | "to", number>>,
-  run: (one: Args) => Rounds,
-): Generator<Rounds> {
-  for (let i = first + from * width; i + width <= Math.min(args.count, first + to * width); i += width) {
-    const one = new Args(args.bytes);
-    one.pushRange(args, 0, first);
-    one.pushRange(args, i, i + width);
-    yield run(one);
-  }
+function withOneItem(args: Args, first: number, width: number, i: number): Args {
+  const one = new Args(args.bytes);
+  one.pushRange(args, 0, first);
+  one.pushRange(args, first + i * width, first + (i + 1) * width);
+  return one;
 }
 
 /** Not of a heavy command, which is carried out in steps. */

@@ -21,7 +21,7 @@ interface Replica {
 }
 
 /** The keys, and then the pages of their collections. */
-export function* roundsOfEntry({ kind, data }: Entry, replica: Replica, preloader: Preloader): Rounds {
+export function* roundsOfEntry({ kind, data, index }: Entry, replica: Replica, preloader: Preloader): Rounds {
   if (kind !== "command" || data.length <= BATCH_HEADER_BYTES) return;
   const { id: group, machine } = replica;
   const commands: AnyCommand[] = [];
@@ -33,7 +33,12 @@ export function* roundsOfEntry({ kind, data }: Entry, replica: Replica, preloade
     .flatMap(({ spec, args }) => (spec === undefined ? [] : keysOfCommand(spec, args)))
     .map(({ key, isHeadEnough = false }) => ({ group, key, isHeadEnough }));
   if (machine.view.pages.made === 0) return;
-  yield* pagesOfCommands({ preloader, groupOf: () => group, machineOf: () => replica.readable }, commands);
+  const source = { preloader, groupOf: () => group, machineOf: () => replica.readable };
+  for (const keys of pagesOfCommands(source, commands)) {
+    // A long backlog waits for nothing.
+    if (index <= machine.appliedIndex) return;
+    yield keys;
+  }
 }
 
 /** With no option but a time, `SET` is one of them (docs/adr/0005). */

@@ -59,7 +59,7 @@ export class ApplyQueue {
 
   /** There is no work until more is preloaded, or added. */
   get awaitsDisk(): boolean {
-    return this.#host.preloads?.mustWait(this.#entries, this.#head) === true && this.#mayPause;
+    return this.#mayPause && this.#host.preloads?.mustWait(this.#entries, this.#head) === true;
   }
 
   add(entries: readonly Entry[]): void {

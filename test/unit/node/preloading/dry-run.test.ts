@@ -79,9 +79,11 @@ async function coldReplica(t: TestContext, more: readonly Words[] = []) {
   const replica = { id: GROUP, machine, readable: machine as PartitionMachine | undefined };
   /** Returns how many rounds had keys. */
   const preload = (commands: readonly Words[], afterRound?: (round: number) => void): number => {
+    // One entry may come before it.
+    const index = machine.appliedIndex + 2;
     let rounds = 0;
     for (const keys of roundsOfEntry(
-      commandEntry(1, batchOf({ session: 1, sequence: 1, commands })),
+      commandEntry(index, batchOf({ session: 1, sequence: 1, commands })),
       replica,
       preloader,
     )) {
@@ -203,7 +205,24 @@ test("a scan of large values is loaded as far as it will go", async (t) => {
   assert(loaded.length > 200 && loaded.length < 250, `${loaded.length} pages`);
 });
 
-test("when the first items lack nothing, the others have no runs", async (t) => {
+test("it ends when its entry is applied", async (t) => {
+  const { machine, preload } = await coldReplica(t);
+  assert.equal(
+    preload([wordsOf("HGETALL hash")], () => run(machine, [wordsOf("SET other v")])),
+    2,
+  );
+});
+
+test("items that are in memory hide none behind them", async (t) => {
+  const { machine, preload, missed } = await coldReplica(t);
+  const [some, more] = [40, 200].map((count) => [["HMGET", "hash", ...listOf(count, item)]]);
+  preload(some);
+  preload(more);
+  run(machine, more);
+  assert.equal(missed.size, 0);
+});
+
+test("when samples of the items lack nothing, the others have no runs", async (t) => {
   const { preload, preloader } = await coldReplica(t);
   preload([wordsOf("HGETALL hash")]);
   const looks = t.mock.method(preloader, "lacks").mock;
