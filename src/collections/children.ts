@@ -81,6 +81,15 @@ export function separatorBehind({ bytes, end }: NodeBytes, at: number): Span | u
   return next === end ? undefined : { bytes, start: separatorAt(bytes, next), end: behindChild(bytes, next) };
 }
 
+/** Of the children before and behind that at `at`, as far as there are any. */
+export function pagesBeside({ bytes, start, end }: NodeBytes, at: number): number[] {
+  let before = at;
+  for (let child = start + LEVEL_BYTES; child < at; child = behindChild(bytes, child)) before = child;
+  return [before, behindChild(bytes, at)]
+    .filter((child) => child !== at && child < end)
+    .map((child) => pageAt(bytes, child));
+}
+
 /** Whether the separator of the child at `at` is behind the key. */
 function isBehind(bytes: Bytes, at: number, key: Span): boolean {
   return (

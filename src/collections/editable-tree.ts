@@ -53,7 +53,7 @@ export const PAGE_BYTES_MAX = 1024;
 const CHILDREN_KEPT = 3;
 /** A page with less looks for another to join, if both together are no more than `JOINED_BYTES_MAX`. */
 const SMALL_BYTES = 256;
-const JOINED_BYTES_MAX = 768;
+export const JOINED_BYTES_MAX = 768;
 /** Of a page that is made of many items at once: what comes between them later finds some room. */
 const APPENDED_BYTES_MAX = 896;
 

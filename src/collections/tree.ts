@@ -99,8 +99,7 @@ export class Tree {
   /** For trees with keys. */
   seek(key: Span): Spot {
     const { root, shape } = this;
-    const seekIn = shape.isHashed ? seekAmong : seekInOrder;
-    if (isLeaf(root)) return seekIn(root, shape, key, 0);
+    if (isLeaf(root)) return seekInLeaf(root, shape, key);
     const order = shape.isHashed ? briefHashedKey(key) : key;
     let node = root;
     let before = 0;
@@ -109,7 +108,7 @@ export class Tree {
       before += child.before;
       node = this.nodeOf(pageAt(node.bytes, child.at));
     }
-    return seekIn(node, shape, key, before);
+    return seekInLeaf(node, shape, key, before);
   }
 
   /** The leaf that a hashed key belongs to, how many items come before it, and the separator of the next. */
@@ -221,7 +220,12 @@ const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
   value: NO_SPAN,
 });
 
-/** In a leaf whose items are in the order of their keys. `before`: how many come before it. */
+/** `before`: how many items come before the leaf. */
+export function seekInLeaf(leaf: NodeBytes, shape: Shape, key: Span, before = 0): Spot {
+  return shape.isHashed ? seekAmong(leaf, shape, key, before) : seekInOrder(leaf, shape, key, before);
+}
+
+/** In a leaf whose items are in the order of their keys. */
 function seekInOrder({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, before: number): Spot {
   let position = before;
   // The items before `at` are smaller than the key.

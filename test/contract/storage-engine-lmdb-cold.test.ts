@@ -147,6 +147,15 @@ test("keys that were preloaded are found without the disk, and those at hand nee
   assert.equal(await preload(["written"]), "at once");
 });
 
+test("beyond memory, the event loop does not walk to them again", { skip }, async (t) => {
+  const { store, preload } = await openCold(t);
+  t.mock.method(performance, "now", () => 0);
+  await preload(SOME);
+  const readsHere = t.mock.method(DataFile.prototype, "read").mock;
+  for (const key of SOME) assert(store.has("data", key));
+  assert.equal(readsHere.callCount(), 0);
+});
+
 test("a thread ends after a minute without work", { skip }, async (t) => {
   const { preload } = await openCold(t);
   t.mock.timers.enable({ apis: ["setTimeout"] });

@@ -127,6 +127,12 @@ export class StorePages implements Pages {
     return this.fresh.get(page) ?? this.#store.get("meta", keyOf(PAGE, page));
   }
 
+  /** As `find`, to be used before anything is written. */
+  glance(page: number): NodeBytes | undefined {
+    if (page > this.made) return undefined;
+    return this.copyOf(page) ?? this.#store.peek("meta", keyOf(PAGE, page));
+  }
+
   write(page: number, node: NodeBytes): void {
     this.writtenBytes += node.end - node.start;
     this.writtenAtOnce += 1;

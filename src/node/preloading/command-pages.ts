@@ -1,4 +1,4 @@
-/** Which dry runs find the pages of a command: one for each of its items, and for each command of a transaction. */
+/** Finds the pages of a command: each of its items by itself, and each command of a transaction. */
 import { allKeysOf } from "../../commands/plan.js";
 import { COMMANDS } from "../../commands/table.js";
 import { commandsInBundle } from "../../commands/transactions/transact.js";
@@ -9,7 +9,9 @@ import { MinikeyError } from "../../core/errors.js";
 import { isPaged } from "../partition/copied-records.js";
 import { LOGGED_READ, loggedReadIn } from "../partition/logged-read.js";
 import { type NodeCommandSpec, ONCE, unwrapped } from "../partition/node-commands.js";
-import { DryRun, type DrySource, entryIn } from "./dry-run.js";
+import { type ColdSource, entryIn } from "./cold-trees.js";
+import { DryRun } from "./dry-run.js";
+import { wayToItem } from "./item-ways.js";
 import { type Rounds, TOGETHER_MAX, together } from "./rounds.js";
 
 export interface AnyCommand {
@@ -37,7 +39,7 @@ export function mayReadPages(command: AnyCommand): boolean {
 }
 
 /** Once its keys are loaded. Each command of a transaction runs on the data as they are before it. */
-export function* pagesOfCommand(source: DrySource, command: AnyCommand): Rounds {
+export function* pagesOfCommand(source: ColdSource, command: AnyCommand): Rounds {
   try {
     const { spec, args } = inside(command);
     if (spec !== undefined && isBundle(spec)) {
@@ -52,20 +54,20 @@ export function* pagesOfCommand(source: DrySource, command: AnyCommand): Rounds 
   }
 }
 
-export function pagesOfCommands(source: DrySource, commands: Iterable<AnyCommand>): Rounds {
+export function pagesOfCommands(source: ColdSource, commands: Iterable<AnyCommand>): Rounds {
   function* each(): Generator<Rounds> {
     for (const command of commands) yield pagesOfCommand(source, command);
   }
   return together(each());
 }
 
-function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
+function* pagesOfOne(source: ColdSource, spec: CommandSpec, args: Args): Rounds {
   if (spec.items === undefined && args.count > BATCH_WEIGHT_MAX) return;
   const key = allKeysOf(spec, args).find((each) => hasPages(source, each));
   if (key === undefined) return;
   const { items } = spec;
   if (items === undefined || args.count <= 2 + items.width) {
-    yield* dryRun(source, key, spec, args);
+    yield* pagesOfPart(source, key, spec, args);
     return;
   }
   const first = yield* new DryRun(source).rounds(key, (view) => items.firstIn(view, args));
@@ -79,7 +81,7 @@ function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
   const runs = function* (areSamples: boolean): Generator<Rounds> {
     for (let i = 0; i < count; i += 1) {
       if ((i % stride === 0) === areSamples)
-        yield dryRun(source, key, spec, withOneItem(args, first, items.width, i));
+        yield pagesOfPart(source, key, spec, withOneItem(args, first, items.width, i));
     }
   };
   let hasLacked = false;
@@ -91,7 +93,7 @@ function* pagesOfOne(source: DrySource, spec: CommandSpec, args: Args): Rounds {
   if (hasLacked) yield* together(runs(false));
 }
 
-function hasPages(source: DrySource, key: Key): boolean {
+function hasPages(source: ColdSource, key: Key): boolean {
   const entry = entryIn(source, key);
   return entry !== undefined && isPaged(entry);
 }
@@ -103,10 +105,14 @@ function withOneItem(args: Args, first: number, width: number, i: number): Args 
   return one;
 }
 
+function* pagesOfPart(source: ColdSource, key: Key, spec: CommandSpec, args: Args): Rounds {
+  if (args.bytesUsed <= ARGS_BYTES_MAX)
+    yield* wayToItem(source, spec, args) ?? dryRun(source, key, spec, args);
+}
+
 /** Not of a heavy command, which is carried out in steps. */
-function* dryRun(source: DrySource, key: Key, spec: CommandSpec, args: Args): Rounds {
-  if (args.bytesUsed > ARGS_BYTES_MAX) return;
-  yield* new DryRun(source).rounds(key, (view) => {
+function dryRun(source: ColdSource, key: Key, spec: CommandSpec, args: Args): Rounds<unknown> {
+  return new DryRun(source).rounds(key, (view) => {
     if (weightOn(view, spec, args) <= BATCH_WEIGHT_MAX) spec.run?.(view, args);
   });
 }

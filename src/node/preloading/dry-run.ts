@@ -9,53 +9,38 @@
  */
 
 import type { Pages } from "../../collections/editable-tree.js";
-import { copyOfSpan, isLeaf, type NodeBytes } from "../../collections/node.js";
+import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE } from "../../collections/page-patch.js";
-import { rootsOf } from "../../collections/record.js";
 import type { ItemRange } from "../../collections/tree.js";
-import { ITEM_BYTES_MAX } from "../../commands/read-size.js";
-import { GivenUp, StagedView, type StagingBase } from "../../commands/transactions/staged-view.js";
+import {
+  GivenUp,
+  NOT_WRITTEN,
+  neverApplied,
+  StagedView,
+  type StagingBase,
+} from "../../commands/transactions/staged-view.js";
 import type { Entry } from "../../commands/types.js";
-import { AssertionFailure } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
-import type { GroupKey, Preloader } from "../../ports/preloader.js";
-import { isPaged } from "../partition/copied-records.js";
-import type { PartitionMachine } from "../partition/partition-machine.js";
-import { loadingLeaves, pageKey } from "./cold-pages.js";
+import type { GroupKey } from "../../ports/preloader.js";
+import { pageKey } from "./cold-pages.js";
+import { type ColdSource, ColdTrees, entryIn } from "./cold-trees.js";
 import type { Rounds } from "./rounds.js";
-
-export interface DrySource {
-  readonly preloader: Pick<Preloader, "lacks">;
-  groupOf(key: Key): GroupId;
-  /** Undefined when there is no replica that can be read. */
-  machineOf(group: GroupId): Pick<PartitionMachine, "view" | "timeMs"> | undefined;
-}
-
-export const entryIn = (source: DrySource, key: Key): Entry | undefined =>
-  source.machineOf(source.groupOf(key))?.view.peek(key);
 
 const RUNS_MAX = 24;
 /** Of one run. */
 const READ_BYTES_MAX = 64 * 1024;
 /** A range of no more is found page by page. After a longer one there is no further run. */
 const SHORT_ITEMS_MAX = 8;
-/** In a row: writes have replaced a page on the way down to a range. */
-const LOST_WAYS_MAX = 3;
 
 /** Thrown through the command. One serves for all: a stack trace would cost more than the run. */
 const STOP = new Error("a dry run has stopped");
 
-function neverApplied(): never {
-  throw new AssertionFailure("a dry run is not applied");
-}
-
-const NO_KEY_WRITES = { set: neverApplied, setExpiry: neverApplied, delete: neverApplied };
 const NO_PAGE_WRITES = { write: neverApplied, drop: neverApplied, dropTree: neverApplied };
 
 export class DryRun {
-  readonly #source: DrySource;
+  readonly #source: ColdSource;
   /** Of the pages that earlier runs have read, by group and number. */
   readonly #copies = new Map<string, NodeBytes>();
   /** The page that the last run has stopped at: it is read, whatever the store says. */
@@ -66,7 +51,7 @@ export class DryRun {
   #readBytes = 0;
   #nextPage = FIRST_NEW_PAGE;
 
-  constructor(source: DrySource) {
+  constructor(source: ColdSource) {
     this.#source = source;
   }
 
@@ -108,7 +93,7 @@ export class DryRun {
       const entry = entryIn(this.#source, key);
       return entry && this.#counted(entry);
     };
-    return { get, collections: { pagesOf, put: neverApplied, rename: neverApplied }, ...NO_KEY_WRITES };
+    return { get, collections: { pagesOf, put: neverApplied, rename: neverApplied }, ...NOT_WRITTEN };
   }
 
   #pagesOf(key: Key): Pages {
@@ -116,7 +101,7 @@ export class DryRun {
     const read = (page: number): NodeBytes => this.#read(group, page);
     const expect = (range: ItemRange): void => {
       if (range.to - range.from <= SHORT_ITEMS_MAX) return;
-      this.#range = this.#loadingRange(key, range);
+      this.#range = new ColdTrees(this.#source, key).loadingRange(range);
       throw STOP;
     };
     return { read, peek: read, expect, newPage: () => this.#nextPage++, ...NO_PAGE_WRITES };
@@ -148,23 +133,5 @@ export class DryRun {
     this.#readBytes += read.end - read.start;
     if (this.#readBytes > READ_BYTES_MAX) throw STOP;
     return read;
-  }
-
-  /** Each part from the root that the key has by then. No more than about what a reply may have. */
-  *#loadingRange(key: Key, { shape, from, to }: ItemRange): Rounds {
-    const group = this.#source.groupOf(key);
-    const find = (page: number) => this.#source.machineOf(group)?.view.pages.find(page);
-    let leftBytes = ITEM_BYTES_MAX;
-    for (let position = from, lost = 0; position < to && leftBytes > 0 && lost < LOST_WAYS_MAX; ) {
-      const entry = entryIn(this.#source, key);
-      // Of a sorted set's two trees, the second is hashed.
-      const root = entry && isPaged(entry) ? rootsOf(entry).at(shape.isHashed ? -1 : 0) : undefined;
-      if (root === undefined || isLeaf(root)) return;
-      const parent = yield* loadingLeaves({ group, find }, root, position, to);
-      const sample = parent && find(parent.leaves[0]);
-      if (parent && sample) leftBytes -= parent.leaves.length * (sample.end - sample.start);
-      position = parent?.to ?? position;
-      lost = parent === undefined ? lost + 1 : 0;
-    }
   }
 }

@@ -9,8 +9,8 @@ export const TOGETHER_MAX = 32;
 const NO_KEYS: readonly GroupKey[] = [];
 
 /** Side by side, a few at a time. */
-export function* together(all: Iterable<Rounds>): Rounds {
-  const running = new Set<Rounds>();
+export function* together(all: Iterable<Rounds<unknown>>): Rounds {
+  const running = new Set<Rounds<unknown>>();
   for (const rounds of all) {
     running.add(rounds);
     while (running.size === TOGETHER_MAX) yield* nextRound(running);
@@ -19,11 +19,11 @@ export function* together(all: Iterable<Rounds>): Rounds {
 }
 
 /** Takes those out that end. */
-function* nextRound(running: Set<Rounds>): Rounds {
+function* nextRound(running: Set<Rounds<unknown>>): Rounds {
   const wanted: (readonly GroupKey[])[] = [];
   for (const rounds of running) {
     let step = rounds.next();
-    for (; step.value?.length === 0; step = rounds.next()) yield NO_KEYS;
+    for (; step.done !== true && step.value.length === 0; step = rounds.next()) yield NO_KEYS;
     if (step.done === true) running.delete(rounds);
     else wanted.push(step.value);
     yield NO_KEYS;

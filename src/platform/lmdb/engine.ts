@@ -156,6 +156,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#ranges = new RangeLoader(loading);
     this.preloader = new PreloadQueue({
       ...loading,
+      recent: reader.recent,
       holds: (group) => this.#stores.has(group),
       storedKey: (wanted) => this.#stores.get(wanted.group)?.keyToPreload(wanted),
     });

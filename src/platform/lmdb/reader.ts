@@ -25,6 +25,7 @@ import {
 import { type CacheWatch } from "./preload/cache-watch.js";
 import { type BeforeStep, type ExactReads } from "./preload/exact-reads.js";
 import { type RangeLoader } from "./preload/range-loader.js";
+import { type RecentKeys } from "./preload/recent-keys.js";
 
 const TREE_BYTES = 4;
 const WHOLE_TREE = { start: "", exclusive: false, end: undefined };
@@ -56,6 +57,10 @@ export class Reader {
 
   get watch(): CacheWatch {
     return this.#exact.watch;
+  }
+
+  get recent(): RecentKeys {
+    return this.#exact.recent;
   }
 
   get(tree: number, key: Key, held?: HeldRead): StoredValue | undefined {

@@ -19,9 +19,9 @@ import {
 } from "../../../ports/preloader.js";
 import type { Route } from "../../cluster/router.js";
 import { ONCE } from "../../partition/node-commands.js";
+import { type ColdSource } from "../../preloading/cold-trees.js";
 import { mayReadPages, pagesOfCommand } from "../../preloading/command-pages.js";
-import { type DrySource } from "../../preloading/dry-run.js";
-import { keysOfCommand } from "../../preloading/entry-keys.js";
+import { keysOfCommand } from "../../preloading/entry-rounds.js";
 import { RoundRunner } from "../../preloading/round-runner.js";
 import { type Rounds } from "../../preloading/rounds.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
@@ -53,7 +53,7 @@ export interface PreloadGateParts {
 }
 
 export class PreloadGate {
-  readonly #machineOf: DrySource["machineOf"];
+  readonly #machineOf: ColdSource["machineOf"];
   readonly #clock: PreloadGateParts["clock"];
   readonly #runner: RoundRunner | undefined;
   readonly #lines = new Map<ContextOrder, Line>();

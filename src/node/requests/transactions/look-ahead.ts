@@ -11,12 +11,12 @@ import type { Reply } from "../../../commands/reply.js";
 import { SlowScript } from "../../../commands/script-runner.js";
 import { type Draft, NotAtHand } from "../../../commands/transactions/draft.js";
 import {
+  NOT_WRITTEN,
   StagedView,
   type StagingBase,
   type StagingTerms,
 } from "../../../commands/transactions/staged-view.js";
 import type { Entry } from "../../../commands/types.js";
-import { AssertionFailure } from "../../../core/assert.js";
 import type { Key } from "../../../core/bytes.js";
 import { isCollection } from "../../../core/value-types.js";
 import type { Work } from "../../../core/work.js";
@@ -29,12 +29,6 @@ const STAND_INS_FROM = 3;
 const READS_IN_VAIN_MAX = 256;
 /** Of a slow script: on keys that seem absent it may never end. */
 const STEPS_MAX = 2_000;
-
-function neverWritten(): never {
-  throw new AssertionFailure("what looks ahead is not applied");
-}
-
-const NOT_WRITTEN = { set: neverWritten, setExpiry: neverWritten, delete: neverWritten };
 
 /** Counts also the reads that it answers by itself. */
 class CountingView extends StagedView {

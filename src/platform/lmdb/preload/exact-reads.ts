@@ -8,6 +8,7 @@ import { type MainTree, readMainTree } from "../environment.js";
 import { treeKey } from "../layout.js";
 import { type CacheSizes, CacheWatch } from "./cache-watch.js";
 import { DataFile } from "./data-file.js";
+import { RecentKeys } from "./recent-keys.js";
 import { TreeWalk } from "./tree-walk.js";
 
 /** Is told where a cursor is, before each step. `position` has its tree in front. */
@@ -19,6 +20,7 @@ const LEAVES_MAX = 16;
 
 export class ExactReads {
   readonly watch: CacheWatch;
+  readonly recent = new RecentKeys({ monotonicMs: () => performance.now() });
   readonly #file: DataFile;
   readonly #walk: TreeWalk;
 
@@ -39,7 +41,9 @@ export class ExactReads {
 
   beforeLookup(tree: number, key: Key, valuePagesMax?: number): void {
     this.watch.noteLookup();
-    if (this.watch.isBeyondMemory) this.#walk.readKey(treeKey(tree, key), valuePagesMax);
+    if (!this.watch.isBeyondMemory) return;
+    const stored = treeKey(tree, key);
+    if (!this.recent.has(stored)) this.#walk.readKey(stored, valuePagesMax);
   }
 
   /** After `beforeLookup` of that key. */

@@ -13,6 +13,7 @@ import {
 } from "../../../ports/preloader.js";
 import type { CacheWatch } from "./cache-watch.js";
 import type { JobResult, PreloadThreads } from "./preload-threads.js";
+import { type RecentKeys } from "./recent-keys.js";
 import { WaitingKeys } from "./waiting-keys.js";
 
 export interface PreloadParts {
@@ -20,6 +21,8 @@ export interface PreloadParts {
   readonly logger: Logger;
   readonly watch: Pick<CacheWatch, "isCold" | "isBeyondMemory" | "noteLookup" | "noteSlowReads">;
   readonly threads: Pick<PreloadThreads, "run" | "close">;
+  /** A write is preloaded where it is asked, and a moment later before it is applied. */
+  readonly recent: RecentKeys;
   holds(group: GroupId): boolean;
   /** As the environment stores it; undefined when a lookup would not come so far. */
   storedKey(key: GroupKey): Key | undefined;
@@ -31,8 +34,6 @@ const CACHED_KEY_MS = 0.03;
 /** A job has as many keys as take so long. */
 const JOB_MS = 4;
 const JOB_KEYS_MAX = 256;
-/** A write is preloaded where it is asked, and a moment later before it is applied. */
-const RECENT_MS = 1_000;
 /** So many keys that are at hand cost as much as one that goes to a thread. Else a store with only such would stay cold. */
 const AT_HAND_A_LOOKUP = 16;
 const PAUSE_AFTER_FAILURE_MS = 60_000;
@@ -52,8 +53,6 @@ interface Item {
 export class PreloadQueue implements Preloader {
   readonly #parts: PreloadParts;
   readonly #waiting = new WaitingKeys<Item>();
-  readonly #recent = new Set<Key>();
-  #recentUntilMs = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #atHand = 0;
   #jobs = 0;
@@ -96,15 +95,10 @@ export class PreloadQueue implements Preloader {
   }
 
   #lacking(asked: readonly GroupKey[]): Key[] {
-    const nowMs = this.#parts.clock.monotonicMs();
-    if (nowMs > this.#recentUntilMs) {
-      this.#recent.clear();
-      this.#recentUntilMs = nowMs + RECENT_MS;
-    }
     const keys: Key[] = [];
     for (const one of asked) {
       const key = this.#parts.storedKey(one);
-      if (key !== undefined && !this.#recent.has(key)) keys.push(key);
+      if (key !== undefined && !this.#parts.recent.has(key)) keys.push(key);
       else if (++this.#atHand % AT_HAND_A_LOOKUP === 0) this.#parts.watch.noteLookup();
     }
     return keys;
@@ -124,7 +118,7 @@ export class PreloadQueue implements Preloader {
 
   #onJobEnd(items: Item[], result: JobResult | Error): void {
     if (this.#isClosed) return;
-    const { watch, clock, logger } = this.#parts;
+    const { watch, clock, logger, recent } = this.#parts;
     this.#jobs -= 1;
     if ("tookMs" in result) {
       this.#keyMs = Math.max(result.tookMs / result.keys, this.#keyMs / 2);
@@ -137,7 +131,7 @@ export class PreloadQueue implements Preloader {
       });
     }
     for (const { key } of items) {
-      this.#recent.add(key);
+      recent.add(key);
       watch.noteLookup();
     }
     this.#startJobs();

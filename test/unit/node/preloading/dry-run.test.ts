@@ -1,100 +1,25 @@
 /** The pages of collections are loaded before they are read, and hardly any others (docs/adr/0053). */
 
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { readBackupRecords } from "../../../../src/codec/backup-records.js";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
+import { isLeaf } from "../../../../src/collections/node.js";
+import { ITEM_BYTES_MAX } from "../../../../src/commands/read-size.js";
 import { encodeReply } from "../../../../src/commands/reply-encoding.js";
 import { asBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { PartitionCapture } from "../../../../src/node/backup/partition-capture.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
-import { roundsOfEntry } from "../../../../src/node/preloading/entry-keys.js";
 import { systemClock } from "../../../../src/platform/clock.js";
-import { NOTHING_TO_PRELOAD, type Preloader } from "../../../../src/ports/preloader.js";
-import {
-  apply,
-  batchOf,
-  commandEntry,
-  encodeWords,
-  GROUP,
-  machineOn,
-  newMachine,
-  newStore,
-  type Words,
-} from "../partition/partition-fixture.js";
-
-const ITEMS = 2_000;
-const item = (i: number): string => String(i).padEnd(100, ".");
-/** `#7` stands for item 7. */
-const wordsOf = (text: string): string[] =>
-  text.split(" ").map((word) => (word.startsWith("#") ? item(Number(word.slice(1))) : word));
-const run = (machine: PartitionMachine, commands: readonly Words[]) =>
-  apply(machine, { session: machine.appliedIndex + 1, sequence: 1, commands }).replies;
+import { encodeWords, newMachine, type Words } from "../partition/partition-fixture.js";
+import { coldReplica, ITEMS, item, run, wordsOf } from "./cold-replica.js";
 
 function encoded(machine: PartitionMachine, words: Words) {
   const writer = new ByteWriter();
   encodeReply(writer, run(machine, [words])[0]);
   return writer.toBytes();
-}
-
-/** With a collection of three levels of each type. */
-async function coldReplica(t: TestContext, more: readonly Words[] = []) {
-  const store = await newStore();
-  const machine = machineOn(store);
-  for (const text of [
-    "HSET hash #N v",
-    "SADD set #N",
-    "ZADD zset N #N",
-    "RPUSH list #N",
-    "XADD stream N-1 f #N",
-  ]) {
-    run(
-      machine,
-      listOf(ITEMS, (i) => wordsOf(text.replaceAll("N", String(i)))),
-    );
-  }
-  run(machine, [wordsOf("XGROUP CREATE stream g 500"), ...more]);
-  machine.restore(machine.capture());
-  const onDisk = new Set(Array.from(store.range("meta"), ([key]) => key));
-  const loaded: string[] = [];
-  const missed = new Set<string>();
-  const preloader: Preloader = {
-    isCold: true,
-    holds: () => true,
-    lacks: ({ key }) => onDisk.has(key),
-    preload(keys) {
-      for (const { key } of keys) if (onDisk.delete(key)) loaded.push(key);
-      return NOTHING_TO_PRELOAD;
-    },
-  };
-  for (const name of ["get", "peek"] as const) {
-    const read = store[name].bind(store);
-    t.mock.method(store, name, ((table, key) => {
-      if (onDisk.has(key)) missed.add(key);
-      return read(table, key);
-    }) satisfies typeof read);
-  }
-  const replica = { id: GROUP, machine, readable: machine as PartitionMachine | undefined };
-  /** Returns how many rounds had keys. */
-  const preload = (commands: readonly Words[], afterRound?: (round: number) => void): number => {
-    // One entry may come before it.
-    const index = machine.appliedIndex + 2;
-    let rounds = 0;
-    for (const keys of roundsOfEntry(
-      commandEntry(index, batchOf({ session: 1, sequence: 1, commands })),
-      replica,
-      preloader,
-    )) {
-      if (keys.length === 0) continue;
-      preloader.preload(keys, GROUP, () => undefined);
-      rounds += 1;
-      afterRound?.(rounds);
-    }
-    return rounds;
-  };
-  return { store, machine, replica, preloader, preload, loaded, missed };
 }
 
 const SCATTERED = listOf(30, (i) => `#${i * 61}`);
@@ -124,8 +49,8 @@ const CASES: readonly (readonly [command: string | Words, pagesMax: number, roun
 
 for (const [command, pagesMax, roundsMax] of CASES) {
   const words = typeof command === "string" ? wordsOf(command) : command;
-  test(`the pages of ${String(words[0])} are found, and nothing changes`, async (t) => {
-    const { store, machine, preload, loaded, missed } = await coldReplica(t);
+  test(`the pages of ${String(words[0])} are found, and nothing changes`, async () => {
+    const { store, machine, preload, loaded, missed } = await coldReplica();
     const state = () => [machine.capture(), machine.writtenBytes, store.count("meta")];
     const before = state();
     const rounds = preload([words]);
@@ -136,20 +61,20 @@ for (const [command, pagesMax, roundsMax] of CASES) {
   });
 }
 
-test("the commands of an entry share their rounds, also beside one that fails", async (t) => {
-  const { preload, loaded } = await coldReplica(t);
+test("the commands of an entry share their rounds, also beside one that fails", async () => {
+  const { preload, loaded } = await coldReplica();
   assert.equal(preload(["LPOP hash", ...SCATTERED.map((field) => `HSET hash ${field} w`)].map(wordsOf)), 3);
   assert(loaded.length > 25);
 });
 
-test("a search through all items is given up, and a heavy command is not begun", async (t) => {
-  const { preload } = await coldReplica(t);
+test("a search through all items is given up, and a heavy command is not begun", async () => {
+  const { preload } = await coldReplica();
   assert(preload([wordsOf("LPOS list none")]) <= 25);
   assert.equal(preload([wordsOf("SRANDMEMBER.SEED set -100000 1")]), 1);
 });
 
-test("a range is loaded to its end while writes replace the pages that lead to it", async (t) => {
-  const { machine, preload, missed } = await coldReplica(t);
+test("a range is loaded to its end while writes replace the pages that lead to it", async () => {
+  const { machine, preload, missed } = await coldReplica();
   preload([wordsOf("LRANGE list 0 -1")], (round) => {
     if (round === 2)
       run(
@@ -162,8 +87,8 @@ test("a range is loaded to its end while writes replace the pages that lead to i
   assert.equal(missed.size, 0);
 });
 
-test("it ends when the replica goes, or the key holds something else", async (t) => {
-  const { machine, replica, preload } = await coldReplica(t);
+test("it ends when the replica goes, or the key holds something else", async () => {
+  const { machine, replica, preload } = await coldReplica();
   assert.equal(
     preload([wordsOf("HGETALL hash")], (round) => round === 3 && run(machine, [wordsOf("SET hash v")])),
     3,
@@ -174,8 +99,8 @@ test("it ends when the replica goes, or the key holds something else", async (t)
   assert.equal(preload(["SMEMBERS set", "ZRANK zset #7"].map(wordsOf), close), 2);
 });
 
-test("a backup loads each page before it reads it, and has all items", async (t) => {
-  const { store, machine, preloader, missed } = await coldReplica(t);
+test("a backup loads each page before it reads it, and has all items", async () => {
+  const { store, machine, preloader, missed } = await coldReplica();
   store.onCheckpoint(() => machine.capture());
   const capture = new PartitionCapture({ machine, store }, systemClock(), 1, preloader);
   const target = await newMachine();
@@ -198,23 +123,23 @@ test("a backup loads each page before it reads it, and has all items", async (t)
   for (const words of reads.map(wordsOf)) assert.deepEqual(encoded(target, words), encoded(machine, words));
 });
 
-test("a scan of large values is loaded as far as it will go", async (t) => {
+test("a scan of large values is loaded as far as it will go", async () => {
   const values = listOf(600, (i) => ["HSET", "large", String(i), "v".repeat(20_000)]);
-  const { preload, loaded } = await coldReplica(t, values);
+  const { preload, loaded } = await coldReplica(values);
   preload([wordsOf("HSCAN large 0 COUNT 10000")]);
   assert(loaded.length > 200 && loaded.length < 250, `${loaded.length} pages`);
 });
 
-test("it ends when its entry is applied", async (t) => {
-  const { machine, preload } = await coldReplica(t);
+test("it ends when its entry is applied", async () => {
+  const { machine, preload } = await coldReplica();
   assert.equal(
     preload([wordsOf("HGETALL hash")], () => run(machine, [wordsOf("SET other v")])),
     2,
   );
 });
 
-test("items that are in memory hide none behind them", async (t) => {
-  const { machine, preload, missed } = await coldReplica(t);
+test("items that are in memory hide none behind them", async () => {
+  const { machine, preload, missed } = await coldReplica();
   const [some, more] = [40, 200].map((count) => [["HMGET", "hash", ...listOf(count, item)]]);
   preload(some);
   preload(more);
@@ -223,9 +148,21 @@ test("items that are in memory hide none behind them", async (t) => {
 });
 
 test("when samples of the items lack nothing, the others have no runs", async (t) => {
-  const { preload, preloader } = await coldReplica(t);
+  const { preload, preloader } = await coldReplica();
   preload([wordsOf("HGETALL hash")]);
   const looks = t.mock.method(preloader, "lacks").mock;
   preload([["HMGET", "hash", ...listOf(1_000, item)]]);
   assert(looks.callCount() < 100);
+});
+
+test("a range is loaded no further than a reply may go", async (t) => {
+  const { machine, preload, loaded } = await coldReplica();
+  const { pages } = machine.view;
+  const glance = pages.glance.bind(pages);
+  t.mock.method(pages, "glance", (page: number) => {
+    const node = glance(page);
+    return node && isLeaf(node) ? { ...node, end: node.start + ITEM_BYTES_MAX / 100 } : node;
+  });
+  preload([wordsOf("HGETALL hash")]);
+  assert(loaded.length > 100 && loaded.length < 200, `${loaded.length} pages`);
 });

@@ -5,6 +5,7 @@ import { groupId } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { PreloadQueue } from "../../../../src/platform/lmdb/preload/preload-queue.js";
 import { type JobEnd, PreloadThreads } from "../../../../src/platform/lmdb/preload/preload-threads.js";
+import { RecentKeys } from "../../../../src/platform/lmdb/preload/recent-keys.js";
 import { type PreloadOwner } from "../../../../src/ports/preloader.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -26,6 +27,7 @@ function newQueue(threads?: PreloadThreads) {
     clock,
     logger,
     watch,
+    recent: new RecentKeys(clock),
     holds: () => true,
     storedKey: ({ key }) => (key === "at hand" ? undefined : key),
     threads: threads ?? {
@@ -110,8 +112,9 @@ test("nothing waits for a key that is at hand, or was loaded a moment ago", asyn
   const { ask, endJobs, clock } = newQueue();
   assert.deepEqual([ask(["at hand"]).isDone, ask(["k"]).isDone], [true, false]);
   await endJobs(1);
+  clock.advance(1_000);
   assert.equal(ask(["k"]).isDone, true);
-  clock.advance(2_000);
+  clock.advance(1_000);
   assert.equal(ask(["k"]).isDone, false);
 });
 
