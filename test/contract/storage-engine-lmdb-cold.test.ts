@@ -57,11 +57,20 @@ async function open(path: string, roomBytes: number) {
   return { engine, store };
 }
 
-async function openCold(t: TestContext, roomBytes = 0) {
+/** `streams`: leaves that follow each other lie in so many parts of the file. */
+async function openCold(t: TestContext, roomBytes = 0, streams = 1) {
   const path = makeTempDir(t);
   const filled = await open(path, roomBytes);
   for (const key of KEYS) filled.store.put("data", key, VALUE);
   await filled.engine.checkpoint();
+  const held = [];
+  for (let stream = 1; stream < streams; stream += 1) {
+    for (let i = 3 * stream; i < KEYS.length; i += 3 * streams)
+      filled.store.put("data", KEYS[i], storedValue("w".repeat(1_000)));
+    // Else the next would go where these have been.
+    held.push(await filled.store.snapshot());
+  }
+  for (const snapshot of held) snapshot.release();
   await filled.engine.close();
   assert(dropFromPageCache(join(path, "data.mdb")));
   const { engine, store } = await open(path, roomBytes);
@@ -96,6 +105,16 @@ test("and one that empties leaves, for which LMDB looks at their neighbours", { 
   for (const key of SOME) for (let i = 0; i < 3; i += 1) store.delete("data", String(Number(key) + i));
   const cost = await costOf(() => engine.checkpoint());
   assert(cost.faults < FAULTS_MAX && cost.megabytes < 8, JSON.stringify(cost));
+});
+
+test("and one that deletes a long row of keys, whose first leaf takes from the next again and again", {
+  skip,
+}, async (t) => {
+  const { engine, store } = await openCold(t, 0, 40);
+  await engine.checkpoint();
+  for (const key of KEYS.slice(5_000, 7_000)) store.delete("data", key);
+  const cost = await costOf(() => engine.checkpoint());
+  assert(cost.faults < FAULTS_MAX, JSON.stringify(cost));
 });
 
 test("a thread reads a snapshot ahead, as of its own commit", { skip }, async (t) => {

@@ -26,6 +26,17 @@ const READ_BYTES_MAX = 1024 * 1024;
 const GAP_PAGES_MAX = 8;
 /** A leaf with less takes from a neighbour, or joins it (mdb.c: `FILL_THRESHOLD`). */
 const LEAF_FILL_MIN = 1 / 4;
+const ROW_LEAVES_MIN = 3;
+
+/** The leaf that was last deleted from. */
+interface Shrunk {
+  readonly number: number;
+  /** With those right before it that have got too empty. */
+  readonly inRow: number;
+  leftBytes: number;
+}
+
+const NONE_SHRUNK: Shrunk = { number: -1, inRow: 0, leftBytes: 0 };
 
 export class TreeWalk {
   readonly #file: ReadableFile;
@@ -33,8 +44,7 @@ export class TreeWalk {
   /** By height, the page that was read last; leaves have 0. */
   readonly #path: { number: number; readonly bytes: Bytes }[] = [];
   #scratch: Bytes | undefined;
-  /** The leaf that was last deleted from, and what it has left. */
-  #shrunk: { readonly number: number; leftBytes: number } | undefined;
+  #shrunk = NONE_SHRUNK;
 
   constructor(file: ReadableFile) {
     this.#file = file;
@@ -43,7 +53,7 @@ export class TreeWalk {
   /** There may be a newer commit. `held`: an older one, to go by in its place. */
   refresh(held?: MainTree): void {
     this.#knownTree = held;
-    this.#shrunk = undefined;
+    this.#shrunk = NONE_SHRUNK;
     for (const page of this.#path) page.number = -1;
   }
 
@@ -65,12 +75,23 @@ export class TreeWalk {
     if (leaf === undefined) return;
     const i = search(leaf, key);
     if (keyAt(leaf, i) !== key) return;
-    if (this.#shrunk?.number !== number) this.#shrunk = { number, leftBytes: nodesBytes(leaf) };
-    this.#shrunk.leftBytes -= nodeBytesAt(leaf, i);
-    if (this.#shrunk.leftBytes >= LEAF_FILL_MIN * leaf.length) return;
     const parent = this.#path[1].bytes;
     const place = search(parent, key);
-    this.#read(childAt(parent, place === 0 ? 1 : place - 1), 1);
+    const beside = childAt(parent, place === 0 ? 1 : place - 1);
+    const bytesMin = LEAF_FILL_MIN * leaf.length;
+    const last = this.#shrunk;
+    if (last.number !== number) {
+      const goesOn = last.leftBytes < bytesMin && (place === 0 || beside === last.number);
+      this.#shrunk = { number, leftBytes: nodesBytes(leaf), inRow: goesOn ? last.inRow + 1 : 1 };
+      if (this.#shrunk.inRow >= ROW_LEAVES_MIN) this.#readLeavesBehind(key);
+    }
+    this.#shrunk.leftBytes -= nodeBytesAt(leaf, i);
+    if (this.#shrunk.leftBytes < bytesMin) this.#read(beside, 1);
+  }
+
+  /** When those before a leaf are gone it is a first child, and takes from the next. That one may be used up, too. */
+  #readLeavesBehind(key: Key): void {
+    for (const next of this.#leavesFrom(key, 3).slice(1)) this.#read(next, 1);
   }
 
   /** The leaf of `start` and those that follow. Returns up to which key all is read; undefined when nothing is. */
