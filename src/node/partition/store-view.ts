@@ -325,6 +325,11 @@ export class StoreView implements KeyValueView {
     return !this.#store.isEmpty("expiry");
   }
 
+  /** Keys with a time to live. */
+  get expiring(): number {
+    return this.#store.count("expiry");
+  }
+
   /** Removes a key whose time has come; false when it is not (or no longer) due. */
   purge(key: Key): boolean {
     if (!this.isOverdue(key)) return false;

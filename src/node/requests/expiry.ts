@@ -1,13 +1,12 @@
 /** Replicated expiry: the leader of a partition proposes to purge the keys that are due by the cluster's time. */
 
+import { type Reply } from "../../commands/reply.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
+import { PurgePace } from "./purge-pace.js";
 import type { Requests } from "./requests.js";
-
-/** Of one partition, under way at once. */
-const PURGED_KEYS_MAX = 1_000;
 
 export interface ExpiryParts {
   readonly groups: Groups;
@@ -19,15 +18,20 @@ export interface ExpiryParts {
 export class Expiry {
   readonly #parts: ExpiryParts;
   readonly #busy = new Set<GroupReplica>();
+  readonly #pace = new PurgePace<GroupReplica>();
 
   constructor(parts: ExpiryParts) {
     this.#parts = parts;
   }
 
   run(): void {
-    const { groups, background } = this.#parts;
-    for (const group of groups.all())
-      if (this.#mayPurge(group)) background.add(() => this.#purgeDue(group), group);
+    this.#pace.keepOnly((group) => this.#mayPurge(group));
+    for (const group of this.#parts.groups.all()) this.#purgeSoon(group);
+  }
+
+  #purgeSoon(group: GroupReplica): void {
+    if (this.#mayPurge(group) && !this.#busy.has(group))
+      this.#parts.background.add(() => this.#purgeDue(group), group);
   }
 
   #mayPurge(group: GroupReplica): boolean {
@@ -35,19 +39,26 @@ export class Expiry {
     // A node that has heard of nobody may be hours off.
     if (!group.isLeader || !time.isSure || requests.isClosed || groups.get(group.id) !== group) return false;
     // In a partition that is closed by a split nothing can be removed.
-    return !group.machine.transactions.isClosed && !this.#busy.has(group) && group.machine.view.hasExpiries;
+    return !group.machine.transactions.isClosed && group.machine.view.hasExpiries;
   }
 
   #purgeDue(group: GroupReplica): void {
     if (!this.#mayPurge(group)) return;
     const { requests, time } = this.#parts;
-    const due = group.machine.view.dueKeys(time.nowMs(), PURGED_KEYS_MAX);
+    const { view } = group.machine;
+    const isCold = requests.preloader?.isCold === true && requests.preloader.holds(group.id);
+    const countMax = this.#pace.keysMax(group, view, isCold);
+    const due = view.dueKeys(time.nowMs(), countMax);
+    this.#pace.onBatch(group, view, due.length);
     if (due.length === 0) return;
     this.#busy.add(group);
     let open = due.length;
-    const onReply = () => {
+    const onReply = (reply: Reply): void => {
       open -= 1;
-      if (open === 0) this.#busy.delete(group);
+      if (open > 0) return;
+      this.#busy.delete(group);
+      // The disk sets the pace of small batches, and not the ticks.
+      if (isCold && reply === 1 && due.length === countMax) this.#purgeSoon(group);
     };
     for (const key of due) requests.purgeKey(group.id, key, onReply);
   }

@@ -1,0 +1,43 @@
+/**
+ * How many keys of a partition are purged at once. Each may cost its replicas a read of the disk, for which all later commands
+ * of the partition wait (docs/adr/0053). So batches begin small, and grow only while the store is warm. On top of that each has
+ * as many keys as got a time to live since the last, so that clients do not outrun expiry.
+ */
+
+const BATCH_KEYS_MAX = 1_000;
+/** Shared by the partitions that this node purges. */
+const SMALL_BATCH_KEYS = 128;
+
+interface Counts {
+  /** Keys with a time to live. */
+  readonly expiring: number;
+}
+
+interface Batch {
+  readonly keys: number;
+  /** `expiring`, without those keys. */
+  readonly left: number;
+}
+
+export class PurgePace<Partition> {
+  /** Of the partitions that had due keys at their last look. */
+  readonly #last = new Map<Partition, Batch>();
+
+  keysMax(partition: Partition, counts: Counts, isCold: boolean): number {
+    const last = this.#last.get(partition);
+    if (last === undefined) return Math.ceil(SMALL_BATCH_KEYS / (this.#last.size + 1));
+    const share = Math.ceil(SMALL_BATCH_KEYS / this.#last.size);
+    const added = Math.max(0, counts.expiring - last.left);
+    return Math.min(share + added + (isCold ? 0 : 2 * last.keys), BATCH_KEYS_MAX);
+  }
+
+  /** Before it is applied. */
+  onBatch(partition: Partition, counts: Counts, keys: number): void {
+    if (keys === 0) this.#last.delete(partition);
+    else this.#last.set(partition, { keys, left: counts.expiring - keys });
+  }
+
+  keepOnly(isPurged: (partition: Partition) => boolean): void {
+    for (const partition of this.#last.keys()) if (!isPurged(partition)) this.#last.delete(partition);
+  }
+}

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { listOf } from "../../../../src/core/lists.js";
+import { PurgePace } from "../../../../src/node/requests/purge-pace.js";
+
+/** Of a partition in which all keys are due. `added`: by clients, during each batch. */
+function batches(pace: PurgePace<string>, isCold: boolean, added = 0): number[] {
+  let expiring = 100_000;
+  return listOf(4, () => {
+    const keys = pace.keysMax("a", { expiring }, isCold);
+    pace.onBatch("a", { expiring }, keys);
+    expiring += added - keys;
+    return keys;
+  });
+}
+
+test("batches grow in a warm store, and begin small again when nothing was due", () => {
+  const pace = new PurgePace<string>();
+  assert.deepEqual(batches(pace, false), [128, 384, 896, 1_000]);
+  pace.onBatch("a", { expiring: 1 }, 0);
+  assert.equal(batches(pace, false)[0], 128);
+});
+
+test("in a cold one they stay ahead of the clients", () => {
+  assert.deepEqual(batches(new PurgePace(), true, 500), [128, 628, 628, 628]);
+});
+
+test("partitions share them, as long as they are purged here", () => {
+  const pace = new PurgePace<string>();
+  for (const other of "bcd") pace.onBatch(other, { expiring: 9 }, 1);
+  assert.deepEqual(batches(pace, true), [32, 32, 32, 32]);
+  pace.keepOnly((partition) => partition === "b");
+  assert.deepEqual(batches(pace, true), [64, 64, 64, 64]);
+});
