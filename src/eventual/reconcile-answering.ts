@@ -1,10 +1,13 @@
 /** The side of a session that answers (reconcile.ts says what a session is). */
+
 import { allocBytes, type Bytes, concatBytes, type Key } from "../core/bytes.js";
 import type { ReplicaId } from "../core/ids.js";
 import { FINGERPRINT_BYTES, NODES } from "./fingerprints.js";
 import {
+  type AdmittedReads,
   ANSWER_BYTES,
   ANSWER_KEYS_MAX,
+  keysIn,
   newCounts,
   type RecordCollector,
   type SessionCounts,
@@ -32,6 +35,9 @@ export class AnsweringSession {
   outcome: SessionOutcome | undefined;
   readonly #host: TreeHost;
   readonly #onOver: (session: AnsweringSession) => void;
+  /** Not answered yet. */
+  readonly #pages: Page[] = [];
+  readonly #reads: AdmittedReads;
   readonly #given = new Set<number>();
   #merged = 0;
   /** How many gives there were in all, once the partner has said so. */
@@ -51,6 +57,7 @@ export class AnsweringSession {
     this.partnerStanding = begin.standing;
     this.#host = host;
     this.#onOver = onOver;
+    this.#reads = host.newReads(() => host.inBackground(this.#step));
     this.#newsMs = nowMs;
     this.id = host.nextSession();
     this.standing = host.standing();
@@ -63,8 +70,10 @@ export class AnsweringSession {
     if (this.outcome !== undefined) return;
     this.#newsMs = nowMs;
     this.counts.bytes += sizeBytes;
-    if (message.type === "page") this.#host.inBackground(() => this.#answerPage(message));
-    else if (message.type === "give") this.#onGive(message);
+    if (message.type === "page") {
+      this.#pages.push(message);
+      this.#host.inBackground(this.#step);
+    } else if (message.type === "give") this.#onGive(message);
     else if (message.type === "finish") {
       this.#gives = message.gives;
       this.#finishIfMerged();
@@ -103,9 +112,17 @@ export class AnsweringSession {
     });
   }
 
-  #answerPage({ page, segments }: Page): void {
-    if (this.outcome !== undefined) return;
-    const walk = new Walk(this.#host);
+  readonly #step = (): void => {
+    const page = this.#pages.at(0);
+    if (this.outcome !== undefined || page === undefined) return;
+    const readsMax = this.#reads.admit(ANSWER_KEYS_MAX, (count) => keysIn(this.#host, page.segments, count));
+    if (readsMax === 0) return;
+    this.#pages.shift();
+    this.#answerPage(page, new Walk(this.#host, readsMax));
+    if (this.#pages.length > 0) this.#host.inBackground(this.#step);
+  };
+
+  #answerPage({ page, segments }: Page, walk: Walk): void {
     let done = 0;
     let through: Key | undefined;
     while (done < segments.length) {
@@ -113,6 +130,7 @@ export class AnsweringSession {
       if (through !== undefined) break;
       done += 1;
     }
+    if (walk.records.sizeBytes >= ANSWER_BYTES) this.#reads.noteFull(walk.reads);
     this.counts.leavesCompared += done;
     this.counts.recordsGiven += walk.records.count;
     this.#send({
@@ -161,17 +179,23 @@ export class AnsweringSession {
 class Walk {
   readonly wanted: Key[] = [];
   readonly records: RecordCollector;
+  /** Of own records. */
+  reads = 0;
+  readonly #readsMax: number;
   readonly #host: TreeHost;
   readonly #own = allocBytes(FINGERPRINT_BYTES);
   #keys = 0;
 
-  constructor(host: TreeHost) {
+  constructor(host: TreeHost, readsMax: number) {
+    this.#readsMax = readsMax;
     this.#host = host;
     this.records = host.newBatch();
   }
 
   get #isFull(): boolean {
-    return this.#keys >= ANSWER_KEYS_MAX || this.records.sizeBytes >= ANSWER_BYTES;
+    return (
+      this.reads >= this.#readsMax || this.#keys >= ANSWER_KEYS_MAX || this.records.sizeBytes >= ANSWER_BYTES
+    );
   }
 
   /** Undefined when all of it was gone through; else the last key that was, `""` when not even begun. */
@@ -185,6 +209,7 @@ class Walk {
       if (this.#isFull) return last;
       for (; next < keys.length && keys[next] < key; next += 1) this.#want(keys[next]);
       this.#keys += 1;
+      this.reads += 1;
       last = key;
       const isTheirs = next < keys.length && keys[next] === key;
       if (isTheirs) next += 1;

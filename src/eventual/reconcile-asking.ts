@@ -1,10 +1,13 @@
 /** The side of a session that asks, and drives it (reconcile.ts says what a session is). */
+
 import { allocBytes, type Bytes, type Key } from "../core/bytes.js";
 import type { ReplicaId } from "../core/ids.js";
 import { FINGERPRINT_BYTES, LEAVES_PER_NODE, NODES } from "./fingerprints.js";
 import {
+  type AdmittedReads,
   ANSWER_BYTES,
   GIVES_MAX,
+  keysIn,
   newCounts,
   PAGE_KEYS_MAX,
   PAGE_SEGMENTS_MAX,
@@ -13,16 +16,10 @@ import {
   type SessionOutcome,
   type SessionPace,
   SILENCE_MS,
+  type Stretch,
   type TreeHost,
 } from "./reconcile.js";
 import type { Segment, Standing, SyncMessage } from "./sync-message.js";
-
-/** Keys of a leaf that are still to be compared: after `after`, up to `through` (`""`: the end). */
-interface Stretch {
-  readonly leaf: number;
-  readonly after: Key;
-  readonly through: Key;
-}
 
 type Ready = Extract<SyncMessage, { type: "ready" }>;
 type Answer = Extract<SyncMessage, { type: "answer" }>;
@@ -39,7 +36,10 @@ export class AskingSession {
   readonly #host: TreeHost;
   readonly #onOver: (session: AskingSession) => void;
   readonly #pace: SessionPace | undefined;
-  #isResting = false;
+  readonly #pageReads: AdmittedReads;
+  readonly #giveReads: AdmittedReads;
+  /** With a pace: before the next page. */
+  #rest: "due" | "under way" | "over" = "due";
   /** The partner's number for the session, and how it stood when it began. */
   #theirs = 0;
   #partnerStanding: Standing | undefined;
@@ -64,6 +64,8 @@ export class AskingSession {
     this.#pace = pace;
     this.#host = host;
     this.#onOver = onOver;
+    this.#pageReads = host.newReads(() => this.#advance());
+    this.#giveReads = host.newReads(() => this.#advance());
     this.#newsMs = nowMs;
     this.id = host.nextSession();
     this.standing = host.standing();
@@ -153,17 +155,18 @@ export class AskingSession {
     const pace = this.#pace;
     if (this.#mayGive || this.#mayAsk) this.#host.inBackground(this.#step);
     const isUnderWay = this.#pages.size + this.#takes + this.#wanted.length + this.#gives.size > 0;
-    if (isUnderWay || this.#isResting) return;
+    if (isUnderWay || this.#rest !== "due") return;
     if (this.#todo.length === 0) this.#finish(this.#partnerStanding);
     else if (pace !== undefined) this.#askAfterRest(pace);
   }
 
   get #mayGive(): boolean {
-    return this.#wanted.length > 0 && this.#gives.size < GIVES_MAX;
+    return this.#wanted.length > 0 && this.#gives.size < GIVES_MAX && !this.#giveReads.isLoading;
   }
 
   get #mayAsk(): boolean {
-    return this.#pace === undefined && this.#todo.length > 0 && this.#pages.size + this.#takes < PAGES_MAX;
+    if (this.#todo.length === 0 || this.#pageReads.isLoading) return false;
+    return this.#pace === undefined ? this.#pages.size + this.#takes < PAGES_MAX : this.#rest === "over";
   }
 
   readonly #step = (): void => {
@@ -174,16 +177,20 @@ export class AskingSession {
   };
 
   #askAfterRest(pace: SessionPace): void {
-    this.#isResting = true;
+    this.#rest = "under way";
     pace.rest(() => {
-      this.#isResting = false;
+      this.#rest = "over";
       if (this.outcome === undefined) this.#ask();
     });
   }
 
   #ask(): void {
+    let room = this.#pageReads.admit(PAGE_KEYS_MAX, (count) =>
+      keysIn(this.#host, this.#todo.slice(-PAGE_SEGMENTS_MAX).toReversed(), count),
+    );
+    if (room === 0) return;
+    this.#rest = "due";
     const segments: Segment[] = [];
-    let room = PAGE_KEYS_MAX;
     while (room > 0 && segments.length < PAGE_SEGMENTS_MAX) {
       const stretch = this.#todo.pop();
       if (stretch === undefined) break;
@@ -211,12 +218,14 @@ export class AskingSession {
   }
 
   #give(): void {
+    const countMax = this.#giveReads.admit(this.#wanted.length, (count) => this.#wanted.slice(0, count));
     const batch = this.#host.newBatch();
     let count = 0;
-    while (count < this.#wanted.length && batch.sizeBytes < ANSWER_BYTES) {
+    while (count < countMax && batch.sizeBytes < ANSWER_BYTES) {
       batch.add(this.#wanted[count]);
       count += 1;
     }
+    if (batch.sizeBytes >= ANSWER_BYTES) this.#giveReads.noteFull(count);
     this.#wanted = this.#wanted.slice(count);
     if (batch.count === 0) return;
     this.counts.recordsGiven += batch.count;

@@ -32,9 +32,10 @@
  * dropped it, and a record with nothing new to the vector is not merged (merge.ts). What only one side has still,
  * because the other has dropped it already, are tombstones: small, and they go there, too, soon.
  */
+
 import type { Bytes, Key } from "../core/bytes.js";
 import type { ReplicaId } from "../core/ids.js";
-import type { Standing, SyncMessage } from "./sync-message.js";
+import type { Segment, Standing, SyncMessage } from "./sync-message.js";
 import type { VersionVector } from "./version-vector.js";
 
 /** Pages without an answer, or whose records are not merged yet. */
@@ -73,8 +74,33 @@ export interface TreeHost {
   adopt(vector: VersionVector, onMerged: () => void): void;
   /** Runs what reads many records later, when the node has time: once, however often it is asked for until then. */
   inBackground(step: () => void): void;
+  newReads(again: () => void): AdmittedReads;
   /** Returns the bytes sent. */
   send(to: ReplicaId, message: SyncMessage): number;
+}
+
+/** Of one kind of step, whose records may have to come from the disk first. */
+export interface AdmittedReads {
+  readonly isLoading: boolean;
+  /** How many of its next keys the step may read now, up to `wanted`. 0: they are being loaded, and `again` will be called. */
+  admit(wanted: number, nextKeys: (countMax: number) => readonly Key[]): number;
+  /** So many records had all the bytes that the step may have. */
+  noteFull(count: number): void;
+}
+
+/** Keys of a leaf: after `after`, up to `through` (`""`: the end). */
+export type Stretch = Pick<Segment, "leaf" | "after" | "through">;
+
+/** The first that the replica has. */
+export function keysIn(host: TreeHost, stretches: readonly Stretch[], countMax: number): Key[] {
+  const keys: Key[] = [];
+  for (const { leaf, after, through } of stretches) {
+    for (const key of host.keysOfLeaf(leaf, after)) {
+      if (through !== "" && key > through) break;
+      if (keys.push(key) === countMax) return keys;
+    }
+  }
+  return keys;
 }
 
 /** For a session that is in no hurry: it has one page under way, and rests after each. */

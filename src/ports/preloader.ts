@@ -17,8 +17,11 @@ export interface GroupKey extends WantedKey {
   readonly group: GroupId;
 }
 
-/** A replica, or what stands for a client. */
-export type PreloadOwner = GroupId | object;
+/** A kind of work that all eventual replicas do by themselves. */
+export type BackgroundOwner = "comparisons" | "hints" | "expiry" | "tombstones";
+
+/** An object stands for a client. */
+export type PreloadOwner = GroupId | BackgroundOwner | object;
 
 export interface Preload {
   readonly isDone: boolean;

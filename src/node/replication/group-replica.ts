@@ -31,7 +31,7 @@ import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
-import { roundsOfEntry } from "../preloading/entry-keys.js";
+import { roundsOfEntry } from "../preloading/entry-rounds.js";
 import { PreloadWindow } from "../preloading/preload-window.js";
 import type { RoundRunner } from "../preloading/round-runner.js";
 import type { EventSink } from "../protocol/event-sink.js";

@@ -1,13 +1,19 @@
 /** Two replicas compare their trees and become equal; what each then says to have, it has. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { ByteReader } from "../../../src/codec/byte-reader.js";
 import { allocBytes, asBytes, type Bytes, concatBytes, type Key } from "../../../src/core/bytes.js";
 import { NO_STAMP } from "../../../src/core/hybrid-clock.js";
-import { type ReplicaId, replicaId } from "../../../src/core/ids.js";
+import { groupId, type ReplicaId, replicaId } from "../../../src/core/ids.js";
 import { FINGERPRINT_BYTES, LEAVES_PER_NODE, NODES } from "../../../src/eventual/fingerprints.js";
-import { type RecordCollector, SILENCE_MS, type TreeHost } from "../../../src/eventual/reconcile.js";
+import {
+  type RecordCollector,
+  type SessionPace,
+  SILENCE_MS,
+  type TreeHost,
+} from "../../../src/eventual/reconcile.js";
 import { AnsweringSession } from "../../../src/eventual/reconcile-answering.js";
 import { AskingSession } from "../../../src/eventual/reconcile-asking.js";
 import {
@@ -17,6 +23,8 @@ import {
   type SyncMessage,
 } from "../../../src/eventual/sync-message.js";
 import { VersionVector } from "../../../src/eventual/version-vector.js";
+import { StepReads } from "../../../src/node/preloading/step-reads.js";
+import { NotingPreloader } from "../../support/noting-preloader.js";
 
 /** Of few leaves, so that each has many keys. */
 const LEAVES_USED = 3;
@@ -35,6 +43,9 @@ class ToyReplica implements TreeHost {
   readonly owed: { readonly vector: VersionVector; readonly records: ReadonlyMap<Key, number> }[] = [];
   adoptions = 0;
   largestBatch = 0;
+  recordBytes = 100;
+  /** Its loads end when the test says so, too. */
+  readonly disk = new NotingPreloader((_count, end) => this.merges.push(end));
   readonly #send: (from: ToyReplica, message: SyncMessage) => number;
   #sessions: number;
 
@@ -93,20 +104,23 @@ class ToyReplica implements TreeHost {
   }
 
   writeFingerprint(key: Key, target: Bytes, at: number): void {
+    this.disk.noteRead(key);
     target.writeUInt32LE(this.records.get(key) ?? 0, at);
     target.writeUInt32LE(0, at + 4);
   }
 
   newBatch(): RecordCollector {
     const lines: string[] = [];
+    const { recordBytes } = this;
     return {
       get sizeBytes() {
-        return lines.reduce((sum, line) => sum + line.length + 100, 0);
+        return lines.reduce((sum, line) => sum + line.length + recordBytes, 0);
       },
       get count() {
         return lines.length;
       },
       add: (key) => {
+        this.disk.noteRead(key);
         const number = this.records.get(key);
         if (number !== undefined) lines.push(`${key} ${number}`);
       },
@@ -148,6 +162,10 @@ class ToyReplica implements TreeHost {
     if (!this.merges.includes(job)) this.merges.push(job);
   }
 
+  newReads(again: Job): StepReads {
+    return new StepReads({ group: groupId(1), preloader: this.disk }, "comparisons", again);
+  }
+
   send(_to: ReplicaId, message: SyncMessage): number {
     return this.#send(this, message);
   }
@@ -177,9 +195,9 @@ class Pair {
     return replica === this.a ? this.b : this.a;
   }
 
-  begin(): void {
+  begin(pace?: SessionPace): void {
     this.b.owed.push({ records: new Map(this.a.records), vector: this.a.vector.copy() });
-    this.asking = new AskingSession(this.a, this.b.id, this.nowMs, () => undefined);
+    this.asking = new AskingSession(this.a, this.b.id, this.nowMs, () => undefined, pace);
   }
 
   write(replica: ToyReplica, key: Key): void {
@@ -250,6 +268,35 @@ test("an empty replica gets everything, and an empty partner, too", () => {
     assert.ok(pair.a.vector.equals(pair.b.vector));
   }
 });
+
+for (const [who, keys, recordBytes, isPaced] of [
+  ["a", 1_500, 100, false],
+  ["b", 1_500, 100, false],
+  ["b", 1_500, 100, true],
+  ["a", 150, 40_000, false],
+  ["b", 150, 40_000, false],
+] as const) {
+  test(`cold, ${who} loads its records of ${recordBytes} bytes before it reads them${isPaced ? ", at a pace" : ""}`, () => {
+    const pair = new Pair();
+    for (let i = 0; i < keys; i += 1) pair.write(pair[who], keyOf(i));
+    pair.write(pair.a, "both");
+    pair.write(pair.b, "both");
+    pair[who].recordBytes = recordBytes;
+    for (const { disk } of [pair.a, pair.b]) disk.isCold = true;
+    pair.begin(isPaced ? { rest: (ask) => pair.a.merges.push(ask) } : undefined);
+    pair.settle();
+    assert.deepEqual([pair.asking?.outcome, pair.a.records], ["done", pair.b.records]);
+    const { missed, loads } = pair[who].disk;
+    assert.deepEqual(missed, []);
+    const loaded = loads.flatMap((load) => load.keys).length;
+    // Who asks reads a record to compare it, and to give it.
+    const read = who === "a" ? 2 * keys : keys;
+    assert(
+      loaded >= read && loaded < 1.2 * read && loads.length < 90,
+      `${loaded} keys in ${loads.length} loads`,
+    );
+  });
+}
 
 test("equal replicas adopt each other's vectors for a kilobyte", () => {
   const pair = new Pair();
@@ -343,8 +390,10 @@ test("whatever is lost, late or there twice, a vector is taken over only by who 
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat()), { minLength: 60, maxLength: 250 }),
-      (steps) => {
+      fc.boolean(),
+      (steps, isCold) => {
         const pair = new Pair();
+        for (const { disk } of [pair.a, pair.b]) disk.isCold = isCold;
         for (let i = 0; i < 40; i += 1) pair.write(i % 2 === 0 ? pair.a : pair.b, keyOf(i));
         pair.begin();
         for (const [what, pick] of steps) step(pair, what, pick);
@@ -360,7 +409,7 @@ test("whatever is lost, late or there twice, a vector is taken over only by who 
         assert.ok(pair.a.vector.equals(pair.b.vector));
       },
     ),
-    { numRuns: 400 },
+    { numRuns: 800 },
   );
   assert.ok(adoptions > 100);
   t.diagnostic(`${adoptions} adoptions while the network was bad`);

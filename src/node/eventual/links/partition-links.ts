@@ -19,12 +19,13 @@ import { type OwnRange, RecentWrites } from "../../../eventual/recent-writes.js"
 import type { Standing, SyncMessage } from "../../../eventual/sync-message.js";
 import { LAST_NUMBER } from "../../../eventual/version-vector.js";
 import type { Step } from "../../pacing/background-work.js";
+import { StepReads } from "../../preloading/step-reads.js";
 import type { EventualLevel } from "../../protocol/levels.js";
 import { type CopiesDone, WriteCopies } from "../copies.js";
 import { Departure } from "./departure.js";
 import type { LinkedReplica, LinkHost, Peers } from "./partition-parts.js";
 import { PartitionTrees } from "./partition-trees.js";
-import { adoptionBatch, ownRange, rangeOf } from "./sync-batches.js";
+import { adoptionBatch, hintedRange, rangeOf } from "./sync-batches.js";
 import { TombstoneRounds } from "./tombstone-rounds.js";
 
 /** The vector is told when it has changed, or something is behind; and in any case. */
@@ -32,9 +33,6 @@ const TELL_CHANGED_MS = 2_000;
 const TELL_MS = 10_000;
 /** A gap is not complained of again so soon. */
 const COMPLAIN_MS = 500;
-/** Hand-off: of one range. */
-const RANGE_HINTS_MAX = 256;
-const RANGE_BYTES = 128 * 1024;
 /** Under way to one node: of all partitions, and what each may have beyond that. */
 const NODE_WRITES_MAX = 32_768;
 const PARTITION_WRITES_MIN = 256;
@@ -42,6 +40,7 @@ const PARTITION_WRITES_MIN = 256;
 interface Peer {
   readonly id: ReplicaId;
   readonly progress: PeerProgress;
+  readonly hintReads: StepReads;
   /** What it said last of itself. */
   standing: Standing | undefined;
   /** Of its writes, up to here was taken, though perhaps not merged yet. */
@@ -340,16 +339,14 @@ export class PartitionLinks implements Peers {
 
   /** What was not written lately is made from the hints, as its keys are now. That has to look each of them up. */
   readonly #handOff = (): void => {
-    const { state, self } = this.replica;
+    const { replica } = this;
     this.#sendRanges(
-      (after) =>
-        this.#recent.take(self, after) ??
-        ownRange(state, self, after, state.hints.after(after, RANGE_HINTS_MAX), RANGE_BYTES),
+      (after, peer) => this.#recent.take(replica.self, after) ?? hintedRange(replica, after, peer.hintReads),
     );
   };
 
   /** One to each peer for which it is due. What is left is handed off in the background. */
-  #sendRanges(rangeAfter: (after: number) => OwnRange | undefined): void {
+  #sendRanges(rangeAfter: (after: number, peer: Peer) => OwnRange | undefined): void {
     const { state, self } = this.replica;
     const own = state.vector.get(self);
     const isHasty = this.#isHasty;
@@ -361,9 +358,9 @@ export class PartitionLinks implements Peers {
       if (!isHasty && !this.#isDue(peer)) this.#host.flushTimer.await(this.replica.group);
       else if (!this.#host.isLineFree(peer.id)) this.#host.whenLineIsFree(this, peer.id, this.#handOff);
       else {
-        if (range?.after !== after) range = rangeAfter(after);
-        if (range === undefined) this.inBackground(this.#handOff);
-        else this.#sendPart(peer, range, own);
+        if (range?.after !== after) range = rangeAfter(after, peer);
+        if (range !== undefined) this.#sendPart(peer, range, own);
+        else if (!peer.hintReads.isLoading) this.inBackground(this.#handOff);
       }
     }
   }
@@ -507,6 +504,7 @@ export class PartitionLinks implements Peers {
     this.#peers.set(id, {
       id,
       progress,
+      hintReads: new StepReads(this.replica, "hints", () => this.inBackground(this.#handOff)),
       standing: undefined,
       taken: 0,
       isVectorDue: false,

@@ -12,6 +12,7 @@ import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { StoredValue } from "../../../ports/storage-engine.js";
 import type { Step } from "../../pacing/background-work.js";
+import { type StepStore } from "../../preloading/step-reads.js";
 import type { FlushTimer } from "./flush-timer.js";
 
 export interface LinkedHints {
@@ -41,10 +42,11 @@ export interface LinkedState {
   keysOfLeaf(leaf: number, after: Key): Iterable<Key>;
   /** A mark in the list of tombstones: those from before it are of now. */
   markTombstones(): number;
+  /** Those that are looked at next. */
+  nextTombstones(countMax: number): readonly { readonly key: Key }[];
 }
 
-export interface LinkedReplica {
-  readonly group: GroupId;
+export interface LinkedReplica extends StepStore {
   readonly self: ReplicaId;
   /** May answer, and counts for levels. */
   readonly isComplete: boolean;

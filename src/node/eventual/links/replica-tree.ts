@@ -10,6 +10,7 @@ import type { RecordCollector, TreeHost } from "../../../eventual/reconcile.js";
 import type { Standing, SyncMessage } from "../../../eventual/sync-message.js";
 import type { VersionVector } from "../../../eventual/version-vector.js";
 import type { Random } from "../../../ports/random.js";
+import { StepReads } from "../../preloading/step-reads.js";
 import type { LinkedState, Peers } from "./partition-parts.js";
 
 import { adoptionBatch, checkRecords } from "./sync-batches.js";
@@ -113,6 +114,10 @@ export class ReplicaTree implements TreeHost {
 
   inBackground(step: () => void): void {
     this.#peers.inBackground(step);
+  }
+
+  newReads(again: () => void): StepReads {
+    return new StepReads(this.#peers.replica, "comparisons", again);
   }
 
   send(to: ReplicaId, message: SyncMessage): number {

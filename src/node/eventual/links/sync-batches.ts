@@ -6,7 +6,12 @@ import type { ReplicaId } from "../../../core/ids.js";
 import { BatchReader, BatchWriter, checkBatch } from "../../../eventual/batch.js";
 import type { OwnRange } from "../../../eventual/recent-writes.js";
 import { LAST_NUMBER } from "../../../eventual/version-vector.js";
-import type { LinkedState } from "./partition-parts.js";
+import { type StepReads } from "../../preloading/step-reads.js";
+import type { LinkedReplica, LinkedState } from "./partition-parts.js";
+
+/** Of one range that is made from hints. */
+const RANGE_HINTS_MAX = 256;
+const RANGE_BYTES = 128 * 1024;
 
 /** Which writes of its sender a batch holds. Throws `MinikeyError` `PROTOCOL` unless it is a batch of just these. */
 export function rangeOf(batch: Bytes, sender: ReplicaId): { readonly after: number; readonly upTo: number } {
@@ -35,6 +40,21 @@ export function adoptionBatch(parts: readonly (readonly [ReplicaId, number])[]):
   const writer = new BatchWriter();
   for (const [origin, upTo] of parts) writer.advance(origin, 0, upTo);
   return writer.take();
+}
+
+/** The next to be handed off. Undefined while its keys are loaded. */
+export function hintedRange(
+  { state, self }: LinkedReplica,
+  after: number,
+  reads: StepReads,
+): OwnRange | undefined {
+  const countMax = reads.admit(RANGE_HINTS_MAX, (count) =>
+    state.hints.after(after, count).map(({ key }) => key),
+  );
+  if (countMax === 0) return undefined;
+  const range = ownRange(state, self, after, state.hints.after(after, countMax), RANGE_BYTES);
+  if (range.batch.length >= RANGE_BYTES) reads.noteFull(range.upTo - after);
+  return range;
 }
 
 /**

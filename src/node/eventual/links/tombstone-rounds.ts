@@ -2,10 +2,12 @@
  * When a replica's tombstones go: after a round among all that have the partition (drop-round.ts), those included that
  * come new or leave, when all is merged that was taken before the round was settled, and no trees are being compared.
  */
+
 import type { ReplicaId } from "../../../core/ids.js";
 import { DropRound } from "../../../eventual/drop-round.js";
 import type { Standing } from "../../../eventual/sync-message.js";
 import type { Step } from "../../pacing/background-work.js";
+import { StepReads } from "../../preloading/step-reads.js";
 import type { LinkedReplica } from "./partition-parts.js";
 
 /** After a round that left as many tombstones as there were: they wait for their time, or for a replica's word. */
@@ -30,6 +32,7 @@ export interface RoundLinks {
 export class TombstoneRounds {
   readonly #links: RoundLinks;
   readonly #round = new DropRound();
+  readonly #reads: StepReads;
   #mark = 0;
   #tombstonesBefore = 0;
   #sweptMs = 0;
@@ -39,6 +42,7 @@ export class TombstoneRounds {
 
   constructor(links: RoundLinks) {
     this.#links = links;
+    this.#reads = new StepReads(links.replica, "tombstones", () => links.inBackground(this.#dropSome));
   }
 
   onStanding(from: ReplicaId, standing: Standing): void {
@@ -72,7 +76,11 @@ export class TombstoneRounds {
     const { noted } = this.#round;
     if (noted === undefined || this.#dropAfterTakes === undefined) return;
     if (merged < this.#dropAfterTakes || trees.isBusy || !replica.mayDropTombstones) return;
-    if (replica.dropTombstones(this.#mark, noted, DROPS_AT_ONCE)) {
+    const countMax = this.#reads.admit(DROPS_AT_ONCE, (count) =>
+      replica.state.nextTombstones(count).map(({ key }) => key),
+    );
+    if (countMax === 0) return;
+    if (replica.dropTombstones(this.#mark, noted, countMax)) {
       this.#links.inBackground(this.#dropSome);
       return;
     }

@@ -154,6 +154,7 @@ export class EventualReplica implements CommandReplica, Intake {
   #lastOwn: OwnBatch | undefined;
   /** Until `MergePace` admits them. Own writes go first. */
   #taken: Taken[] = [];
+  readonly preloader: Preloader | undefined;
   readonly #preloads: PreloadWindow<Taken>;
   /** For the next append. */
   #added: Underway[] = [];
@@ -172,6 +173,7 @@ export class EventualReplica implements CommandReplica, Intake {
     this.group = group;
     this.self = self;
     this.store = store;
+    this.preloader = host.preloader;
     this.#host = host;
     this.#preloads = new PreloadWindow({
       preloader: host.preloader,

@@ -6,6 +6,7 @@ import type { Clock } from "../../../ports/clock.js";
 import { type Preloader } from "../../../ports/preloader.js";
 import type { WriteAheadLog } from "../../../storage/log/types.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
+import { StepReads } from "../../preloading/step-reads.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";
@@ -52,6 +53,7 @@ export class EventualReplicas implements ReplicaHost {
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
   #awake: EventualReplica[] = [];
+  readonly #expiryReads = new WeakMap<EventualReplica, StepReads>();
   #isStopped = false;
 
   constructor(parts: ReplicasParts) {
@@ -127,10 +129,20 @@ export class EventualReplicas implements ReplicaHost {
     if (this.#isStopped || this.get(replica.group) !== replica) return;
     const { state } = replica;
     // A node that has heard of nobody may be hours off: it hides what it takes for expired, and keeps it.
-    const expired = this.isTimeSure() ? state.expire(this.nowMs(), EXPIRED_AT_ONCE) : 0;
+    const mayExpireMore = this.isTimeSure() && this.#expireSome(replica);
     state.hints.dropExcess();
-    const mayBeMore = expired === EXPIRED_AT_ONCE || state.hints.hasExcess;
-    if (mayBeMore && this.storageLag() === "none") this.#tidySoon(replica);
+    if ((mayExpireMore || state.hints.hasExcess) && this.storageLag() === "none") this.#tidySoon(replica);
+  }
+
+  /** Returns whether it could go on at once. */
+  #expireSome(replica: EventualReplica): boolean {
+    const { state } = replica;
+    const nowMs = this.nowMs();
+    const reads =
+      this.#expiryReads.get(replica) ?? new StepReads(replica, "expiry", () => this.#tidySoon(replica));
+    this.#expiryReads.set(replica, reads);
+    const countMax = reads.admit(EXPIRED_AT_ONCE, (count) => state.expiredKeys(nowMs, count));
+    return countMax > 0 && state.expire(nowMs, countMax) === countMax;
   }
 
   onCheckpointed(): void {

@@ -337,9 +337,14 @@ export class EventualState {
 
   // --- What is done beside the log ---
 
+  /** Those that `expire` takes. */
+  expiredKeys(nowMs: number, countMax: number): Key[] {
+    return dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax);
+  }
+
   /** Values whose time has come long enough before `nowMs` go, at most so many; what is left counts as tombstones. Returns how many. */
   expire(nowMs: number, countMax: number): number {
-    const due = dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax);
+    const due = this.expiredKeys(nowMs, countMax);
     for (const key of due) {
       const here = this.#store.get("data", key);
       assert(here !== undefined, "the expiry table leads to a record");
@@ -354,24 +359,29 @@ export class EventualState {
     return this.#nextMark;
   }
 
+  /** The next of the list, with their marks. */
+  nextTombstones(countMax: number): { key: Key; mark: number }[] {
+    const next = [];
+    const range = { prefix: TOMBSTONE_PREFIX, start: TOMBSTONE_PREFIX + this.#lookedUpTo, exclusive: true };
+    for (const [indexKey, { bytes, start }] of this.#store.range("meta", range)) {
+      if (next.length === countMax) break;
+      next.push({ key: indexKey.slice(TOMBSTONE_PREFIX.length), mark: bytes.readUIntBE(start, MARK_BYTES) });
+    }
+    return next;
+  }
+
   /**
    * Drops tombstones from before the mark whose dots are all in `noted`, and whose time, `now`, has come: one of a clock
    * far ahead would make a floor that all keys are written after for hours. Looks at `countMax` at most; returns whether
    * there may be more.
    */
   dropTombstones(mark: number, noted: VersionVector, now: Stamp, countMax: number): boolean {
-    const found: Key[] = [];
-    let looked = 0;
-    const range = { prefix: TOMBSTONE_PREFIX, start: TOMBSTONE_PREFIX + this.#lookedUpTo, exclusive: true };
-    for (const [indexKey, { bytes, start }] of this.#store.range("meta", range)) {
-      if (looked === countMax) break;
-      looked += 1;
-      this.#lookedUpTo = indexKey.slice(TOMBSTONE_PREFIX.length);
-      if (bytes.readUIntBE(start, MARK_BYTES) < mark) found.push(this.#lookedUpTo);
-    }
+    const next = this.nextTombstones(countMax);
+    this.#lookedUpTo = next.at(-1)?.key ?? this.#lookedUpTo;
+    const found = next.filter((each) => each.mark < mark).map(({ key }) => key);
     for (const key of found) this.#drop(key, noted, now);
     if (found.length > 0) this.#seal.renew(this.#sealed);
-    return looked === countMax;
+    return next.length === countMax;
   }
 
   #drop(key: Key, noted: VersionVector, now: Stamp): void {

@@ -50,7 +50,7 @@ export class WaitingKeys<Item extends { readonly owner: PreloadOwner }> {
     if (known !== undefined) return known;
     const own = new Queue<Item>();
     this.#ofOwner.set(owner, own);
-    (typeof owner === "number" ? this.#ofReplicas : this.#ofClients).push(own);
+    (typeof owner === "object" ? this.#ofClients : this.#ofReplicas).push(own);
     return own;
   }
 }
