@@ -1,5 +1,6 @@
 /** How much memory this process may use. */
-import { totalmem } from "node:os";
+import { existsSync, readFileSync } from "node:fs";
+import { freemem, totalmem } from "node:os";
 import { hostAndPort } from "../core/address.js";
 
 /** The machine's, or the container's where that is less. */
@@ -7,6 +8,19 @@ export function availableBytes(): number {
   // 0 or a number beyond all memory when there is no limit.
   const limitBytes = process.constrainedMemory();
   return limitBytes > 0 ? Math.min(limitBytes, totalmem()) : totalmem();
+}
+
+/** About what the page cache can keep of a file. `freemem` knows of no container, whose limit the process has to fit in as well. */
+export function pageCacheRoomBytes(): number {
+  return Math.min(availableBytes() / 2, freemem(), availableBytes() - ownBytes());
+}
+
+const STATUS_FILE = "/proc/self/status";
+
+/** Resident, without mapped files; 0 where the system does not tell. */
+function ownBytes(): number {
+  const status = existsSync(STATUS_FILE) ? readFileSync(STATUS_FILE, "latin1") : "";
+  return 1024 * Number(/^RssAnon:\s*(\d+) kB/mu.exec(status)?.[1] ?? 0);
 }
 
 /** The rest is for the process itself, for snapshots, and for the log that a restart loads. */

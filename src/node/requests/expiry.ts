@@ -1,11 +1,12 @@
 /** Replicated expiry: the leader of a partition proposes to purge the keys that are due by the cluster's time. */
 
 import { type Reply } from "../../commands/reply.js";
+import { MinikeyError } from "../../core/errors.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
 import type { ClusterTime } from "../replication/cluster-time.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { Groups } from "../replication/groups.js";
-import { PurgePace } from "./purge-pace.js";
+import { BATCH_KEYS_MAX, PurgePace } from "./purge-pace.js";
 import type { Requests } from "./requests.js";
 
 export interface ExpiryParts {
@@ -46,19 +47,20 @@ export class Expiry {
     if (!this.#mayPurge(group)) return;
     const { requests, time } = this.#parts;
     const { view } = group.machine;
-    const isCold = requests.preloader?.isCold === true && requests.preloader.holds(group.id);
-    const countMax = this.#pace.keysMax(group, view, isCold);
+    const disk = requests.preloader?.holds(group.id) === true ? requests.preloader : undefined;
+    const countMax = disk === undefined ? BATCH_KEYS_MAX : this.#pace.keysMax(group, view, disk.isCold);
     const due = view.dueKeys(time.nowMs(), countMax);
-    this.#pace.onBatch(group, view, due.length);
+    if (disk !== undefined) this.#pace.onBatch(group, view, due.length);
     if (due.length === 0) return;
     this.#busy.add(group);
     let open = due.length;
     const onReply = (reply: Reply): void => {
+      if (reply instanceof MinikeyError) this.#pace.onFailed(group);
       open -= 1;
       if (open > 0) return;
       this.#busy.delete(group);
       // The disk sets the pace of small batches, and not the ticks.
-      if (isCold && reply === 1 && due.length === countMax) this.#purgeSoon(group);
+      if (reply === 1 && due.length === countMax && countMax < BATCH_KEYS_MAX) this.#purgeSoon(group);
     };
     for (const key of due) requests.purgeKey(group.id, key, onReply);
   }

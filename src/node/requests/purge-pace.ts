@@ -4,9 +4,11 @@
  * as many keys as got a time to live since the last, so that clients do not outrun expiry.
  */
 
-const BATCH_KEYS_MAX = 1_000;
+export const BATCH_KEYS_MAX = 1_000;
 /** Shared by the partitions that this node purges. */
 const SMALL_BATCH_KEYS = 128;
+/** Others may be about to begin. */
+const FIRST_BATCH_KEYS = 16;
 
 interface Counts {
   /** Keys with a time to live. */
@@ -16,7 +18,7 @@ interface Counts {
 interface Batch {
   readonly keys: number;
   /** `expiring`, without those keys. */
-  readonly left: number;
+  left: number;
 }
 
 export class PurgePace<Partition> {
@@ -25,8 +27,8 @@ export class PurgePace<Partition> {
 
   keysMax(partition: Partition, counts: Counts, isCold: boolean): number {
     const last = this.#last.get(partition);
-    if (last === undefined) return Math.ceil(SMALL_BATCH_KEYS / (this.#last.size + 1));
-    const share = Math.ceil(SMALL_BATCH_KEYS / this.#last.size);
+    const share = Math.ceil(SMALL_BATCH_KEYS / Math.max(this.#last.size, 1));
+    if (last === undefined) return Math.min(share, FIRST_BATCH_KEYS);
     const added = Math.max(0, counts.expiring - last.left);
     return Math.min(share + added + (isCold ? 0 : 2 * last.keys), BATCH_KEYS_MAX);
   }
@@ -35,6 +37,12 @@ export class PurgePace<Partition> {
   onBatch(partition: Partition, counts: Counts, keys: number): void {
     if (keys === 0) this.#last.delete(partition);
     else this.#last.set(partition, { keys, left: counts.expiring - keys });
+  }
+
+  /** One key of the batch is still there. */
+  onFailed(partition: Partition): void {
+    const last = this.#last.get(partition);
+    if (last !== undefined) last.left += 1;
   }
 
   keepOnly(isPurged: (partition: Partition) => boolean): void {

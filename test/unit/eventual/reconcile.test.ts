@@ -163,7 +163,8 @@ class ToyReplica implements TreeHost {
   }
 
   newReads(again: Job): StepReads {
-    return new StepReads({ group: groupId(1), preloader: this.disk }, "comparisons", again);
+    const preloading = { preloader: this.disk, clock: { monotonicMs: () => 0 } };
+    return new StepReads({ group: groupId(1), preloading }, "comparisons", again);
   }
 
   send(_to: ReplicaId, message: SyncMessage): number {

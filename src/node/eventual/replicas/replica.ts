@@ -44,11 +44,11 @@ import { writesOf } from "../../../eventual/merge.js";
 import { readEventual } from "../../../eventual/record.js";
 import type { Dot } from "../../../eventual/types.js";
 import type { VersionVector } from "../../../eventual/version-vector.js";
-import { type Preloader } from "../../../ports/preloader.js";
 import type { GroupStore } from "../../../ports/storage-engine.js";
 import type { RecoveredGroup, WriteAheadLog } from "../../../storage/log/types.js";
 import { retainReply } from "../../partition/retain-reply.js";
 import { PreloadWindow } from "../../preloading/preload-window.js";
+import { type Preloading } from "../../preloading/step-reads.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
@@ -74,7 +74,7 @@ export interface ReplicaHost {
   readonly hintsMax: number;
   readonly events: ReplicaEvents;
   readonly merges: MergePace;
-  readonly preloader?: Preloader | undefined;
+  readonly preloading?: Preloading | undefined;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
   /** The cluster's time, in milliseconds since 1970. */
@@ -154,7 +154,7 @@ export class EventualReplica implements CommandReplica, Intake {
   #lastOwn: OwnBatch | undefined;
   /** Until `MergePace` admits them. Own writes go first. */
   #taken: Taken[] = [];
-  readonly preloader: Preloader | undefined;
+  readonly preloading: Preloading | undefined;
   readonly #preloads: PreloadWindow<Taken>;
   /** For the next append. */
   #added: Underway[] = [];
@@ -173,10 +173,10 @@ export class EventualReplica implements CommandReplica, Intake {
     this.group = group;
     this.self = self;
     this.store = store;
-    this.preloader = host.preloader;
+    this.preloading = host.preloading;
     this.#host = host;
     this.#preloads = new PreloadWindow({
-      preloader: host.preloader,
+      preloader: host.preloading?.preloader,
       group,
       begin: ({ kind, data }, preloader) => {
         const keys = kind === "command" ? keysOfBatch(data).map((key) => ({ group, key })) : [];

@@ -6,7 +6,7 @@ import type { Clock } from "../../../ports/clock.js";
 import { type Preloader } from "../../../ports/preloader.js";
 import type { WriteAheadLog } from "../../../storage/log/types.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
-import { StepReads } from "../../preloading/step-reads.js";
+import { type Preloading, StepReads } from "../../preloading/step-reads.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import type { StorageLag } from "../../replication/checkpoints.js";
 import { LogPace } from "./log-pace.js";
@@ -48,7 +48,7 @@ export class EventualReplicas implements ReplicaHost {
   readonly notifications: EventSink | undefined;
   readonly hintsMax: number;
   readonly merges: MergePace;
-  readonly preloader: Preloader | undefined;
+  readonly preloading: Preloading | undefined;
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
@@ -61,7 +61,7 @@ export class EventualReplicas implements ReplicaHost {
     this.log = parts.log;
     this.events = parts.events;
     this.notifications = parts.notifications;
-    this.preloader = parts.preloader;
+    this.preloading = parts.preloader && { preloader: parts.preloader, clock: parts.clock };
     this.hintsMax = parts.hintsMax;
     this.#pace = new LogPace(parts.clock, () => parts.log.flush());
     this.merges = new MergePace(parts.background);

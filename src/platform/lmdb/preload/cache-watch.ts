@@ -5,8 +5,7 @@
  *
  * Time does not count: a store that nobody asks gets no warmer.
  */
-import { freemem } from "node:os";
-import { availableBytes } from "../../memory.js";
+import { pageCacheRoomBytes } from "../../memory.js";
 import type { DataFile } from "./data-file.js";
 
 /** What is left out goes by the system. */
@@ -94,7 +93,7 @@ export class CacheWatch {
   #judge(hasMissed: boolean): void {
     this.#state = "warm";
     if (!hasMissed || this.#file.sizeBytes < (this.#sizes.fileBytesMin ?? FILE_BYTES_MIN)) return;
-    const { roomBytes = Math.min(availableBytes() / 2, freemem()) } = this.#sizes;
+    const { roomBytes = pageCacheRoomBytes() } = this.#sizes;
     this.#state = this.#file.sizeBytes > roomBytes ? "beyond memory" : "warming";
   }
 }

@@ -16,19 +16,26 @@ function batches(pace: PurgePace<string>, isCold: boolean, added = 0): number[] 
 
 test("batches grow in a warm store, and begin small again when nothing was due", () => {
   const pace = new PurgePace<string>();
-  assert.deepEqual(batches(pace, false), [128, 384, 896, 1_000]);
+  assert.deepEqual(batches(pace, false), [16, 160, 448, 1_000]);
   pace.onBatch("a", { expiring: 1 }, 0);
-  assert.equal(batches(pace, false)[0], 128);
+  assert.equal(batches(pace, false)[0], 16);
 });
 
 test("in a cold one they stay ahead of the clients", () => {
-  assert.deepEqual(batches(new PurgePace(), true, 500), [128, 628, 628, 628]);
+  assert.deepEqual(batches(new PurgePace(), true, 500), [16, 628, 628, 628]);
+});
+
+test("keys whose purge has failed do not count as added", () => {
+  const pace = new PurgePace<string>();
+  pace.onBatch("a", { expiring: 9 }, 1);
+  pace.onFailed("a");
+  assert.equal(pace.keysMax("a", { expiring: 9 }, true), 128);
 });
 
 test("partitions share them, as long as they are purged here", () => {
   const pace = new PurgePace<string>();
   for (const other of "bcd") pace.onBatch(other, { expiring: 9 }, 1);
-  assert.deepEqual(batches(pace, true), [32, 32, 32, 32]);
+  assert.deepEqual(batches(pace, true), [16, 32, 32, 32]);
   pace.keepOnly((partition) => partition === "b");
-  assert.deepEqual(batches(pace, true), [64, 64, 64, 64]);
+  assert.deepEqual(batches(pace, true), [16, 64, 64, 64]);
 });

@@ -45,3 +45,15 @@ test("a small store is never cold, and one that grows gets beyond memory", () =>
   });
   assert.deepEqual(states, ["false false", "true false", "true true"]);
 });
+
+test("in a container, a file has no more room than the process leaves", {
+  skip: process.platform !== "linux",
+}, (t) => {
+  const taken = Buffer.alloc(200e6, 1);
+  const file = { sizeBytes: 100e6, takeSlowReads: () => 0 };
+  const states = [1.4, 10].map((times) => {
+    t.mock.method(process, "constrainedMemory", () => times * taken.length);
+    return new CacheWatch(file).isBeyondMemory;
+  });
+  assert.deepEqual(states, [true, false]);
+});
