@@ -4,6 +4,7 @@
  */
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
@@ -18,6 +19,9 @@ const VALUE = "v".repeat(1_000);
 /** Of each of two hashes, and of a sorted set. */
 const ITEMS = 200_000;
 const CASE_MS = 8_000;
+const EXPIRING_KEYS = 40_000;
+/** The nodes are started anew meanwhile. */
+const EXPIRY_AHEAD_MS = 60_000;
 
 const { values: flags } = parseArgs({ options: { program: { type: "string" }, under: { type: "string" } } });
 
@@ -78,22 +82,43 @@ async function drive(client: Redis, [atOnce, ask]: Case): Promise<Record<"fulfil
   return counts;
 }
 
+async function printRow(ports: readonly number[], name: string, asked: Case): Promise<void> {
+  const { result, tookMs, delaysMs } = await whilePinged(ports, () =>
+    withIoredis(ports[0], 0, (client) => drive(client, asked)),
+  );
+  const rate = Number(((1_000 * result.fulfilled) / tookMs).toPrecision(2));
+  console.log(`| ${name} | ${rate} | ${result.rejected} | ${Math.round(Math.max(...delaysMs.flat()))} |`);
+}
+
+/** Resolves with when they are due. */
+async function letSomeExpire(client: Redis): Promise<number> {
+  const dueMs = Date.now() + EXPIRY_AHEAD_MS;
+  for (let done = 0; done < EXPIRING_KEYS; done += 500)
+    await Promise.all(listOf(500, () => client.pexpireat(anyKey(), dueMs)));
+  return dueMs;
+}
+
 await withCluster({}, async (cluster) => {
   const ports = cluster.nodes.map(({ respPort }) => respPort);
+  const under = flags.under?.split(" ") ?? [];
   await withIoredis(ports[0], 0, fill);
   for (const program of flags.program === undefined ? [minikeyPath] : [flags.program, minikeyPath]) {
-    // Without limits first, so that no log is left to replay.
+    // Without limits first, so that no log is left to replay, and no key to purge.
     await startAnew(cluster, program, []);
-    await startAnew(cluster, program, flags.under?.split(" ") ?? []);
+    await sleep(CASE_MS);
+    await startAnew(cluster, program, under);
     console.log(
       `\n${program}\n| random keys or items | a second | failed | longest \`PING\`, ms |\n| --- | --- | --- | --- |`,
     );
-    for (const [name, asked] of Object.entries(CASES)) {
-      const { result, tookMs, delaysMs } = await whilePinged(ports, () =>
-        withIoredis(ports[0], 0, (client) => drive(client, asked)),
-      );
-      const rate = Number(((1_000 * result.fulfilled) / tookMs).toPrecision(2));
-      console.log(`| ${name} | ${rate} | ${result.rejected} | ${Math.round(Math.max(...delaysMs.flat()))} |`);
-    }
+    for (const [name, asked] of Object.entries(CASES)) await printRow(ports, name, asked);
+    await startAnew(cluster, program, []);
+    const dueMs = await withIoredis(ports[0], 0, letSomeExpire);
+    await startAnew(cluster, program, under);
+    if (Date.now() > dueMs) throw new Error("the keys have expired before the nodes were up again");
+    await sleep(dueMs - Date.now());
+    await printRow(ports, "`SET`, one at a time, while 40,000 keys expire", [
+      1,
+      (client) => client.set(anyKey(), VALUE),
+    ]);
   }
 });
