@@ -116,7 +116,7 @@ await withCluster({}, async (cluster) => {
     await startAnew(cluster, program, under);
     if (Date.now() > dueMs) throw new Error("the keys have expired before the nodes were up again");
     await sleep(dueMs - Date.now());
-    await printRow(ports, "`SET`, one at a time, while 40,000 keys expire", [
+    await printRow(ports, "`SET`, one at a time, while about 40,000 keys expire", [
       1,
       (client) => client.set(anyKey(), VALUE),
     ]);

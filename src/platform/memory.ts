@@ -1,5 +1,5 @@
 /** How much memory this process may use. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { freemem, totalmem } from "node:os";
 import { hostAndPort } from "../core/address.js";
 
@@ -15,12 +15,15 @@ export function pageCacheRoomBytes(): number {
   return Math.min(availableBytes() / 2, freemem(), availableBytes() - ownBytes());
 }
 
-const STATUS_FILE = "/proc/self/status";
-
-/** Resident, without mapped files; 0 where the system does not tell. */
+/** Resident, without mapped files. 0 where the system does not tell, or no descriptor is left to ask it. */
 function ownBytes(): number {
-  const status = existsSync(STATUS_FILE) ? readFileSync(STATUS_FILE, "latin1") : "";
-  return 1024 * Number(/^RssAnon:\s*(\d+) kB/mu.exec(status)?.[1] ?? 0);
+  try {
+    return (
+      1024 * Number(/^RssAnon:\s*(\d+) kB/mu.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0)
+    );
+  } catch {
+    return 0;
+  }
 }
 
 /** The rest is for the process itself, for snapshots, and for the log that a restart loads. */

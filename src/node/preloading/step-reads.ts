@@ -10,6 +10,8 @@ import { type Clock } from "../../ports/clock.js";
 import { type BackgroundOwner, NOTHING_TO_PRELOAD, type Preloader } from "../../ports/preloader.js";
 
 const FIRST_KEYS = 16;
+/** However slow the disk: each step may cost a round trip. */
+const TIMED_KEYS_MIN = 4;
 const KEYS_MAX = 256;
 /** About, of one step. A comparison is given up after some seconds of silence. */
 const LOAD_MS = 200;
@@ -80,7 +82,7 @@ export class StepReads implements AdmittedReads {
   }
 
   #noteLoaded(count: number, tookMs: number): void {
-    const inTime = Math.ceil((count * LOAD_MS) / Math.max(tookMs, 1));
+    const inTime = Math.max(Math.ceil((count * LOAD_MS) / Math.max(tookMs, 1)), TIMED_KEYS_MIN);
     this.#keysMax = Math.min(Math.max(this.#keysMax, 2 * count), inTime, KEYS_MAX);
   }
 }

@@ -39,7 +39,7 @@ async function slowCluster(nodes: number, keyMs = 1) {
     await until(cluster, "all are written", () => open === 0);
     disk.isCold = true;
   };
-  const hasKeys = () => stores.some((store) => [...store.range("data", { prefix: "key" })].length > 0);
+  const hasKeys = (prefix = "key") => stores.some((store) => [...store.range("data", { prefix })].length > 0);
   const loadedFor = (owner: BackgroundOwner) =>
     disk.loads.flatMap((load) => (load.owner === owner ? load.keys : [])).length;
   return { cluster, keyspace, first, disk, fill, hasKeys, loadedFor };
@@ -63,6 +63,15 @@ for (const [keyMs, allMsMax] of [
     }
   });
 }
+
+test("in a warm store, the small batches at the start wait for no tick", async () => {
+  const { cluster, first, disk, fill, hasKeys } = await slowCluster(1);
+  await fill(1_500, ["v", "PXAT", String(Math.ceil(first.process?.clock.wallMs() ?? 0) + 2_000)]);
+  disk.isCold = false;
+  await until(cluster, "the first are gone", () => !hasKeys("key0"));
+  await pass(cluster, 100);
+  assert(!hasKeys());
+});
 
 test("an eventual replica loads what has expired, and then its tombstones", async () => {
   const { cluster, keyspace, disk, fill, hasKeys, loadedFor } = await slowCluster(1);

@@ -38,7 +38,7 @@ test("steps grow, and shrink to what a busy disk loads in 200 ms", () => {
   );
   assert.deepEqual(
     listOf(2, () => step(1_000)),
-    [20, 1],
+    [20, 4],
   );
 });
 

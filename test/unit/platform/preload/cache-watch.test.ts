@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
 import { CacheWatch } from "../../../../src/platform/lmdb/preload/cache-watch.js";
 
@@ -56,4 +58,15 @@ test("in a container, a file has no more room than the process leaves", {
     return new CacheWatch(file).isBeyondMemory;
   });
   assert.deepEqual(states, [true, false]);
+});
+
+test("it is judged also when no file can be opened", (t) => {
+  const reads = t.mock.method(fs, "readFileSync", () => assert.fail("EMFILE")).mock;
+  syncBuiltinESMExports();
+  t.after(() => {
+    reads.restore();
+    syncBuiltinESMExports();
+  });
+  const watch = new CacheWatch({ sizeBytes: 100, takeSlowReads: () => 0 }, { fileBytesMin: 0 });
+  assert.deepEqual([watch.isCold, reads.callCount()], [true, 1]);
 });
