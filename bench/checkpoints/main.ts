@@ -73,6 +73,7 @@ for (const shape of asked.length > 0 ? [asked] : SHAPES) {
       clock: systemClock(),
       logger: silentLogger,
     });
+    engine.slices?.allow(true);
     console.log(await measure(engine, shape));
     await engine.close();
   } finally {

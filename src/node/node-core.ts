@@ -96,6 +96,7 @@ export class NodeCore {
         ...parts,
         router: this.router,
         groups: this.groups,
+        versions: this.versions,
         eventual: this.eventual.replicas,
         onFailure: parts.onFatal,
       },

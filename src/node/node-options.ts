@@ -84,8 +84,8 @@ export interface NodeParts {
   readonly onFatal: (error: unknown) => void;
   /** The node has read that it is no member any more. Peers stop answering it; `onFatal` follows. */
   readonly onRemoval?: (() => void) | undefined;
-  /** Told how long each checkpoint took. */
-  readonly onCheckpoint?: ((durationMs: number) => void) | undefined;
+  /** Told how long each checkpoint took, and over how much time it might be spread. */
+  readonly onCheckpoint?: ((durationMs: number, overMs: number) => void) | undefined;
   /** Told of each replica that is opened, before it applies anything: for who watches a node from outside. */
   readonly onReplica?: (replica: GroupReplica) => void;
 }

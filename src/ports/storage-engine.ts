@@ -34,10 +34,22 @@ export interface AppliedState {
   readonly state: Bytes;
 }
 
+/** Checkpoints in short commits, between which the disk is the log's (docs/adr/0054). */
+export interface SlicedCheckpoints {
+  /** Whether those are sliced that begin from now on; at first not. Version 0.1.0 refuses what a crash in one leaves. */
+  allow(isAllowed: boolean): void;
+  /** As `checkpoint`; while slices are allowed, over so much time at most where the disk keeps up. */
+  spread(overMs: number): Promise<void>;
+  /** The one that is being spread goes on without rests. */
+  hurry(): void;
+}
+
 export interface StorageEngine {
   readonly kind: "disk" | "memory";
   /** Absent where all data are in memory. */
   readonly preloader?: Preloader;
+  /** Absent where a checkpoint writes no scattered pages. */
+  readonly slices?: SlicedCheckpoints;
   /** Opens or creates a group. The same id opens the same store; a second open before `close` is a mistake. */
   openGroup(group: GroupId): Promise<GroupStore>;
   /** Groups that exist on disk. */

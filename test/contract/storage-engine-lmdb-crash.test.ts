@@ -10,6 +10,7 @@ import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { GROUPS, INSTALL_KEYS, KEYS, keyOf } from "../support/engine-crash-child.js";
 import { valueText } from "../support/engine-model.js";
+import { auditPages } from "../support/lmdb-pages.js";
 import { LogRecorder } from "../support/log-recorder.js";
 import { makeTempDir } from "../support/temp-dir.js";
 
@@ -70,20 +71,23 @@ function checkRound(store: GroupStore, keys: number): number {
 }
 
 describe("storage engine on LMDB, killed with SIGKILL", () => {
-  it("has each group as of one checkpoint, none older than the last that had ended", async (t) => {
-    const directory = makeTempDir(t);
-    for (let kill = 0; kill < KILLS; kill += 1) {
-      const delayMs = kill * 25;
-      const lines = await killDuring(t, directory, "checkpoints", delayMs);
-      const { engine, stores } = await openGroups(t, directory);
-      for (const store of stores) {
-        const round = checkRound(store, KEYS);
-        assert.ok(round >= lastDurable(lines), `group ${store.group} is at ${round} after ${lines.join()}`);
-        assert.equal(valueText(store.get("meta", "round")), `${round}`);
+  for (const what of ["checkpoints", "slices"]) {
+    it(`has each group as of one checkpoint, none older than the last that had ended: ${what}`, async (t) => {
+      const directory = makeTempDir(t);
+      for (let kill = 0; kill < KILLS; kill += 1) {
+        const delayMs = kill * 25;
+        const lines = await killDuring(t, directory, what, delayMs);
+        const { engine, stores } = await openGroups(t, directory);
+        for (const store of stores) {
+          const round = checkRound(store, KEYS);
+          assert.ok(round >= lastDurable(lines), `group ${store.group} is at ${round} after ${lines.join()}`);
+          assert.equal(valueText(store.get("meta", "round")), `${round}`);
+        }
+        await engine.close();
+        assert.deepEqual(auditPages(directory), { twice: 0, lost: 0 });
       }
-      await engine.close();
-    }
-  });
+    });
+  }
 
   it("has the whole old content or the whole new one after a crash in an installation", async (t) => {
     const directory = makeTempDir(t);

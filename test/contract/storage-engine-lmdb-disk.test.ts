@@ -17,7 +17,6 @@ import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import { waitersAt } from "../../src/platform/lmdb/gate.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION, UNFINISHED } from "../../src/platform/lmdb/layout.js";
-import { readMemoryLimits } from "../../src/platform/lmdb/memory-limits.js";
 import type { WriterData } from "../../src/platform/lmdb/messages.js";
 import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { type FullDiskReport, MANY } from "../support/engine-full-disk-child.js";
@@ -36,6 +35,7 @@ async function openEngine(
 ): Promise<StorageEngine> {
   const engine = await openLmdbEngine({ path, clock: systemClock(), logger: new LogRecorder(), onFailure });
   t.after(() => engine.close());
+  engine.slices?.allow(true);
   return engine;
 }
 
@@ -89,7 +89,7 @@ describe("storage engine on LMDB: what is on the disk", () => {
 
   for (const [what, version, code] of [
     ["data of a later version", FORMAT_VERSION + 1, "DATA_NEWER"],
-    ["a part of a checkpoint", UNFINISHED, "DATA_CORRUPT"],
+    ["a part of a checkpoint without its savepoint", UNFINISHED, "DATA_CORRUPT"],
   ] as const) {
     it(`refuses ${what}, and names where it is`, async (t) => {
       const path = makeTempDir(t);
@@ -106,12 +106,7 @@ describe("storage engine on LMDB: what is on the disk", () => {
     });
   }
 
-  it("saves thousands of pages of several tables beside a snapshot, nested where the system allows", async (t) => {
-    const nesting: boolean[] = [];
-    onThreadStart(t, (start, { mayNest }) => {
-      nesting.push(mayNest);
-      return start();
-    });
+  it("saves thousands of pages of several tables beside a snapshot", async (t) => {
     const engine = await openEngine(t, makeTempDir(t));
     const store = await openGroup(engine);
     const [old, fresh] = ["o".repeat(1_500), "n".repeat(2_500)];
@@ -134,7 +129,6 @@ describe("storage engine on LMDB: what is on the disk", () => {
       const right = [...group.range(table)].filter(([, value]) => valueText(value) === text);
       assert.deepEqual([right.length, group.count(table)], [count, count]);
     }
-    assert.deepEqual(nesting, [(await readMemoryLimits()).overcommits]);
   });
 
   it("fails every checkpoint, as a failed disk does, when its thread cannot start", async (t) => {

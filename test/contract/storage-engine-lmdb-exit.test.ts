@@ -31,7 +31,6 @@ test("the thread that writes opens nothing when its process is exiting", async (
   const workerData: WriterData = {
     path: join(makeTempDir(t), "disk"),
     mapBytes: undefined,
-    mayNest: false,
     gate: newGate(),
   };
   closeGate(workerData.gate, 0);

@@ -3,7 +3,7 @@
  * DIRECTORY and what to do. Says on stdout what has begun and what is durable, a line each.
  *
  * `checkpoints`: in each round every key of every group gets the round's number as its value, the data table of
- * one group is cleared first, and a checkpoint saves it all with the round as the applied index.
+ * one group is cleared first, and a checkpoint saves it all with the round as the applied index. `slices`: the same in slices.
  *
  * `installs`: each round installs a snapshot of `INSTALL_KEYS` keys that have the round as their value.
  */
@@ -62,6 +62,7 @@ async function runInstalls(store: GroupStore): Promise<void> {
 
 async function main(directory: string, what: string): Promise<void> {
   const engine = await openLmdbEngine({ path: directory, clock: systemClock(), logger: silentLogger });
+  if (what === "slices") engine.slices?.allow(true);
   const stores: GroupStore[] = [];
   for (const group of GROUPS) stores.push(await engine.openGroup(group));
   if (what === "installs") await runInstalls(stores[0]);

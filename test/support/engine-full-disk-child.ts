@@ -22,6 +22,7 @@ export interface FullDiskReport {
 async function main(directory: string): Promise<FullDiskReport> {
   const engine = await openLmdbEngine({ path: directory, clock: systemClock(), logger: silentLogger });
   const store = await engine.openGroup(groupId(1));
+  engine.slices?.allow(true);
   let index = 1;
   store.onCheckpoint(() => appliedState(index));
   store.put("data", "first", storedValue("saved"));

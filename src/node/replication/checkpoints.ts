@@ -7,6 +7,7 @@
  * time is over). What the others lead it still follows, up to twice the bound. Then it takes no more of that either:
  * the rest of the cluster goes on without it, and brings it up to date later.
  */
+
 import type { Logger } from "../../ports/logger.js";
 import type { StorageEngine } from "../../ports/storage-engine.js";
 import {
@@ -16,16 +17,18 @@ import {
   WRITTEN_BYTES_MAX,
 } from "./checkpoint-bounds.js";
 import type { GroupReplica } from "./group-replica.js";
+import { type LogVersions, SLICED_CHECKPOINTS } from "./log-versions.js";
 import { MemorySchedule, type MemoryScheduleParts } from "./memory-schedule.js";
 
 export interface CheckpointParts extends MemoryScheduleParts {
   readonly diskEngine: StorageEngine;
   /** Told when what they wrote is saved. */
   readonly eventual: MemoryScheduleParts["eventual"] & { onCheckpointed(): void };
+  readonly versions: Pick<LogVersions, "isSettled" | "canAllApply">;
   readonly logger: Logger;
   readonly onFailure: (error: unknown) => void;
-  /** Told how long each took. */
-  readonly onCheckpoint?: ((durationMs: number) => void) | undefined;
+  /** Told how long each took, and over how much time it might be spread. */
+  readonly onCheckpoint?: ((durationMs: number, overMs: number) => void) | undefined;
 }
 
 /** `behind`: writes that this node leads wait. `far`: not even what others lead can be taken. */
@@ -34,6 +37,10 @@ export type StorageLag = "none" | "behind" | "far";
 type Engines = "both" | "disk";
 
 const FAR = 2;
+/** A checkpoint is spread over this share of the time in which its writes came, as by PostgreSQL's `checkpoint_completion_target`. */
+const SPREAD_SHARE = 0.5;
+/** It hurries when so much has come for the next. */
+const HURRIED_FROM_BYTES = 0.75 * UNCHECKPOINTED_BYTES_MAX;
 
 function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
   if (unsavedBytes <= bytesMax) return "none";
@@ -71,13 +78,25 @@ export class Checkpoints {
   /** Looks at how much there is to save, and starts a checkpoint when one is due. */
   run(): void {
     this.#look();
-    if (this.#running !== undefined) return;
-    const { onFailure } = this.#parts;
-    if (!this.#isSavingMemory && !this.#memorySchedule.isLarge) {
-      if (this.#isDue("both")) this.#runNext("both").catch(onFailure);
-    } else if (!this.#isSavingMemory && this.#memorySchedule.isDue())
-      this.#saveLargeMemory().catch(onFailure);
-    else if (this.#isDue("disk")) this.#runNext("disk").catch(onFailure);
+    const { diskEngine, versions, clock, onFailure } = this.#parts;
+    diskEngine.slices?.allow(versions.isSettled && versions.canAllApply(SLICED_CHECKPOINTS));
+    const due = this.#due();
+    if (this.#running !== undefined) {
+      if (due !== undefined || diskEngine.uncheckpointedBytes() > HURRIED_FROM_BYTES)
+        diskEngine.slices?.hurry();
+      return;
+    }
+    const overMs = SPREAD_SHARE * Math.min(clock.monotonicMs() - this.#lastMs, CHECKPOINT_PERIOD_MS);
+    if (due === "large memory") this.#saveLargeMemory(overMs).catch(onFailure);
+    else if (due !== undefined) this.#runNext(due, overMs).catch(onFailure);
+  }
+
+  #due(): Engines | "large memory" | undefined {
+    if (!this.#isSavingMemory) {
+      if (!this.#memorySchedule.isLarge) return this.#isDue("both") ? "both" : undefined;
+      if (this.#memorySchedule.isDue()) return "large memory";
+    }
+    return this.#isDue("disk") ? "disk" : undefined;
   }
 
   #isDue(engines: Engines): boolean {
@@ -105,36 +124,38 @@ export class Checkpoints {
 
   /** Resolves when everything applied so far is durable in the engines. */
   now(): Promise<void> {
-    return this.#runNext("both");
+    this.#parts.diskEngine.slices?.hurry();
+    return this.#runNext("both", 0);
   }
 
-  async #runNext(engines: Engines): Promise<void> {
+  async #runNext(engines: Engines, overMs: number): Promise<void> {
     await this.#running;
-    const running = this.#checkpoint(engines);
+    const running = this.#checkpoint(engines, overMs);
     this.#running = running;
     await running;
     if (this.#running === running) this.#running = undefined;
   }
 
-  async #checkpoint(engines: Engines): Promise<void> {
+  async #checkpoint(engines: Engines, overMs: number): Promise<void> {
     const { diskEngine, groups, clock, onFailure } = this.#parts;
     const beganMs = clock.monotonicMs();
     this.#lastMs = beganMs;
     for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {
-      await Promise.all([diskEngine.checkpoint(), engines === "both" ? this.#saveMemory() : undefined]);
-      this.#onSaved(engines, beganMs);
+      const saved = diskEngine.slices?.spread(overMs) ?? diskEngine.checkpoint();
+      await Promise.all([saved, engines === "both" ? this.#saveMemory() : undefined]);
+      this.#onSaved(engines, beganMs, overMs);
     } catch (error) {
       onFailure(error);
     }
   }
 
   /** The disk engine begins with it, or it would keep the log. Its next checkpoints do not wait. */
-  async #saveLargeMemory(): Promise<void> {
+  async #saveLargeMemory(overMs: number): Promise<void> {
     const beganMs = this.#parts.clock.monotonicMs();
     this.#isSavingMemory = true;
-    await Promise.all([this.#runNext("disk"), this.#saveMemory()]);
-    this.#onSaved("both", beganMs);
+    await Promise.all([this.#runNext("disk", overMs), this.#saveMemory()]);
+    this.#onSaved("both", beganMs, overMs);
     this.#isSavingMemory = false;
   }
 
@@ -144,12 +165,12 @@ export class Checkpoints {
   }
 
   /** The other engine may be saving: each replica goes by what its own store has made durable. */
-  #onSaved(engines: Engines, beganMs: number): void {
+  #onSaved(engines: Engines, beganMs: number, overMs: number): void {
     const { groups, eventual, clock, onCheckpoint } = this.#parts;
     for (const group of groups.all()) group.onCheckpointed();
     eventual.onCheckpointed();
     groups.log.flush();
-    onCheckpoint?.(clock.monotonicMs() - beganMs);
+    onCheckpoint?.(clock.monotonicMs() - beganMs, overMs);
     this.#logBytesLeft = groups.log.neededBytes();
     if (engines === "both") this.#memorySchedule.onSaved(this.#logBytesLeft);
   }

@@ -34,6 +34,8 @@ export const RUNS = 8;
 export const SPLITS = 9;
 /** Batches with a budget. */
 export const BUDGETS = 10;
+/** Checkpoints in several commits: an earlier node cannot open its data after a crash in one. */
+export const SLICED_CHECKPOINTS = 10;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -10,6 +10,8 @@ import type { Bytes, Key } from "../../core/bytes.js";
 
 /** A read transaction that somebody holds: what it sees does not change. */
 export interface HeldRead {
+  /** Holds it once more, for another `done`. */
+  use(): void;
   done(): void;
 }
 
@@ -50,7 +52,6 @@ export interface LmdbStore {
   /**
    * Runs `work` in a write transaction; it is on disk when this returns, and undone when `work` throws. What
    * `work` returns must not be what `put` or `remove` return: that is a promise, and the commit would wait.
-   * Inside another transaction it is a nested one, and commits into that.
    */
   transactionSync<T>(work: () => T): T;
   useReadTransaction(): HeldRead;
@@ -81,12 +82,6 @@ export async function loadLmdb(): Promise<LmdbModule> {
   const { open } = await import("lmdb");
   return { open: (options) => open(options as never) as unknown as LmdbStore };
 }
-
-/**
- * Address space reserved for the map; no memory and no disk. The library grows it when the data outgrows it,
- * but keeps the old map then, so one that is large from the start is cheaper.
- */
-export const MAP_BYTES = 64 * 1024 ** 3;
 
 /** Read transactions at once: each thread's current one, and one a snapshot. */
 const MAX_READERS = 512;

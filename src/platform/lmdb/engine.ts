@@ -6,17 +6,10 @@
  * reads two pages. Its price is one writer at a time and random page writes, so writes collect in overlays,
  * and `checkpoint` has a thread write them, in key order, while this thread goes on.
  *
- * A checkpoint saves each group in one transaction together with its applied state. Small groups share a
- * transaction, which saves waits for the disk; large ones have their own, because a transaction holds a copy
- * of every page that it changes and LMDB reuses freed pages only two commits later: that keeps both memory
- * and file small.
- *
- * Invariant: a group's frozen overlay is dropped only after the commit that holds it is on disk. When a
- * commit fails nothing is written any more: reads stay right, `checkpoint` rejects, the node must stop.
+ * When a commit fails nothing is written any more: reads stay right, `checkpoint` rejects, the node must stop.
  */
 
 import { randomBytes } from "node:crypto";
-import { dirname } from "node:path";
 import { assert } from "../../core/assert.js";
 import { BlockCopies } from "../../core/block-copies.js";
 import { copyBytes } from "../../core/bytes.js";
@@ -31,6 +24,7 @@ import type {
   GroupInstall,
   GroupSnapshot,
   GroupStore,
+  SlicedCheckpoints,
   SnapshotOptions,
   StorageEngine,
 } from "../../ports/storage-engine.js";
@@ -42,14 +36,13 @@ import { KeyHash } from "../../storage/overlay/key-hash.js";
 import type { OverlayParts } from "../../storage/overlay/overlay.js";
 import { SizeEstimates } from "../../storage/size-estimates.js";
 import { TABLES } from "../../storage/tables.js";
-import { loadLmdb, MAP_BYTES, openStore } from "./binding.js";
 import { ChunkCommits, type FilledTree } from "./chunk-commits.js";
-import { checkEnvironment, makeEnvironment } from "./environment.js";
-import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
-import { type FrozenGroup, LmdbGroupStore } from "./group-store.js";
+import { freeBytesAt } from "./full-disk.js";
+import { GroupSaver, type SaveOptions } from "./group-saver.js";
+import { LmdbGroupStore } from "./group-store.js";
 import { LmdbInstall } from "./install.js";
-import { encodeGroupRecord, FORMAT_VERSION, type TreeState, UNFINISHED } from "./layout.js";
-import { readMemoryLimits } from "./memory-limits.js";
+import { encodeGroupRecord, type TreeState } from "./layout.js";
+import { openEnvironment } from "./open-environment.js";
 import { type CacheSizes } from "./preload/cache-watch.js";
 import { ExactReads } from "./preload/exact-reads.js";
 import { PreloadQueue } from "./preload/preload-queue.js";
@@ -60,8 +53,6 @@ import { LmdbSnapshot } from "./snapshot.js";
 import { LmdbTable } from "./table.js";
 import { Writer, writerThreadFile } from "./writer.js";
 
-/** Groups share a transaction up to about this many pages changed, 4 KiB of memory each. */
-const PAGES_A_TRANSACTION = 4096;
 /** Keys of dead trees deleted in one transaction. */
 const GARBAGE_KEYS_A_TRANSACTION = 4096;
 
@@ -77,58 +68,40 @@ export interface LmdbEngineOptions {
 
 /** Rejects with `DATA_NEWER`, `DATA_CORRUPT` or `DISK_FAILED`, naming the path, or with `BAD_CONFIG`. */
 export async function openLmdbEngine(options: LmdbEngineOptions): Promise<StorageEngine> {
-  const { path, clock, cache, onFailure = () => {} } = options;
+  const { path, clock, logger, cache, onFailure = () => {} } = options;
   // Before anything is opened.
   writerThreadFile();
-  const lmdb = await loadLmdb();
-  try {
-    await makeEnvironment(lmdb, path);
-    await checkEnvironment(path);
-  } catch (error) {
-    if (error instanceof MinikeyError) throw error;
-    endPrintedLine(error);
-    const problem = describeFailure(error, freeBytesAt(dirname(path)));
-    throw new MinikeyError("DISK_FAILED", `opening ${path} failed: ${problem}`, { cause: error });
-  }
-  const { hasAddressSpace, overcommits } = await readMemoryLimits();
-  const mapBytes = hasAddressSpace ? MAP_BYTES : undefined;
   const scope = newScope();
-  const store = openStore(lmdb, path, scopedKeyEncoder(scope), mapBytes);
+  const { store, mapBytes } = await openEnvironment(path, scopedKeyEncoder(scope), logger);
   const copies = new BlockCopies();
   const reader = new Reader(store, scope, copies, clock, new ExactReads(path, cache));
-  const version = reader.formatVersion();
-  if (version !== FORMAT_VERSION) {
-    await reader.close();
-    throw wrongVersion(path, version);
-  }
   const secret = randomBytes(8);
   const overlayParts = {
     hash: new KeyHash(secret.readInt32LE(0), secret.readInt32LE(4)),
     copies,
     pool: new BlockPool(clock),
   };
-  const writer = new Writer({ path, mapBytes, cache, mayNest: overcommits, onFailure });
+  const writer = new Writer({ path, mapBytes, cache, onFailure });
   return new LmdbEngine(options, overlayParts, reader, writer);
-}
-
-function wrongVersion(path: string, version: number | undefined): MinikeyError {
-  if (version === undefined) return new MinikeyError("DATA_CORRUPT", `${path} tells no format version`);
-  if (version === UNFINISHED) return new MinikeyError("DATA_CORRUPT", `${path} holds a part of a checkpoint`);
-  return new MinikeyError(
-    "DATA_NEWER",
-    `${path} has format ${version}, this version of MinikeyDB reads up to ${FORMAT_VERSION}`,
-  );
 }
 
 class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   readonly kind = "disk";
   readonly preloader: PreloadQueue;
+  readonly slices: SlicedCheckpoints = {
+    allow: (isAllowed) => {
+      this.#saver.maySlice = isAllowed;
+    },
+    spread: (overMs) => (this.#saver.maySlice && overMs > 0 ? this.#spread(overMs) : this.checkpoint()),
+    hurry: () => this.#hurrySpread?.(),
+  };
   readonly #path: string;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #reader: Reader;
   readonly #ranges: RangeLoader;
   readonly #writer: Writer;
+  readonly #saver: GroupSaver;
   readonly #chunkCommits: ChunkCommits;
   readonly #overlayParts: OverlayParts;
   readonly #estimates = new SizeEstimates();
@@ -136,6 +109,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   /** Checkpoints, and all that replaces or removes a group's content. */
   readonly #exclusive = new Exclusive();
   #waitingCheckpoint: Promise<void> | undefined;
+  #hurrySpread: (() => void) | undefined;
   #nextTree: number;
   /** Dead trees, marked as such on disk. */
   readonly #garbage: number[];
@@ -151,6 +125,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#logger = options.logger;
     this.#reader = reader;
     this.#writer = writer;
+    this.#saver = new GroupSaver({ reader, writer, newTree: () => this.#newTree() });
     this.#chunkCommits = new ChunkCommits(writer, options.clock);
     const loading = { ...options, watch: reader.watch, threads: new PreloadThreads(options.path) };
     this.#ranges = new RangeLoader(loading);
@@ -187,9 +162,18 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   checkpoint(): Promise<void> {
     this.#waitingCheckpoint ??= this.#runNext(() => {
       this.#waitingCheckpoint = undefined;
-      return this.#save(this.#stores.values(), false);
+      return this.#save(this.#stores.values(), {});
     });
     return this.#waitingCheckpoint;
+  }
+
+  async #spread(overMs: number): Promise<void> {
+    const saved = this.#exclusive.run(() => this.#save(this.#stores.values(), { overMs }));
+    const hurried = new Promise<void>((resolve) => {
+      this.#hurrySpread = resolve;
+    });
+    await Promise.race([saved, hurried]);
+    await this.#writer.hurryFor(saved);
   }
 
   uncheckpointedBytes(): number {
@@ -234,12 +218,14 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     await this.#writer.hurryFor(this.#exclusive.idle().then(() => this.#collecting));
     await this.preloader.close();
     await this.#writer.close();
+    this.#saver.close();
     await this.#reader.close();
   }
 
   async snapshot(store: LmdbGroupStore, { isGentle = false }: SnapshotOptions): Promise<GroupSnapshot> {
-    await (isGentle ? this.#exclusive.run(() => this.#save([store], true)) : this.checkpoint());
-    const held = this.#reader.hold();
+    this.slices.hurry();
+    await (isGentle ? this.#exclusive.run(() => this.#save([store], { isGentle })) : this.checkpoint());
+    const held = this.#saver.holdWhole();
     const record = this.#reader.groupRecord(store.group, held);
     assert(record !== undefined, "group % is on disk after a checkpoint", store.group);
     const cursors = record.trees.map(({ tree }) => this.#reader.heldCursor(tree, held, this.#ranges));
@@ -291,63 +277,8 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     return this.#writer.hurryFor(this.#exclusive.run(work));
   }
 
-  async #save(stores: Iterable<LmdbGroupStore>, isGentle: boolean): Promise<void> {
-    this.#writer.throwIfFailed();
-    const frozen: FrozenGroup[] = [];
-    for (const store of stores) {
-      const group = store.freeze();
-      if (group !== undefined) frozen.push(group);
-    }
-    for (const batch of batches(frozen)) await this.#saveBatch(batch, isGentle);
-    this.#collectGarbage();
-  }
-
-  /** Saves some groups in one transaction. */
-  async #saveBatch(batch: readonly FrozenGroup[], isGentle: boolean): Promise<void> {
-    const job = this.#writer.newJob();
-    const newTrees = new Map<FrozenGroup, TreeState[]>();
-    const discarded: number[] = [];
-    for (const group of batch) {
-      const trees = this.#treesAfter(group, discarded);
-      newTrees.set(group, trees);
-      for (const [i, { frozen }] of group.store.tables.entries()) {
-        if (frozen !== undefined) await this.#writer.sendBlocks(job, trees[i].tree, frozen.blocks);
-      }
-    }
-    const held = this.#reader.hold();
-    try {
-      for (const { store } of batch) store.pin(held);
-      const { deltas } = await this.#writer.commit({
-        job,
-        groups: batch.map((group) => ({
-          group: group.store.group,
-          record: encodeGroupRecord({ applied: group.applied, trees: newTrees.get(group) ?? [] }),
-        })),
-        removedGroups: [],
-        discarded,
-        adopted: [],
-        isGentle,
-      });
-      this.#reader.refresh();
-      for (const [{ store, applied }, trees] of newTrees) {
-        const counted = trees.map(({ tree, count }) => ({ tree, count: count + (deltas.get(tree) ?? 0) }));
-        // The caller may go on using the memory of its state.
-        store.settle({ ...applied, state: copyBytes(applied.state) }, counted);
-      }
-    } finally {
-      for (const { store } of batch) store.pin(undefined);
-      held.done();
-    }
-    this.#garbage.push(...discarded);
-  }
-
-  /** The group's trees as its frozen writes find them: a cleared table starts a new one. */
-  #treesAfter({ store }: FrozenGroup, discarded: number[]): TreeState[] {
-    return store.tables.map((table) => {
-      if (table.frozen?.cleared !== true) return table.treeState;
-      if (store.isOnDisk) discarded.push(table.tree);
-      return this.#newTree();
-    });
+  async #save(stores: Iterable<LmdbGroupStore>, options: SaveOptions): Promise<void> {
+    this.#addGarbage(await this.#saver.save(stores, options));
   }
 
   async #commitInstall(
@@ -416,19 +347,3 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 }
 
 const treesOf = (store: LmdbGroupStore): number[] => store.tables.map((table) => table.tree);
-
-/** Splits groups into transactions. */
-function* batches(groups: readonly FrozenGroup[]): Generator<FrozenGroup[]> {
-  let batch: FrozenGroup[] = [];
-  let pages = 0;
-  for (const group of groups) {
-    if (batch.length > 0 && pages + group.pages > PAGES_A_TRANSACTION) {
-      yield batch;
-      batch = [];
-      pages = 0;
-    }
-    batch.push(group);
-    pages += group.pages;
-  }
-  if (batch.length > 0) yield batch;
-}

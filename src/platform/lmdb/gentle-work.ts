@@ -19,14 +19,28 @@ export function hurry(waiters: Int32Array): () => void {
   return () => void Atomics.sub(waiters, 0, 1);
 }
 
-/** The thread's side, for one job. */
+/** The thread's side. */
+export interface Rests {
+  readonly isHurried: boolean;
+  /** Blocks the thread for so long, or until it is hurried. */
+  take(durationMs: number): void;
+}
+
+export const restsAt = (waiters: Int32Array): Rests => ({
+  get isHurried() {
+    return Atomics.load(waiters, 0) > 0;
+  },
+  take: (durationMs) => Atomics.wait(waiters, 0, 0, durationMs),
+});
+
+/** For one job. */
 export class GentleWork {
-  readonly #waiters: Int32Array;
+  readonly #rests: Rests;
   #steps = 0;
   #sinceMs = performance.now();
 
   constructor(waiters: Int32Array) {
-    this.#waiters = waiters;
+    this.#rests = restsAt(waiters);
   }
 
   /** After each small piece of the work. May block the thread. */
@@ -35,7 +49,7 @@ export class GentleWork {
     if (this.#steps % STEPS_A_LOOK !== 0) return;
     const workedMs = performance.now() - this.#sinceMs;
     if (workedMs < SLICE_MS) return;
-    Atomics.wait(this.#waiters, 0, 0, Math.min(REST_MS_MAX, REST_TIMES * workedMs));
+    this.#rests.take(Math.min(REST_MS_MAX, REST_TIMES * workedMs));
     this.#sinceMs = performance.now();
   }
 }

@@ -25,7 +25,7 @@ import type { AppliedState } from "../../ports/storage-engine.js";
 import { TABLE_COUNT } from "../../storage/tables.js";
 
 export const FORMAT_VERSION = 1;
-/** In place of the version while a transaction is under way, so never on a sound disk. */
+/** In place of the version while a part of a checkpoint is committed (savepoint.ts). */
 export const UNFINISHED = 0;
 const ROOT_TREE = 0;
 export const FORMAT_KEY: Key = treeKey(ROOT_TREE, "format");

@@ -1,4 +1,4 @@
-/** What the engine and its writer thread say to each other. A job is one transaction. */
+/** What the engine and its writer thread say to each other. A job counts as a whole, or not at all. */
 
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type CacheSizes } from "./preload/cache-watch.js";
@@ -9,8 +9,6 @@ export interface WriterData {
   readonly path: string;
   /** As for `openStore`. */
   readonly mapBytes: number | undefined;
-  /** See transaction.ts. */
-  readonly mayNest: boolean;
   readonly cache?: CacheSizes | undefined;
   /** See gate.ts. */
   readonly gate: Int32Array;
@@ -24,7 +22,7 @@ export interface BlocksMessage {
   readonly blocks: readonly RecordBlock[];
 }
 
-/** Everything of a job, in one transaction, on disk when the reply comes. */
+/** Everything of a job, on disk when the reply comes. */
 export interface CommitMessage {
   readonly kind: "commit";
   readonly job: number;
@@ -37,6 +35,8 @@ export interface CommitMessage {
   readonly adopted: readonly number[];
   /** See gentle-work.ts. */
   readonly isGentle?: boolean;
+  /** See sliced-commits.ts. Without it the job is one transaction. */
+  readonly slicedOverMs?: number | undefined;
 }
 
 /** Deletes up to `limit` keys of a garbage tree, and its mark with the last of them. Always gentle. */

@@ -12,7 +12,6 @@ import type { StoredValue } from "../../ports/storage-engine.js";
 import type { HeldRead, KeyEncoder, LmdbEntry, LmdbStore } from "./binding.js";
 import {
   decodeGroupRecord,
-  FORMAT_KEY,
   GARBAGE_RANGE,
   GROUP_RANGE,
   type GroupRecord,
@@ -89,11 +88,6 @@ export class Reader {
   heldCursor(tree: number, held: HeldRead, ranges: RangeLoader): TreeCursor {
     const preload = ranges.forCursor(this.#exact.newestTree());
     return new TreeCursor({ store: this.#store, held, preload }, tree, WHOLE_TREE);
-  }
-
-  formatVersion(): number | undefined {
-    const found = this.#store.getBinaryFast(FORMAT_KEY);
-    return found?.readUInt32LE(0);
   }
 
   groupRecord(group: GroupId, held?: HeldRead): GroupRecord | undefined {

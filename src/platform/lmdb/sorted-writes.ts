@@ -5,35 +5,38 @@ import { sortByKey } from "./key-order.js";
 
 /** The newest write of each key. */
 export class SortedWrites {
+  readonly count: number = 0;
+  readonly valueBytes: number = 0;
   readonly #walk: RecordWalk;
-  #left: Int32Array;
+  readonly #positions: Int32Array;
+  #visited = 0;
 
   constructor(blocks: readonly RecordBlock[]) {
     this.#walk = new RecordWalk(blocks);
-    this.#left = sortedPositions(blocks);
+    for (const walk = new RecordWalk(blocks); walk.next(); ) {
+      if ((walk.flags & OUTDATED) !== 0) continue;
+      this.count += 1;
+      if ((walk.flags & DELETED) === 0) this.valueBytes += walk.valueEnd - walk.keyEnd;
+    }
+    this.#positions = sortedPositions(blocks, this.count);
   }
 
   get isDone(): boolean {
-    return this.#left.length === 0;
+    return this.#visited === this.count;
   }
 
-  /** Up to `count` of them. `value` is undefined where the key is to be deleted. */
-  visitNext(count: number, visit: (key: Key, value: Bytes | undefined) => void): void {
+  /** One that is left. `value` is undefined where the key is to be deleted. */
+  visitNext(visit: (key: Key, value: Bytes | undefined) => void): void {
     const walk = this.#walk;
-    for (const position of this.#left.subarray(0, count)) {
-      walk.moveTo(position);
-      const isDeleted = (walk.flags & DELETED) !== 0;
-      visit(walk.key, isDeleted ? undefined : walk.bytes.subarray(walk.keyEnd, walk.valueEnd));
-    }
-    this.#left = this.#left.subarray(count);
+    walk.moveTo(this.#positions[this.#visited]);
+    this.#visited += 1;
+    const isDeleted = (walk.flags & DELETED) !== 0;
+    visit(walk.key, isDeleted ? undefined : walk.bytes.subarray(walk.keyEnd, walk.valueEnd));
   }
 }
 
 /** Where the records lie that count, in key order. */
-function sortedPositions(blocks: readonly RecordBlock[]): Int32Array {
-  const counting = new RecordWalk(blocks);
-  let count = 0;
-  while (counting.next()) if ((counting.flags & OUTDATED) === 0) count += 1;
+function sortedPositions(blocks: readonly RecordBlock[], count: number): Int32Array {
   const positions = new Int32Array(count);
   const walk = new RecordWalk(blocks);
   for (let i = 0; walk.next(); ) {

@@ -5,13 +5,14 @@
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../core/assert.js";
-import { copyBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import { asBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbRange, type LmdbStore, loadLmdb, openStore } from "./binding.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { passGate, passGateSlowly, waitersAt } from "./gate.js";
-import { GentleWork } from "./gentle-work.js";
+import { GentleWork, restsAt } from "./gentle-work.js";
+import { JobWrites } from "./job-writes.js";
 import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
 import type {
   BlocksMessage,
@@ -21,9 +22,10 @@ import type {
   WriterMessage,
   WriterReply,
 } from "./messages.js";
+import { DataFile } from "./preload/data-file.js";
 import { ExactReads } from "./preload/exact-reads.js";
-import { COMPLETE, newScope, scopedKeyEncoder } from "./reader.js";
-import { NESTED_PAGES_MAX, transact } from "./transaction.js";
+import { newScope, scopedKeyEncoder } from "./reader.js";
+import { SlicedCommits } from "./sliced-commits.js";
 
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 /** To free a large value, LMDB looks at its first page. */
@@ -33,16 +35,23 @@ class WriterThread {
   readonly #exact: ExactReads;
   readonly #store: LmdbStore;
   readonly #waiters: Int32Array;
-  readonly #nestedPagesMax: number;
+  readonly #file: DataFile;
+  readonly #slices: SlicedCommits;
   readonly #scope = newScope();
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
 
-  constructor(lmdb: LmdbModule, { path, mapBytes, mayNest, cache, gate }: WriterData) {
-    this.#nestedPagesMax = mayNest ? NESTED_PAGES_MAX : 0;
+  constructor(lmdb: LmdbModule, { path, mapBytes, cache, gate }: WriterData) {
     this.#waiters = waitersAt(gate);
     this.#exact = new ExactReads(path, cache);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
+    this.#file = new DataFile(path);
+    this.#slices = new SlicedCommits({
+      store: this.#store,
+      file: this.#file,
+      clock: { monotonicMs: () => performance.now() },
+      rests: restsAt(this.#waiters),
+    });
   }
 
   addBlocks({ job, tree, blocks }: BlocksMessage): void {
@@ -53,38 +62,37 @@ class WriterThread {
   }
 
   commit(message: CommitMessage): WriterReply {
-    const writes = this.#writes.get(message.job) ?? [];
-    this.#writes.delete(message.job);
-    const store = this.#store;
-    const work = message.isGentle === true ? new GentleWork(this.#waiters) : undefined;
-    const beforeWrite = (key: Key, isDelete: boolean): void => {
-      work?.step();
-      this.#exact.beforeLookup(this.#scope.tree, key, VALUE_PAGES);
-      if (isDelete) this.#exact.beforeDelete(this.#scope.tree, key);
-    };
+    const writes = this.#takeWrites(message);
     this.#exact.refresh();
-    const deltas = transact(store, this.#nestedPagesMax, (transaction) => {
-      const deltas = new Map<number, number>();
-      try {
-        for (const [tree, blocks] of writes) {
-          this.#scope.tree = tree;
-          deltas.set(tree, transaction.apply(blocks, beforeWrite));
-        }
-      } finally {
-        this.#scope.tree = COMPLETE;
-      }
-      for (const { group, record } of message.groups) {
-        // A copy, as this may run again.
-        const bytes = copyBytes(record);
-        addToCounts(bytes, deltas);
-        store.put(groupKey(groupId(group)), bytes);
-      }
-      for (const group of message.removedGroups) store.remove(groupKey(groupId(group)));
-      for (const tree of message.adopted) store.remove(garbageKey(tree));
-      for (const tree of message.discarded) store.put(garbageKey(tree), EMPTY_BYTES);
-      return deltas;
-    });
-    return { job: message.job, deltas, done: true, error: undefined };
+    if (message.slicedOverMs !== undefined) this.#slices.run(writes, message.slicedOverMs);
+    else this.#store.transactionSync(() => writes.writeNext(Number.POSITIVE_INFINITY));
+    return { job: message.job, deltas: writes.deltas, done: true, error: undefined };
+  }
+
+  #takeWrites(message: CommitMessage): JobWrites {
+    const { job, isGentle } = message;
+    const byTree = this.#writes.get(job) ?? [];
+    this.#writes.delete(job);
+    const work = isGentle === true ? new GentleWork(this.#waiters) : undefined;
+    const beforeWrite = (tree: number, key: Key, isDelete: boolean): void => {
+      work?.step();
+      this.#exact.beforeLookup(tree, key, VALUE_PAGES);
+      if (isDelete) this.#exact.beforeDelete(tree, key);
+    };
+    const afterAll = (deltas: ReadonlyMap<number, number>) => this.#writeRecords(message, deltas);
+    return new JobWrites({ store: this.#store, scope: this.#scope, beforeWrite, afterAll }, byTree);
+  }
+
+  #writeRecords(message: CommitMessage, deltas: ReadonlyMap<number, number>): void {
+    const store = this.#store;
+    for (const { group, record } of message.groups) {
+      const bytes = asBytes(record);
+      addToCounts(bytes, deltas);
+      store.put(groupKey(groupId(group)), bytes);
+    }
+    for (const group of message.removedGroups) store.remove(groupKey(groupId(group)));
+    for (const tree of message.adopted) store.remove(garbageKey(tree));
+    for (const tree of message.discarded) store.put(garbageKey(tree), EMPTY_BYTES);
   }
 
   collect(message: CollectMessage): WriterReply {
@@ -116,18 +124,22 @@ class WriterThread {
 
   close(): Promise<void> {
     this.#exact.close();
+    this.#file.close();
     return this.#store.close();
   }
 }
 
 function serve(port: MessagePort, writer: WriterThread, { path, gate }: WriterData): void {
+  /** Jobs that were sent before the engine heard of it fail as well: they would overwrite a savepoint. */
+  let failure: string | undefined;
   const run = (job: number, work: () => WriterReply): WriterReply => {
     try {
-      return work();
+      if (failure === undefined) return work();
     } catch (error) {
       endPrintedLine(error);
-      return { job, deltas: EMPTY_DELTAS, done: false, error: describeFailure(error, freeBytesAt(path)) };
+      failure = describeFailure(error, freeBytesAt(path));
     }
+    return { job, deltas: EMPTY_DELTAS, done: false, error: failure };
   };
   const answer = (job: number, work: () => WriterReply): void =>
     passGate(gate, () => port.postMessage(run(job, work)));

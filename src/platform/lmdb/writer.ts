@@ -96,13 +96,14 @@ export class Writer {
     }
   }
 
-  /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is done then. */
+  /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is left at the next start. */
   commit(message: Omit<CommitMessage, "kind">): Promise<WriterReply> {
     const reply = this.#request(message.job, { kind: "commit", ...message });
-    return message.isGentle === true ? reply : this.hurryFor(reply);
+    const mayRest = message.isGentle === true || (message.slicedOverMs ?? 0) > 0;
+    return mayRest ? reply : this.hurryFor(reply);
   }
 
-  /** Until `wanted` is settled, gentle jobs take no rests. */
+  /** Until `wanted` is settled, jobs take no rests. */
   hurryFor<T>(wanted: Promise<T>): Promise<T> {
     return wanted.finally(hurry(waitersAt(this.#gate)));
   }
@@ -142,8 +143,8 @@ export class Writer {
   #start(): void {
     if (this.#running !== undefined) return;
     clearTimeout(this.#startsLatest);
-    const { path, mapBytes, mayNest, cache } = this.#options;
-    const workerData: WriterData = { path, mapBytes, mayNest, cache, gate: this.#gate };
+    const { path, mapBytes, cache } = this.#options;
+    const workerData: WriterData = { path, mapBytes, cache, gate: this.#gate };
     let worker: Worker;
     try {
       worker = new Worker(writerThreadFile(), {

@@ -233,7 +233,7 @@ const STORAGE_METRICS: readonly Metric[] = [
   {
     name: "checkpoint_duration_seconds",
     type: "histogram",
-    help: "Checkpoints, which make storage engines durable.",
+    help: "Checkpoints, which make storage engines durable, with their rests.",
     read: one(({ measures }) => measures.storage?.checkpoints),
   },
   {

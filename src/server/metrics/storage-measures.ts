@@ -41,9 +41,9 @@ export class StorageMeasures {
     this.#onEvent("log-write", durationMs);
   };
 
-  readonly onCheckpoint = (durationMs: number): void => {
+  readonly onCheckpoint = (durationMs: number, overMs: number): void => {
     this.checkpoints.addMs(durationMs);
-    this.#onEvent("checkpoint", durationMs);
+    this.#onEvent("checkpoint", Math.max(0, durationMs - overMs));
   };
 
   /** Who else is to hear of each. */

@@ -19,7 +19,7 @@ test("writes are visited in the order of their keys, each key's newest alone", (
   for (const [i, key] of keys.entries()) add(key, `new ${key}`, i % 5 === 0 ? DELETED : 0);
   const saved: [Key, string | undefined][] = [];
   const writes = new SortedWrites(records.blocks);
-  while (!writes.isDone) writes.visitNext(700, (key, value) => saved.push([key, value?.latin1Slice()]));
+  while (!writes.isDone) writes.visitNext((key, value) => saved.push([key, value?.latin1Slice()]));
   const expected = keys.map((key, i) => [key, i % 5 === 0 ? undefined : `new ${key}`]);
   assert.deepEqual(
     saved,

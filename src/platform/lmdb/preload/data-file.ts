@@ -1,13 +1,10 @@
 /** LMDB's file, read by system calls: these fetch what is asked for, where a fault in the map fetches all around it, too. */
+
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { allocOwnBytes, type Bytes } from "../../../core/bytes.js";
 import { DATA_FILE } from "../environment.js";
-
-export interface ReadableFile {
-  /** What lies beyond the file's end is left as it was. */
-  read(target: Bytes, positionBytes: number): void;
-}
+import { type ReadableFile } from "../meta-page.js";
 
 /** No disk answers so soon, and the page cache hardly ever takes so long. */
 const CACHED_MS_MAX = 0.05;

@@ -4,8 +4,8 @@
  */
 
 import type { Key } from "../../../core/bytes.js";
-import { type MainTree, readMainTree } from "../environment.js";
 import { treeKey } from "../layout.js";
+import { type MainTree, readMainTree } from "../meta-page.js";
 import { type CacheSizes, CacheWatch } from "./cache-watch.js";
 import { DataFile } from "./data-file.js";
 import { RecentKeys } from "./recent-keys.js";

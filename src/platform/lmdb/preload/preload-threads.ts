@@ -6,7 +6,7 @@
 import { Worker } from "node:worker_threads";
 import type { Key } from "../../../core/bytes.js";
 import { threadFile } from "../../thread-file.js";
-import { type MainTree } from "../environment.js";
+import { type MainTree } from "../meta-page.js";
 
 export interface KeysJob {
   /** With their trees in front. */

@@ -2,7 +2,7 @@
 import type { Key } from "../../../core/bytes.js";
 import type { Logger } from "../../../ports/logger.js";
 import { Exclusive } from "../../../storage/exclusive.js";
-import type { MainTree } from "../environment.js";
+import type { MainTree } from "../meta-page.js";
 import type { CacheWatch } from "./cache-watch.js";
 import type { JobResult, PreloadThreads } from "./preload-threads.js";
 

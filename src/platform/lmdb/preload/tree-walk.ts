@@ -4,8 +4,7 @@
  */
 import { allocOwnBytes, type Bytes, type Key } from "../../../core/bytes.js";
 import { VALUE_BYTES_MAX } from "../../../storage/tables.js";
-import { type MainTree, readMainTree } from "../environment.js";
-import type { ReadableFile } from "./data-file.js";
+import { type MainTree, type ReadableFile, readMainTree } from "../meta-page.js";
 import {
   BRANCH,
   childAt,

@@ -1,0 +1,75 @@
+/**
+ * How much of a checkpoint goes into one commit (docs/adr/0054). Writes of the log may wait behind all of it, so a commit is to be
+ * short. Nobody knows how many pages a write changes, or what the disk does: the size goes by the commits before, as TCP's window.
+ */
+import type { Clock } from "../../ports/clock.js";
+
+const COMMIT_MS = 25;
+/** A commit may take so many times as long as an empty one. */
+const TIMES_EMPTY = 4;
+/** In weights of writes (job-writes.ts). */
+const WEIGHT_MIN = 64;
+const WEIGHT_FIRST = 256;
+/** LMDB's time grows with the square of a transaction's pages. */
+const WEIGHT_MAX = 4_096;
+/** Where even an empty commit is slow. */
+const SLOW_WEIGHT_MAX = 32_768;
+/** Slowly: behind keys that share their pages may come some that do not. */
+const GROWTH = 17 / 16;
+/** From one slice to the next, up or down. */
+const CHANGE_MAX = 4;
+/** After so long without a slice, the writes and the disk may be others. */
+const FORGOTTEN_MS = 10_000;
+
+export class SliceSize {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  #weight = WEIGHT_FIRST;
+  /** What an empty commit takes; 0 until one was timed. */
+  #emptyMs = 0;
+  #hasTimedEmpty = false;
+  #lastMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  /** The most for the next slice. */
+  get weight(): number {
+    return this.#weight;
+  }
+
+  /** From one slice to the next, where there is time. */
+  get periodMs(): number {
+    return 2 * this.#wantedMs;
+  }
+
+  beginJob(): void {
+    this.#hasTimedEmpty = false;
+    if (this.#clock.monotonicMs() - this.#lastMs < FORGOTTEN_MS) return;
+    this.#weight = WEIGHT_FIRST;
+    this.#emptyMs = 0;
+  }
+
+  /** A slice is on disk. `timeEmpty` makes an empty commit, and returns its time. */
+  onCommitted(weight: number, tookMs: number, timeEmpty: () => number): void {
+    this.#emptyMs = Math.min(this.#emptyMs, tookMs);
+    if (tookMs > this.#wantedMs && !this.#hasTimedEmpty) this.#timeEmpty(timeEmpty);
+    const change = Math.max(1 / CHANGE_MAX, Math.min(CHANGE_MAX, this.#wantedMs / tookMs));
+    this.#weight =
+      tookMs <= COMMIT_MS
+        ? Math.min(WEIGHT_MAX, Math.max(this.#weight, weight * GROWTH))
+        : Math.max(WEIGHT_MIN, Math.min(SLOW_WEIGHT_MAX, weight * change));
+    this.#lastMs = this.#clock.monotonicMs();
+  }
+
+  get #wantedMs(): number {
+    return Math.max(COMMIT_MS, TIMES_EMPTY * this.#emptyMs);
+  }
+
+  /** The first may still pay for the slice before it. */
+  #timeEmpty(timeEmpty: () => number): void {
+    this.#hasTimedEmpty = true;
+    this.#emptyMs = timeEmpty();
+    if (this.#wantedMs > COMMIT_MS) this.#emptyMs = Math.min(this.#emptyMs, timeEmpty());
+  }
+}

@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { type CheckpointParts, Checkpoints } from "../../../../src/node/replication/checkpoints.js";
+import { StorageMeasures } from "../../../../src/server/metrics/storage-measures.js";
+
+const MIB = 1024 * 1024;
+
+/** A checkpoint of its disk engine ends when it is hurried. */
+function modelNode() {
+  const state = { nowMs: 0, diskMib: 0, memoryMib: 0, isSettled: true, areAllNew: true };
+  const seen = { isAllowed: false, spreadsMs: [] as number[], latenciesMs: [] as number[] };
+  let end: (() => void) | undefined;
+  const spread = (overMs: number) =>
+    new Promise<void>((resolve) => {
+      seen.spreadsMs.push(overMs);
+      state.diskMib = 0;
+      end = resolve;
+      if (overMs === 0) resolve();
+    });
+  const slices = { allow: (is: boolean) => (seen.isAllowed = is), spread, hurry: () => end?.() };
+  const measures = new StorageMeasures("data");
+  measures.tell((_, ms) => seen.latenciesMs.push(ms));
+  const versions = { isSettled: true, canAllApply: () => state.areAllNew };
+  const parts = {
+    diskEngine: { slices, uncheckpointedBytes: () => state.diskMib * MIB, unsavedBytes: () => 0 },
+    memoryEngine: {
+      uncheckpointedBytes: () => state.memoryMib * MIB,
+      memoryBytes: () => 0,
+      checkpoint: () => undefined,
+    },
+    groups: { all: () => [], log: { neededBytes: () => 0, flush: () => undefined } },
+    eventual: { all: () => [], onCheckpointed: () => undefined },
+    clock: { monotonicMs: () => state.nowMs },
+    versions,
+    onCheckpoint: measures.onCheckpoint,
+    onFailure: assert.ifError,
+  };
+  const checkpoints = new Checkpoints(parts as unknown as CheckpointParts, 128 * MIB);
+  const tick = async (change: Partial<typeof state>) => {
+    versions.isSettled = Object.assign(state, change).isSettled;
+    checkpoints.run();
+    await nextTurn();
+    return seen;
+  };
+  return { checkpoints, tick };
+}
+
+test("a checkpoint is spread over half the time since the last began, and 30 s at most", async () => {
+  assert.deepEqual((await modelNode().tick({ nowMs: 8_000, diskMib: 33 })).spreadsMs, [4_000]);
+  assert.deepEqual((await modelNode().tick({ nowMs: 900_000, diskMib: 1 })).spreadsMs, [30_000]);
+});
+
+for (const next of [{ diskMib: 25 }, { memoryMib: 33 }]) {
+  test(`it hurries for ${JSON.stringify(next)}, and only the time beyond its own counts as latency`, async () => {
+    const { tick } = modelNode();
+    await tick({ nowMs: 8_000, diskMib: 33 });
+    assert.deepEqual((await tick({ diskMib: 20 })).latenciesMs, []);
+    assert.deepEqual((await tick({ nowMs: 12_300, ...next })).latenciesMs, [300]);
+  });
+}
+
+test("a node that stops hurries it, and does not spread the last", async () => {
+  const { checkpoints, tick } = modelNode();
+  const { spreadsMs } = await tick({ nowMs: 8_000, diskMib: 33 });
+  await Promise.race([checkpoints.now(), nextTurn()]);
+  assert.deepEqual(spreadsMs, [4_000, 0]);
+});
+
+test("nothing is sliced while a node may go back to version 0.1.0", async () => {
+  const { tick } = modelNode();
+  assert.equal((await tick({ isSettled: false })).isAllowed, false);
+  assert.equal((await tick({ isSettled: true })).isAllowed, true);
+  assert.equal((await tick({ areAllNew: false })).isAllowed, false);
+});
