@@ -79,14 +79,19 @@ export class Checkpoints {
   run(): void {
     this.#look();
     const { diskEngine, versions, clock, onFailure } = this.#parts;
-    diskEngine.slices?.allow(versions.isSettled && versions.canAllApply(SLICED_CHECKPOINTS));
+    const maySlice =
+      diskEngine.slices !== undefined && versions.isSettled && versions.canAllApply(SLICED_CHECKPOINTS);
+    diskEngine.slices?.allow(maySlice);
     const due = this.#due();
     if (this.#running !== undefined) {
+      // A long log stays due until it is shortened: a restart would have to read all that comes during the rests.
       if (due !== undefined || diskEngine.uncheckpointedBytes() > HURRIED_FROM_BYTES)
         diskEngine.slices?.hurry();
       return;
     }
-    const overMs = SPREAD_SHARE * Math.min(clock.monotonicMs() - this.#lastMs, CHECKPOINT_PERIOD_MS);
+    const overMs = maySlice
+      ? SPREAD_SHARE * Math.min(clock.monotonicMs() - this.#lastMs, CHECKPOINT_PERIOD_MS)
+      : 0;
     if (due === "large memory") this.#saveLargeMemory(overMs).catch(onFailure);
     else if (due !== undefined) this.#runNext(due, overMs).catch(onFailure);
   }

@@ -67,7 +67,7 @@ export async function checkEnvironment(path: string): Promise<void> {
   }
 }
 
-/** Makes these roots the newest commit of an environment that nobody has open. Needs no room on the disk. */
+/** Makes these roots the newest commit of an environment that nobody has open. The file does not grow. */
 export async function commitRoots(path: string, roots: Bytes): Promise<void> {
   // A process that is killed before a later sync would leave the next to build on what a power cut takes back.
   const file = await open(join(path, DATA_FILE), "rs+");

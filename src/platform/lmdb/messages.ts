@@ -39,7 +39,7 @@ export interface CommitMessage {
   readonly slicedOverMs?: number | undefined;
 }
 
-/** Deletes up to `limit` keys of a garbage tree, and its mark with the last of them. Always gentle. */
+/** Deletes `limit` keys of a garbage tree, or more behind a large job, and its mark with the last of them. Always gentle. */
 export interface CollectMessage {
   readonly kind: "collect";
   readonly job: number;

@@ -84,7 +84,7 @@ export class Reader {
     return new TreeCursor({ store: this.#store, cursors: this.#cursors, beforeStep }, tree, bounds);
   }
 
-  /** A whole tree, as of a commit that was held just now. */
+  /** A whole tree, as of a held commit. The newest is preloaded, which is that one or shares most of its pages. */
   heldCursor(tree: number, held: HeldRead, ranges: RangeLoader): TreeCursor {
     const preload = ranges.forCursor(this.#exact.newestTree());
     return new TreeCursor({ store: this.#store, held, preload }, tree, WHOLE_TREE);

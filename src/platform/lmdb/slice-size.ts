@@ -5,14 +5,15 @@
 import type { Clock } from "../../ports/clock.js";
 
 const COMMIT_MS = 25;
-/** A commit may take so many times as long as an empty one. */
-const TIMES_EMPTY = 4;
+/** A commit may take so many times as long as a small one: much of that may not depend on its size. */
+const TIMES_SMALL = 3;
 /** In weights of writes (job-writes.ts). */
 const WEIGHT_MIN = 64;
+const SMALL_WEIGHT_MAX = 96;
 const WEIGHT_FIRST = 256;
 /** LMDB's time grows with the square of a transaction's pages. */
 const WEIGHT_MAX = 4_096;
-/** Where even an empty commit is slow. */
+/** Where even a small commit is slow. */
 const SLOW_WEIGHT_MAX = 32_768;
 /** Slowly: behind keys that share their pages may come some that do not. */
 const GROWTH = 17 / 16;
@@ -24,9 +25,8 @@ const FORGOTTEN_MS = 10_000;
 export class SliceSize {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #weight = WEIGHT_FIRST;
-  /** What an empty commit takes; 0 until one was timed. */
-  #emptyMs = 0;
-  #hasTimedEmpty = false;
+  /** What a small commit takes lately; 0 until there was one. */
+  #smallMs = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -44,16 +44,13 @@ export class SliceSize {
   }
 
   beginJob(): void {
-    this.#hasTimedEmpty = false;
     if (this.#clock.monotonicMs() - this.#lastMs < FORGOTTEN_MS) return;
     this.#weight = WEIGHT_FIRST;
-    this.#emptyMs = 0;
+    this.#smallMs = 0;
   }
 
-  /** A slice is on disk. `timeEmpty` makes an empty commit, and returns its time. */
-  onCommitted(weight: number, tookMs: number, timeEmpty: () => number): void {
-    this.#emptyMs = Math.min(this.#emptyMs, tookMs);
-    if (tookMs > this.#wantedMs && !this.#hasTimedEmpty) this.#timeEmpty(timeEmpty);
+  onCommitted(weight: number, tookMs: number): void {
+    if (weight <= SMALL_WEIGHT_MAX || tookMs < this.#smallMs) this.#smallMs = (this.#smallMs + tookMs) / 2;
     const change = Math.max(1 / CHANGE_MAX, Math.min(CHANGE_MAX, this.#wantedMs / tookMs));
     this.#weight =
       tookMs <= COMMIT_MS
@@ -63,13 +60,6 @@ export class SliceSize {
   }
 
   get #wantedMs(): number {
-    return Math.max(COMMIT_MS, TIMES_EMPTY * this.#emptyMs);
-  }
-
-  /** The first may still pay for the slice before it. */
-  #timeEmpty(timeEmpty: () => number): void {
-    this.#hasTimedEmpty = true;
-    this.#emptyMs = timeEmpty();
-    if (this.#wantedMs > COMMIT_MS) this.#emptyMs = Math.min(this.#emptyMs, timeEmpty());
+    return Math.max(COMMIT_MS, TIMES_SMALL * this.#smallMs);
   }
 }

@@ -51,14 +51,13 @@ export class SlicedCommits {
     const size = this.#size;
     const beganMs = clock.monotonicMs();
     const aheadMs = (): number => beganMs + job.writtenWeight * weightMs - clock.monotonicMs();
-    const timeEmpty = (): number => this.#commit(savepoint, () => false).tookMs;
     size.beginJob();
     for (;;) {
       const dueWeight = (size.periodMs + Math.max(0, -aheadMs())) / weightMs;
       const weight = rests.isHurried ? size.weight : Math.min(size.weight, dueWeight);
       const { isLast, tookMs } = this.#commit(savepoint, () => job.writeNext(weight));
       if (isLast) return;
-      size.onCommitted(weight, tookMs, timeEmpty);
+      size.onCommitted(weight, tookMs);
       rests.take(Math.max(0, aheadMs()));
     }
   }

@@ -30,6 +30,9 @@ import { SlicedCommits } from "./sliced-commits.js";
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 /** To free a large value, LMDB looks at its first page. */
 const VALUE_PAGES = 1;
+/** Dead keys go faster than a checkpoint brings new ones, though they get the thread only between its jobs. */
+const DEAD_KEYS_A_WRITE = 2;
+const DEAD_KEYS_MAX = 65_536;
 
 class WriterThread {
   readonly #exact: ExactReads;
@@ -40,6 +43,8 @@ class WriterThread {
   readonly #scope = newScope();
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
+  /** Of the last job, unless dead keys were deleted since. */
+  #lastWeight = 0;
 
   constructor(lmdb: LmdbModule, { path, mapBytes, cache, gate }: WriterData) {
     this.#waiters = waitersAt(gate);
@@ -63,6 +68,7 @@ class WriterThread {
 
   commit(message: CommitMessage): WriterReply {
     const writes = this.#takeWrites(message);
+    this.#lastWeight = writes.weight;
     this.#exact.refresh();
     if (message.slicedOverMs !== undefined) this.#slices.run(writes, message.slicedOverMs);
     else this.#store.transactionSync(() => writes.writeNext(Number.POSITIVE_INFINITY));
@@ -97,7 +103,12 @@ class WriterThread {
 
   collect(message: CollectMessage): WriterReply {
     const store = this.#store;
-    const range = { start: treeKey(message.tree, ""), end: treeEnd(message.tree), limit: message.limit };
+    const limit = Math.max(
+      message.limit,
+      Math.min(DEAD_KEYS_MAX, Math.ceil(DEAD_KEYS_A_WRITE * this.#lastWeight)),
+    );
+    this.#lastWeight = 0;
+    const range = { start: treeKey(message.tree, ""), end: treeEnd(message.tree), limit };
     const work = new GentleWork(this.#waiters);
     const done = store.transactionSync(() => {
       const keys = this.#keysIn(range);
@@ -105,7 +116,7 @@ class WriterThread {
         store.remove(key);
         work.step();
       }
-      if (keys.length === message.limit) return false;
+      if (keys.length === limit) return false;
       store.remove(garbageKey(message.tree));
       return true;
     });

@@ -108,7 +108,7 @@ export class Writer {
     return wanted.finally(hurry(waitersAt(this.#gate)));
   }
 
-  /** Deletes up to `limit` keys of a garbage tree; resolves with whether it is empty now. */
+  /** Sends a `CollectMessage`; resolves with whether it is empty now. */
   async collect(tree: number, limit: number): Promise<boolean> {
     const job = this.newJob();
     const reply = await this.#request(job, { kind: "collect", job, tree, limit });

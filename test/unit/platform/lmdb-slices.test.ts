@@ -23,7 +23,11 @@ async function open(t: TestContext, path = makeTempDir(t)) {
     file.close();
     return store.close();
   });
-  const disk = { nowMs: 0, emptyMs: 0, writeMs: 0, writesLeft: Number.POSITIVE_INFINITY };
+  const disk = {
+    nowMs: 0,
+    commitMs: (_writes: number, _at: number) => 0,
+    writesLeft: Number.POSITIVE_INFINITY,
+  };
   const rests = { isHurried: false, take: (ms: number) => (disk.nowMs += rests.isHurried ? 0 : ms) };
   const sliced = new SlicedCommits({ store, file, rests, clock: { monotonicMs: () => disk.nowMs } });
   let slices: number[] = [];
@@ -31,7 +35,7 @@ async function open(t: TestContext, path = makeTempDir(t)) {
   store.transactionSync = (work) => {
     const at = slices.push(0) - 1;
     const result = transact(work);
-    disk.nowMs += disk.emptyMs + disk.writeMs * slices[at];
+    disk.nowMs += disk.commitMs(slices[at], at);
     return result;
   };
   const beforeWrite = (): void => {
@@ -141,20 +145,26 @@ test("slices grow on a fast disk, up to a bound, and begin small after a pause",
   assert.deepEqual(write(300, ""), [256, 44]);
 });
 
-test("slices shrink to about 25 ms of a disk that takes few requests, also behind the schedule", async (t) => {
+test("slices shrink on a disk that takes few requests, also behind the schedule", async (t) => {
   const { write, disk } = await open(t);
-  Object.assign(disk, { emptyMs: 2, writeMs: 0.3 });
-  const [first, empty, ...later] = write(3_000, "", 100);
-  assert.deepEqual([first, empty], [256, 0]);
-  assert.ok(Math.max(...later) < 90 && later.length < 40, later.join());
+  write(80_000, "");
+  disk.commitMs = (writes) => 2 + writes / 3;
+  const slices = write(10_000, "", 100);
+  assert.ok(Math.max(...slices.slice(2)) <= 256 && slices.length < 60, slices.join());
 });
 
-test("where even an empty commit is slow, a job takes few", async (t) => {
-  const { write, disk } = await open(t);
-  Object.assign(disk, { emptyMs: 500, writeMs: 0.001 });
-  assert.ok(write(25_000, "", 2_500).length <= 7);
-  assert.deepEqual(write(25_000, "", 2_500), [25_000]);
-});
+for (const [which, isSlow] of [
+  ["all commits", () => true],
+  ["all but one", (at: number) => at !== 6],
+  ["later commits", (at: number) => at > 3],
+] as const) {
+  test(`where ${which} are slow whatever their size, a job takes few`, async (t) => {
+    const { write, disk } = await open(t);
+    disk.commitMs = (_, at) => (isSlow(at) ? 500 : 5);
+    const slices = write(25_000, "", 2_500);
+    assert.ok(slices.length <= 25, slices.join());
+  });
+}
 
 test("the map begins small where the address space is limited", () => {
   const limits = (soft: string) =>

@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 
 /** A checkpoint of its disk engine ends when it is hurried. */
 function modelNode() {
-  const state = { nowMs: 0, diskMib: 0, memoryMib: 0, isSettled: true, areAllNew: true };
+  const state = { nowMs: 0, diskMib: 0, memoryMib: 0, logMib: 0, isSettled: true, areAllNew: true };
   const seen = { isAllowed: false, spreadsMs: [] as number[], latenciesMs: [] as number[] };
   let end: (() => void) | undefined;
   const spread = (overMs: number) =>
@@ -29,7 +29,7 @@ function modelNode() {
       memoryBytes: () => 0,
       checkpoint: () => undefined,
     },
-    groups: { all: () => [], log: { neededBytes: () => 0, flush: () => undefined } },
+    groups: { all: () => [], log: { neededBytes: () => state.logMib * MIB, flush: () => undefined } },
     eventual: { all: () => [], onCheckpointed: () => undefined },
     clock: { monotonicMs: () => state.nowMs },
     versions,
@@ -51,7 +51,7 @@ test("a checkpoint is spread over half the time since the last began, and 30 s a
   assert.deepEqual((await modelNode().tick({ nowMs: 900_000, diskMib: 1 })).spreadsMs, [30_000]);
 });
 
-for (const next of [{ diskMib: 25 }, { memoryMib: 33 }]) {
+for (const next of [{ diskMib: 25 }, { memoryMib: 33 }, { logMib: 200 }]) {
   test(`it hurries for ${JSON.stringify(next)}, and only the time beyond its own counts as latency`, async () => {
     const { tick } = modelNode();
     await tick({ nowMs: 8_000, diskMib: 33 });
@@ -72,4 +72,5 @@ test("nothing is sliced while a node may go back to version 0.1.0", async () => 
   assert.equal((await tick({ isSettled: false })).isAllowed, false);
   assert.equal((await tick({ isSettled: true })).isAllowed, true);
   assert.equal((await tick({ areAllNew: false })).isAllowed, false);
+  assert.deepEqual((await tick({ nowMs: 8_000, diskMib: 33 })).spreadsMs, [0]);
 });
