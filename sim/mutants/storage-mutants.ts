@@ -87,8 +87,8 @@ const CHECKPOINTS: readonly Mutant[] = [
     name: "checkpoint-not-synced",
     mistake: "A snapshot's file is renamed before its content is durable.",
     file: "src/storage/memory/snapshot-file.ts",
-    text: "    await this.#file.sync();\n",
-    replacement: "",
+    text: "([end]);\n    await this.#file.sync();",
+    replacement: "([end]);",
     attack: DISKS,
   },
   {

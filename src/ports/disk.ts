@@ -25,6 +25,12 @@ export interface Disk {
   syncDirectory(directory: string): Promise<void>;
 }
 
+/**
+ * A large file is synced after so much, as by Redis's `rdb-save-incremental-fsync`: writes of the log may wait behind all that a
+ * sync hands to the disk.
+ */
+export const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
+
 export interface OpenOptions {
   readonly create?: boolean;
   readonly durable?: boolean;

@@ -2,10 +2,12 @@
  * A file that is there under its name when it is whole, and never before: written beside, made durable, then renamed. One
  * that is there already stays as it is.
  */
+
 import { randomBytes } from "node:crypto";
-import { type FileHandle, link, open, rename, stat, unlink } from "node:fs/promises";
+import { type FileHandle, link, open, rename, stat, statfs, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
+import { UNSYNCED_BYTES_MAX } from "../../ports/disk.js";
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOSPC: "the disk is full",
@@ -26,16 +28,21 @@ const failure = (message: string): MinikeyError =>
 
 /** Others of the machine may not read it: it holds the keys of all users, and what proves their passwords. */
 const MODE = 0o600;
+/** As statfs(2) has it. A mounted bucket uploads the whole file at each sync, or ends it there. */
+const FUSE = 0x6573_5546;
 
 export class NewFile {
   readonly #path: string;
   readonly #partPath: string;
   readonly #handle: FileHandle;
+  readonly #unsyncedBytesMax: number;
+  #unsyncedBytes = 0;
 
-  private constructor(path: string, partPath: string, handle: FileHandle) {
+  private constructor(path: string, partPath: string, handle: FileHandle, unsyncedBytesMax: number) {
     this.#path = path;
     this.#partPath = partPath;
     this.#handle = handle;
+    this.#unsyncedBytesMax = unsyncedBytesMax;
   }
 
   /** Fails when there is a file of that name, or none can be made. */
@@ -43,7 +50,9 @@ export class NewFile {
     if (await isThere(path)) throw existsAlready(path);
     const partPath = join(dirname(path), `.${basename(path)}.${randomBytes(4).toString("hex")}.part`);
     try {
-      return new NewFile(path, partPath, await open(partPath, "wx", MODE));
+      const { type } = await statfs(dirname(path));
+      const unsyncedBytesMax = type === FUSE ? Number.POSITIVE_INFINITY : UNSYNCED_BYTES_MAX;
+      return new NewFile(path, partPath, await open(partPath, "wx", MODE), unsyncedBytesMax);
     } catch (error) {
       throw failure(`cannot write ${path}: ${reasonOf(error)}`);
     }
@@ -54,6 +63,10 @@ export class NewFile {
       for (let at = 0; at < bytes.length; ) {
         at += (await this.#handle.write(bytes, at, bytes.length - at)).bytesWritten;
       }
+      this.#unsyncedBytes += bytes.length;
+      if (this.#unsyncedBytes < this.#unsyncedBytesMax) return;
+      this.#unsyncedBytes = 0;
+      await this.#handle.datasync();
     } catch (error) {
       throw this.#failure(error);
     }

@@ -18,7 +18,7 @@ import { allocOwnBytes, type Bytes, latin1ToBytes, readU48 } from "../../core/by
 import { crc32c } from "../../core/crc32c.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId, logIndex, term } from "../../core/ids.js";
-import type { DiskFile } from "../../ports/disk.js";
+import { type DiskFile, UNSYNCED_BYTES_MAX } from "../../ports/disk.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
 
 const MAGIC = latin1ToBytes("MKDBSN");
@@ -51,6 +51,7 @@ export function parseSnapshotName(name: string): SnapshotName | undefined {
 export class SnapshotFileWriter {
   readonly #file: DiskFile;
   #position = 0;
+  #syncedBytes = 0;
 
   constructor(file: DiskFile) {
     this.#file = file;
@@ -76,6 +77,9 @@ export class SnapshotFileWriter {
     const size = allocOwnBytes(SIZE_BYTES);
     size.writeUInt32LE(chunk.length, 0);
     await this.#write([size, chunk]);
+    if (this.#position - this.#syncedBytes < UNSYNCED_BYTES_MAX) return;
+    await this.#file.sync();
+    this.#syncedBytes = this.#position;
   }
 
   /** Makes the file complete and durable. */

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import fs from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NewFile } from "../../../../src/server/backup/new-file.js";
@@ -50,3 +52,21 @@ test("nothing is left of a file that does not fit on its disk", async (t) => {
   await file.discard();
   assert.deepEqual(readdirSync(directory), []);
 });
+
+for (const [where, type, syncs] of [
+  ["on a disk", 0xef53, 2],
+  ["in a mounted bucket", 0x6573_5546, 0],
+] as const) {
+  test(`9 MiB ${where} are synced ${syncs} times before their end`, async (t) => {
+    const directory = makeTempDir(t);
+    const other = await fs.open(join(directory, "other"), "w");
+    await other.close();
+    const { mock } = t.mock.method(Object.getPrototypeOf(other) as fs.FileHandle, "datasync");
+    t.mock.method(fs, "statfs", async () => ({ type }), { times: 1 });
+    syncBuiltinESMExports();
+    const file = await NewFile.create(join(directory, "backup")).finally(syncBuiltinESMExports);
+    for (let i = 0; i < 9; i += 1) await file.write(new Uint8Array(1024 * 1024));
+    await file.finish();
+    assert.equal(mock.callCount(), syncs);
+  });
+}
