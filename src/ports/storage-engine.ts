@@ -42,6 +42,11 @@ export interface SlicedCheckpoints {
   spread(overMs: number): Promise<void>;
   /** The one that is being spread goes on without rests. */
   hurry(): void;
+  /**
+   * How much of `unsavedBytes` is in committed slices: that falls only when a group is saved whole. For a group of more than
+   * `bytesMax`, the same share of those.
+   */
+  committedBytes(bytesMax: number): number;
 }
 
 export interface StorageEngine {

@@ -30,6 +30,7 @@ test("a process that exits in the middle of a checkpoint ends", (t) => {
 test("the thread that writes opens nothing when its process is exiting", async (t) => {
   const workerData: WriterData = {
     path: join(makeTempDir(t), "disk"),
+    progress: new Int32Array(1),
     mapBytes: undefined,
     gate: newGate(),
   };

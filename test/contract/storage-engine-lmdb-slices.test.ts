@@ -1,6 +1,7 @@
 /** The disk engine in the middle of a checkpoint that is spread over time. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { groupId } from "../../src/core/ids.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { COMPLETE_KEYS, loadLmdb, openStore } from "../../src/platform/lmdb/binding.js";
@@ -61,10 +62,28 @@ for (const [when, hurry] of Object.entries(HURRIES)) {
     await waitFor("some slices are on disk", () => commits() > 8);
     assert.deepEqual([store.count("data"), [...store.range("data")].length], [KEYS, KEYS]);
     assert.deepEqual([opened.isMarked(), store.durableIndex()], [true, 0]);
-    await Promise.all([hurry(opened), saved, waitFor("all is saved", () => !opened.isMarked())]);
+    await Promise.all([
+      hurry(opened),
+      saved,
+      waitFor("all is saved", () => !opened.isMarked(), { timeoutMs: SPREAD_MS / 2 }),
+    ]);
     assert.equal(store.durableIndex(), 1);
   });
 }
+
+test("tells how much of a group is committed, from nothing on, until it is whole", async (t) => {
+  const { slices, put } = await open(t);
+  for (const text of ["old", "new"]) {
+    put(KEYS, text);
+    const saved = slices.spread(SPREAD_MS);
+    await nextTurn();
+    await waitFor("some is committed", () => slices.committedBytes(1_000) > 0);
+    assert.ok(slices.committedBytes(1_000) < 500);
+    slices.hurry();
+    await saved;
+    assert.equal(slices.committedBytes(1_000), 0);
+  }
+});
 
 test("while slices are not allowed, a checkpoint is one commit", async (t) => {
   const { slices, put, commits } = await open(t);

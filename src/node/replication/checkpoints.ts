@@ -37,6 +37,10 @@ export type StorageLag = "none" | "behind" | "far";
 type Engines = "both" | "disk";
 
 const FAR = 2;
+/** Of the bound: so much may come in step with the slices of a group. Else writes would wait for seconds, until it is whole. */
+const ADVANCED_SHARE = 0.25;
+/** Of the bound, around which a disk at its limit goes up and down. */
+const CAUGHT_UP_SHARE = 0.75;
 /** A checkpoint is spread over this share of the time in which its writes came, as by PostgreSQL's `checkpoint_completion_target`. */
 const SPREAD_SHARE = 0.5;
 /** It hurries when so much has come for the next. */
@@ -60,6 +64,7 @@ export class Checkpoints {
   /** A large memory engine, beside `#running`. */
   #isSavingMemory = false;
   #lag: StorageLag = "none";
+  #hasWarned = false;
   #running: Promise<void> | undefined;
 
   /** The limits are as `NodeOptions` has them. */
@@ -183,11 +188,14 @@ export class Checkpoints {
   #look(): void {
     const { diskEngine, logger } = this.#parts;
     const unsavedBytes = diskEngine.unsavedBytes();
-    const before = this.#lag;
-    this.#lag = lagOf(unsavedBytes, this.#unsavedBytesMax);
-    if (this.#lag === "none" && before !== "none") {
+    const bytesMax = this.#unsavedBytesMax;
+    const committedBytes = diskEngine.slices?.committedBytes(ADVANCED_SHARE * bytesMax) ?? 0;
+    this.#lag = lagOf(unsavedBytes - committedBytes, bytesMax);
+    if (this.#hasWarned && unsavedBytes <= CAUGHT_UP_SHARE * bytesMax) {
+      this.#hasWarned = false;
       logger.info("the disk has caught up: writes go on", { unsavedBytes });
-    } else if (this.#lag !== "none" && before === "none") {
+    } else if (!this.#hasWarned && this.#lag !== "none") {
+      this.#hasWarned = true;
       logger.warn("writes outrun the disk: they wait until it has saved more", { unsavedBytes });
     }
   }

@@ -93,6 +93,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
       this.#saver.maySlice = isAllowed;
     },
     spread: (overMs) => (this.#saver.maySlice && overMs > 0 ? this.#spread(overMs) : this.checkpoint()),
+    committedBytes: (bytesMax) => this.#saver.committedBytes(bytesMax),
     hurry: () => this.#hurrySpread?.(),
   };
   readonly #path: string;

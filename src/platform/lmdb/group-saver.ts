@@ -36,6 +36,8 @@ export class GroupSaver {
   readonly #parts: GroupSaverParts;
   /** The commit before the job that is under way, or has failed. */
   #before: HeldRead | undefined;
+  /** Of that job, if it is sliced. */
+  #slicedBytes = 0;
 
   constructor(parts: GroupSaverParts) {
     this.#parts = parts;
@@ -57,6 +59,11 @@ export class GroupSaver {
     return discarded;
   }
 
+  /** As `SlicedCheckpoints.committedBytes`. */
+  committedBytes(bytesMax: number): number {
+    return Math.min(this.#slicedBytes, bytesMax) * this.#parts.writer.committedShare;
+  }
+
   /** The newest commit in which every group is whole. */
   holdWhole(): HeldRead {
     this.#before?.use();
@@ -70,6 +77,7 @@ export class GroupSaver {
   #release(): void {
     this.#before?.done();
     this.#before = undefined;
+    this.#slicedBytes = 0;
   }
 
   async #saveBatch(batch: readonly FrozenGroup[], pace: Pace): Promise<number[]> {
@@ -86,6 +94,7 @@ export class GroupSaver {
     }
     this.#before = reader.hold();
     for (const { store } of batch) store.pin(this.#before);
+    if (pace.slicedOverMs !== undefined) for (const { sizeBytes } of batch) this.#slicedBytes += sizeBytes;
     const groups = Array.from(newTrees, ([{ store, applied }, trees]) => ({
       group: store.group,
       record: encodeGroupRecord({ applied, trees }),

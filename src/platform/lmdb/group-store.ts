@@ -15,6 +15,8 @@ export interface FrozenGroup {
   readonly applied: AppliedState;
   /** About how many pages it changes. */
   readonly pages: number;
+  /** In memory. */
+  readonly sizeBytes: number;
 }
 
 export class LmdbGroupStore extends EngineGroup<LmdbTable> {
@@ -38,7 +40,8 @@ export class LmdbGroupStore extends EngineGroup<LmdbTable> {
     let pages = 0;
     for (const table of this.tables) pages += table.freeze();
     if (pages === 0 && this.isDurable(applied)) return undefined;
-    return { store: this, applied, pages };
+    const sizeBytes = this.tables.reduce((sum, { frozen }) => sum + (frozen?.sizeBytes ?? 0), 0);
+    return { store: this, applied, pages, sizeBytes };
   }
 
   /** Reads of the trees see `held`, so that a commit under way is not counted twice; undefined ends that. */

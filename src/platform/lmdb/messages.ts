@@ -12,7 +12,11 @@ export interface WriterData {
   readonly cache?: CacheSizes | undefined;
   /** See gate.ts. */
   readonly gate: Int32Array;
+  /** One shared word: how much of the sliced job under way is committed, of `PROGRESS_WHOLE`. */
+  readonly progress: Int32Array;
 }
+
+export const PROGRESS_WHOLE = 65_536;
 
 /** Writes of a job to one tree, before its `commit`: shared memory, which nobody changes any more. */
 export interface BlocksMessage {

@@ -14,6 +14,8 @@ export interface SlicedCommitsParts {
   readonly file: ReadableFile;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly rests: Rests;
+  /** So large a share of the job is committed. */
+  readonly onProgress: (share: number) => void;
 }
 
 /** Weights are as job-writes.ts has them. */
@@ -47,7 +49,7 @@ export class SlicedCommits {
   }
 
   #commitAll(job: SlicedJob, weightMs: number, savepoint: Savepoint): void {
-    const { clock, rests } = this.#parts;
+    const { clock, rests, onProgress } = this.#parts;
     const size = this.#size;
     const beganMs = clock.monotonicMs();
     const aheadMs = (): number => beganMs + job.writtenWeight * weightMs - clock.monotonicMs();
@@ -57,6 +59,7 @@ export class SlicedCommits {
       const weight = rests.isHurried ? size.weight : Math.min(size.weight, dueWeight);
       const { isLast, tookMs } = this.#commit(savepoint, () => job.writeNext(weight));
       if (isLast) return;
+      onProgress(job.writtenWeight / job.weight);
       size.onCommitted(weight, tookMs);
       rests.take(Math.max(0, aheadMs()));
     }

@@ -14,13 +14,14 @@ import { passGate, passGateSlowly, waitersAt } from "./gate.js";
 import { GentleWork, restsAt } from "./gentle-work.js";
 import { JobWrites } from "./job-writes.js";
 import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
-import type {
-  BlocksMessage,
-  CollectMessage,
-  CommitMessage,
-  WriterData,
-  WriterMessage,
-  WriterReply,
+import {
+  type BlocksMessage,
+  type CollectMessage,
+  type CommitMessage,
+  PROGRESS_WHOLE,
+  type WriterData,
+  type WriterMessage,
+  type WriterReply,
 } from "./messages.js";
 import { DataFile } from "./preload/data-file.js";
 import { ExactReads } from "./preload/exact-reads.js";
@@ -46,7 +47,7 @@ class WriterThread {
   /** Of the last job, unless dead keys were deleted since. */
   #lastWeight = 0;
 
-  constructor(lmdb: LmdbModule, { path, mapBytes, cache, gate }: WriterData) {
+  constructor(lmdb: LmdbModule, { path, mapBytes, cache, gate, progress }: WriterData) {
     this.#waiters = waitersAt(gate);
     this.#exact = new ExactReads(path, cache);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
@@ -56,6 +57,7 @@ class WriterThread {
       file: this.#file,
       clock: { monotonicMs: () => performance.now() },
       rests: restsAt(this.#waiters),
+      onProgress: (share) => Atomics.store(progress, 0, share * PROGRESS_WHOLE),
     });
   }
 

@@ -11,7 +11,13 @@ import { isOutdated, type RecordBlock } from "../../storage/overlay/records.js";
 import { THREAD_ADVICE, threadFile } from "../thread-file.js";
 import { guardExit, newGate, waitersAt } from "./gate.js";
 import { hurry } from "./gentle-work.js";
-import type { CommitMessage, WriterData, WriterMessage, WriterReply } from "./messages.js";
+import {
+  type CommitMessage,
+  PROGRESS_WHOLE,
+  type WriterData,
+  type WriterMessage,
+  type WriterReply,
+} from "./messages.js";
 
 /** The thread makes much that lives for one job only; collected often, it takes little. Measured: saves 25 MB. */
 const YOUNG_GENERATION_MB = 2;
@@ -29,7 +35,7 @@ export const TURN_COPIED_BYTES = 4 * 1024 * 1024;
 /** Throws `BAD_CONFIG` when it is missing. */
 export const writerThreadFile = (): URL => threadFile("writer-thread.js", import.meta.url);
 
-export interface WriterOptions extends Omit<WriterData, "gate"> {
+export interface WriterOptions extends Omit<WriterData, "gate" | "progress"> {
   /** Called once, when nothing more can be written; every job rejects with the same error. */
   readonly onFailure: (error: MinikeyError) => void;
 }
@@ -48,6 +54,7 @@ interface Running {
 export class Writer {
   readonly #options: WriterOptions;
   readonly #gate = newGate();
+  readonly #progress = new Int32Array(new SharedArrayBuffer(4));
   readonly #waiting = new Map<number, Waiting>();
   readonly #startsLatest: NodeJS.Timeout;
   #running: Running | undefined;
@@ -62,6 +69,11 @@ export class Writer {
   constructor(options: WriterOptions) {
     this.#options = options;
     this.#startsLatest = setTimeout(() => this.#start(), STARTS_WITHIN_MS).unref();
+  }
+
+  /** Of the latest job with `slicedOverMs`, which must not be sent before the one before it is done. */
+  get committedShare(): number {
+    return Atomics.load(this.#progress, 0) / PROGRESS_WHOLE;
   }
 
   /** Throws what the first failed write failed with. */
@@ -98,6 +110,7 @@ export class Writer {
 
   /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is left at the next start. */
   commit(message: Omit<CommitMessage, "kind">): Promise<WriterReply> {
+    if (message.slicedOverMs !== undefined) Atomics.store(this.#progress, 0, 0);
     const reply = this.#request(message.job, { kind: "commit", ...message });
     const mayRest = message.isGentle === true || (message.slicedOverMs ?? 0) > 0;
     return mayRest ? reply : this.hurryFor(reply);
@@ -144,7 +157,7 @@ export class Writer {
     if (this.#running !== undefined) return;
     clearTimeout(this.#startsLatest);
     const { path, mapBytes, cache } = this.#options;
-    const workerData: WriterData = { path, mapBytes, cache, gate: this.#gate };
+    const workerData: WriterData = { path, mapBytes, cache, gate: this.#gate, progress: this.#progress };
     let worker: Worker;
     try {
       worker = new Worker(writerThreadFile(), {

@@ -29,7 +29,13 @@ async function open(t: TestContext, path = makeTempDir(t)) {
     writesLeft: Number.POSITIVE_INFINITY,
   };
   const rests = { isHurried: false, take: (ms: number) => (disk.nowMs += rests.isHurried ? 0 : ms) };
-  const sliced = new SlicedCommits({ store, file, rests, clock: { monotonicMs: () => disk.nowMs } });
+  const sliced = new SlicedCommits({
+    store,
+    file,
+    rests,
+    onProgress: () => undefined,
+    clock: { monotonicMs: () => disk.nowMs },
+  });
   let slices: number[] = [];
   const transact = store.transactionSync.bind(store);
   store.transactionSync = (work) => {

@@ -8,8 +8,22 @@ const MIB = 1024 * 1024;
 
 /** A checkpoint of its disk engine ends when it is hurried. */
 function modelNode() {
-  const state = { nowMs: 0, diskMib: 0, memoryMib: 0, logMib: 0, isSettled: true, areAllNew: true };
-  const seen = { isAllowed: false, spreadsMs: [] as number[], latenciesMs: [] as number[] };
+  const state = {
+    nowMs: 0,
+    diskMib: 0,
+    memoryMib: 0,
+    logMib: 0,
+    unsavedMib: 0,
+    committedShare: 0,
+    isSettled: true,
+    areAllNew: true,
+  };
+  const seen = {
+    isAllowed: false,
+    logged: [] as string[],
+    spreadsMs: [] as number[],
+    latenciesMs: [] as number[],
+  };
   let end: (() => void) | undefined;
   const spread = (overMs: number) =>
     new Promise<void>((resolve) => {
@@ -18,12 +32,21 @@ function modelNode() {
       end = resolve;
       if (overMs === 0) resolve();
     });
-  const slices = { allow: (is: boolean) => (seen.isAllowed = is), spread, hurry: () => end?.() };
+  const slices = {
+    allow: (is: boolean) => (seen.isAllowed = is),
+    spread,
+    committedBytes: (bytesMax: number) => state.committedShare * bytesMax,
+    hurry: () => end?.(),
+  };
   const measures = new StorageMeasures("data");
   measures.tell((_, ms) => seen.latenciesMs.push(ms));
   const versions = { isSettled: true, canAllApply: () => state.areAllNew };
   const parts = {
-    diskEngine: { slices, uncheckpointedBytes: () => state.diskMib * MIB, unsavedBytes: () => 0 },
+    diskEngine: {
+      slices,
+      uncheckpointedBytes: () => state.diskMib * MIB,
+      unsavedBytes: () => state.unsavedMib * MIB,
+    },
     memoryEngine: {
       uncheckpointedBytes: () => state.memoryMib * MIB,
       memoryBytes: () => 0,
@@ -33,6 +56,7 @@ function modelNode() {
     eventual: { all: () => [], onCheckpointed: () => undefined },
     clock: { monotonicMs: () => state.nowMs },
     versions,
+    logger: { warn: () => seen.logged.push("behind"), info: () => seen.logged.push("caught up") },
     onCheckpoint: measures.onCheckpoint,
     onFailure: assert.ifError,
   };
@@ -65,6 +89,23 @@ test("a node that stops hurries it, and does not spread the last", async () => {
   const { spreadsMs } = await tick({ nowMs: 8_000, diskMib: 33 });
   await Promise.race([checkpoints.now(), nextTurn()]);
   assert.deepEqual(spreadsMs, [4_000, 0]);
+});
+
+test("beyond the bound, writes go on in step with the slices, and the log says so once", async () => {
+  const { checkpoints, tick } = modelNode();
+  for (const [unsavedMib, committedShare, lag] of [
+    [130, 0, "behind"],
+    [130, 0.1, "none"],
+    [161, 1, "behind"],
+    [120, 0, "none"],
+    [130, 0, "behind"],
+  ] as const) {
+    assert.deepEqual(
+      [(await tick({ unsavedMib, committedShare })).logged, checkpoints.lag],
+      [["behind"], lag],
+    );
+  }
+  assert.deepEqual((await tick({ unsavedMib: 90 })).logged, ["behind", "caught up"]);
 });
 
 test("nothing is sliced while a node may go back to version 0.1.0", async () => {
