@@ -38,11 +38,7 @@ async function open(t: TestContext) {
     return savedRootsOf(raw) !== undefined;
   };
   const commits = (): number => (raw.getStats() as unknown as { lastTxnId: number }).lastTxnId;
-  const entries = (): number => {
-    raw.resetReadTxn();
-    return raw.getStats().entryCount;
-  };
-  return { entries, path, engine, slices, store, put, isMarked, commits };
+  return { path, engine, slices, store, put, isMarked, commits };
 }
 
 const HURRIES: Readonly<Record<string, (opened: Awaited<ReturnType<typeof open>>) => unknown>> = {
@@ -92,19 +88,6 @@ test("while slices are not allowed, a checkpoint is one commit", async (t) => {
   put(2_000, "new");
   await slices.spread(SPREAD_MS);
   assert.equal(commits(), before + 1);
-});
-
-test("behind a large job, more dead keys go at once than it has written", async (t) => {
-  const { engine, store, put, commits, entries, slices } = await open(t);
-  slices.allow(false);
-  put(30_000, "dead");
-  await engine.checkpoint();
-  const before = commits();
-  store.clear("data");
-  put(20_000, "new");
-  await engine.checkpoint();
-  await waitFor("the dead keys are gone", () => entries() === 20_002);
-  assert.equal(commits(), before + 2);
 });
 
 test("a snapshot holds no part of a checkpoint that has begun behind its own", async (t) => {

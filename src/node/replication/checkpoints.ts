@@ -3,7 +3,7 @@
  *
  * The disk engine holds what was written in memory until a checkpoint has saved it. When writes come faster than
  * the disk saves them, for long, that would grow without end: so past a bound the node is behind, and until the
- * disk has caught up it proposes no writes where it leads (they wait, and are refused with `OVERLOADED` when their
+ * disk has saved more it proposes no writes where it leads (they wait, and are refused with `OVERLOADED` when their
  * time is over). What the others lead it still follows, up to twice the bound. Then it takes no more of that either:
  * the rest of the cluster goes on without it, and brings it up to date later.
  */
@@ -193,7 +193,7 @@ export class Checkpoints {
     this.#lag = lagOf(unsavedBytes - committedBytes, bytesMax);
     if (this.#hasWarned && unsavedBytes <= CAUGHT_UP_SHARE * bytesMax) {
       this.#hasWarned = false;
-      logger.info("the disk has caught up: writes go on", { unsavedBytes });
+      logger.info("the disk has caught up: writes wait no more", { unsavedBytes });
     } else if (!this.#hasWarned && this.#lag !== "none") {
       this.#hasWarned = true;
       logger.warn("writes outrun the disk: they wait until it has saved more", { unsavedBytes });

@@ -110,6 +110,8 @@ export class GroupReplica {
   readonly #committed: ApplyQueue;
   /** What the latest checkpoint was asked to hold. */
   #checkpointed: SnapshotMeta | undefined;
+  /** What was durable when it began: a snapshot may begin one before the end of the last is told. */
+  #checkpointedBefore: SnapshotMeta | undefined;
   #trimmedTo: LogIndex = logIndex(0);
   #nextRead = 1;
   /** The latest correction of the partition's time that was proposed here. */
@@ -331,14 +333,18 @@ export class GroupReplica {
 
   /** A checkpoint has made the store durable: a restart needs nothing that comes before it in the log. */
   onCheckpointed(): void {
-    const durable = this.store.durableIndex();
-    const covered = this.#checkpointed;
-    if (durable === 0 || covered?.index !== durable) return;
+    const covered = this.#durableMeta();
+    if (covered === undefined || covered.index === 0) return;
     // The log has yet to hear of the snapshot. Shortened to it, it would take what follows for entries of the same history.
     if (this.#receiver.isCommitting || this.#isInstallUnlogged) return;
     if (this.#host.isLogWantedOnDisk(this)) return;
     // As in memory: who does not know the members has no snapshot for those who need what was dropped.
     if (covered.configuration.voters.length > 0) this.#host.log.compact(this.id, covered);
+  }
+
+  #durableMeta(): SnapshotMeta | undefined {
+    const durable = this.store.durableIndex();
+    return [this.#checkpointed, this.#checkpointedBefore].find((meta) => meta?.index === durable);
   }
 
   /** Whether it is worth trimming to so much. */
@@ -402,6 +408,7 @@ export class GroupReplica {
   capture(): AppliedState {
     this.#receiver.adoptInstalled();
     const applied = this.machine.capture();
+    this.#checkpointedBefore = this.#durableMeta();
     this.#checkpointed = {
       index: applied.index,
       term: applied.term,

@@ -53,8 +53,8 @@ import { LmdbSnapshot } from "./snapshot.js";
 import { LmdbTable } from "./table.js";
 import { Writer, writerThreadFile } from "./writer.js";
 
-/** Keys of dead trees deleted in one transaction. */
-const GARBAGE_KEYS_A_TRANSACTION = 4096;
+/** Named to the writer thread at once. */
+const DEAD_TREES_A_JOB = 64;
 
 export interface LmdbEngineOptions {
   /** Directory of the environment; made when missing. */
@@ -337,12 +337,9 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   async #collectAll(): Promise<void> {
-    for (;;) {
-      const tree = this.#garbage.at(-1);
-      if (tree === undefined || this.#closing) return;
-      if (await this.#writer.collect(tree, GARBAGE_KEYS_A_TRANSACTION)) {
-        this.#garbage.splice(this.#garbage.indexOf(tree), 1);
-      }
+    while (this.#garbage.length > 0 && !this.#closing) {
+      const gone = await this.#writer.collect(this.#garbage.slice(-DEAD_TREES_A_JOB).reverse());
+      for (const tree of gone) this.#garbage.splice(this.#garbage.indexOf(tree), 1);
     }
   }
 }

@@ -43,12 +43,11 @@ export interface CommitMessage {
   readonly slicedOverMs?: number | undefined;
 }
 
-/** Deletes `limit` keys of a garbage tree, or more behind a large job, and its mark with the last of them. Always gentle. */
+/** Deletes some keys of garbage trees (dead-trees.ts). Always gentle. */
 export interface CollectMessage {
   readonly kind: "collect";
   readonly job: number;
-  readonly tree: number;
-  readonly limit: number;
+  readonly trees: readonly number[];
 }
 
 export interface CloseMessage {
@@ -61,7 +60,7 @@ export interface WriterReply {
   readonly job: number;
   /** How many keys each tree gained. */
   readonly deltas: ReadonlyMap<number, number>;
-  /** Of `collect`: whether the tree is empty now. */
-  readonly done: boolean;
+  /** Of `collect`: how many of the first trees are gone. */
+  readonly emptied: number;
   readonly error: string | undefined;
 }

@@ -19,6 +19,8 @@ const SLOW_WEIGHT_MAX = 32_768;
 const GROWTH = 17 / 16;
 /** From one slice to the next, up or down. */
 const CHANGE_MAX = 4;
+/** After so many slow commits of larger slices comes a small one, which tells whether their size is the reason. */
+const SLOW_COMMITS_A_PROBE = 4;
 /** After so long without a slice, the writes and the disk may be others. */
 const FORGOTTEN_MS = 10_000;
 
@@ -27,6 +29,7 @@ export class SliceSize {
   #weight = WEIGHT_FIRST;
   /** What a small commit takes lately; 0 until there was one. */
   #smallMs = 0;
+  #slowCommits = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -35,7 +38,7 @@ export class SliceSize {
 
   /** The most for the next slice. */
   get weight(): number {
-    return this.#weight;
+    return this.#isProbing ? WEIGHT_MIN : this.#weight;
   }
 
   /** From one slice to the next, where there is time. */
@@ -47,16 +50,29 @@ export class SliceSize {
     if (this.#clock.monotonicMs() - this.#lastMs < FORGOTTEN_MS) return;
     this.#weight = WEIGHT_FIRST;
     this.#smallMs = 0;
+    this.#slowCommits = 0;
   }
 
   onCommitted(weight: number, tookMs: number): void {
-    if (weight <= SMALL_WEIGHT_MAX || tookMs < this.#smallMs) this.#smallMs = (this.#smallMs + tookMs) / 2;
+    const [wasProbe, isSmall] = [this.#isProbing, weight <= SMALL_WEIGHT_MAX];
+    this.#lastMs = this.#clock.monotonicMs();
+    if (isSmall || tookMs < this.#smallMs) this.#smallMs = (this.#smallMs + tookMs) / 2;
+    if (isSmall) this.#slowCommits = 0;
+    else if (tookMs > COMMIT_MS) this.#slowCommits += 1;
+    if (wasProbe) this.#smallMs = Math.min(this.#smallMs, tookMs);
+    else this.#resize(weight, tookMs);
+  }
+
+  #resize(weight: number, tookMs: number): void {
     const change = Math.max(1 / CHANGE_MAX, Math.min(CHANGE_MAX, this.#wantedMs / tookMs));
     this.#weight =
       tookMs <= COMMIT_MS
         ? Math.min(WEIGHT_MAX, Math.max(this.#weight, weight * GROWTH))
         : Math.max(WEIGHT_MIN, Math.min(SLOW_WEIGHT_MAX, weight * change));
-    this.#lastMs = this.#clock.monotonicMs();
+  }
+
+  get #isProbing(): boolean {
+    return this.#slowCommits === SLOW_COMMITS_A_PROBE;
   }
 
   get #wantedMs(): number {

@@ -9,11 +9,12 @@ import { asBytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { groupId } from "../../core/ids.js";
 import type { RecordBlock } from "../../storage/overlay/records.js";
 import { type LmdbModule, type LmdbRange, type LmdbStore, loadLmdb, openStore } from "./binding.js";
+import { DeadTrees } from "./dead-trees.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
 import { passGate, passGateSlowly, waitersAt } from "./gate.js";
 import { GentleWork, restsAt } from "./gentle-work.js";
 import { JobWrites } from "./job-writes.js";
-import { addToCounts, garbageKey, groupKey, treeEnd, treeKey } from "./layout.js";
+import { addToCounts, garbageKey, groupKey } from "./layout.js";
 import {
   type BlocksMessage,
   type CollectMessage,
@@ -31,9 +32,7 @@ import { SlicedCommits } from "./sliced-commits.js";
 const EMPTY_DELTAS: ReadonlyMap<number, number> = new Map();
 /** To free a large value, LMDB looks at its first page. */
 const VALUE_PAGES = 1;
-/** Dead keys go faster than a checkpoint brings new ones, though they get the thread only between its jobs. */
-const DEAD_KEYS_A_WRITE = 2;
-const DEAD_KEYS_MAX = 65_536;
+const clock = { monotonicMs: () => performance.now() };
 
 class WriterThread {
   readonly #exact: ExactReads;
@@ -41,21 +40,21 @@ class WriterThread {
   readonly #waiters: Int32Array;
   readonly #file: DataFile;
   readonly #slices: SlicedCommits;
+  readonly #dead: DeadTrees;
   readonly #scope = newScope();
   /** By job and tree. */
   readonly #writes = new Map<number, Map<number, RecordBlock[]>>();
-  /** Of the last job, unless dead keys were deleted since. */
-  #lastWeight = 0;
 
   constructor(lmdb: LmdbModule, { path, mapBytes, cache, gate, progress }: WriterData) {
     this.#waiters = waitersAt(gate);
     this.#exact = new ExactReads(path, cache);
     this.#store = openStore(lmdb, path, scopedKeyEncoder(this.#scope), mapBytes);
     this.#file = new DataFile(path);
+    this.#dead = new DeadTrees({ store: this.#store, clock, keysIn: (range) => this.#keysIn(range) });
     this.#slices = new SlicedCommits({
       store: this.#store,
       file: this.#file,
-      clock: { monotonicMs: () => performance.now() },
+      clock,
       rests: restsAt(this.#waiters),
       onProgress: (share) => Atomics.store(progress, 0, share * PROGRESS_WHOLE),
     });
@@ -70,11 +69,11 @@ class WriterThread {
 
   commit(message: CommitMessage): WriterReply {
     const writes = this.#takeWrites(message);
-    this.#lastWeight = writes.weight;
+    this.#dead.noteJob(writes.weight);
     this.#exact.refresh();
     if (message.slicedOverMs !== undefined) this.#slices.run(writes, message.slicedOverMs);
     else this.#store.transactionSync(() => writes.writeNext(Number.POSITIVE_INFINITY));
-    return { job: message.job, deltas: writes.deltas, done: true, error: undefined };
+    return { job: message.job, deltas: writes.deltas, emptied: 0, error: undefined };
   }
 
   #takeWrites(message: CommitMessage): JobWrites {
@@ -103,26 +102,9 @@ class WriterThread {
     for (const tree of message.discarded) store.put(garbageKey(tree), EMPTY_BYTES);
   }
 
-  collect(message: CollectMessage): WriterReply {
-    const store = this.#store;
-    const limit = Math.max(
-      message.limit,
-      Math.min(DEAD_KEYS_MAX, Math.ceil(DEAD_KEYS_A_WRITE * this.#lastWeight)),
-    );
-    this.#lastWeight = 0;
-    const range = { start: treeKey(message.tree, ""), end: treeEnd(message.tree), limit };
-    const work = new GentleWork(this.#waiters);
-    const done = store.transactionSync(() => {
-      const keys = this.#keysIn(range);
-      for (const key of keys) {
-        store.remove(key);
-        work.step();
-      }
-      if (keys.length === limit) return false;
-      store.remove(garbageKey(message.tree));
-      return true;
-    });
-    return { job: message.job, deltas: EMPTY_DELTAS, done, error: undefined };
+  collect({ job, trees }: CollectMessage): WriterReply {
+    const emptied = this.#dead.collect(trees, new GentleWork(this.#waiters));
+    return { job, deltas: EMPTY_DELTAS, emptied, error: undefined };
   }
 
   #keysIn(range: LmdbRange): Key[] {
@@ -152,7 +134,7 @@ function serve(port: MessagePort, writer: WriterThread, { path, gate }: WriterDa
       endPrintedLine(error);
       failure = describeFailure(error, freeBytesAt(path));
     }
-    return { job, deltas: EMPTY_DELTAS, done: false, error: failure };
+    return { job, deltas: EMPTY_DELTAS, emptied: 0, error: failure };
   };
   const answer = (job: number, work: () => WriterReply): void =>
     passGate(gate, () => port.postMessage(run(job, work)));

@@ -121,11 +121,11 @@ export class Writer {
     return wanted.finally(hurry(waitersAt(this.#gate)));
   }
 
-  /** Sends a `CollectMessage`; resolves with whether it is empty now. */
-  async collect(tree: number, limit: number): Promise<boolean> {
+  /** Deletes some keys of these garbage trees; resolves with those that are gone. */
+  async collect(trees: readonly number[]): Promise<number[]> {
     const job = this.newJob();
-    const reply = await this.#request(job, { kind: "collect", job, tree, limit });
-    return reply.done;
+    const reply = await this.#request(job, { kind: "collect", job, trees });
+    return trees.slice(0, reply.emptied);
   }
 
   async close(): Promise<void> {

@@ -50,8 +50,9 @@ export class NewFile {
     if (await isThere(path)) throw existsAlready(path);
     const partPath = join(dirname(path), `.${basename(path)}.${randomBytes(4).toString("hex")}.part`);
     try {
-      const { type } = await statfs(dirname(path));
-      const unsyncedBytesMax = type === FUSE ? Number.POSITIVE_INFINITY : UNSYNCED_BYTES_MAX;
+      // Only a hint: `open` says what is wrong with the directory.
+      const fileSystem = await statfs(dirname(path)).catch(() => undefined);
+      const unsyncedBytesMax = fileSystem?.type === FUSE ? Number.POSITIVE_INFINITY : UNSYNCED_BYTES_MAX;
       return new NewFile(path, partPath, await open(partPath, "wx", MODE), unsyncedBytesMax);
     } catch (error) {
       throw failure(`cannot write ${path}: ${reasonOf(error)}`);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { listOf } from "../../../src/core/lists.js";
 import { COMPLETE_KEYS, loadLmdb, openStore } from "../../../src/platform/lmdb/binding.js";
@@ -15,7 +16,10 @@ const PIECE = "p".repeat(2_000);
 async function killBetweenSlices(cluster: Cluster): Promise<void> {
   const store = openStore(await loadLmdb(), join(cluster.node("n1").dataDir, "disk"), COMPLETE_KEYS);
   try {
-    await waitFor("a slice is on disk", () => {
+    await waitFor("a slice is on disk", async () => {
+      cluster.resume("n1");
+      await sleep(20);
+      cluster.pause("n1");
       store.resetReadTxn();
       return savedRootsOf(store) !== undefined;
     });

@@ -26,7 +26,7 @@ function startCommits(commitMs: (number: number) => number) {
         marked.push(...discarded);
         const deltas = new Map<number, number>();
         for (const tree of sent.splice(0)) deltas.set(tree, 1 + (deltas.get(tree) ?? 0));
-        return { job, deltas, done: true, error: undefined };
+        return { job, deltas, emptied: 0, error: undefined };
       },
     },
     { monotonicMs: () => nowMs },

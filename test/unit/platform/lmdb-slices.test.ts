@@ -156,7 +156,21 @@ test("slices shrink on a disk that takes few requests, also behind the schedule"
   write(80_000, "");
   disk.commitMs = (writes) => 2 + writes / 3;
   const slices = write(10_000, "", 100);
-  assert.ok(Math.max(...slices.slice(2)) <= 256 && slices.length < 60, slices.join());
+  assert.ok(Math.max(...slices.slice(2)) <= 256 && slices.length < 75, slices.join());
+});
+
+test("slices are small again soon after the disk has stalled", async (t) => {
+  const { write, disk } = await open(t);
+  disk.commitMs = (writes, at) => (at === 1 ? 1_000 : 2 + writes / 3);
+  const later = write(20_000, "").slice(12);
+  assert.ok(later.length > 0 && Math.max(...later) <= 256, later.join());
+});
+
+test("slices grow where an empty commit takes nearly all of a commit's time", async (t) => {
+  const { write, disk } = await open(t);
+  disk.commitMs = (writes) => 24 + writes / 100;
+  write(30_000, "");
+  assert.ok(disk.nowMs < 2_000, `${disk.nowMs} ms`);
 });
 
 for (const [which, isSlow] of [

@@ -89,6 +89,20 @@ test("a checkpoint that ends before the log hears of an installation keeps no en
   assert.equal(replica.group.core.lastIndex, 9);
 });
 
+test("the log is shortened behind a checkpoint also when the next has begun", async () => {
+  const replica = await new LoneReplica().start();
+  replica.append(1, START, entries(1, 5), 3);
+  await replica.pass();
+  await Promise.all([replica.engine.checkpoint(), replica.pass()]);
+  replica.append(1, { index: 5, term: 1 }, [], 5);
+  await replica.pass();
+  assert.equal(replica.group.capture().index, 5);
+  replica.group.onCheckpointed();
+  replica.append(1, { index: 5, term: 1 }, entries(6, 6), 5);
+  await replica.pass();
+  assert.equal(replica.durable.log.get(GROUP)?.snapshot.index, 3);
+});
+
 test("a crash between the installation and its record in the log leaves a replica that goes on", async () => {
   const replica = await new LoneReplica().start();
   replica.append(1, START, entries(1, 3), 3);
