@@ -53,17 +53,19 @@ for (const [when, hurry] of Object.entries(HURRIES)) {
   test(`a spread checkpoint hurries when ${when}, and reads are right meanwhile`, async (t) => {
     const opened = await open(t);
     const { slices, store, put, commits } = opened;
+    put(10, "old");
+    await opened.engine.checkpoint();
     put(KEYS, "new");
     const saved = slices.spread(SPREAD_MS);
     await waitFor("some slices are on disk", () => commits() > 8);
     assert.deepEqual([store.count("data"), [...store.range("data")].length], [KEYS, KEYS]);
-    assert.deepEqual([opened.isMarked(), store.durableIndex()], [true, 0]);
+    assert.deepEqual([opened.isMarked(), store.durableIndex()], [true, 1]);
     await Promise.all([
       hurry(opened),
       saved,
       waitFor("all is saved", () => !opened.isMarked(), { timeoutMs: SPREAD_MS / 2 }),
     ]);
-    assert.equal(store.durableIndex(), 1);
+    assert.equal(store.durableIndex(), 2);
   });
 }
 

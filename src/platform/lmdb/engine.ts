@@ -338,7 +338,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
 
   async #collectAll(): Promise<void> {
     while (this.#garbage.length > 0 && !this.#closing) {
-      const gone = await this.#writer.collect(this.#garbage.slice(-DEAD_TREES_A_JOB).reverse());
+      const gone = await this.#writer.collect(this.#garbage.slice(-DEAD_TREES_A_JOB).toReversed());
       for (const tree of gone) this.#garbage.splice(this.#garbage.indexOf(tree), 1);
     }
   }

@@ -109,7 +109,8 @@ for (const [what, text] of [
 test("a store whose mark is damaged is refused", async (t) => {
   const { store, path } = await openMarked(t);
   const [{ value: mark }] = store.getRange({ start: FORMAT_KEY, end: "0" });
-  mark[mark.length - 8] ^= 1;
+  // The count of entries, which LMDB would take as it is.
+  mark[mark.length - 24] ^= 1;
   store.transactionSync(() => void store.put(FORMAT_KEY, mark));
   await store.close();
   await assert.rejects(open(t, path), { code: "DATA_CORRUPT" });
