@@ -73,8 +73,7 @@ const valuesOf = (store: LmdbStore): string[] =>
   Array.from(store.getRange({ start: "0", end: "9" }), ({ value }) => value.latin1Slice());
 
 /** Leaves a store in which a job has failed after some commits. */
-async function openMarked(t: TestContext) {
-  const opened = await open(t);
+function leaveMarked(opened: Awaited<ReturnType<typeof open>>) {
   opened.disk.writesLeft = 900;
   assert.throws(() => opened.write(1_000, "v"), /the disk is gone/);
   return opened;
@@ -107,17 +106,21 @@ for (const [what, text] of [
 }
 
 test("a store whose mark is damaged is refused", async (t) => {
-  const { store, path } = await openMarked(t);
+  const opened = await open(t);
+  // Else the commit that damages it would overwrite the savepoint, too.
+  const held = opened.store.useReadTransaction();
+  const { store, path } = leaveMarked(opened);
   const [{ value: mark }] = store.getRange({ start: FORMAT_KEY, end: "0" });
   // The count of entries, which LMDB would take as it is.
   mark[mark.length - 24] ^= 1;
   store.transactionSync(() => void store.put(FORMAT_KEY, mark));
+  held.done();
   await store.close();
   await assert.rejects(open(t, path), { code: "DATA_CORRUPT" });
 });
 
 test("a marked store is refused while somebody else has it open, and undone afterwards", async (t) => {
-  const { store, path } = await openMarked(t);
+  const { store, path } = leaveMarked(await open(t));
   for (let i = 0; i < 3; i += 1) await assert.rejects(open(t, path), { code: "DATA_CORRUPT" });
   await store.close();
   assert.deepEqual(valuesOf((await open(t, path)).store), []);
