@@ -14,7 +14,7 @@ import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from 
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { itemByItem } from "./item-by-item.js";
-import { type ItemRow, rowReply, slicesOf } from "./item-replies.js";
+import { type ItemRow, rowReply } from "./item-replies.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
 import { checkItemCount, checkReplyBytes } from "./reply-size.js";
@@ -69,7 +69,9 @@ function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
 
 function popOne(list: TreeEdit, end: End): Slice {
   assert(list.before !== undefined, "there is a list to pop from");
-  const [taken] = slicesOf(list.before, atEnd(list.before, end, 1));
+  const walk = list.before.walk(end === "LEFT" ? 0 : list.tree.size - 1, 1, 1);
+  assert(walk.advance(), "a list has an element");
+  const taken = elementOf(walk);
   removeAtEnd(list, end, 1);
   return taken;
 }

@@ -1,6 +1,5 @@
 /** Doubles as Redis reads and writes them. Source: Redis 7.2, `object.c` (`getDoubleFromObject`), `util.c` (`d2string`). */
 import type { Bytes } from "../../core/bytes.js";
-import { parseInt64 } from "../../core/int64.js";
 import { parseLongDouble } from "./long-double.js";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
@@ -8,11 +7,39 @@ const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 const LEADING_SPACE = /^[ \t-\r]+/;
 const HAS_DIGIT = /^[^eE]*[1-9]/;
 
+const ZERO = 0x30;
+const NINE = 0x39;
+const POINT = 0x2e;
+const MINUS = 0x2d;
+/** The largest power of ten that is a double. */
+const SCALE_MAX = 1e22;
+
+/**
+ * Most scores are counts, times or prices. Where the digits and their scale are both exact, their quotient is rounded rightly
+ * (Clinger, "How to Read Floating Point Numbers Accurately", 1990). Undefined for all other texts.
+ */
+function parseShortDecimal(bytes: Bytes, start: number, end: number): number | undefined {
+  const first = bytes[start] === MINUS ? start + 1 : start;
+  let digits = 0;
+  // 0 before the point.
+  let scale = 0;
+  for (let i = first; i < end; i += 1) {
+    const byte = bytes[i];
+    if (byte >= ZERO && byte <= NINE) {
+      digits = digits * 10 + (byte - ZERO);
+      scale *= 10;
+    } else if (byte === POINT && scale === 0 && i > first) scale = 1;
+    else return undefined;
+  }
+  if (first >= end || digits > Number.MAX_SAFE_INTEGER || scale > SCALE_MAX) return undefined;
+  const value = digits / Math.max(scale, 1);
+  return first > start ? -value : value;
+}
+
 /** Undefined for what is no number, and for what is too large or too small for one. */
 export function parseDouble(bytes: Bytes, start: number, end: number): number | undefined {
-  // Most scores are counts or times.
-  const whole = parseInt64(bytes, start, end);
-  if (whole !== undefined) return Number(whole);
+  const short = parseShortDecimal(bytes, start, end);
+  if (short !== undefined) return short;
   const text = bytes.latin1Slice(start, end);
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === "-" ? -Infinity : Infinity;

@@ -47,7 +47,23 @@ interface AddOptions {
 
 const ADD_WORDS = ["NX", "XX", "GT", "LT", "CH", "INCR"] as const;
 
+const NO_OPTIONS: AddOptions = {
+  onlyNew: false,
+  onlyOld: false,
+  onlyGreater: false,
+  onlyLess: false,
+  countsChanges: false,
+  increments: false,
+  first: 2,
+};
+const INCREMENT: AddOptions = { ...NO_OPTIONS, increments: true };
+
 export function parseAddOptions(args: Args): AddOptions {
+  const isPlain = args.count % 2 === 0 && !ADD_WORDS.some((word) => isWord(args, 2, word));
+  return isPlain ? NO_OPTIONS : parseGivenOptions(args);
+}
+
+function parseGivenOptions(args: Args): AddOptions {
   const given = new Set<(typeof ADD_WORDS)[number]>();
   let first = 2;
   for (; first < args.count; first += 1) {
@@ -87,16 +103,6 @@ function scoreArg(args: Args, i: number): number {
 function checkAdd(args: Args): void {
   for (let i = parseAddOptions(args).first; i < args.count; i += 2) scoreArg(args, i);
 }
-
-const INCREMENT: AddOptions = {
-  onlyNew: false,
-  onlyOld: false,
-  onlyGreater: false,
-  onlyLess: false,
-  countsChanges: false,
-  increments: true,
-  first: 2,
-};
 
 function add(view: LastingView, args: Args, options: AddOptions): ItemEdit {
   const { onlyNew, onlyOld, onlyGreater, onlyLess, countsChanges, increments, first } = options;

@@ -38,3 +38,14 @@ test("digits alone are rounded once, however many they are", () => {
   }
   for (const text of ["1/", "1:"]) assert.equal(parse(text), undefined, text);
 });
+
+test("decimals are rounded once, wherever the point is and however many digits they have", () => {
+  for (let i = 1n; i < 500n; i += 1n) {
+    const digits = `${i ** (1n + (i % 9n))}`.padStart(30, "0");
+    for (let point = 0; point <= digits.length; point += 1) {
+      const text = `${i % 2n === 0n ? "-" : ""}${digits.slice(0, point)}.${digits.slice(point)}`;
+      assert.equal(parse(text), Number(text), text);
+    }
+  }
+  for (const text of ["-", "-.", "1.2.3", "1..", "--1", "1-"]) assert.equal(parse(text), undefined, text);
+});
