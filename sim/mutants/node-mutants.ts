@@ -106,8 +106,8 @@ const WRITES: readonly Mutant[] = [
     name: "reply-points-into-store",
     mistake: "A reply is remembered as a place in the engine's memory, which later writes change.",
     file: "src/node/partition/partition-machine.ts",
-    text: 'return reply === OK || typeof reply !== "object" ? reply : retainReply(reply);',
-    replacement: "return reply;",
+    text: "kept.retain(runCommand(spec, this.view, args, precomputed))",
+    replacement: "runCommand(spec, this.view, args, precomputed)",
     attack: ANY,
   },
   {

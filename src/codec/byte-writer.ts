@@ -7,9 +7,10 @@ import { allocOwnBytes, type Bytes, copyBytes, copyInto, utf8Length, writeKey } 
 export class ByteWriter {
   #bytes: Bytes;
   #length = 0;
+  readonly #alloc: typeof allocOwnBytes;
 
-  /** `alloc`: for its first memory. */
   constructor(initialBytes = 256, alloc = allocOwnBytes) {
+    this.#alloc = alloc;
     this.#bytes = alloc(initialBytes);
   }
 
@@ -111,7 +112,7 @@ export class ByteWriter {
   }
 
   #grow(neededBytes: number): void {
-    const larger = allocOwnBytes(Math.max(neededBytes, 2 * this.#bytes.length));
+    const larger = this.#alloc(Math.max(neededBytes, 2 * this.#bytes.length));
     this.#bytes.copy(larger, 0, 0, this.#length);
     this.#bytes = larger;
   }

@@ -1,9 +1,12 @@
-/** A node that is being written: it grows and shrinks in memory of its own. */
+/** A node that is being written: it grows and shrinks in memory that nothing else uses. */
 import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
 import { behindChild, behindItem, isLeaf, LEVEL_BYTES, type NodeBytes, type Shape } from "./node.js";
 
 /** Room that is made beyond what is needed, for what comes next. */
 const SLACK_BYTES = 256;
+
+/** Gives at least so much memory, with any content. */
+export type Allocate = (sizeBytes: number) => Bytes;
 
 export class EditNode implements NodeBytes {
   bytes: Bytes;
@@ -12,15 +15,21 @@ export class EditNode implements NodeBytes {
   #lastChild: number | undefined = undefined;
 
   /** With a copy of `bytes[start, end)` behind the level. */
-  constructor(level: number, bytes: Bytes, start: number, end: number, slackBytes = SLACK_BYTES) {
+  constructor(
+    level: number,
+    bytes: Bytes,
+    start: number,
+    end: number,
+    allocate: Allocate = allocUnsafeBytes,
+  ) {
     this.end = LEVEL_BYTES + end - start;
-    this.bytes = allocUnsafeBytes(this.end + slackBytes);
+    this.bytes = allocate(this.end + SLACK_BYTES);
     this.bytes[0] = level;
     copyInto(this.bytes, LEVEL_BYTES, bytes, start, end);
   }
 
-  static copyOf({ bytes, start, end }: NodeBytes): EditNode {
-    return new EditNode(bytes[start], bytes, start + LEVEL_BYTES, end);
+  static copyOf({ bytes, start, end }: NodeBytes, allocate?: Allocate): EditNode {
+    return new EditNode(bytes[start], bytes, start + LEVEL_BYTES, end, allocate);
   }
 
   get level(): number {

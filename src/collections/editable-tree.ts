@@ -7,9 +7,9 @@
  *
  * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
  */
-import { copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { atOnce, repeat, type Work } from "../core/work.js";
-import { EditNode } from "./edit-node.js";
+import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
 import {
   behindChild,
@@ -18,6 +18,7 @@ import {
   childBytes,
   countAt,
   countOf,
+  isEmpty,
   isLeaf,
   itemBytes,
   LEVEL_BYTES,
@@ -36,6 +37,8 @@ import { type PageReader, type Spot, Tree } from "./tree.js";
 
 /** Where pages are kept. */
 export interface Pages extends PageReader {
+  /** For the copies that are edited. With it they last until the command ends, and so do the root and what is read of them. */
+  readonly allocate?: Allocate;
   /** The number of a new page: never used again. */
   newPage(): number;
   /** As `read`, to be used before anything is written. */
@@ -97,7 +100,7 @@ export class EditableTree extends Tree {
     this.#pages = pages;
     const { bytes, start, end } = root;
     const isWhole = isLeaf(root) && end - start > PAGE_BYTES_MAX;
-    this.#top = isWhole ? EditNode.copyOf(EMPTY_ROOT) : EditNode.copyOf(root);
+    this.#top = isWhole ? EditNode.copyOf(EMPTY_ROOT) : EditNode.copyOf(root, pages.allocate);
     if (isWhole) this.append({ bytes, start: start + LEVEL_BYTES, end });
   }
 
@@ -127,7 +130,7 @@ export class EditableTree extends Tree {
 
   #copyOf(page: number): EditNode {
     const fetched = this.#fetch(page);
-    fetched.copy ??= EditNode.copyOf(fetched.stored);
+    fetched.copy ??= EditNode.copyOf(fetched.stored, this.#pages.allocate);
     return fetched.copy;
   }
 
@@ -216,7 +219,7 @@ export class EditableTree extends Tree {
       if (leaf.end > LEVEL_BYTES && leaf.end + end - start > APPENDED_BYTES_MAX) {
         this.#appendLeaf(leaf, separator);
         separator = this.#separatorOf(last, next.value);
-        leaf = new EditNode(0, EMPTY_BYTES, 0, 0, APPENDED_BYTES_MAX);
+        leaf = new EditNode(0, EMPTY_BYTES, 0, 0, () => allocUnsafeBytes(APPENDED_BYTES_MAX));
       }
       const at = leaf.end;
       leaf.splice(at, at, end - start);
@@ -286,7 +289,7 @@ export class EditableTree extends Tree {
     if (cut === undefined) return;
     const { bytes } = child;
     const separator = this.#separatorAt(child, cut);
-    const right = new EditNode(child.level, bytes, cut, child.end);
+    const right = new EditNode(child.level, bytes, cut, child.end, this.#pages.allocate);
     child.splice(cut, child.end, 0);
     setCountAt(parent.bytes, at, countOf(child, this.shape));
     this.#putChild(parent, behindChild(parent.bytes, at), right, separator);
@@ -362,13 +365,12 @@ export class EditableTree extends Tree {
   /** Takes levels away that lead to one node, or to none. */
   #lowerTop(): void {
     while (!isLeaf(this.#top)) {
-      const starts = this.#top.starts(this.shape);
-      if (starts.length > 1) return;
-      if (starts.length === 0) {
+      if (isEmpty(this.#top)) {
         this.#top = new EditNode(0, EMPTY_BYTES, 0, 0);
         return;
       }
-      const page = pageAt(this.#top.bytes, starts[0]);
+      if (behindChild(this.#top.bytes, LEVEL_BYTES) < this.#top.end) return;
+      const page = pageAt(this.#top.bytes, LEVEL_BYTES);
       this.#top = EditNode.copyOf(this.nodeOf(page));
       this.#drop(page);
     }
@@ -422,10 +424,11 @@ export class EditableTree extends Tree {
 
   /** Joins the child at `at` with the one before or behind it, when either is small. */
   #joinSmall(node: EditNode, at: number): void {
-    const starts = node.starts(this.shape);
-    const i = starts.indexOf(at);
-    if (i > 0 && this.#join(node, starts[i - 1], at)) return;
-    if (i + 1 < starts.length) this.#join(node, at, starts[i + 1]);
+    let before = at;
+    for (let child = LEVEL_BYTES; child < at; child = behindChild(node.bytes, child)) before = child;
+    if (before < at && this.#join(node, before, at)) return;
+    const behind = behindChild(node.bytes, at);
+    if (behind < node.end) this.#join(node, at, behind);
   }
 
   #join(node: EditNode, leftAt: number, rightAt: number): boolean {

@@ -68,6 +68,8 @@ export function hashFrom({ bytes, start, end }: Span): number {
 /** Puts the items of a leaf in order. */
 export function sortLeaf(leaf: EditNode, shape: Shape): void {
   const { bytes, end } = leaf;
+  // One item, which may be large.
+  if (behindItem(bytes, LEVEL_BYTES, shape) === end) return;
   const sorted = allocUnsafeBytes(end);
   let at = LEVEL_BYTES;
   for (const item of sortedItems({ bytes, start: LEVEL_BYTES, end }, shape)) {

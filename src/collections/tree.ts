@@ -33,7 +33,7 @@ import {
 
 /** Where the pages are. */
 export interface PageReader {
-  /** Stays as it is until the turn ends. */
+  /** Stays as it is until the turn ends, or the command of the log that reads it. */
   read(page: number): NodeBytes;
   /** For who loads pages ahead: these items are about to be read. */
   readonly expect?: ((range: ItemRange) => void) | undefined;
@@ -91,7 +91,7 @@ export class Tree {
     return this.#pages.read(page);
   }
 
-  /** A leaf that is walked over: it lasts until the turn ends, or it is changed. */
+  /** A leaf that is walked over: it lasts as long as one that is `read`, or until it is changed. */
   protected leafOf(page: number): NodeBytes {
     return this.#pages.read(page);
   }

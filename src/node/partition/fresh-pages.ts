@@ -2,9 +2,14 @@
  * The latest pages, held back while commands on one collection follow each other, as on a queue. Each replaces pages of the one
  * before: those never reach the store.
  *
- * Invariant: between two batches none is held back, so that checkpoints and snapshots have them all.
+ * Invariants:
+ * - Between two batches none is held back, so that checkpoints and snapshots have them all.
+ * - Between two commands only these pages refer to lent memory: the store copies, a reply is retained before its command ends,
+ *   and reads get copies.
  */
-import type { NodeBytes } from "../../collections/node.js";
+import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
+import { allocUnsafeBytes, type Bytes } from "../../core/bytes.js";
+import { LentMemory } from "./lent-memory.js";
 
 /** Enough for what one command makes in two high trees. */
 const PAGES_MAX = 16;
@@ -15,24 +20,53 @@ export class FreshPages {
   readonly #pages: number[] = [];
   readonly #nodes: NodeBytes[] = [];
   #isHolding = false;
+  #isInCommand = false;
+  #memory: LentMemory | undefined;
 
   constructor(store: (page: number, node: NodeBytes) => void) {
     this.#store = store;
   }
 
-  hold(): void {
-    this.#isHolding = true;
+  /** `isFollowed`: by one on the same key. */
+  beginCommand(isFollowed: boolean): void {
+    this.#isInCommand = true;
+    this.#isHolding ||= isFollowed;
   }
+
+  endCommand(isFollowed: boolean): void {
+    this.#isInCommand = false;
+    if (!isFollowed) this.release();
+    else if (this.#memory?.isScarce === true) this.#giveMemoryBack();
+  }
+
+  /** As `Pages` has it. */
+  readonly allocate = (sizeBytes: number): Bytes => {
+    if (!this.#isInCommand) return allocUnsafeBytes(sizeBytes);
+    this.#memory ??= LentMemory.borrow();
+    return this.#memory.allocate(sizeBytes);
+  };
 
   /** Stores what is held back, and from now on each page at once. */
   release(): void {
     this.#isHolding = false;
     while (this.#pages.length > 0) this.#storeOldest();
+    this.#giveMemoryBack();
+  }
+
+  /** Pages that are held back move out of it. */
+  #giveMemoryBack(): void {
+    const memory = this.#memory;
+    if (memory === undefined) return;
+    const nodes = this.#nodes;
+    for (let i = 0; i < nodes.length; i += 1) if (memory.has(nodes[i].bytes)) nodes[i] = copyOfSpan(nodes[i]);
+    memory.giveBack();
+    this.#memory = undefined;
   }
 
   get(page: number): NodeBytes | undefined {
     const at = this.#pages.indexOf(page);
-    return at < 0 ? undefined : this.#nodes[at];
+    if (at < 0) return undefined;
+    return this.#isInCommand ? this.#nodes[at] : copyOfSpan(this.#nodes[at]);
   }
 
   add(page: number, node: NodeBytes): void {

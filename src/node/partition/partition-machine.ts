@@ -18,7 +18,7 @@ import type { Configuration, Entry } from "../../codec/raft-types.js";
 import { isSameSpan } from "../../collections/node.js";
 import { decodeCommandFrom, findFirstArguments } from "../../commands/encoding.js";
 import { keyArguments } from "../../commands/key-positions.js";
-import { OK, type Reply } from "../../commands/reply.js";
+import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import { runCommand } from "../../commands/run.js";
 import { Args, type CommandSpec, type EventRecorder, type Run } from "../../commands/types.js";
@@ -41,7 +41,7 @@ import type { InnerPageRoom } from "./inner-pages.js";
 import { LEFT_OUT, LeavingOut, LOGGED_READ } from "./logged-read.js";
 import { type NodeCommandSpec, ONCE, PURGE } from "./node-commands.js";
 import { type Precomputation, precomputationOf } from "./precomputation.js";
-import { retainReply } from "./retain-reply.js";
+import { BatchReplies } from "./retain-reply.js";
 import { forgetReplies, Sessions } from "./sessions.js";
 import { checkSplit, Split } from "./split.js";
 import { SWEPT_A_PAGE } from "./store-pages.js";
@@ -348,6 +348,7 @@ export class PartitionMachine {
     const leavingOut = new LeavingOut();
     const spans = this.#spans;
     const { fresh } = this.view.pages;
+    const kept = new BatchReplies();
     const count = findFirstArguments(commandsOf(entry.data), spans);
     for (let i = 0; i < count; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) {
@@ -368,23 +369,27 @@ export class PartitionMachine {
       const writtenBytes = this.writtenBytes - writtenBefore;
       if (stopsAt(spec, replyBytes + writtenBytes, budgetBytes)) return "stopped";
       const isFollowed = i + 1 < count && hasKeyOfNext(entry.data, spans, i);
-      if (isFollowed) fresh.hold();
+      fresh.beginCommand(isFollowed);
       const reply =
         refusalOf(spec, replyBytes, writtenBytes, leavingOut) ??
-        this.#run(spec, args, i === 0 ? precomputed : undefined);
+        this.#run(spec, args, kept, i === 0 ? precomputed : undefined);
       if (spec === LOGGED_READ) leavingOut.onReply(args, reply);
-      if (!isFollowed) fresh.release();
+      fresh.endCommand(isFollowed);
       replyBytes += valueBytesOf(reply);
       replies.push(reply);
     }
     return "applied";
   }
 
-  #run(spec: CommandSpec | NodeCommandSpec, args: Args, precomputed: Run | undefined): Reply {
+  #run(
+    spec: CommandSpec | NodeCommandSpec,
+    args: Args,
+    kept: BatchReplies,
+    precomputed: Run | undefined,
+  ): Reply {
     if ("apply" in spec) return this.#runOwn(spec, args, precomputed);
-    const reply = runCommand(spec, this.view, args, precomputed);
     // A slice may lie in the engine's memory, which changes; the reply is remembered for longer.
-    return reply === OK || typeof reply !== "object" ? reply : retainReply(reply);
+    return kept.retain(runCommand(spec, this.view, args, precomputed));
   }
 
   #runOwn(spec: NodeCommandSpec, args: Args, precomputed: Run | undefined): Reply {

@@ -2,9 +2,18 @@
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { hasLongList } from "../../commands/long-lists.js";
 import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
-import { LongList, MapReply, PairsReply, type Reply, Slice, Status } from "../../commands/reply.js";
+import {
+  DoubleReply,
+  LongList,
+  MapReply,
+  OK,
+  PairsReply,
+  type Reply,
+  Slice,
+  Status,
+} from "../../commands/reply.js";
 import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
-import { allocUnsafeBytes, copyBytes } from "../../core/bytes.js";
+import { allocOwnBytes, allocUnsafeBytes, copyBytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
 /** What each item of a list takes in an encoded reply, beside its value: more is found room for. */
@@ -21,6 +30,39 @@ export function retainReply(reply: Reply): Reply {
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
   return decodeOwnReply(writer.toBytes());
+}
+
+/** From here on a value's own memory costs less than its copy. */
+const SHARED_BYTES_MAX = 16 * 1024;
+const SPARE_BYTES_MAX = 64 * 1024;
+const SPARE_TIMES = 3;
+
+/**
+ * Retains replies that are let go of together. Their values share blocks, since V8 takes microseconds for each piece of more than
+ * 64 bytes. Blocks grow with what has come: thousands of sessions may each keep one short reply.
+ */
+export class BatchReplies {
+  #block = EMPTY_BYTES;
+  #end = 0;
+  #copiedBytes = 0;
+
+  retain(reply: Reply): Reply {
+    if (reply === OK || typeof reply !== "object") return reply;
+    const isShared = reply instanceof Slice && reply.end - reply.start <= SHARED_BYTES_MAX;
+    return isShared ? this.#copy(reply) : retainReply(reply);
+  }
+
+  #copy({ bytes, start, end }: Slice): Slice {
+    const sizeBytes = end - start;
+    if (this.#end + sizeBytes > this.#block.length) {
+      this.#block = allocOwnBytes(sizeBytes + Math.min(SPARE_TIMES * this.#copiedBytes, SPARE_BYTES_MAX));
+      this.#end = 0;
+    }
+    copyInto(this.#block, this.#end, bytes, start, end);
+    this.#end += sizeBytes;
+    this.#copiedBytes += sizeBytes;
+    return new Slice(this.#block, this.#end - sizeBytes, this.#end);
+  }
 }
 
 /** As `retainReply`, for the replies to one read: an error in place of those that make them too large together. */
@@ -48,5 +90,6 @@ const isAlone = (reply: Reply): boolean =>
   typeof reply !== "object" ||
   reply === null ||
   reply instanceof Status ||
+  reply instanceof DoubleReply ||
   reply instanceof LongList ||
   reply instanceof MinikeyError;

@@ -42,6 +42,7 @@ export class StorePages implements Pages {
   writtenAtOnce = 0;
   /** While it holds pages back, the store lacks them. */
   readonly fresh = new FreshPages((page, node) => this.#put(page, node));
+  readonly allocate = this.fresh.allocate;
   readonly #store: GroupStore;
   readonly #inner: InnerPages;
   #readers = 0;

@@ -17,7 +17,7 @@
 
 import type { Configuration, Entry, EntryKind } from "../../../codec/raft-types.js";
 import { ENDKEY } from "../../../commands/listing/internal.js";
-import { OK, type Reply } from "../../../commands/reply.js";
+import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import { runCommand } from "../../../commands/run.js";
 import {
@@ -46,7 +46,6 @@ import type { Dot } from "../../../eventual/types.js";
 import type { VersionVector } from "../../../eventual/version-vector.js";
 import type { GroupStore } from "../../../ports/storage-engine.js";
 import type { RecoveredGroup, WriteAheadLog } from "../../../storage/log/types.js";
-import { retainReply } from "../../partition/retain-reply.js";
 import { PreloadWindow } from "../../preloading/preload-window.js";
 import { type Preloading } from "../../preloading/step-reads.js";
 import type { EventSink } from "../../protocol/event-sink.js";
@@ -240,12 +239,10 @@ export class EventualReplica implements CommandReplica, Intake {
     view.events = undefined;
     const { number } = view;
     if (number === before) return this.#answerUnwritten(reply, done);
-    // A slice may lie in the engine's memory, which changes.
-    const kept = reply === OK || typeof reply !== "object" ? reply : retainReply(reply);
-    this.#filling.add(log === undefined ? done : this.#notifyBefore(done, log), kept, number);
+    this.#filling.add(log === undefined ? done : this.#notifyBefore(done, log), reply, number);
     if (view.stagedBytes > BATCH_BYTES_MAX) this.#closeBatch();
     this.#host.wake(this);
-    return valueBytesOf(kept);
+    return valueBytesOf(reply);
   }
 
   /** The replica that takes a write publishes its keyspace events, once the write is on disk. Number 0: it was refused. */
@@ -461,7 +458,7 @@ export class EventualReplica implements CommandReplica, Intake {
       done(reply, 0);
       return 0;
     }
-    last.add(done, retainReply(reply), 0);
+    last.add(done, reply, 0);
     return valueBytesOf(reply);
   }
 

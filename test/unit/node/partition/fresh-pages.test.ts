@@ -65,7 +65,7 @@ test("replies and stored bytes are those of the same commands one by one, also w
     const [together, apart] = [await newPartition(), await newPartition()];
     if (isRead) for (const { machine } of [together, apart]) machine.view.pages.keep();
     const replies = commands.map((words) => apart.write(words).replies[0]);
-    assert.deepEqual(together.write(...commands).replies, replies);
+    assert.deepEqual(together.write(...commands).replies.map(plain), replies.map(plain));
     for (const { machine } of [together, apart]) machine.view.pages.sweep(10_000);
     assert.deepEqual(together.stored(), apart.stored());
   }
@@ -80,12 +80,47 @@ test("a read between two of them sees the pages that are held back, and keeps wh
     beforeCommand: () => void seen.push(machine.read(spec, args, 0)),
     leave: () => undefined,
   };
-  const commands = times(40, (i) => ["LPUSH", "queue", element(-1 - i)]);
+  const commands = times(200, (i) => ["LPUSH", "queue", element(-1 - i)]);
   machine.apply(commandEntry(2, batchOf({ session: 2, sequence: 1, commands })), places);
   assert.deepEqual(
     seen.map(plain),
-    times(40, (i) => element(0 - i)),
+    times(200, (i) => element(0 - i)),
   );
+});
+
+test("pages are edited in memory that is used again, whether or not commands on one key follow each other", async (t) => {
+  const { machine, write } = await newPartition();
+  const writes = t.mock.method(machine.view.pages, "write").mock;
+  const piecesUsed = (commands: readonly Words[]): number => {
+    writes.resetCalls();
+    write(...commands);
+    assert.ok(writes.callCount() >= 300, `${writes.callCount()} pages`);
+    return new Set(writes.calls.map(({ arguments: [, node] }) => node.bytes)).size;
+  };
+  assert.ok(piecesUsed(QUEUEING) <= 128);
+  assert.ok(piecesUsed(QUEUEING.flatMap((words) => [words, ["INCR", "other"]])) <= 8);
+  assert.ok(piecesUsed(times(300, (i) => ["HSET", "large", `${i % 4}`, element(i).repeat(100)])) <= 32);
+});
+
+test("elements of any size come out as they went in, also while another partition writes between the commands", async () => {
+  const [{ machine }, other] = [await newPartition(), await newPartition()];
+  const sizes = [64, 700, 1_900, 2_100, 15_000, 33_000, 64];
+  const elements = times(300, (i) => "".padEnd(sizes[i % sizes.length], element(i)));
+  const commands = [...elements.map((one) => ["LPUSH", "q", one]), ...elements.map(() => ["LPOP", "q"])];
+  const places: BatchPlaces = {
+    enter: () => true,
+    beforeCommand: (i) => void other.write(["LPUSH", "queue", element(i)]),
+    leave: () => undefined,
+  };
+  const { replies } = machine.apply(commandEntry(2, batchOf({ session: 2, sequence: 1, commands })), places);
+  assert.deepEqual(replies.slice(elements.length).map(plain), elements.toReversed());
+});
+
+test("memory that is asked for outside a command is nobody else's", async () => {
+  const { machine, write } = await newPartition();
+  const bytes = machine.view.pages.allocate(100).fill(7);
+  write(...QUEUEING);
+  assert.ok(bytes.every((byte) => byte === 7));
 });
 
 test("a batch that meets a lock among them leaves none held back", async () => {
@@ -101,7 +136,7 @@ test("a batch that meets a lock among them leaves none held back", async () => {
 test("a page that is held back is found by readers of an earlier root, and goes with all others", async () => {
   const store = await newStore();
   const pages = new StorePages(store);
-  pages.fresh.hold();
+  pages.fresh.beginCommand(true);
   pages.write(pages.newPage(), storedValue("page"));
   assert.equal(valueText(pages.find(pages.made)), "page");
   pages.clear();

@@ -1,25 +1,43 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OK, PairsReply, type Reply, SetReply, Slice } from "../../../../src/commands/reply.js";
-import { latin1ToBytes } from "../../../../src/core/bytes.js";
-import { newReadRetainer, retainReply } from "../../../../src/node/partition/retain-reply.js";
+import { DoubleReply, OK, PairsReply, type Reply, SetReply, Slice } from "../../../../src/commands/reply.js";
+import { allocBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
+import { BatchReplies, newReadRetainer, retainReply } from "../../../../src/node/partition/retain-reply.js";
 import { plain } from "../../../support/commands.js";
+import { valueText } from "../../../support/engine-model.js";
 
 test("a reply that is kept does not change with the memory that it was read from, however deep its values lie", () => {
   const memory = latin1ToBytes("value");
   const value = new Slice(memory, 0, memory.length);
   const replies: Reply[] = [value, [1, value], [OK, [[value]]], [null, new SetReply([value])]];
   const expected = replies.map((reply) => plain(reply));
-  const kept = replies.map(retainReply);
+  const batch = new BatchReplies();
+  const kept = [...replies.map(retainReply), ...replies.map((reply) => batch.retain(reply))];
   memory.fill(0);
   assert.deepEqual(
     kept.map((reply) => plain(reply)),
-    expected,
+    [...expected, ...expected],
   );
 });
 
+test("the replies of a batch share few pieces of memory, of at most four times their size", () => {
+  for (const count of [1, 2, 6, 200]) {
+    const batch = new BatchReplies();
+    const memory = allocBytes(310);
+    const texts = Array.from({ length: count }, (_, i) => "".padEnd(300, `${i},`));
+    const kept = texts.map(
+      (text) => batch.retain(new Slice(memory, 10, 10 + memory.latin1Write(text, 10))) as Slice,
+    );
+    memory.fill(0);
+    assert.deepEqual(kept.map(valueText), texts);
+    const pieces = [...new Set(kept.map(({ bytes }) => bytes.buffer))];
+    assert.ok(pieces.length <= 5, `${pieces.length} pieces`);
+    assert.ok(pieces.reduce((sum, { byteLength }) => sum + byteLength, 0) <= 4 * 300 * count);
+  }
+});
+
 test("a list without values is kept as it is", () => {
-  const reply = [1, OK, null, "text"];
+  const reply = [1, OK, null, "text", new DoubleReply(0.5)];
   assert.equal(retainReply(reply), reply);
 });
 
