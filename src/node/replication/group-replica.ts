@@ -110,7 +110,7 @@ export class GroupReplica {
   readonly #committed: ApplyQueue;
   /** What the latest checkpoint was asked to hold. */
   #checkpointed: SnapshotMeta | undefined;
-  /** What was durable when it began: a snapshot may begin one before the end of the last is told. */
+  /** What was durable when the latest checkpoint began. A snapshot may begin the next before `onCheckpointed` is called. */
   #checkpointedBefore: SnapshotMeta | undefined;
   #trimmedTo: LogIndex = logIndex(0);
   #nextRead = 1;

@@ -32,4 +32,6 @@ test("dead keys go a transaction at a time, and behind a job twice as many as it
   assert.deepEqual(collect([2, 3]), [0, 4_096]);
   dead.noteJob(50_000);
   assert.deepEqual(collect([2, 3]), [2, 13_616]);
+  dead.noteJob(1);
+  assert.deepEqual(collect([4, 5, 6]), [1, 0]);
 });
