@@ -1,13 +1,16 @@
-/** Which child of an inner node a key belongs to. */
+/** Which child of an inner node a key or a position belongs to. */
 
+import { assert } from "../core/assert.js";
 import { type Bytes, copyBytes } from "../core/bytes.js";
 import {
   behindChild,
   compareSpans,
   countAt,
+  KEYLESS_CHILD_BYTES,
   LEVEL_BYTES,
   type NodeBytes,
   pageAt,
+  type Shape,
   type Span,
   separatorAt,
 } from "./node.js";
@@ -73,6 +76,39 @@ export function childFor(node: NodeBytes, key: Span): Child {
     } else stride = stride === 1 ? 0 : 1;
   }
   return { at, before };
+}
+
+/** The one with the item at `position`, of the node's `size`. The children of a list are passed from the nearer end. */
+export function childAt(
+  { bytes, start, end }: NodeBytes,
+  shape: Shape,
+  position: number,
+  size: number,
+): Child {
+  assert(position >= 0 && position < size, "a node has the position that is asked for");
+  const isFromEnd = !shape.hasKeys && 2 * position > size;
+  let at = isFromEnd ? end : start + LEVEL_BYTES;
+  let before = isFromEnd ? size : 0;
+  if (isFromEnd) {
+    while (before > position) {
+      at -= KEYLESS_CHILD_BYTES;
+      before -= countAt(bytes, at);
+    }
+  } else {
+    for (let behind = countAt(bytes, at); behind <= position; behind += countAt(bytes, at)) {
+      before = behind;
+      at = behindChild(bytes, at);
+    }
+  }
+  return { at, before };
+}
+
+/** Where the child begins that ends at `at`. */
+export function childBefore({ bytes, start }: NodeBytes, shape: Shape, at: number): number {
+  if (!shape.hasKeys) return at - KEYLESS_CHILD_BYTES;
+  let before = start + LEVEL_BYTES;
+  for (let child = before; child < at; child = behindChild(bytes, child)) before = child;
+  return before;
 }
 
 /** The separator of the child behind that at `at`; undefined behind the last. */

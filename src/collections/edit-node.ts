@@ -1,5 +1,7 @@
 /** A node that is being written: it grows and shrinks in memory that nothing else uses. */
+
 import { allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
+import { childBefore } from "./children.js";
 import { behindChild, behindItem, isLeaf, LEVEL_BYTES, type NodeBytes, type Shape } from "./node.js";
 
 /** Room that is made beyond what is needed, for what comes next. */
@@ -52,13 +54,9 @@ export class EditNode implements NodeBytes {
   }
 
   /** Where the last child of an inner node begins. */
-  get lastChild(): number {
-    if (this.#lastChild !== undefined) return this.#lastChild;
-    const { bytes, end } = this;
-    let last = LEVEL_BYTES;
-    for (let at = last; at < end; at = behindChild(bytes, at)) last = at;
-    this.#lastChild = last;
-    return last;
+  lastChild(shape: Shape): number {
+    this.#lastChild ??= childBefore(this, shape, this.end);
+    return this.#lastChild;
   }
 
   /** Where its items, or children, begin. */

@@ -7,8 +7,10 @@
  *
  * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
  */
+
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import { atOnce, repeat, type Work } from "../core/work.js";
+import { childAt, childBefore } from "./children.js";
 import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
 import {
@@ -37,13 +39,15 @@ import { type PageReader, type Spot, Tree } from "./tree.js";
 
 /** Where pages are kept. */
 export interface Pages extends PageReader {
-  /** For the copies that are edited. With it they last until the command ends, and so do the root and what is read of them. */
+  /** Memory for the nodes that are edited, the root too. It may be used again when the command has ended. */
   readonly allocate?: Allocate;
   /** The number of a new page: never used again. */
   newPage(): number;
   /** As `read`, to be used before anything is written. */
   peek(page: number): NodeBytes;
-  /** The node's bytes stay as they are: they may be kept, and handed to readers. */
+  /** In bytes, where that takes less than to `peek`. */
+  sizeOf?(page: number): number;
+  /** The caller changes the node no more. It may be kept, and handed to readers, for as long as its memory lasts. */
   write(page: number, node: NodeBytes): void;
   drop(page: number): void;
   /** The page, and all below it: they may go one by one, later. `isLeaf`: if that is known. */
@@ -59,6 +63,8 @@ const SMALL_BYTES = 256;
 export const JOINED_BYTES_MAX = 768;
 /** Of a page that is made of many items at once: what comes between them later finds some room. */
 const APPENDED_BYTES_MAX = 896;
+
+const roomToAppend: Allocate = (sizeBytes) => allocUnsafeBytes(Math.max(sizeBytes, APPENDED_BYTES_MAX));
 
 /** For a position in a leaf: its end, which is found without counting. */
 const BEHIND_ALL = -1;
@@ -194,10 +200,11 @@ export class EditableTree extends Tree {
 
   /** Removes the items from `from` to before `to`. What lies between goes page by page, unread. */
   removeRange(from: number, to: number): void {
-    if (from >= to) return;
-    this.#removeBelow(this.#top, from, to);
+    const end = Math.min(to, this.size);
+    if (from >= end) return;
+    this.#removeBelow(this.#top, this.size, from, end);
     this.#lowerTop();
-    this.onChange();
+    this.onChange(from - end);
   }
 
   /** Adds items as they lie in leaves, behind all others in the order of the tree. */
@@ -219,7 +226,7 @@ export class EditableTree extends Tree {
       if (leaf.end > LEVEL_BYTES && leaf.end + end - start > APPENDED_BYTES_MAX) {
         this.#appendLeaf(leaf, separator);
         separator = this.#separatorOf(last, next.value);
-        leaf = new EditNode(0, EMPTY_BYTES, 0, 0, () => allocUnsafeBytes(APPENDED_BYTES_MAX));
+        leaf = new EditNode(0, EMPTY_BYTES, 0, 0, roomToAppend);
       }
       const at = leaf.end;
       leaf.splice(at, at, end - start);
@@ -266,7 +273,7 @@ export class EditableTree extends Tree {
       writeItem(node.bytes, at, shape, item.key, item.value);
       return;
     }
-    let at = edge === "last" ? node.lastChild : LEVEL_BYTES;
+    let at = edge === "last" ? node.lastChild(shape) : LEVEL_BYTES;
     let rest = edge === "last" ? countAt(node.bytes, at) : position;
     for (;;) {
       const count = countAt(node.bytes, at);
@@ -391,32 +398,30 @@ export class EditableTree extends Tree {
     for (const at of changed.starts(this.shape)) this.#dropBelow(pageAt(changed.bytes, at));
   }
 
-  #removeBelow(node: EditNode, from: number, to: number): void {
+  #removeBelow(node: EditNode, size: number, from: number, to: number): void {
     const { shape } = this;
     if (isLeaf(node)) {
       const start = node.offsetOf(from, shape);
       node.splice(start, node.offsetOf(to - from, shape, start), 0);
       return;
     }
-    let before = 0;
     let joinable = 0;
-    for (let at = LEVEL_BYTES; at < node.end && before < to; ) {
+    for (let { at, before } = childAt(node, shape, from, size); at < node.end && before < to; ) {
       const next = behindChild(node.bytes, at);
       const count = countAt(node.bytes, at);
       const first = Math.max(from - before, 0);
       const last = Math.min(to - before, count);
       before += count;
       if (last - first === count) {
-        this.#dropBelow(pageAt(node.bytes, at));
+        if (node.level === 1) this.#drop(pageAt(node.bytes, at));
+        else this.#dropBelow(pageAt(node.bytes, at));
         node.splice(at, next, 0);
         continue;
       }
-      if (first < last) {
-        const child = this.#own(node, at);
-        this.#removeBelow(child, first, last);
-        setCountAt(node.bytes, at, count - (last - first));
-        joinable = child.end <= JOINED_BYTES_MAX ? at : 0;
-      }
+      const child = this.#own(node, at);
+      this.#removeBelow(child, count, first, last);
+      setCountAt(node.bytes, at, count - (last - first));
+      joinable = child.end <= JOINED_BYTES_MAX ? at : 0;
       at = next;
     }
     if (joinable > 0) this.#joinSmall(node, joinable);
@@ -424,9 +429,7 @@ export class EditableTree extends Tree {
 
   /** Joins the child at `at` with the one before or behind it, when either is small. */
   #joinSmall(node: EditNode, at: number): void {
-    let before = at;
-    for (let child = LEVEL_BYTES; child < at; child = behindChild(node.bytes, child)) before = child;
-    if (before < at && this.#join(node, before, at)) return;
+    if (at > LEVEL_BYTES && this.#join(node, childBefore(node, this.shape, at), at)) return;
     const behind = behindChild(node.bytes, at);
     if (behind < node.end) this.#join(node, at, behind);
   }
@@ -450,6 +453,7 @@ export class EditableTree extends Tree {
   }
 
   #sizeOf(page: number): number {
+    if (this.#pages.sizeOf !== undefined && !this.#changed.has(page)) return this.#pages.sizeOf(page);
     const { start, end } = this.nodeOf(page);
     return end - start;
   }
@@ -493,7 +497,7 @@ export class EditableTree extends Tree {
       this.#putChild(node, node.end, leaf, separator);
       return;
     }
-    const at = node.lastChild;
+    const at = node.lastChild(this.shape);
     const child = this.#own(node, at);
     this.#appendBelow(child, leaf, separator);
     setCountAt(node.bytes, at, countOf(child, this.shape));

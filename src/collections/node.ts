@@ -34,6 +34,8 @@ export const LEVEL_BYTES = 1;
 const PAGE_BYTES = 6;
 const COUNT_BYTES = 4;
 const CHILD_HEAD_BYTES = PAGE_BYTES + COUNT_BYTES;
+/** In a tree without keys, whose separators are empty. */
+export const KEYLESS_CHILD_BYTES: number = CHILD_HEAD_BYTES + 1;
 
 /** Where the parts of what was read last lie. One that a reader keeps is written over by its next read. */
 export class Cursor {

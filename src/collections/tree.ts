@@ -9,10 +9,9 @@
  * read, shows the collection as it was, as long as its pages are kept.
  */
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES } from "../core/bytes.js";
-import { childFor, STRIDE, separatorBehind } from "./children.js";
+import { childAt, childFor, STRIDE, separatorBehind } from "./children.js";
 import { briefHashedKey, HASH_BYTES, HASHES, hashFrom, hashOf } from "./hashed-keys.js";
 import {
-  behindChild,
   behindItem,
   behindSize,
   behindSpan,
@@ -33,7 +32,7 @@ import {
 
 /** Where the pages are. */
 export interface PageReader {
-  /** Stays as it is until the turn ends, or the command of the log that reads it. */
+  /** Stays as it is until the turn ends; for a command of the log, until the command ends. */
   read(page: number): NodeBytes;
   /** For who loads pages ahead: these items are about to be read. */
   readonly expect?: ((range: ItemRange) => void) | undefined;
@@ -154,16 +153,11 @@ export class Tree {
   leafAt(position: number): { leaf: NodeBytes; before: number } {
     let node = this.root;
     let before = 0;
-    while (!isLeaf(node)) {
-      const { bytes } = node;
-      let at = node.start + LEVEL_BYTES;
-      for (;;) {
-        const count = countAt(bytes, at);
-        if (position < before + count) break;
-        before += count;
-        at = behindChild(bytes, at);
-      }
-      const page = pageAt(bytes, at);
+    for (let { size } = this; !isLeaf(node); ) {
+      const child = childAt(node, this.shape, position - before, size);
+      before += child.before;
+      size = countAt(node.bytes, child.at);
+      const page = pageAt(node.bytes, child.at);
       node = levelOf(node) === 1 ? this.leafOf(page) : this.nodeOf(page);
     }
     return { leaf: node, before };

@@ -21,18 +21,18 @@ const SCALE_MAX = 1e22;
 function parseShortDecimal(bytes: Bytes, start: number, end: number): number | undefined {
   const first = bytes[start] === MINUS ? start + 1 : start;
   let digits = 0;
-  // 0 before the point.
-  let scale = 0;
+  let scale = 1;
+  let isFraction = false;
   for (let i = first; i < end; i += 1) {
     const byte = bytes[i];
     if (byte >= ZERO && byte <= NINE) {
       digits = digits * 10 + (byte - ZERO);
-      scale *= 10;
-    } else if (byte === POINT && scale === 0 && i > first) scale = 1;
+      if (isFraction) scale *= 10;
+    } else if (byte === POINT && !isFraction && i > first) isFraction = true;
     else return undefined;
   }
   if (first >= end || digits > Number.MAX_SAFE_INTEGER || scale > SCALE_MAX) return undefined;
-  const value = digits / Math.max(scale, 1);
+  const value = digits / scale;
   return first > start ? -value : value;
 }
 

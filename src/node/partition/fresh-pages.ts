@@ -5,7 +5,7 @@
  * Invariants:
  * - Between two batches none is held back, so that checkpoints and snapshots have them all.
  * - Between two commands only these pages refer to lent memory: the store copies, a reply is retained before its command ends,
- *   and reads get copies.
+ *   and a page moves out before it is read.
  */
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { allocUnsafeBytes, type Bytes } from "../../core/bytes.js";
@@ -53,20 +53,22 @@ export class FreshPages {
     this.#giveMemoryBack();
   }
 
-  /** Pages that are held back move out of it. */
   #giveMemoryBack(): void {
-    const memory = this.#memory;
-    if (memory === undefined) return;
-    const nodes = this.#nodes;
-    for (let i = 0; i < nodes.length; i += 1) if (memory.has(nodes[i].bytes)) nodes[i] = copyOfSpan(nodes[i]);
-    memory.giveBack();
+    for (let i = 0; i < this.#nodes.length; i += 1) this.#lasting(i);
+    this.#memory?.giveBack();
     this.#memory = undefined;
   }
 
   get(page: number): NodeBytes | undefined {
     const at = this.#pages.indexOf(page);
     if (at < 0) return undefined;
-    return this.#isInCommand ? this.#nodes[at] : copyOfSpan(this.#nodes[at]);
+    return this.#isInCommand ? this.#nodes[at] : this.#lasting(at);
+  }
+
+  /** Moves a page out of lent memory. */
+  #lasting(at: number): NodeBytes {
+    if (this.#memory?.has(this.#nodes[at].bytes) === true) this.#nodes[at] = copyOfSpan(this.#nodes[at]);
+    return this.#nodes[at];
   }
 
   add(page: number, node: NodeBytes): void {

@@ -54,7 +54,10 @@ export interface NodeCommandSpec {
   readonly ignoresLocks: boolean;
   /** Throws `MinikeyError` for arguments that `apply` takes for granted to be otherwise. */
   readonly check?: (args: Args) => void;
-  /** What it throws as `MinikeyError` is its reply, and it has then changed nothing. `precomputed`: of a command inside. */
+  /**
+   * The reply has memory of its own. What it throws as `MinikeyError` is its reply, and it has then changed nothing.
+   * `precomputed`: of a command inside.
+   */
   apply(state: PartitionState, args: Args, precomputed?: Run): Reply;
 }
 

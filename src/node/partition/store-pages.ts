@@ -11,6 +11,7 @@
  * own affair. So is whether it stores the pages of the next entry ahead (precomputation.ts): nothing leads to those, and a replica
  * that finds some in a checkpoint or a snapshot removes them.
  */
+
 import { PAGE_BYTES_MAX, type Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { dropChildren } from "../../collections/record.js";
@@ -20,6 +21,7 @@ import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import { FreshPages } from "./fresh-pages.js";
 import { InnerPageRoom, InnerPages } from "./inner-pages.js";
 import { PageCopies } from "./page-copies.js";
+import { PageSizes } from "./page-sizes.js";
 
 const PAGE = "p";
 const DROPPED = "x";
@@ -45,6 +47,7 @@ export class StorePages implements Pages {
   readonly allocate = this.fresh.allocate;
   readonly #store: GroupStore;
   readonly #inner: InnerPages;
+  #sizes: PageSizes | undefined;
   #readers = 0;
   /**
    * Marks that are still to be removed. The store keeps the places of what was removed for a while, and would go through them
@@ -69,6 +72,7 @@ export class StorePages implements Pages {
   resumeAt(made: number): void {
     this.made = made;
     this.#mayHaveAhead = true;
+    this.#sizes = undefined;
     this.#inner.clear();
     this.#forgetMarks();
   }
@@ -115,6 +119,11 @@ export class StorePages implements Pages {
 
   peek(page: number): NodeBytes {
     return this.fresh.get(page) ?? this.#found(page, this.#store.peek("meta", keyOf(PAGE, page)));
+  }
+
+  sizeOf(page: number): number {
+    this.#sizes ??= new PageSizes((unknown) => this.peek(unknown));
+    return this.#sizes.of(page);
   }
 
   #found(page: number, node: NodeBytes | undefined): NodeBytes {

@@ -59,7 +59,7 @@ const NO_OPTIONS: AddOptions = {
 const INCREMENT: AddOptions = { ...NO_OPTIONS, increments: true };
 
 export function parseAddOptions(args: Args): AddOptions {
-  const isPlain = args.count % 2 === 0 && !ADD_WORDS.some((word) => isWord(args, 2, word));
+  const isPlain = args.count > 2 && args.count % 2 === 0 && !ADD_WORDS.some((word) => isWord(args, 2, word));
   return isPlain ? NO_OPTIONS : parseGivenOptions(args);
 }
 

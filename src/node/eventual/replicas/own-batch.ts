@@ -1,5 +1,4 @@
 /** Commands that are answered once a batch of a replica's own writes is on disk. */
-
 import type { Reply } from "../../../commands/reply.js";
 import type { MinikeyError } from "../../../core/errors.js";
 import { BatchReplies } from "../../partition/retain-reply.js";

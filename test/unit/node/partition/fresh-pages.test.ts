@@ -116,6 +116,37 @@ test("elements of any size come out as they went in, also while another partitio
   assert.deepEqual(replies.slice(elements.length).map(plain), elements.toReversed());
 });
 
+test("a page that is held back is copied once at most, however many reads come between two commands", async () => {
+  const pages = new StorePages(await newStore());
+  pages.fresh.beginCommand(true);
+  const [lent, large] = [100, 100_000].map((end) => ({ bytes: pages.allocate(end), start: 0, end }));
+  for (const node of [lent, large]) pages.write(pages.newPage(), node);
+  pages.fresh.endCommand(true);
+  assert.equal(pages.read(1), pages.read(1));
+  assert.ok(pages.read(1) !== lent && pages.read(2) === large);
+});
+
+test("pops read a neighbouring page once, and leave no marks for the leaves that they empty", async (t) => {
+  const { store, write } = await newPartition();
+  const [peeks, puts] = [t.mock.method(store, "peek").mock, t.mock.method(store, "put").mock];
+  write(...times(200, () => ["RPOP", "queue"]));
+  assert.ok(peeks.callCount() < 50, `${peeks.callCount()} reads`);
+  assert.equal(puts.callCount(), 0);
+});
+
+test("the size of a page is its own, also among many and after a snapshot has given its number to another", async () => {
+  const pages = new StorePages(await newStore());
+  for (const sizes of [times(600, (i) => 1 + i), times(600, (i) => 700 - i)]) {
+    pages.resumeAt(0);
+    for (const size of sizes) pages.write(pages.newPage(), storedValue("x".repeat(size)));
+    assert.equal(pages.sizeOf(600), sizes[599]);
+    assert.deepEqual(
+      times(600, (i) => pages.sizeOf(1 + i)),
+      sizes,
+    );
+  }
+});
+
 test("memory that is asked for outside a command is nobody else's", async () => {
   const { machine, write } = await newPartition();
   const bytes = machine.view.pages.allocate(100).fill(7);
