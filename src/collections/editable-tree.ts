@@ -5,7 +5,8 @@
  * Pages are about `PAGE_BYTES_MAX` at most, unless a single item is larger; a page that has become small joins a
  * neighbour. Where items are added at an end again and again, the pages behind that stay full.
  *
- * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers.
+ * Where pages are split and joined is a part of the log's format: transactions name pages by their numbers. So is
+ * the choice between `drop` and `dropTree`: only the first takes a page off what a transaction counts as written.
  */
 
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
@@ -45,7 +46,7 @@ export interface Pages extends PageReader {
   newPage(): number;
   /** As `read`, to be used before anything is written. */
   peek(page: number): NodeBytes;
-  /** In bytes, where that takes less than to `peek`. */
+  /** In bytes. Without this the page is read to find out. */
   sizeOf?(page: number): number;
   /** The caller changes the node no more. It may be kept, and handed to readers, for as long as its memory lasts. */
   write(page: number, node: NodeBytes): void;
@@ -413,8 +414,7 @@ export class EditableTree extends Tree {
       const last = Math.min(to - before, count);
       before += count;
       if (last - first === count) {
-        if (node.level === 1) this.#drop(pageAt(node.bytes, at));
-        else this.#dropBelow(pageAt(node.bytes, at));
+        this.#dropBelow(pageAt(node.bytes, at));
         node.splice(at, next, 0);
         continue;
       }

@@ -153,7 +153,8 @@ export class Tree {
   leafAt(position: number): { leaf: NodeBytes; before: number } {
     let node = this.root;
     let before = 0;
-    for (let { size } = this; !isLeaf(node); ) {
+    let { size } = this;
+    while (!isLeaf(node)) {
       const child = childAt(node, this.shape, position - before, size);
       before += child.before;
       size = countAt(node.bytes, child.at);

@@ -5,7 +5,7 @@
  * Invariants:
  * - Between two batches none is held back, so that checkpoints and snapshots have them all.
  * - Between two commands only these pages refer to lent memory: the store copies, a reply is retained before its command ends,
- *   and a page moves out before it is read.
+ *   and a read outside a command moves its page out.
  */
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { allocUnsafeBytes, type Bytes } from "../../core/bytes.js";
@@ -54,7 +54,7 @@ export class FreshPages {
   }
 
   #giveMemoryBack(): void {
-    for (let i = 0; i < this.#nodes.length; i += 1) this.#lasting(i);
+    for (let i = 0; i < this.#nodes.length; i += 1) this.#moveOut(i);
     this.#memory?.giveBack();
     this.#memory = undefined;
   }
@@ -62,11 +62,11 @@ export class FreshPages {
   get(page: number): NodeBytes | undefined {
     const at = this.#pages.indexOf(page);
     if (at < 0) return undefined;
-    return this.#isInCommand ? this.#nodes[at] : this.#lasting(at);
+    return this.#isInCommand ? this.#nodes[at] : this.#moveOut(at);
   }
 
-  /** Moves a page out of lent memory. */
-  #lasting(at: number): NodeBytes {
+  /** Of lent memory, if the page lies there. */
+  #moveOut(at: number): NodeBytes {
     if (this.#memory?.has(this.#nodes[at].bytes) === true) this.#nodes[at] = copyOfSpan(this.#nodes[at]);
     return this.#nodes[at];
   }

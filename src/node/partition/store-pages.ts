@@ -122,7 +122,7 @@ export class StorePages implements Pages {
   }
 
   sizeOf(page: number): number {
-    this.#sizes ??= new PageSizes((unknown) => this.peek(unknown));
+    this.#sizes ??= new PageSizes((asked) => this.peek(asked));
     return this.#sizes.of(page);
   }
 

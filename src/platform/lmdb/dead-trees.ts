@@ -10,7 +10,7 @@ import { garbageKey, treeEnd, treeKey } from "./layout.js";
 
 const KEYS_A_TRANSACTION = 4_096;
 /** A commit counts as so many at least: a dropped keyspace may have thousands of small trees. */
-const COMMIT_KEYS = 256;
+const COMMIT_KEYS_MIN = 256;
 const KEYS_A_WRITE = 2;
 /** No further transaction begins after so long: writes may wait for the next job. */
 const TURN_MS = 500;
@@ -41,7 +41,7 @@ export class DeadTrees {
     do {
       const keys = store.transactionSync(() => this.#deleteSome(trees[emptied], work));
       if (keys < KEYS_A_TRANSACTION) emptied += 1;
-      this.#keysOwed -= Math.max(keys, COMMIT_KEYS);
+      this.#keysOwed -= Math.max(keys, COMMIT_KEYS_MIN);
     } while (emptied < trees.length && this.#keysOwed > 0 && clock.monotonicMs() < endMs);
     this.#keysOwed = 0;
     return emptied;

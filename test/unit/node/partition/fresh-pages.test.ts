@@ -1,7 +1,9 @@
 /** Commands on one collection that follow each other in a batch store only the pages that are left in the end. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Reply, Slice } from "../../../../src/commands/reply.js";
+import { Bundle } from "../../../../src/commands/transactions/bundle.js";
 import type { BatchPlaces } from "../../../../src/node/partition/partition-machine.js";
 import { StorePages } from "../../../../src/node/partition/store-pages.js";
 import { storedValue, valueText } from "../../../support/engine-model.js";
@@ -126,12 +128,22 @@ test("a page that is held back is copied once at most, however many reads come b
   assert.ok(pages.read(1) !== lent && pages.read(2) === large);
 });
 
-test("pops read a neighbouring page once, and leave no marks for the leaves that they empty", async (t) => {
+test("pops read a neighbouring page once", async (t) => {
   const { store, write } = await newPartition();
-  const [peeks, puts] = [t.mock.method(store, "peek").mock, t.mock.method(store, "put").mock];
+  const peeks = t.mock.method(store, "peek").mock;
   write(...times(200, () => ["RPOP", "queue"]));
   assert.ok(peeks.callCount() < 50, `${peeks.callCount()} reads`);
-  assert.equal(puts.callCount(), 0);
+});
+
+test("what a transaction counts as written never changes: replicas of all versions stop a batch at the same command", async () => {
+  const { machine, write } = await newPartition();
+  write(["RPUSH", "q", ...times(3, (i) => element(i).repeat(100))]);
+  const { spec, args } = readOf("RPOPLPUSH", "q", "q");
+  const bundle = new Bundle();
+  for (let i = 0; i < 20; i += 1) bundle.add(spec, args);
+  const { writtenBytes } = machine;
+  write(bundle.words);
+  assert.equal(machine.writtenBytes - writtenBytes, 134_497);
 });
 
 test("the size of a page is its own, also among many and after a snapshot has given its number to another", async () => {
