@@ -28,6 +28,8 @@ const members = (count: number, from = 0): string[] => listOf(count, (i) => `mem
 const scored = (count: number): (string | number)[] => members(count).flatMap((name) => [any(1e6), name]);
 
 const ELEMENTS = members(1_000);
+const JOB = "j".repeat(300);
+const JOBS = listOf(1_000, () => JOB);
 
 async function exec(transaction: ChainableCommander): Promise<void> {
   for (const [error] of (await transaction.exec()) ?? []) if (error !== null) throw error;
@@ -73,6 +75,11 @@ const PATTERNS: readonly Pattern[] = [
     what: "`ZINCRBY` among 20,000 members",
     prepare: (client) => client.zadd("board", ...scored(20_000)),
     request: (client) => client.zincrby("board", any(100), `member${any(20_000)}`),
+  },
+  {
+    what: "`LPUSH` or `RPOP` on a queue of 50,000 jobs of 300 bytes",
+    prepare: (client) => Promise.all(listOf(50, () => client.lpush("queue", ...JOBS))),
+    request: (client) => (any(2) === 0 ? client.lpush("queue", JOB) : client.rpop("queue")),
   },
   {
     what: "`RPUSH` of 1,000 elements, then `LTRIM` to 10,000, 4 at once",
