@@ -9,7 +9,7 @@ import { countUpTo, TREE_ITEMS_A_STEP, visitAll, visitWhile, type Work } from ".
 import { ByteStrings } from "./byte-strings.js";
 import type { EditableTree } from "./editable-tree.js";
 import { nextAfter, type Span, spanOf } from "./node.js";
-import { compareIds, ID_BYTES, ID_MIN, largerId, type StreamId } from "./stream-id.js";
+import { compareIds, ID_BYTES, ID_MAX, ID_MIN, largerId, type StreamId } from "./stream-id.js";
 import {
   CONSUMER,
   type Consumer,
@@ -78,9 +78,18 @@ export class Stream<T extends Tree = Tree> {
   // --- What it remembers ---
 
   get facts(): StreamFacts {
-    const { value } = this.tree.seek(FACTS_KEY);
-    const facts = readFacts(value.bytes, value.start);
+    const facts = this.#storedFacts;
     return { ...facts, lastId: this.#lastIdBy(facts.lastId) };
+  }
+
+  /** Those of the facts that are known without a look at the last entry. */
+  get removals(): Pick<StreamFacts, "deletedId" | "gone"> {
+    return this.#storedFacts;
+  }
+
+  get #storedFacts(): StreamFacts {
+    const { value } = this.tree.seek(FACTS_KEY);
+    return readFacts(value.bytes, value.start);
   }
 
   get lastId(): StreamId {
@@ -140,16 +149,20 @@ export class Stream<T extends Tree = Tree> {
 
   /** How many entries have a larger id. */
   countAfter(id: StreamId): number {
+    return this.tree.size - this.#positionBehind(id);
+  }
+
+  #positionBehind(id: StreamId): number {
+    if (compareIds(id, ID_MAX) === 0) return this.tree.size;
     const { isFound, position } = this.tree.seek(entryKey(id));
-    return this.tree.size - position - (isFound ? 1 : 0);
+    return isFound ? position + 1 : position;
   }
 
   /** The entries from `first` to `last`, both included; backwards they begin with that of `last`. `wanted`: a hint, of how many. */
   *entries(first: StreamId, last: StreamId, direction: 1 | -1 = 1, wanted = 0): IterableIterator<Walk> {
     if (compareIds(first, last) > 0) return;
     const from = this.tree.seek(entryKey(first)).position;
-    const { isFound, position } = this.tree.seek(entryKey(last));
-    yield* this.#walk(from, isFound ? position + 1 : position, direction, wanted);
+    yield* this.#walk(from, this.#positionBehind(last), direction, wanted);
   }
 
   /** The same walk each time, at the next item. */
@@ -329,7 +342,7 @@ export class EditableStream extends Stream<EditableTree> {
   trim(count: number): void {
     if (count === 0) return;
     const { facts } = this;
-    const { from } = this.range(keyOf(ENTRY, []));
+    const from = this.tree.size - this.length;
     this.tree.removeRange(from, from + count);
     this.remember({ ...facts, gone: plus(facts.gone, count) });
   }
@@ -400,8 +413,14 @@ export class EditableStream extends Stream<EditableTree> {
     this.tree.put(ownedKey(number, pending.consumer, id), NO_SPAN);
   }
 
-  removePending({ number }: Group, id: StreamId, { consumer }: Pending): void {
-    this.tree.remove(pendingKey(number, id));
+  /** Returns whether it was pending. */
+  removePending({ number }: Group, id: StreamId): boolean {
+    const key = pendingKey(number, id);
+    const { isFound, value } = this.tree.seek(key);
+    if (!isFound) return false;
+    const { consumer } = readPending(value.bytes, value.start);
+    this.tree.remove(key);
     this.tree.remove(ownedKey(number, consumer, id));
+    return true;
   }
 }

@@ -82,7 +82,7 @@ class Claim {
     const old = this.#stream.pending(this.#group, id);
     const fields = this.#before.entry(id);
     if (fields === undefined) {
-      if (old !== undefined) this.#stream.removePending(this.#group, id, old);
+      if (old !== undefined) this.#stream.removePending(this.#group, id);
       return false;
     }
     if (!mayClaim(this.#terms, old, this.#nowMs)) return true;

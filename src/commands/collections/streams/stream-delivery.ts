@@ -58,9 +58,10 @@ export function* delivering(view: LastingView, delivery: Delivery, portion: Port
   const { nowMs } = view;
   const edit = new StreamEdit(view, key);
   const { before, stream } = edit;
-  const group = before?.group(groupName);
+  // From the stream that is edited, which keeps the pages at hand that it is about to change.
+  const group = stream.group(groupName);
   assert(before !== undefined && group !== undefined, "the group was there");
-  const known = before.consumer(group, consumerName);
+  const known = stream.consumer(group, consumerName);
   const consumer = known ?? stream.createConsumer(group, consumerName, nowMs);
   const reader = { before, stream, group, consumer, nowMs, portion };
   const isNew = isOfNewOnes(delivery);
@@ -80,7 +81,7 @@ function* readingNew(reader: Reader, { groupName, countMax, needsNoAck }: Delive
   const { before, stream, group, consumer, nowMs, portion } = reader;
   const first = nextId(group.lastId);
   if (first === undefined) return undefined;
-  const extent = new StreamExtent(before);
+  const extent = new StreamExtent(stream);
   const entries = new EntryReplies();
   const pending = { consumer: consumer.number, deliveredMs: nowMs, deliveries: 1 };
   let { lastId, entriesRead } = group;

@@ -7,23 +7,30 @@ import { compareIds, ID_MIN, type StreamId } from "../../../collections/stream-i
 import type { Group } from "../../../collections/stream-layout.js";
 import type { Int64 } from "../../../core/int64.js";
 
-/** A stream at one moment. */
+/** Of a stream whose entries stay as they are meanwhile. */
 export class StreamExtent {
   readonly length: number;
   /** Entries that were ever added. */
   readonly added: Int64;
   /** The smallest id that there is, when there are no entries. */
   readonly firstId: StreamId;
-  readonly lastId: StreamId;
   readonly deletedId: StreamId;
+  readonly #stream: Stream;
+  #lastId: StreamId | undefined;
 
   constructor(stream: Stream) {
-    const { lastId, deletedId, gone } = stream.facts;
+    const { deletedId, gone } = stream.removals;
     this.length = stream.length;
     this.added = plus(gone, this.length);
     this.firstId = stream.firstId ?? ID_MIN;
-    this.lastId = lastId;
     this.deletedId = deletedId;
+    this.#stream = stream;
+  }
+
+  /** A group that knows how many entries it has read never asks. */
+  get lastId(): StreamId {
+    this.#lastId ??= this.#stream.lastId;
+    return this.#lastId;
   }
 
   /** Whether one was deleted that has this id or a larger one, among those that are there. */

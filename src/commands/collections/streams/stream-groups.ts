@@ -213,11 +213,7 @@ function acknowledge(view: LastingView, args: Args): ItemEdit {
   const first = 3;
   const ids = idArgs(args, first);
   const edit = new StreamEdit(view, args.key(1));
-  const remove = (i: number): boolean => {
-    const pending = edit.stream.pending(group, ids[i - first]);
-    if (pending !== undefined) edit.stream.removePending(group, ids[i - first], pending);
-    return pending !== undefined;
-  };
+  const remove = (i: number): boolean => edit.stream.removePending(group, ids[i - first]);
   return { ...counting(edit, remove), first };
 }
 
