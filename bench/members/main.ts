@@ -5,8 +5,9 @@
  *
  * `--keys`: so many are loaded first. `--from`, `--nodes`: the fewest and the most nodes. `--rate`: requests a second.
  * `--rest`: seconds at rest before and after each step, to compare its p99 with. `--bare`: the same clients ask a bare
- * `node:http` server instead, which does nothing.
+ * `node:http` server instead, which does nothing. `--pace`: the cluster's `rebalance-pace`.
  */
+import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
@@ -30,6 +31,7 @@ const { values: flags } = parseArgs({
     clients: { type: "string", default: "1000" },
     rate: { type: "string", default: "1000" },
     rest: { type: "string", default: "10" },
+    pace: { type: "string", default: "gentle" },
     bare: { type: "boolean", default: false },
   },
 });
@@ -147,6 +149,10 @@ function dataMib({ dataDir }: ClusterNode): number {
 async function run(cluster: GrowingCluster): Promise<void> {
   const first = await cluster.add("n1");
   await cluster.waitReady(first);
+  assert.equal(
+    await (await cluster.connect(first)).call("CONFIG", "SET", "rebalance-pace", flags.pace),
+    "OK",
+  );
   const members = [first];
   const fewest = Number(flags.from);
   const addNode = async (): Promise<ClusterNode> => {

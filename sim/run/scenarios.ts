@@ -145,6 +145,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       workloads: ["replica-counts", "splits", "registers", "transactions", "repeats", "expiring"],
     },
   },
+  paces: {
+    about: "moves and splits of both kinds of keyspaces, whose pace changes meanwhile",
+    options: {
+      newcomers: 1,
+      durationMs: 4_000,
+      reads: "quorum",
+      faults: ["move", "drain", "crash", "stop", "lose-disk", "partition", "late"],
+      workloads: ["paces", "splits", "registers", "transactions", "eventual-splits", "eventual-counters"],
+    },
+  },
   single: { about: "one node alone", options: { nodes: 1 } },
   five: { about: "five nodes, five replicas", options: { nodes: 5, replicas: 5 } },
   transfers: {

@@ -28,6 +28,7 @@ import { Listings } from "./listings.js";
 import { Messages } from "./messages.js";
 import { Overlaps } from "./overlaps.js";
 import { OwnWrites } from "./own-writes.js";
+import { Paces } from "./paces.js";
 import { Pipelines } from "./pipelines.js";
 import { Publications } from "./publications.js";
 import { Queries } from "./queries.js";
@@ -128,4 +129,5 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
+  { name: "paces", isSpecial: true, make: () => new Paces() },
 ];

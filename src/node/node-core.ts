@@ -18,6 +18,7 @@ import { newClusterId } from "./cluster/formation/bootstrap-steps.js";
 import type { Identity } from "./cluster/identity.js";
 import { type ClusterMap, foundersIn } from "./cluster/map/cluster-map.js";
 import { hasLostDisks } from "./cluster/map/members.js";
+import { isRebalanceFast } from "./cluster/map/rebalance-pace.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import { MemoryLimit } from "./cluster/memory-limit.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
@@ -157,6 +158,7 @@ export class NodeCore {
       onDiskFailure: (error) => this.#parts.onFatal(error),
       replicasOf: (group) => this.reconciler.wantedOn(group).length,
       isLogWantedOnDisk: (group) => this.logTrimming.isWantedOnDisk(group),
+      isRebalanceFast: () => isRebalanceFast(this.reconciler.map),
       hasLostReplicas: () => hasLostDisks(this.reconciler.map),
     });
   }

@@ -89,3 +89,17 @@ test("partitions are split while clients write and a node dies, and nothing is l
     assert.equal(await client.call("GET", "count"), `${counted}`);
   });
 });
+
+test("CONFIG SET rebalance-pace holds for all nodes, and takes nothing but a pace", async () => {
+  await withCluster({ partitions: 2 }, async (cluster) => {
+    const connect = ["--connect", `127.0.0.1:${cluster.node("n1").respPort}`];
+    const set = async (pace: string) =>
+      await runMinikey(["shell", "-c", `CONFIG SET rebalance-pace ${pace}`, ...connect]);
+    const other = await cluster.resp("n2");
+    const shown = async () => ((await other.call("CONFIG", "GET", "rebalance-pace")) as string[])[1];
+    assert.match((await set("quick")).err, /must be one of the following: gentle, fast/);
+    assert.equal(await shown(), "gentle");
+    assert.equal((await set("FAST")).status, 0);
+    await waitFor("another node has it", async () => (await shown()) === "fast");
+  });
+});

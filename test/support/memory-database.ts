@@ -260,6 +260,8 @@ export class MemoryDatabase implements Database {
     drain: async (): Promise<void> => await hasNoMembers(),
     remove: async (): Promise<void> => await hasNoMembers(),
     holdFormats: async (): Promise<void> => await hasNoMembers(),
+    rebalancePace: "gentle" as const,
+    setRebalancePace: async (): Promise<void> => await hasNoMembers(),
     finishUpgrade: async (): Promise<void> => await hasNoMembers(),
   };
 

@@ -78,5 +78,5 @@ export class FollowedDocument implements SharedDocument {
 
 const textOf = ({ bytes, start, end }: DocumentEntry): string => bytes.utf8Slice(start, end);
 
-const notSeen = (): MinikeyError =>
+export const notSeen = (): MinikeyError =>
   new MinikeyError("OUTCOME_UNKNOWN", "the cluster has the change, but this node has not seen it in time");

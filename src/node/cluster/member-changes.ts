@@ -2,7 +2,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import { groupOf, META_GROUP, type NodeId, partitionId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
-import type { FormatsInfo } from "../protocol/database.js";
+import type { FormatsInfo, RebalancePace } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
 import type { Groups } from "../replication/groups.js";
 import { type LogVersions, MOVES } from "../replication/log-versions.js";
@@ -10,7 +10,9 @@ import type { ClusterView } from "./cluster-view.js";
 import { type ClusterMap, type Keyspace, memberReplica } from "./map/cluster-map.js";
 import { memberNamed, withDraining, withoutMember } from "./map/members.js";
 import { holdersIn } from "./map/moved-partitions.js";
+import { rebalancePaceOf, withRebalancePace } from "./map/rebalance-pace.js";
 import type { MapReconciler } from "./map-reconciler.js";
+import { changeAndSee } from "./seen-change.js";
 import { finishUpgrade, formatsInfo, holdFormats, upgradeFirst } from "./upgrade.js";
 
 export interface MemberChangesParts {
@@ -128,6 +130,15 @@ export class MemberChanges {
     return voters.map((voter) => nodes.find((node) => reconciler.replicaOn(node, group) === voter));
   }
 
+  get rebalancePace(): RebalancePace {
+    return rebalancePaceOf(this.#parts.reconciler.map);
+  }
+
+  async setRebalancePace(pace: RebalancePace): Promise<void> {
+    this.#requireJoined();
+    await changeAndSee(this.#parts, (map) => withRebalancePace(map, pace));
+  }
+
   async holdFormats(): Promise<void> {
     await holdFormats(this.#parts);
   }
@@ -141,9 +152,13 @@ export class MemberChanges {
     return formatsInfo(this.#parts);
   }
 
-  #requireMoves(lost?: NodeId): void {
-    // A change would wait for the cluster to form, for as long as that takes.
+  /** A change would wait for the cluster to form, for as long as that takes. */
+  #requireJoined(): void {
     if (this.#parts.reconciler.map.epoch === 0) throw notJoined();
+  }
+
+  #requireMoves(lost?: NodeId): void {
+    this.#requireJoined();
     requireMoves(this.#parts.versions, this.#parts.reconciler.map, "members", lost);
   }
 

@@ -11,6 +11,7 @@ import type { FormatsInfo } from "../protocol/database.js";
 import { LOG_VERSION, type LogVersions } from "../replication/log-versions.js";
 import type { ClusterMap } from "./map/cluster-map.js";
 import type { MapReconciler } from "./map-reconciler.js";
+import { changeAndSee } from "./seen-change.js";
 
 export interface UpgradeParts {
   readonly clock: Clock;
@@ -18,8 +19,6 @@ export interface UpgradeParts {
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
 }
 
-/** A node follows the map within moments. */
-const FOLLOW_MS = 2_500;
 /** More than `LogVersions` takes to know what all nodes run. */
 const SETTLE_MS = 7_500;
 const LOOK_AGAIN_MS = 5;
@@ -35,21 +34,18 @@ export function formatsInfo({ versions, reconciler }: Omit<UpgradeParts, "clock"
 
 /** Resolves when this node keeps to them: then no other writes anything new. Rejects with `MinikeyError`. */
 export async function holdFormats(parts: UpgradeParts): Promise<void> {
-  const { versions, reconciler } = parts;
   await untilSettled(parts);
-  const formatsMax = versions.inUse;
-  await reconciler.editor.update((map) => (map.formatsMax === undefined ? { ...map, formatsMax } : map));
-  await untilSeen(parts, true);
+  const formatsMax = parts.versions.inUse;
+  await changeAndSee(parts, (map) => (map.formatsMax === undefined ? { ...map, formatsMax } : map));
 }
 
 /** There is no way back from then on. Rejects with `MinikeyError`. */
 export async function finishUpgrade(parts: UpgradeParts): Promise<void> {
-  await parts.reconciler.editor.update((map) => {
+  await changeAndSee(parts, (map) => {
     if (map.formatsMax === undefined) return map;
     const { formatsMax: _, ...rest } = map;
     return rest;
   });
-  await untilSeen(parts, false);
 }
 
 /** What is written is less than this version knows as long as a node of an earlier one may be there. */
@@ -58,19 +54,6 @@ async function untilSettled({ clock, versions }: UpgradeParts): Promise<void> {
   while (!versions.isSettled) {
     if (clock.monotonicMs() > giveUpMs) {
       throw new MinikeyError("NOT_READY", "a node has yet to say which version it runs");
-    }
-    await pause(clock, LOOK_AGAIN_MS);
-  }
-}
-
-async function untilSeen({ clock, reconciler }: UpgradeParts, isHeld: boolean): Promise<void> {
-  const giveUpMs = clock.monotonicMs() + FOLLOW_MS;
-  while ((reconciler.map.formatsMax !== undefined) !== isHeld) {
-    if (clock.monotonicMs() > giveUpMs) {
-      throw new MinikeyError(
-        "OUTCOME_UNKNOWN",
-        "the cluster has the change, but this node has not seen it in time",
-      );
     }
     await pause(clock, LOOK_AGAIN_MS);
   }

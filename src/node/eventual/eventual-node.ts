@@ -16,6 +16,7 @@ import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { ClusterMap } from "../cluster/map/cluster-map.js";
 import { copyingIn } from "../cluster/map/eventual-splits.js";
 import { countedIn } from "../cluster/map/moved-partitions.js";
+import { isRebalanceFast } from "../cluster/map/rebalance-pace.js";
 import { splitsIn } from "../cluster/map/split-map.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
@@ -78,6 +79,7 @@ export class EventualNode {
       ...parts,
       epoch,
       membersOf: (group) => memberships.of(group),
+      isRebalanceFast: () => isRebalanceFast(parts.map()),
       limits: { ...LINK_LIMITS, calmWritesMax: parts.calmWritesMax ?? LINK_LIMITS.calmWritesMax },
       replica: (group) => {
         const replica = this.#current(group);

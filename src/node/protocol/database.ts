@@ -245,6 +245,10 @@ export interface SecretStatus {
   readonly missing: readonly NodeId[];
 }
 
+/** Of moves and splits: with rests, so that clients notice little, or without. */
+export const REBALANCE_PACES = ["gentle", "fast"] as const;
+export type RebalancePace = (typeof REBALANCE_PACES)[number];
+
 /** Changes of who belongs to the cluster. All reject with `MinikeyError`. */
 export interface MemberControl {
   /**
@@ -258,6 +262,9 @@ export interface MemberControl {
   holdFormats(): Promise<void>;
   /** They begin as soon as all nodes know them. */
   finishUpgrade(): Promise<void>;
+  readonly rebalancePace: RebalancePace;
+  /** For the cluster, and also for what is under way. */
+  setRebalancePace(pace: RebalancePace): Promise<void>;
 }
 
 /** What giving nodes up does to a keyspace: in how many of its partitions. */

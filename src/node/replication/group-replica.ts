@@ -61,6 +61,8 @@ export interface GroupHost {
   replicasOf(group: GroupId): number;
   /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
   hasLostReplicas(): boolean;
+  /** Whether the operator wants moves without rests. */
+  isRebalanceFast(): boolean;
   /** As `LogTrimming` has it. */
   isLogWantedOnDisk(group: GroupReplica): boolean;
   sendsSnapshotTo(memberNumber: number): boolean;
@@ -138,7 +140,7 @@ export class GroupReplica {
       store,
       logger: host.logger,
       monotonicMs: () => host.monotonicMs(),
-      isSpare: (member) => this.#isSpare(member),
+      isPaced: (member) => !host.isRebalanceFast() && this.#isSpare(member),
       isAnySentTo: (member) => host.sendsSnapshotTo(memberNumberOf(member)),
       awaitTurn: async (...turn) => await host.awaitSnapshotTurn(...turn),
       wake: () => host.wake(this),

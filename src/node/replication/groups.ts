@@ -49,6 +49,7 @@ export interface GroupEvents {
   replicasOf(group: GroupId): number;
   /** Whether the cluster has ever lost any: before that, a group that lacks replicas is growing. */
   hasLostReplicas(): boolean;
+  isRebalanceFast(): boolean;
   isLogWantedOnDisk(group: GroupReplica): boolean;
 }
 
@@ -293,6 +294,10 @@ export class Groups implements GroupHost {
 
   isLogWantedOnDisk(group: GroupReplica): boolean {
     return this.#events.isLogWantedOnDisk(group);
+  }
+
+  isRebalanceFast(): boolean {
+    return this.#events.isRebalanceFast();
   }
 
   hasLostReplicas(): boolean {

@@ -13,8 +13,8 @@ export interface SnapshotGroup {
   readonly store: GroupStore;
   readonly logger: Logger;
   monotonicMs(): number;
-  /** That member is to take the place of another, or to be one more: it makes up for none that was lost. */
-  isSpare(member: ReplicaId): boolean;
+  /** There is time for that member: it makes up for none that was lost, and the operator is in no hurry. */
+  isPaced(member: ReplicaId): boolean;
   /** Whether any group of this node counts that member's node among its `SnapshotSender.receivers`. */
   isAnySentTo(member: ReplicaId): boolean;
   /** As `SnapshotPace` has it. */

@@ -171,7 +171,7 @@ export class SnapshotSender {
     } else if (offsetBytes !== transfer.offsetBytes) {
       throw new Error(`chunk at ${offsetBytes} asked for, chunk at ${transfer.offsetBytes} sent last`);
     }
-    if (this.#group.isSpare(to)) {
+    if (this.#group.isPaced(to)) {
       const restTimes = Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
       transfer.sentMs = await this.#group.awaitTurn(transfer.chunk.length, restTimes, transfer.sentMs);
     }
@@ -190,9 +190,9 @@ export class SnapshotSender {
     if (transfer.done) this.#drop(to);
   }
 
-  /** The member makes up for none that was lost, and writes have not outrun it. */
+  /** The member's snapshot is paced, and writes have not outrun it. */
   #hasTime(to: ReplicaId): boolean {
-    return this.#group.isSpare(to) && !this.#outrun.has(to);
+    return this.#group.isPaced(to) && !this.#outrun.has(to);
   }
 
   #recordsMax(to: ReplicaId, { gentle, sentMs }: Transfer): number | undefined {

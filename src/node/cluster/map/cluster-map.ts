@@ -12,6 +12,7 @@ import { type KeyspaceId, keyspaceId, type NodeId, type ReplicaId, replicaOf } f
 import type { MemberKey } from "../../../ports/peer-trust.js";
 import { placeReplicas } from "../../../sharding/ring.js";
 import type { NodeCommandSpec } from "../../partition/node-commands.js";
+import type { RebalancePace } from "../../protocol/database.js";
 
 export interface Member {
   readonly id: NodeId;
@@ -117,6 +118,8 @@ export interface ClusterMap {
   readonly recovering?: readonly NodeId[];
   /** No formats above this log version are written (upgrade.ts); absent for no bound. */
   readonly formatsMax?: number;
+  /** Absent for `gentle`, which is also what earlier releases go by. */
+  readonly rebalancePace?: RebalancePace;
   /** How many members the cluster began with; absent as long as the first keyspace tells. */
   readonly founders?: number;
 }

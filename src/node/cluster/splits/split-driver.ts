@@ -31,6 +31,7 @@ import type { StorageLag } from "../../replication/checkpoints.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { Groups } from "../../replication/groups.js";
 import type { Keyspace } from "../map/cluster-map.js";
+import { isRebalanceFast } from "../map/rebalance-pace.js";
 import {
   type KeyspaceSplit,
   splitsIn,
@@ -181,7 +182,8 @@ export class SplitDriver {
         groups.wake(group);
       },
       isPressed: () => this.#host.storageLag() !== "none",
-      inTurn: async (isUrgent, step) => await this.#pace.inTurn(isUrgent, step),
+      inTurn: async (isUrgent, step) =>
+        await this.#pace.inTurn(isUrgent || isRebalanceFast(reconciler.map), step),
     };
   }
 

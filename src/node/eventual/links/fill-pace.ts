@@ -11,7 +11,7 @@ const ROUND_MS_MAX = SILENCE_MS / 3;
 export interface FillHost {
   nowMs(): number;
   after(delayMs: number, run: () => void): void;
-  /** A replica is missing by now: there is no time for rests. */
+  /** A replica is missing by now, or the operator is in a hurry: there is no time for rests. */
   isUrgent(): boolean;
 }
 

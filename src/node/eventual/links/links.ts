@@ -66,6 +66,8 @@ export interface LinksParts {
   membersOf(group: GroupId): Membership | undefined;
   /** Of the map that this comes from. */
   epoch(): number;
+  /** As that map says. */
+  isRebalanceFast(): boolean;
   /** Calls `run` once that map is on this node's disk. */
   whenMapIsRecorded(run: () => void): void;
   /** The node of a member, whatever disk it has. */
@@ -305,6 +307,10 @@ export class EventualLinks implements LinkHost, Copies {
 
   whenMapIsRecorded(run: () => void): void {
     this.#parts.whenMapIsRecorded(run);
+  }
+
+  isRebalanceFast(): boolean {
+    return this.#parts.isRebalanceFast();
   }
 
   mayAsk(): boolean {

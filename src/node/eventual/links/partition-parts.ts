@@ -95,6 +95,8 @@ export interface LinkHost {
   inBackground(links: Peers, step: Step): void;
   /** Calls `run` once the map that this node follows is on its disk. */
   whenMapIsRecorded(run: () => void): void;
+  /** Whether the operator wants moves without rests. */
+  isRebalanceFast(): boolean;
   /** Whether the node may begin, or answer, one more session. */
   mayAsk(): boolean;
   mayAnswer(): boolean;

@@ -133,10 +133,10 @@ export class PartitionTrees {
   /** Undefined for a comparison that goes as fast as it can. */
   #paceWith(partner: ReplicaId): FillPace | undefined {
     const { replica } = this.#peers;
-    const isUrgent = (): boolean => !this.#peers.isSpare(partner) && !this.#peers.isSpare(replica.self);
-    if (isUrgent()) return undefined;
+    const isRepair = (): boolean => !this.#peers.isSpare(partner) && !this.#peers.isSpare(replica.self);
+    if (isRepair()) return undefined;
     return new FillPace({
-      isUrgent,
+      isUrgent: () => isRepair() || this.#host.isRebalanceFast(),
       nowMs: () => this.#host.clock.monotonicMs(),
       after: (delayMs, run) => this.#host.whileOpen(replica, delayMs, run),
     });

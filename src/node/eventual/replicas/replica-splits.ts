@@ -19,6 +19,7 @@ import type { Logger } from "../../../ports/logger.js";
 import { partitionOfSlot } from "../../../sharding/partitions.js";
 import type { ClusterMap } from "../../cluster/map/cluster-map.js";
 import { heirsOn } from "../../cluster/map/eventual-splits.js";
+import { isRebalanceFast } from "../../cluster/map/rebalance-pace.js";
 import type { KeyspaceSplit } from "../../cluster/map/split-map.js";
 import { CopyPace } from "../../cluster/splits/copy-pace.js";
 import type { EventualReplica } from "./replica.js";
@@ -131,7 +132,8 @@ export class ReplicaSplits {
         await this.#host.recordMap();
         isRecorded = true;
       } else if (!copy.isCopied) {
-        const isTaken = await this.#pace.inTurn(copy.isUrgent, async () => await copy.step());
+        const isUrgent = copy.isUrgent || (this.#map !== undefined && isRebalanceFast(this.#map));
+        const isTaken = await this.#pace.inTurn(isUrgent, async () => await copy.step());
         if (!isTaken) await this.#after(CATCH_UP_MS);
       } else if (copy.source.isIdle) {
         await copy.handOver();

@@ -7,6 +7,7 @@ import {
   INVALID_CLASS,
   parseEventClasses,
 } from "../../../commands/events/event-classes.js";
+import { REBALANCE_PACES, type RebalancePace } from "../../../node/protocol/database.js";
 import { NUMBERS_ALWAYS } from "../../../node/protocol/select-number.js";
 import { KEEP_ALIVE_SECONDS } from "../../../platform/tcp-options.js";
 import type { LocalServices } from "./services.js";
@@ -198,6 +199,15 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   [
     "proto-max-bulk-len",
     chosen(memory(1_048_576, "9223372036854775807"), ({ valueBytesMax }) => `${valueBytesMax}`),
+  ],
+  // MinikeyDB's own.
+  [
+    "rebalance-pace",
+    {
+      ...chosen(oneOf(...REBALANCE_PACES), ({ database }) => database.members.rebalancePace),
+      setInCluster: async ({ database }, pace) =>
+        await database.members.setRebalancePace(pace as RebalancePace),
+    },
   ],
   ["replica-read-only", fixed(YES_OR_NO, "no", ANY_WRITE)],
   ["requirepass", fixed(TEXT, "", "passwords are set by ACL SETUSER default >PASSWORD")],

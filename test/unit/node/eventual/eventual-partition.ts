@@ -170,6 +170,7 @@ export class PartitionNode {
       },
       transport: this.#transport(),
       limits: { ...LINK_LIMITS, ...options.limits },
+      isRebalanceFast: () => false,
       replica: (group) => this.replicas.get(group),
       replicas: () => this.replicas.all(),
       membersOf: (group) => membershipOf(this.map, group),

@@ -85,6 +85,7 @@ export class LoneReplica {
       awaitSnapshotTurn: async () => await Promise.resolve(0),
       replicasOf: () => 3,
       isLogWantedOnDisk: () => false,
+      isRebalanceFast: () => false,
       hasLostReplicas: () => false,
       sendsSnapshotTo: () => false,
       sendMessage: (_, message) => this.sent.push(message),
