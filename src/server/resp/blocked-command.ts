@@ -49,8 +49,6 @@ export const BLOCKED_BYTES_MAX = 1024 * 1024;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** By then whoever leads the keys has heard of the client, which would have had its turn if there had been anything. */
 const SETTLED_MS = 1_000;
-/** A consumer that is called within this time needs no write to be known to its group. */
-const ANNOUNCE_AFTER_MS = 20;
 /** Every one of them is told to a leader. */
 const KEYS_MAX = 1_000;
 /** After so many turns for nothing, a client waits before it takes the next one. */
@@ -63,6 +61,8 @@ export const unblocked = (): MinikeyError =>
 
 const isNothing = (reply: Reply): boolean =>
   reply === null || (reply instanceof ProtocolReply && reply.resp2 === null);
+
+const hasTaken = (reply: Reply): boolean => !(reply instanceof MinikeyError || isNothing(reply));
 
 export class BlockedCommand {
   readonly #host: BlockedHost;
@@ -155,11 +155,20 @@ export class BlockedCommand {
     const consumerGroup = waits.consumerGroupOf?.(this.#args);
     const waitedFor = { type: waits.type, consumerGroup, count, keys: this.#keys };
     this.#wait = this.#host.database.waits.wait(context, waitedFor, (key) => this.#onTurn(key));
-    if (consumerGroup !== undefined)
-      this.#cancelAnnouncement = this.#host.clock.after(ANNOUNCE_AFTER_MS, () => this.#announce());
+    if (consumerGroup !== undefined) this.#announceSoon();
     // The data says why.
     if (this.#wait === undefined) this.#ask(this.#args);
     else this.#awaitTimeout(timeoutMs, timeoutMs < SETTLED_MS);
+  }
+
+  #announceSoon(): void {
+    const { clock, blockedClients } = this.#host;
+    const delayMs = blockedClients.served.announceAfterMs(
+      this.#client.context,
+      this.#args,
+      clock.monotonicMs(),
+    );
+    this.#cancelAnnouncement = clock.after(delayMs, () => this.#announce());
   }
 
   /**
@@ -308,6 +317,9 @@ export class BlockedCommand {
   }
 
   #finish(reply: Reply | undefined): void {
+    const { waits, context } = this.#client;
+    if (waits.announce !== undefined && reply !== undefined && hasTaken(reply))
+      this.#host.blockedClients.served.note(context, this.#args, this.#begunMs);
     this.#close("over");
     this.#client.answer(reply, this.#begunMs);
   }
@@ -324,7 +336,7 @@ export class BlockedCommand {
 
   #putBack(from: RequestContext, reply: Reply): void {
     const { waits } = this.#client;
-    if (reply instanceof MinikeyError || isNothing(reply) || waits.putBack === undefined) return;
+    if (!hasTaken(reply) || waits.putBack === undefined) return;
     this.#host.putBack(from, waits.putBack(this.#args, reply));
   }
 

@@ -159,6 +159,25 @@ test("a consumer that waits is known to its group in each of its streams", async
     assert.equal(await ask(cluster, leader, ["XGROUP", "CREATECONSUMER", key, "g", "c"]), 0);
 });
 
+for (const [name, when, reads] of [
+  ["c", "within a second", 0],
+  ["other", "at once", 1],
+] as const) {
+  test(`where 'c' has just got an entry, the connection's consumer '${name}' is announced ${when}`, async (t) => {
+    const { cluster, leader, run, consume, add, countReads } = await started(t);
+    await add(1);
+    const connection = await consume(leader, "c");
+    await run("XGROUP DELCONSUMER s g c");
+    const counted = countReads();
+    const words = `XREADGROUP GROUP g ${name} COUNT 1 BLOCK 0 STREAMS s >`.split(" ");
+    connection.send(words, Number.POSITIVE_INFINITY).catch(assert.ifError);
+    await pass(cluster, 200);
+    assert.equal(counted(), reads);
+    await pass(cluster, 600);
+    assert.equal(await ask(cluster, leader, ["XGROUP", "CREATECONSUMER", "s", "g", name]), 0);
+  });
+}
+
 test("a consumer that is called as it comes sends one command", async (t) => {
   const { leader, consume, add, expect, countReads } = await started(t);
   await add(1);
