@@ -98,6 +98,7 @@ test("CONFIG SET rebalance-pace holds for all nodes, and takes nothing but a pac
     const other = await cluster.resp("n2");
     const shown = async () => ((await other.call("CONFIG", "GET", "rebalance-pace")) as string[])[1];
     assert.match((await set("quick")).err, /must be one of the following: gentle, fast/);
+    assert.match((await set("fast notify-keyspace-events KEA")).err, /one at a time/);
     assert.equal(await shown(), "gentle");
     assert.equal((await set("FAST")).status, 0);
     await waitFor("another node has it", async () => (await shown()) === "fast");

@@ -3,6 +3,8 @@
 /** As `GET /cluster` has it. */
 export interface MovesView {
   readonly copies: readonly CopyView[];
+  /** Absent from earlier versions. */
+  readonly pace?: string;
   readonly secondsLeft: number | null;
 }
 
@@ -21,13 +23,14 @@ const mib = (bytes: number): string => `${Math.ceil(bytes / MIB).toLocaleString(
 
 /** A line for all of them, and one for each node that holds them up. */
 export function describeMoves(
-  { copies, secondsLeft }: MovesView,
+  { copies, pace, secondsLeft }: MovesView,
   describeSeconds: (seconds: number) => string,
 ): string[] {
   const leftBytes = copies.reduce((sum, { bytes, copiedBytes }) => sum + bytes - copiedBytes, 0);
   const parts = [
     `moving: ${copies.length} ${copies.length === 1 ? "replica" : "replicas"} to make, ${mib(leftBytes)} to copy`,
     ...(secondsLeft === null ? [] : [`about ${describeSeconds(secondsLeft)} left`]),
+    ...(pace === undefined ? [] : [`rebalance-pace ${pace}`]),
   ];
   const full = new Set(copies.filter(({ state }) => state === "no-room").map(({ to }) => to));
   return [

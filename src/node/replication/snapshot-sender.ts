@@ -41,7 +41,7 @@ interface Transfer {
   chunk: Bytes;
   offsetBytes: number;
   done: boolean;
-  /** When the chunk sent last left. */
+  /** When the chunk sent last left, if it was paced. */
   sentMs: number | undefined;
   readonly gentle: GentleChunks;
   /** When its member was last known to be there. */
@@ -174,7 +174,7 @@ export class SnapshotSender {
     if (this.#group.isPaced(to)) {
       const restTimes = Math.max(0, REST_TIMES - REST_TIMES_LESS * (this.#outrun.get(to) ?? 0));
       transfer.sentMs = await this.#group.awaitTurn(transfer.chunk.length, restTimes, transfer.sentMs);
-    }
+    } else transfer.sentMs = undefined;
     if (this.#isClosed) {
       // It may have been begun since.
       this.#drop(to);

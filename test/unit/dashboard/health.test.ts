@@ -115,7 +115,7 @@ describe("the cluster's health", () => {
       cluster({
         members: [member("n1"), member("n2"), member("n3", { draining: true, replicas: 1 }), member("n4")],
         partitions: [partition(0, "n1", { leaving: [nodeId("n3")] }), partition(1, "n2")],
-        moves: { copies: [{ ...copy, state: "copying" }], secondsLeft: 90 },
+        moves: { copies: [{ ...copy, state: "copying" }], pace: "gentle", secondsLeft: 90 },
       }),
     );
     assert.equal(state, "good");
@@ -130,7 +130,7 @@ describe("the cluster's health", () => {
 
   it("names a node whose disk holds a move up", () => {
     const { state, findings } = healthOf(
-      cluster({ moves: { copies: [{ ...copy, state: "no-room" }], secondsLeft: null } }),
+      cluster({ moves: { copies: [{ ...copy, state: "no-room" }], pace: "gentle", secondsLeft: null } }),
     );
     assert.equal(state, "warning");
     assert.equal(findings[0]?.text, "The disk of n4 has no room for a copy that it is to hold.");

@@ -66,11 +66,17 @@ test("a snapshot that is under way ends its rests, and does not begin anew", asy
   const offsets = () => chunks.calls.map(({ arguments: [{ offsetBytes }] }) => offsetBytes);
   cluster.startSoon(second);
   await until(cluster, "it is under way", () => offsets().some((offsetBytes) => offsetBytes > 100_000));
+  assert.ok(turns.callCount() > 0);
   await setPace(cluster, first, "fast");
+  assert.equal(first.node?.moves()?.pace, "fast");
   for (const mock of [turns, chunks]) mock.resetCalls();
   await untilJoined(cluster);
   assert.equal(turns.callCount(), 0);
-  assert.ok(offsets()[0] > 100_000 && offsets().length > 2, `chunks at ${offsets().join()}`);
+  const steps = offsets()
+    .slice(1)
+    .map((offsetBytes, i) => offsetBytes - offsets()[i]);
+  assert.ok(offsets()[0] > 100_000 && Math.min(...steps) >= 0, `chunks at ${offsets().join()}`);
+  assert.ok(Math.max(...steps) > 1_000_000, "chunks are full");
 });
 
 for (const pace of REBALANCE_PACES) {

@@ -27,7 +27,7 @@ export class StreamExtent {
     this.#stream = stream;
   }
 
-  /** A group that knows how many entries it has read never asks. */
+  /** Most deliveries do without it. */
   get lastId(): StreamId {
     this.#lastId ??= this.#stream.lastId;
     return this.#lastId;

@@ -118,7 +118,7 @@ export interface ClusterMap {
   readonly recovering?: readonly NodeId[];
   /** No formats above this log version are written (upgrade.ts); absent for no bound. */
   readonly formatsMax?: number;
-  /** Absent for `gentle`, which is also what earlier releases go by. */
+  /** `gentle` until it is set. Earlier releases keep it and ignore it. */
   readonly rebalancePace?: RebalancePace;
   /** How many members the cluster began with; absent as long as the first keyspace tells. */
   readonly founders?: number;

@@ -1,6 +1,6 @@
-/** How fast replicas have been copied since the present moves began, and so how long the rest will take. */
+/** How fast replicas have been copied since the present moves began or got another pace, and so how long the rest will take. */
 import type { Clock } from "../../../ports/clock.js";
-import type { CopyInfo } from "../../protocol/database.js";
+import type { CopyInfo, RebalancePace } from "../../protocol/database.js";
 
 /** What a move takes beside its data, in the time of so many bytes. */
 const MOVE_BYTES = 256 * 1024;
@@ -11,21 +11,24 @@ const KNOWN_AFTER_MS = 2_000;
 
 const nameOf = ({ keyspace, partition, to }: CopyInfo): string => `${keyspace} ${partition} ${to}`;
 const restOf = ({ bytes, copiedBytes }: CopyInfo): number => bytes - copiedBytes + MOVE_BYTES;
+const copiedOf = (copies: readonly CopyInfo[]): number =>
+  copies.reduce((sum, one) => sum + one.copiedBytes, 0);
 
 export class MovePace {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #underWay = new Map<string, CopyInfo>();
   #beganMs = 0;
   #busyAtMs = Number.NEGATIVE_INFINITY;
-  /** Of those that have ended. */
+  /** Of those that have ended, less what was copied at another pace. */
   #endedBytes = 0;
+  #pace: RebalancePace | undefined;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
   }
 
   /** From time to time. */
-  look(copies: readonly CopyInfo[]): void {
+  look(copies: readonly CopyInfo[], pace: RebalancePace): void {
     const nowMs = this.#clock.monotonicMs();
     const underWay = new Map(copies.map((copy) => [nameOf(copy), copy]));
     for (const [name, { bytes }] of this.#underWay)
@@ -33,7 +36,11 @@ export class MovePace {
     if (this.#underWay.size === 0 && nowMs - this.#busyAtMs > OVER_AFTER_MS) {
       this.#beganMs = nowMs;
       this.#endedBytes = 0;
+    } else if (pace !== this.#pace) {
+      this.#beganMs = nowMs;
+      this.#endedBytes = -copiedOf(copies);
     }
+    this.#pace = pace;
     this.#underWay = underWay;
     if (copies.length > 0) this.#busyAtMs = nowMs;
   }
@@ -41,12 +48,9 @@ export class MovePace {
   /** Undefined while it cannot be told. */
   secondsFor(copies: readonly CopyInfo[]): number | undefined {
     const spentMs = this.#clock.monotonicMs() - this.#beganMs;
-    const doneBytes = [...this.#underWay.values()].reduce(
-      (sum, one) => sum + one.copiedBytes,
-      this.#endedBytes,
-    );
+    const doneBytes = this.#endedBytes + copiedOf([...this.#underWay.values()]);
     const isHeldUp = copies.some(({ state }) => state === "no-room");
-    if (isHeldUp || spentMs < KNOWN_AFTER_MS || doneBytes === 0) return undefined;
+    if (isHeldUp || spentMs < KNOWN_AFTER_MS || doneBytes <= 0) return undefined;
     const restBytes = copies.reduce((sum, copy) => sum + restOf(copy), 0);
     return Math.ceil((restBytes / doneBytes) * (spentMs / 1_000));
   }

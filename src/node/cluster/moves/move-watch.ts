@@ -4,6 +4,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { CopyInfo, MovesInfo } from "../../protocol/database.js";
 import type { ClusterMap } from "../map/cluster-map.js";
+import { rebalancePaceOf } from "../map/rebalance-pace.js";
 import { isPublic } from "../map/split-map.js";
 import type { Sizes } from "../sizes.js";
 import { MovePace } from "./move-pace.js";
@@ -38,7 +39,7 @@ export class MoveWatch {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs - this.#lookedMs < LOOK_MS) return;
     this.#lookedMs = nowMs;
-    this.#pace.look(this.#underWay(map));
+    this.#pace.look(this.#underWay(map), rebalancePaceOf(map));
     for (const { to, state, bytes } of isPlanning ? this.#planned(map) : []) {
       const warnedMs = this.#warnedMs.get(to) ?? Number.NEGATIVE_INFINITY;
       if (state !== "no-room" || nowMs - warnedMs < WARN_AGAIN_MS) continue;
@@ -50,7 +51,8 @@ export class MoveWatch {
   /** Undefined when everything is in its place. */
   info(map: ClusterMap): MovesInfo | undefined {
     const copies = [...this.#underWay(map), ...this.#planned(map)];
-    return copies.length === 0 ? undefined : { copies, secondsLeft: this.#pace.secondsFor(copies) };
+    if (copies.length === 0) return undefined;
+    return { copies, pace: rebalancePaceOf(map), secondsLeft: this.#pace.secondsFor(copies) };
   }
 
   #underWay({ keyspaces }: ClusterMap): CopyInfo[] {

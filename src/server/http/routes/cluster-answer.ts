@@ -30,7 +30,8 @@ export function clusterAnswer(status: ClusterStatus, backups: BackupSchedule | u
   };
 }
 
-const movesAnswer = ({ copies, secondsLeft }: MovesInfo, numberOf: ReturnType<typeof numbersIn>) => ({
+const movesAnswer = ({ copies, pace, secondsLeft }: MovesInfo, numberOf: ReturnType<typeof numbersIn>) => ({
   copies: copies.map((copy) => ({ ...copy, keyspace: numberOf(copy.keyspace) })),
+  pace,
   secondsLeft: secondsLeft ?? null,
 });

@@ -128,6 +128,7 @@ const moves = {
         copiedBytes: integer,
       }),
     },
+    pace: { enum: ["gentle", "fast"], description: "As `CONFIG SET rebalance-pace` has set it" },
     secondsLeft: { type: ["integer", "null"], description: "At the pace so far; null while unknown" },
   }),
   description: "Replicas that nodes are to get; absent when all are in their places",

@@ -1,6 +1,6 @@
 /**
- * CONFIG: what clients and tools ask for, by Redis's names, answered as things are here. Options are those of the command
- * line, so `SET` takes what is so already, and refuses the rest with the reason. Source: Redis 7.0, `config.c`.
+ * CONFIG: what clients and tools ask for, by Redis's names, answered as things are here. Most are options of the command
+ * line: of these `SET` takes what is so already, and refuses the rest with the reason. Source: Redis 7.0, `config.c`.
  */
 import { syntaxError } from "../../../commands/errors.js";
 import { Glob, patternArg } from "../../../commands/glob/glob.js";
@@ -35,6 +35,8 @@ const get: LocalHandler = (services, _client, args) => {
 const notSet = (name: string, why: string): MinikeyError =>
   new MinikeyError("BAD_REQUEST", `CONFIG SET failed (possibly related to argument '${name}') - ${why}`);
 
+const isOfCluster = (name: string): boolean => CONFIG_PARAMETERS.get(name)?.setInCluster !== undefined;
+
 /** `CONFIG SET name value [name value …]`: all or none. */
 const set: LocalHandler = (services, client, args) => {
   if (args.count % 2 === 1) throw syntaxError();
@@ -49,18 +51,21 @@ const set: LocalHandler = (services, client, args) => {
     }
     return OK;
   };
-  const setInCluster = async (): Promise<void> => {
-    for (const [name, value] of values) await settings.get(name)?.parameter.setInCluster?.(services, value);
-  };
+  const [ofCluster, second] = [...values].filter(([name]) => isOfCluster(name));
+  if (ofCluster === undefined) return setOnNode();
+  // Each is a write of its own, and the second could be refused.
+  if (second !== undefined) throw notSet(second[0], "settings of the whole cluster are set one at a time");
+  const [name, value] = ofCluster;
+  const setInCluster = async () => await settings.get(name)?.parameter.setInCluster?.(services, value);
   // The cluster may refuse: then this node's own settings stay as they are.
-  return setsInCluster(args) ? client.awaitEarlier().then(setInCluster).then(setOnNode) : setOnNode();
+  return client.awaitEarlier().then(setInCluster).then(setOnNode);
 };
 
 /** Of any `CONFIG`: whether it changes what the cluster keeps. */
 export function setsInCluster(args: Args): boolean {
   if (!isWord(args, 1, "SET")) return false;
   for (let i = 2; i < args.count; i += 2) {
-    if (CONFIG_PARAMETERS.get(args.text(i).toLowerCase())?.setInCluster !== undefined) return true;
+    if (isOfCluster(args.text(i).toLowerCase())) return true;
   }
   return false;
 }
@@ -119,7 +124,7 @@ export const configCommand = container("CONFIG", {
   },
   SET: {
     arity: -4,
-    help: "<name> <value> [<name> <value> ...] -- Accepted for what is so already.",
+    help: "<name> <value> [<name> <value> ...] -- Set parameters; most take only the value that they have.",
     ...ADMIN,
     run: set,
   },

@@ -33,10 +33,15 @@ test("moves are shown with how far they are, the time left, and what holds them 
   const http: string = await listen(t, (_request, response) => {
     const partitions = [{ keyspace: 0, partition: 0, slots: [], leader: "n1", replicas: [] }];
     const lists = { members: [{ id: "n1", httpAddress: http }], keyspaces: [], partitions, replication: [] };
-    response.end(JSON.stringify({ nodeId: "n1", ...lists, moves: { copies, secondsLeft: 200 } }));
+    response.end(
+      JSON.stringify({ nodeId: "n1", ...lists, moves: { copies, pace: "fast", secondsLeft: 200 } }),
+    );
   });
   const lines = await printed(t, { http, verbose: true });
-  assert.equal(lines[1], "moving: 2 replicas to make, 160 MiB to copy · about 3m 20s left");
+  assert.equal(
+    lines[1],
+    "moving: 2 replicas to make, 160 MiB to copy · about 3m 20s left · rebalance-pace fast",
+  );
   assert.match(lines[2], /^n3: NO ROOM on its disk/);
   assert.match(lines.join("\n"), /n2 40 % of 100 MiB, n3 has no room/);
 });

@@ -27,11 +27,12 @@ test("/cluster shows the moves with their progress and the time left, and none o
     const moves = node.moves();
     return moves?.secondsLeft !== undefined && moves.copies.some(({ copiedBytes }) => copiedBytes > 0);
   });
-  const { copies, secondsLeft } = (await shown()) ?? assert.fail("no moves are shown");
+  const { copies, pace, secondsLeft } = (await shown()) ?? assert.fail("no moves are shown");
   const [{ to, state, bytes, copiedBytes }, ...later] = copies;
   assert.deepEqual([to, state], [second.id, "copying"]);
   assert(copiedBytes > 0 && copiedBytes <= bytes, `${copiedBytes} of ${bytes} bytes`);
   assert(later.length > 0 && later.every((copy) => copy.state === "waiting" && copy.copiedBytes === 0));
+  assert.equal(pace, "gentle");
   assert(secondsLeft !== null && secondsLeft > 0, `${secondsLeft} s left`);
 
   await until(cluster, "all has moved", () => cluster.isInPlace && node.moves() === undefined, 60_000);
