@@ -32,13 +32,16 @@ export class Paces implements SimWorkload {
   }
 
   async check({ cluster }: SimLoad): Promise<void> {
-    assert.deepEqual(this.#unexpected, []);
     const paces = () => cluster.nodes.flatMap(({ node }) => node?.members.rebalancePace ?? []);
-    // Again and again, as an earlier change may still be on its way.
-    for (let tries = 0; paces().includes("gentle"); tries += 1) {
-      assert(tries < TRIES_MAX, `nodes go by ${paces().join(", ")}`);
-      this.#set(cluster, "fast");
-      await cluster.world.run(BETWEEN_MS_MAX, () => !paces().includes("gentle"));
+    for (const pace of ["fast", "gentle", "fast"] as const) {
+      const isEverywhere = () => paces().every((each) => each === pace);
+      // Again and again, as an earlier change may still be on its way.
+      for (let tries = 0; !isEverywhere(); tries += 1) {
+        assert(tries < TRIES_MAX, `${pace} was set, and nodes go by ${paces().join(", ")}`);
+        this.#set(cluster, pace);
+        await cluster.world.run(BETWEEN_MS_MAX, isEverywhere);
+      }
     }
+    assert.deepEqual(this.#unexpected, []);
   }
 }

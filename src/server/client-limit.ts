@@ -40,11 +40,9 @@ export class ClientLimit {
     return this.#max;
   }
 
-  /** False when there are not descriptors for so many. Clients that are there already stay. */
-  trySet(max: number): boolean {
-    if (max > this.#possible) return false;
-    this.#max = max;
-    return true;
+  /** At most what is `possible`. Clients that are there already stay. */
+  set max(max: number) {
+    this.#max = Math.min(max, this.#possible);
   }
 
   get possible(): number {

@@ -85,6 +85,8 @@ test("clients that open more connections than there are files are refused, and t
   }
 
   await assert.rejects(client.call("CONFIG", "SET", "maxclients", "5000"), /not able to handle .* try with/);
+  await assert.rejects(client.call("CONFIG", "SET", "timeout", "500", "maxclients", "5000"), /not able/);
+  assert.deepEqual(await client.call("CONFIG", "GET", "timeout"), ["timeout", "0"], "all or none");
   assert.equal(await client.call("CONFIG", "SET", "maxclients", "1"), "OK");
   await assert.rejects(async () => {
     const next = await RespClient.connect(respPort);

@@ -3,15 +3,15 @@ import { pauseUntil } from "../../core/pause.js";
 import type { Clock } from "../../ports/clock.js";
 import { notSeen } from "./followed-document.js";
 import type { ClusterMap } from "./map/cluster-map.js";
-import type { MapReconciler } from "./map-reconciler.js";
+import type { MapEditor } from "./map-editor.js";
 
 /** A node follows the map within moments. */
 const FOLLOW_MS = 2_500;
 const LOOK_AGAIN_MS = 5;
 
 interface SeenChangeParts {
-  readonly clock: Clock;
-  readonly reconciler: Pick<MapReconciler, "map" | "editor">;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly reconciler: { readonly map: ClusterMap; readonly editor: Pick<MapEditor, "update"> };
 }
 
 /** As `MapEditor.update`. Resolves when this node follows that map or a later one, in which somebody may have undone it. */

@@ -134,7 +134,7 @@ export interface MovesInfo {
   /** Those that are being made first. */
   readonly copies: readonly CopyInfo[];
   readonly pace: RebalancePace;
-  /** For all of them, at the pace so far; undefined while that cannot be told. */
+  /** For all of them, at the speed so far; undefined while that cannot be told. */
   readonly secondsLeft: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
  * When a waiting consumer is announced to its group, which takes a write for each of its streams (docs/adr/0031). A worker repeats
- * the command that has just got it entries: its group knows it, and the next entry may well come before that is old news.
+ * the command that has just got it entries: its group knows it already, and a busy one is served again within a second.
  */
 import type { Args } from "../../commands/types.js";
 import { crc32c } from "../../core/crc32c.js";

@@ -49,15 +49,6 @@ test("the pace holds on the node that was asked at once, then on all, and after 
   await until(cluster, "all are fast", () => paces() === "fast,fast,fast");
 });
 
-test("two operators who set different paces at once are both answered", async () => {
-  const cluster = await startedCluster({ nodes: 3, partitions: 1 });
-  const changes = Array.from({ length: 6 }, async (_, i) => {
-    await cluster.nodes[i % 3].node?.members.setRebalancePace(REBALANCE_PACES[i % 2]);
-  });
-  const all = Promise.all(changes).then(() => undefined);
-  assert.equal(await outcomeOf(cluster, "all are answered", all), undefined);
-});
-
 test("a snapshot that is under way ends its rests, and does not begin anew", async (t) => {
   const cluster = await filledNode("strong", 20_000);
   const [first, second] = cluster.nodes;

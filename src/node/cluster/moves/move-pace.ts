@@ -21,7 +21,7 @@ export class MovePace {
   #busyAtMs = Number.NEGATIVE_INFINITY;
   /** Of those that have ended, less what was copied at another pace. */
   #endedBytes = 0;
-  #pace: RebalancePace | undefined;
+  #setting: RebalancePace | undefined;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
@@ -36,11 +36,12 @@ export class MovePace {
     if (this.#underWay.size === 0 && nowMs - this.#busyAtMs > OVER_AFTER_MS) {
       this.#beganMs = nowMs;
       this.#endedBytes = 0;
-    } else if (pace !== this.#pace) {
+    } else if (pace !== this.#setting || this.#endedBytes + copiedOf(copies) < 0) {
+      // Below zero, a copy from before the change has begun anew.
       this.#beganMs = nowMs;
       this.#endedBytes = -copiedOf(copies);
     }
-    this.#pace = pace;
+    this.#setting = pace;
     this.#underWay = underWay;
     if (copies.length > 0) this.#busyAtMs = nowMs;
   }

@@ -129,7 +129,7 @@ const moves = {
       }),
     },
     pace: { enum: ["gentle", "fast"], description: "As `CONFIG SET rebalance-pace` has set it" },
-    secondsLeft: { type: ["integer", "null"], description: "At the pace so far; null while unknown" },
+    secondsLeft: { type: ["integer", "null"], description: "At the speed so far; null while unknown" },
   }),
   description: "Replicas that nodes are to get; absent when all are in their places",
 };

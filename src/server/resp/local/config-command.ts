@@ -45,10 +45,7 @@ const set: LocalHandler = (services, client, args) => {
     [...settings].map(([name, setting]) => [name, checkSetting(services, name, setting)]),
   );
   const setOnNode = (): Reply => {
-    for (const [name, value] of values) {
-      const problem = settings.get(name)?.parameter.set?.(services, value);
-      if (problem !== undefined) throw notSet(name, problem);
-    }
+    for (const [name, value] of values) settings.get(name)?.parameter.set?.(services, value);
     return OK;
   };
   const [ofCluster, second] = [...values].filter(([name]) => isOfCluster(name));
@@ -100,6 +97,8 @@ function checkSetting(services: LocalServices, name: string, { parameter, text }
   if (wanted.value !== value && (parameter.set ?? parameter.setInCluster) === undefined) {
     throw notSet(name, `it is always '${value}' here: ${parameter.why}`);
   }
+  const problem = parameter.problemWith?.(services, wanted.value);
+  if (problem !== undefined) throw notSet(name, problem);
   return wanted.value;
 }
 

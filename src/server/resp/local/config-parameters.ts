@@ -24,8 +24,10 @@ export interface Parameter {
   readonly value: (services: LocalServices) => string;
   /** Completes "it is always … here:". */
   readonly why: string;
-  /** Changes it, or returns why it cannot be; left out where nothing can. */
-  readonly set?: (services: LocalServices, value: string) => string | undefined;
+  /** Why this node cannot take a value that its `kind` allows. */
+  readonly problemWith?: (services: LocalServices, value: string) => string | undefined;
+  /** Left out where nothing can change it. It cannot fail: others may have been set before it. */
+  readonly set?: (services: LocalServices, value: string) => void;
   /** In place of `set`, for what the cluster keeps. Rejects with `MinikeyError`. */
   readonly setInCluster?: (services: LocalServices, value: string) => Promise<void>;
   /** Redis sets it at the start alone. */
@@ -130,10 +132,7 @@ const settable = (
   kind,
   value: (services) => `${value(services)}`,
   why: AT_START,
-  set: (services, text) => {
-    set(services, Number(text));
-    return undefined;
-  },
+  set: (services, text) => set(services, Number(text)),
   isImmutable: false,
 });
 
@@ -180,7 +179,10 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
     {
       ...chosen(integer(1, 2 ** 32 - 1), ({ clientLimit }) => `${clientLimit.max}`),
       set: ({ clientLimit }, value) => {
-        if (clientLimit.trySet(Number(value))) return undefined;
+        clientLimit.max = Number(value);
+      },
+      problemWith: ({ clientLimit }, value) => {
+        if (Number(value) <= clientLimit.possible) return undefined;
         const possible = `try with ${clientLimit.possible}`;
         return `The operating system is not able to handle the specified number of clients, ${possible}`;
       },
@@ -244,7 +246,6 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
       ...chosen(integer(0, INT32_MAX), ({ settings }) => `${settings.idleSecondsMax}`),
       set: ({ settings }, value) => {
         settings.idleSecondsMax = Number(value);
-        return undefined;
       },
     },
   ],

@@ -21,4 +21,6 @@ test("the time left goes by what was copied since the pace was changed", () => {
   assert.equal(secondsLeft(100, 100, "gentle"), 901);
   assert.equal(secondsLeft(100, 100, "fast"), undefined);
   assert.equal(secondsLeft(110, 200, "fast"), 81);
+  assert.equal(secondsLeft(120, 0, "fast"), undefined, "the copy begins anew");
+  assert.equal(secondsLeft(130, 100, "fast"), 91);
 });
