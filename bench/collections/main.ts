@@ -9,11 +9,13 @@ import { describeMachine, markdownTable, type Row } from "../compare/report.js";
 import { compareMemory } from "./memory.js";
 import { compareRates } from "./rates.js";
 import { compareSizes } from "./sizes.js";
+import { compareWorkers } from "./workers.js";
 
 const USAGE = `npm run bench -- collections [flags]
   --only NAME,…   of: rates (requests a second beside redis-server),
                   sizes (the cost at 1,000,000 elements over that at 1,000; PING during DEL),
-                  memory (of a small hash beside redis-server)
+                  memory (of a small hash beside redis-server),
+                  workers (jobs a second of clients that wait for one key or several)
   --scale X       of the time of each rate, and of the numbers of elements and hashes; default 1`;
 
 function print(table: string, isKept: boolean): void {
@@ -32,9 +34,9 @@ async function main(): Promise<void> {
     options: { only: { type: "string" }, scale: { type: "string", default: "1" }, help: { type: "boolean" } },
   });
   if (values.help === true) return console.log(USAGE);
-  const parts = readParts(values.only, ["rates", "sizes", "memory"]);
+  const parts = readParts(values.only, ["rates", "sizes", "memory", "workers"]);
   const scale = readPositive("scale", values.scale);
-  for (const program of parts.has("rates") || parts.has("memory")
+  for (const program of [...parts].some((part) => part !== "sizes")
     ? ["redis-server", "redis-benchmark"]
     : []) {
     if ((await versionOf(program, ["--version"])) === undefined) {
@@ -48,6 +50,7 @@ async function main(): Promise<void> {
   }
   if (parts.has("sizes")) printRows(await compareSizes(scale));
   if (parts.has("memory")) printRows(await compareMemory(scale));
+  if (parts.has("workers")) console.log(`\n${await compareWorkers(scale)}`);
 }
 
 await main();
