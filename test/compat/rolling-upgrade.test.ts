@@ -106,6 +106,7 @@ async function untilServed(cluster: Cluster, number: number): Promise<void> {
 }
 
 const CREATE = ["KEYSPACE", "CREATE"] as const;
+const FAST_PACE = ["rebalance-pace", "fast"] as const;
 const KEYS = Array.from({ length: 12 }, (_, i) => `key:${i}`);
 
 /** Today's nodes lead partitions, and write nothing into their logs that n3 would end at. */
@@ -209,6 +210,7 @@ test("a cluster of the first release is upgraded node by node, in use: nothing i
       await checkLogs(cluster, id);
       await checkNumbers(cluster, id, 7 + i);
       if (id === "n1") await checkCommand(cluster);
+      if (id === "n1") assert.equal(await ask(cluster, id, 0, "CONFIG", "SET", ...FAST_PACE), "OK");
       if (id === "n1")
         assert.match(await upgrade(cluster, "hold"), /^upgrade: n2, n3 still to come; .* finish`$/m);
     }
@@ -222,6 +224,8 @@ test("a cluster of the first release is upgraded node by node, in use: nothing i
     t.diagnostic(`ms until all went on: ${timesMs.join(", ")}`);
     await Promise.all(workers.map((worker) => worker.stop()));
     await checkReplicas(cluster);
+    for (const id of cluster.ids)
+      assert.deepEqual(await ask(cluster, id, 0, "CONFIG", "GET", FAST_PACE[0]), FAST_PACE);
     // What has waited works by itself.
     assert.equal(await ask(cluster, "n1", 0, ...CREATE, "chosen", "NUMBER", "1"), "OK");
     // Set anew each time: a key that comes before its partition's time is set back is due an hour later.

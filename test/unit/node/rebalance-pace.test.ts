@@ -70,6 +70,23 @@ test("a snapshot that is under way ends its rests, and does not begin anew", asy
   assert.ok(Math.max(...steps) > 1_000_000, "chunks are full");
 });
 
+test("a snapshot that is gentle again does not rest for the time in which it was fast", async (t) => {
+  const cluster = await filledNode("strong", 40_000);
+  const [first, second] = cluster.nodes;
+  const turns = t.mock.method(SnapshotPace.prototype, "awaitTurn").mock;
+  const chunks = t.mock.method(SnapshotSender.prototype, "read").mock;
+  const isBeyond = (bytes: number) => chunks.calls.some(({ arguments: [read] }) => read.offsetBytes > bytes);
+  cluster.startSoon(second);
+  await until(cluster, "it is under way", () => isBeyond(100_000));
+  await setPace(cluster, first, "fast");
+  await until(cluster, "it is fast", () => isBeyond(3_000_000));
+  turns.resetCalls();
+  await setPace(cluster, first, "gentle");
+  await untilJoined(cluster);
+  const hasRested = turns.calls.map(({ arguments: [, , beforeMs] }) => beforeMs !== undefined);
+  assert.deepEqual(hasRested.slice(0, 2), [false, true]);
+});
+
 for (const pace of REBALANCE_PACES) {
   const how = `${pace === "fast" ? "without" : "with"} rests at the pace '${pace}'`;
 
