@@ -1,4 +1,5 @@
 /** What a server keeps of its clients that wait for an element. */
+import { EarlierKeys } from "./earlier-keys.js";
 import { ServedConsumers } from "./served-consumers.js";
 
 export class BlockedClients {
@@ -6,4 +7,5 @@ export class BlockedClients {
   readonly all = new Set<object>();
   readonly withTimeout = new Set<object>();
   readonly served = new ServedConsumers();
+  readonly earlierKeys = new EarlierKeys();
 }
