@@ -1,5 +1,4 @@
 /** What a server keeps of its clients that wait for an element. */
-import { EarlierKeys } from "./earlier-keys.js";
 import { ServedConsumers } from "./served-consumers.js";
 
 export class BlockedClients {
@@ -7,5 +6,4 @@ export class BlockedClients {
   readonly all = new Set<object>();
   readonly withTimeout = new Set<object>();
   readonly served = new ServedConsumers();
-  readonly earlierKeys = new EarlierKeys();
 }

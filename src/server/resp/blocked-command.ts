@@ -17,14 +17,14 @@ import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { BlockedClients } from "./blocked-clients.js";
-import type { EarlierKey, SizeReader } from "./earlier-keys.js";
+import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
 import type { Client } from "./local/services.js";
 import type { Session } from "./session.js";
 
 export interface BlockedHost {
   readonly database: Pick<Database, "submit" | "waits">;
-  readonly clock: Pick<Clock, "after" | "atTurnEnd" | "monotonicMs">;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly blockedClients: BlockedClients;
   /** Carries out a command that puts back what was taken for nobody. */
   putBack(context: RequestContext, words: readonly (string | Bytes)[]): void;
@@ -73,10 +73,8 @@ export class BlockedCommand {
   #keys: readonly Key[] = [];
   /** Something has come to that key while the data was asked: it may have been too late for that. */
   #turn: Key | undefined;
-  /** What it was called for, until that is asked. */
-  #calledKey: Key | undefined;
-  /** To be asked before that, in turn while nothing is found. */
-  #earlierKeys: EarlierKey[] = [];
+  /** To be asked in turn while nothing is found. */
+  #keysLeft: Key[] = [];
   #wait: Wait | undefined;
   #cancelTimeout: CancelTimer | undefined;
   #cancelPause: CancelTimer | undefined;
@@ -223,56 +221,51 @@ export class BlockedCommand {
       return;
     }
     this.#turn = undefined;
-    this.#calledKey = key;
-    this.#earlierKeys = [];
+    this.#keysLeft = [key];
     const isInOrder = this.#client.waits.forKey !== undefined;
     if (isInOrder && key !== this.#keys[0]) this.#lookAt(this.#keys.slice(0, this.#keys.indexOf(key)));
-    else this.#askNext(key);
+    else this.#askNext();
   }
 
   /** Those that have something come first. So do those of another type at first, for the error. */
   #lookAt(earlier: readonly Key[]): void {
-    const { clock, blockedClients } = this.#host;
-    const { waits, context } = this.#client;
-    const isSettled = clock.monotonicMs() - this.#sinceMs >= SETTLED_MS;
-    const reader: SizeReader = {
-      clock,
-      keyspace: context.keyspace,
-      command: waits.type === "list" ? "LLEN" : "ZCARD",
-      submit: (args, onReply) => this.#submit(args, { onReply }, true),
-    };
+    const isSettled = this.#host.clock.monotonicMs() - this.#sinceMs >= SETTLED_MS;
+    const counts = (type: string) => (isSettled ? type === this.#client.waits.type : type !== "none");
     this.#isAsking = true;
-    blockedClients.earlierKeys.read(reader, earlier, (found) => {
-      this.#earlierKeys = isSettled ? found.filter(({ hasOtherType }) => !hasOtherType) : found;
-      this.#onReply(null);
-    });
+    filterByType(
+      earlier,
+      counts,
+      (args, onReply) => this.#submit(args, { onReply }),
+      (found) => {
+        // None is left for a client that has lost its rights meanwhile.
+        if (this.#keysLeft.length > 0) this.#keysLeft.unshift(...found);
+        this.#onReply(null);
+      },
+    );
   }
 
-  #askNext(calledKey: Key): void {
-    const { forKey, countOf } = this.#client.waits;
-    const count = countOf?.(this.#args) ?? 1;
-    let earlier = this.#earlierKeys.shift();
-    while (earlier?.claim(count) === false) earlier = this.#earlierKeys.shift();
-    if (earlier === undefined) this.#calledKey = undefined;
-    const isOnly = forKey === undefined || this.#keys.length === 1;
-    this.#ask(isOnly ? this.#args : makeArgs(forKey(this.#args, earlier?.key ?? calledKey)));
+  #askNext(): void {
+    const key = this.#keysLeft.shift();
+    const { forKey } = this.#client.waits;
+    const isOnly = key === undefined || forKey === undefined || this.#keys.length === 1;
+    this.#ask(isOnly ? this.#args : makeArgs(forKey(this.#args, key)));
   }
 
   #ask(args: Args): void {
     this.#cancelAnnouncement?.();
     this.#isAsking = true;
     this.#begunMs = this.#host.clock.monotonicMs();
-    const sink: ReplySink = {
+    this.#submit(args, {
       onReply: (reply) => this.#onReply(reply),
       onOverdue: (error) => this.#onOverdue(error),
-    };
-    this.#submit(args, sink, this.#wait !== undefined && this.#last === undefined);
+    });
   }
 
-  /** `isCalled`: a client is called once for what the leader has, which the replica here may not have yet. */
-  #submit(args: Args, sink: ReplySink, isCalled: boolean): void {
+  #submit(args: Args, sink: ReplySink): void {
     const { context } = this.#client;
     const { readLevel } = context;
+    // It is called once for what the leader has, which the replica here may not have yet.
+    const isCalled = this.#wait !== undefined && this.#last === undefined;
     if (isCalled && isStaleLevel(readLevel)) context.readLevel = "linearizable";
     this.#host.database.submit(args, context, sink);
     context.readLevel = readLevel;
@@ -297,7 +290,7 @@ export class BlockedCommand {
     const isRefused = reply instanceof MinikeyError && reply.retryable && reply.outcome === "not-applied";
     const waitsOn = this.#wait !== undefined && (isRefused || isNothing(reply));
     if (this.#state !== "open") this.#putBack(from, reply);
-    else if (isNothing(reply) && this.#calledKey !== undefined) this.#askNext(this.#calledKey);
+    else if (isNothing(reply) && this.#keysLeft.length > 0) this.#askNext();
     else if (!waitsOn || (isRefused && this.#isTimeOver)) this.#finish(reply);
     else if (this.#last !== undefined) this.#finish(this.#last.reply);
     else this.#waitOn(isRefused);
@@ -371,7 +364,7 @@ export class BlockedCommand {
     const refusal = refusalOf(this.#client.spec, this.#args);
     if (refusal === undefined) return undefined;
     const hasEnded = this.#state !== "open" || this.#last !== undefined;
-    this.#calledKey = undefined;
+    this.#keysLeft = [];
     this.#end(refusal);
     return hasEnded ? undefined : refusal;
   }

@@ -46,7 +46,7 @@ test("it passes over a key that cannot be read", async (t) => {
     MinikeyNode.prototype,
     "submit",
     function (this: MinikeyNode, ...[args, context, sink]: Parameters<typeof submit>) {
-      if (args.key(0) === "LLEN") sink.onReply(refusalError("unreachable"));
+      if (args.key(0) === "TYPE") sink.onReply(refusalError("unreachable"));
       else submit.call(this, args, context, sink);
     },
   );

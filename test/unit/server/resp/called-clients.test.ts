@@ -2,26 +2,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
-import type { Reply } from "../../../../src/commands/reply.js";
+import { type Reply, Status } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { keyspaceId } from "../../../../src/core/ids.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
+import { refusalError } from "../../../../src/node/protocol/refusal.js";
 import { BlockedClients } from "../../../../src/server/resp/blocked-clients.js";
 import { BlockedCommand, type BlockedHost } from "../../../../src/server/resp/blocked-command.js";
 import { HandClock } from "../../../support/hand-clock.js";
 
 function start() {
   const clock = new HandClock();
-  clock.atTurnEnd = (run) => void clock.after(0, run);
-  const endTurn = () => clock.advance(0);
-  const underWay: { line: string; readLevel: string; sink: ReplySink }[] = [];
+  const underWay: { line: string; sink: ReplySink }[] = [];
   const turns: ((key: string) => void)[] = [];
   const database: BlockedHost["database"] = {
-    submit(args, { readLevel }, sink) {
+    submit(args, _context, sink) {
       const line = Array.from({ length: args.count }, (_, i) => args.key(i)).join(" ");
-      underWay.push({ line, readLevel, sink });
+      underWay.push({ line, sink });
     },
     waits: {
       wait(_context, _waitedFor, onTurn) {
@@ -32,7 +30,7 @@ function start() {
   };
   const host = { database, clock, blockedClients: new BlockedClients(), putBack: () => assert.fail() };
   /** A client that has just been called for `low`. */
-  const called = (line: string, context = newContext()): BlockedCommand => {
+  const called = (line: string): void => {
     const args = makeArgs(line.split(" "));
     const spec = COMMANDS.byName(args.key(0));
     assert(spec?.waits !== undefined);
@@ -40,79 +38,37 @@ function start() {
       spec,
       waits: spec.waits,
       args,
-      context,
+      context: newContext(),
       answer: () => undefined,
     });
     client.begin();
     turns.at(-1)?.("low");
-    return client;
   };
-  /** What is under way at the end of the turn. */
-  const asked = (): string[] => {
-    endTurn();
-    return underWay.map(({ line }) => line);
-  };
+  const asked = (): string[] => underWay.map(({ line }) => line);
   /** Answers the oldest commands. */
   const answer = (...replies: Reply[]): void => {
-    endTurn();
     for (const reply of replies) (underWay.shift() ?? assert.fail("nothing is asked")).sink.onReply(reply);
   };
-  return { clock, underWay, turns, called, asked, answer };
+  return { clock, turns, called, asked, answer };
 }
 
-test("clients of one turn share their reads, and as many pop a key as it has elements", () => {
-  const { called, asked, answer } = start();
-  for (let i = 0; i < 4; i += 1) called("BLPOP high middle low 0");
-  assert.deepEqual(asked(), ["LLEN high", "LLEN middle"]);
-  answer(2, 1);
-  assert.deepEqual(asked(), ["BLPOP high 0", "BLPOP high 0", "BLPOP middle 0", "BLPOP low 0"]);
-});
+const LIST = new Status("list");
 
-test("a client that finds nothing goes on to the next key that has something left", () => {
+test("a client asks an earlier key also when another's pop of it is under way, which may fail", () => {
   const { called, asked, answer } = start();
-  for (let i = 0; i < 2; i += 1) called("BLPOP high middle low 0");
-  answer(2, 1, null, null);
-  assert.deepEqual(asked(), ["BLPOP middle 0", "BLPOP low 0"]);
-});
-
-test("a client claims as many elements as its COUNT", () => {
-  const { called, asked, answer } = start();
-  for (let i = 0; i < 3; i += 1) called("BZMPOP 0 2 high low MIN COUNT 2");
-  answer(3);
-  assert.deepEqual(
-    asked(),
-    ["high", "high", "low"].map((key) => `BZMPOP 0 1 ${key} MIN COUNT 2`),
-  );
-});
-
-test("no read is shared once it is sent, nor between keyspaces or types", () => {
-  const { called, asked } = start();
+  called("BLMPOP 0 2 high low LEFT COUNT 3");
   called("BLPOP high low 0");
-  called("BLPOP high low 0", newContext({ keyspace: keyspaceId(1) }));
-  called("BZPOPMIN high low 0");
-  assert.deepEqual(asked(), ["LLEN high", "LLEN high", "ZCARD high"]);
-  called("BLPOP high low 0");
-  assert.equal(asked().length, 4);
+  answer(LIST, LIST, new MinikeyError("VALUE_TOO_LARGE", "too large"));
+  assert.deepEqual(asked(), ["BLPOP high 0"]);
 });
 
-for (const fate of ["gone", "lost its rights"]) {
-  test(`a client that has ${fate} claims nothing, and its read serves the others at their level`, () => {
-    const { called, asked, answer, underWay } = start();
-    const first = called("BRPOP high low 0", newContext({ readLevel: "stale" }));
-    called("BLPOP high low 0");
-    if (fate === "gone") first.abandon();
-    else first.checkAgain(() => new MinikeyError("SYNTAX", "refused"));
-    assert.deepEqual([asked(), underWay[0].readLevel], [["LLEN high"], "linearizable"]);
-    answer(1);
-    assert.deepEqual(asked(), ["BLPOP high 0"]);
-  });
-}
-
-test("each new client asks a key of another type, for the error", () => {
-  const { called, asked, answer } = start();
-  for (let i = 0; i < 2; i += 1) called("BLPOP high low 0");
-  answer(new MinikeyError("WRONG_TYPE", "another type"));
-  assert.deepEqual(asked(), ["BLPOP high 0", "BLPOP high 0"]);
+test("a client whose pop was refused begins with its first key again", () => {
+  const { clock, called, turns, asked, answer } = start();
+  called("BLPOP high middle low 0");
+  answer(LIST, LIST, refusalError("unreachable"));
+  clock.advance(100);
+  turns[0]("high");
+  assert.deepEqual(asked(), ["BLPOP high 0"]);
 });
 
 for (const [apartMs, attempts] of [
