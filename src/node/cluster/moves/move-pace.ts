@@ -1,4 +1,4 @@
-/** How fast replicas have been copied since the present moves began or got another pace, and so how long the rest will take. */
+/** How fast replicas have been copied since the present moves began, began anew or got another pace, and so how long the rest will take. */
 import type { Clock } from "../../../ports/clock.js";
 import type { CopyInfo, RebalancePace } from "../../protocol/database.js";
 
@@ -36,14 +36,19 @@ export class MovePace {
     if (this.#underWay.size === 0 && nowMs - this.#busyAtMs > OVER_AFTER_MS) {
       this.#beganMs = nowMs;
       this.#endedBytes = 0;
-    } else if (pace !== this.#setting || this.#endedBytes + copiedOf(copies) < 0) {
-      // Below zero, a copy from before the change has begun anew.
+    } else if (pace !== this.#setting || copies.some((copy) => this.#hasBegunAnew(copy))) {
       this.#beganMs = nowMs;
       this.#endedBytes = -copiedOf(copies);
     }
     this.#setting = pace;
     this.#underWay = underWay;
     if (copies.length > 0) this.#busyAtMs = nowMs;
+  }
+
+  /** Not one that only shrinks a little, as keys are deleted. */
+  #hasBegunAnew(copy: CopyInfo): boolean {
+    const lostBytes = (this.#underWay.get(nameOf(copy))?.copiedBytes ?? 0) - copy.copiedBytes;
+    return lostBytes > Math.max(MOVE_BYTES, copy.copiedBytes);
   }
 
   /** Undefined while it cannot be told. */
