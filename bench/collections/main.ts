@@ -36,9 +36,13 @@ async function main(): Promise<void> {
   if (values.help === true) return console.log(USAGE);
   const parts = readParts(values.only, ["rates", "sizes", "memory", "workers"]);
   const scale = readPositive("scale", values.scale);
-  for (const program of [...parts].some((part) => part !== "sizes")
+  const isLoaded = parts.has("rates") || parts.has("memory");
+  const programs = isLoaded
     ? ["redis-server", "redis-benchmark"]
-    : []) {
+    : parts.has("workers")
+      ? ["redis-server"]
+      : [];
+  for (const program of programs) {
     if ((await versionOf(program, ["--version"])) === undefined) {
       throw new Error(`${program} is needed, except with --only sizes`);
     }

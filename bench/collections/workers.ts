@@ -9,13 +9,14 @@ import { tableOf, whole } from "../compare/report.js";
 import { connectTo, times } from "./fill.js";
 
 const WORKERS = 30;
-const JOBS_AT_ONCE = [16, 500];
-const WARM_UP_RUNS = 2;
+/** The heavier load comes first: it has the nodes compile. */
+const JOBS_AT_ONCE = [500, 16];
+const WARM_UP_RUNS = 6;
 const MEASURED_RUNS = 3;
 const RUN_MS = 2_000;
 const JOB = "x".repeat(200);
 
-export interface Queues {
+interface Queues {
   readonly command: string;
   readonly count: number;
   readonly prepare?: (key: string) => string[];
@@ -59,9 +60,9 @@ const MOVED: Queues = {
   },
 };
 
-export const QUEUES: readonly Queues[] = [lists(1), lists(4), streams(1), streams(8), MOVED];
+const QUEUES: readonly Queues[] = [lists(1), lists(4), streams(1), streams(8), MOVED];
 
-export interface Run {
+interface Run {
   readonly queues: Queues;
   readonly jobsAtOnce: number;
   /** Of its keys: no other run has it. */
@@ -70,12 +71,13 @@ export interface Run {
 }
 
 /** Jobs a second, with the workers spread over the ports. */
-export async function measureOnce(ports: readonly number[], run: Run): Promise<number> {
+async function measureOnce(ports: readonly number[], run: Run): Promise<number> {
   const { queues, jobsAtOnce, prefix, durationMs } = run;
   const keys = times(queues.count, (i) => `${prefix}:${i}:jobs`);
   const clients = await Promise.all(times(1 + WORKERS, (i) => connectTo(ports[i % ports.length])));
   const [producer, ...workers] = clients;
   try {
+    await call(producer, ["FLUSHDB"]);
     for (const key of keys) if (queues.prepare) await call(producer, queues.prepare(key));
     return await new Promise((resolve, reject) => {
       const fromMs = performance.now();
