@@ -5,6 +5,7 @@ import type { StoredValue } from "../../ports/storage-engine.js";
 import { type Overlay, TOMBSTONE } from "../../storage/overlay/overlay.js";
 import type { SortedKeysCursor } from "../../storage/overlay/sorted-keys.js";
 import type { RangeBounds } from "../../storage/range-bounds.js";
+import { BEHIND_ALL_KEYS, type KeyGaps } from "./key-gaps.js";
 import type { TreeCursor } from "./reader.js";
 
 /** What a range needs of its table. */
@@ -13,32 +14,42 @@ interface RangedTable {
   visits: number;
 }
 
+/** What a range goes through. */
+export interface RangeLevels {
+  /** The newest first. */
+  readonly overlays: readonly Overlay[];
+  /** Undefined where the tree is empty or hidden. */
+  readonly openTree: ((bounds: RangeBounds) => TreeCursor) | undefined;
+  /** It jumps over these, and adds those that it finds. */
+  readonly gaps: KeyGaps;
+}
+
+/** Fewer tombstones between two values are passed as quickly as the cursors jump. */
+const GAP_TOMBSTONES_MIN = 16;
+
+/** The smallest key behind this one. */
+const behind = (key: Key): Key => `${key}\0`;
+
 export class TableRange implements IterableIterator<[Key, StoredValue]> {
   readonly #table: RangedTable;
   readonly #writesAtStart: number;
-  /** The newest first; the same order in `#cursors`. */
-  readonly #overlays: readonly Overlay[];
-  readonly #cursors: readonly SortedKeysCursor[];
+  readonly #levels: RangeLevels;
+  readonly #start: Key;
   readonly #end: Key | undefined;
+  /** In the order of the overlays. */
+  #cursors: readonly SortedKeysCursor[] = [];
   #treeCursor: TreeCursor | undefined;
-  #onFirst: ((key: Key) => void) | undefined;
+  /** That was given last. */
+  #lastKey: Key | undefined;
   #done = false;
 
-  /** `onFirst` is told the first key; where there is none, the end, if the range has one. */
-  constructor(
-    table: RangedTable,
-    overlays: readonly Overlay[],
-    treeCursor: TreeCursor | undefined,
-    bounds: RangeBounds,
-    onFirst?: (key: Key) => void,
-  ) {
+  constructor(table: RangedTable, levels: RangeLevels, bounds: RangeBounds) {
     this.#table = table;
     this.#writesAtStart = table.writes;
-    this.#overlays = overlays;
-    this.#cursors = overlays.map((overlay) => overlay.keysFrom(bounds.start, bounds.exclusive));
-    this.#treeCursor = treeCursor;
+    this.#levels = levels;
+    this.#start = bounds.exclusive ? behind(bounds.start) : bounds.start;
     this.#end = bounds.end;
-    this.#onFirst = onFirst;
+    if (!this.#jumpFrom(this.#start)) this.#openCursors(bounds);
   }
 
   [Symbol.iterator](): this {
@@ -47,24 +58,56 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
 
   next(): IteratorResult<[Key, StoredValue], undefined> {
     assert(this.#table.writes === this.#writesAtStart, "no write to a table between two steps of its range");
-    while (!this.#done) {
+    if (this.#done) return this.return();
+    for (let tombstones = 0; ; tombstones += 1) {
       const key = this.#smallestKey();
-      if (key === undefined || (this.#end !== undefined && key >= this.#end)) break;
+      if (key === undefined || (this.#end !== undefined && key >= this.#end)) {
+        this.#noteGap(this.#end ?? BEHIND_ALL_KEYS, tombstones);
+        return this.return();
+      }
       const value = this.#take(key);
-      if (value === TOMBSTONE) continue;
-      this.#onFirst?.(key);
-      this.#onFirst = undefined;
-      return { done: false, value: [key, value] };
+      if (value !== TOMBSTONE) {
+        this.#noteGap(key, tombstones);
+        this.#lastKey = key;
+        return { done: false, value: [key, value] };
+      }
+      this.#jumpFrom(key);
     }
-    if (!this.#done && this.#end !== undefined) this.#onFirst?.(this.#end);
-    return this.return();
   }
 
   return(): IteratorResult<[Key, StoredValue], undefined> {
     this.#done = true;
+    this.#closeCursors();
+    return { done: true, value: undefined };
+  }
+
+  /** Goes on behind the gap that the key is in. False when it is in none. */
+  #jumpFrom(key: Key): boolean {
+    const start = this.#levels.gaps.endOf(key);
+    if (start === undefined) return false;
+    this.#closeCursors();
+    const end = this.#end;
+    if (start < (end ?? BEHIND_ALL_KEYS)) this.#openCursors({ start, exclusive: false, end });
+    return true;
+  }
+
+  /** So many were passed since the last value. A start counts with any: whoever polls a table comes back to it. */
+  #noteGap(to: Key, tombstones: number): void {
+    const last = this.#lastKey;
+    if (tombstones < (last === undefined ? 1 : GAP_TOMBSTONES_MIN)) return;
+    this.#levels.gaps.add(last === undefined ? this.#start : behind(last), to, tombstones);
+  }
+
+  #openCursors(bounds: RangeBounds): void {
+    const { overlays, openTree } = this.#levels;
+    this.#cursors = overlays.map((overlay) => overlay.keysFrom(bounds.start, bounds.exclusive));
+    this.#treeCursor = openTree?.(bounds);
+  }
+
+  #closeCursors(): void {
+    this.#cursors = [];
     this.#treeCursor?.close();
     this.#treeCursor = undefined;
-    return { done: true, value: undefined };
   }
 
   #smallestKey(): Key | undefined {
@@ -82,7 +125,7 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
     for (let level = 0; level < this.#cursors.length; level += 1) {
       const cursor = this.#cursors[level];
       if (cursor.key !== key) continue;
-      value ??= this.#overlays[level].get(key);
+      value ??= this.#levels.overlays[level].get(key);
       cursor.advance();
       this.#table.visits += 1;
     }

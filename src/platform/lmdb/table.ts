@@ -27,10 +27,11 @@ import {
   type OverlayParts,
   TOMBSTONE,
 } from "../../storage/overlay/overlay.js";
-import { rangeBounds } from "../../storage/range-bounds.js";
+import { type RangeBounds, rangeBounds } from "../../storage/range-bounds.js";
 import type { TableOutline } from "../../storage/size-estimates.js";
 import { KEY_BYTES_MAX } from "../../storage/tables.js";
 import type { HeldRead } from "./binding.js";
+import { KeyGaps } from "./key-gaps.js";
 import { LargeHeads } from "./large-heads.js";
 import type { TreeState } from "./layout.js";
 import { ReadCache } from "./read-cache.js";
@@ -74,11 +75,7 @@ export class LmdbTable {
   #writes = 0;
   /** Values asked of the tree, or of its cache, since the last `prefetch`. */
   #treeReads = 0;
-  /**
-   * No key is smaller. A table that is taken from at its front, as that of expiries, has tombstones there until the next
-   * checkpoint: ranges pass them once.
-   */
-  #floor: Key = "";
+  readonly #gaps = new KeyGaps();
   /** When it was counted last; undefined when that is long ago. */
   #countedMs: number | undefined;
   /** Its keys are at hand when they are written, and may no longer be when they are counted. */
@@ -184,7 +181,7 @@ export class LmdbTable {
   #replace(key: Key, sizeBytes: number): StoredValue | undefined {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 1,536 bytes");
     this.#noteWrite(key, sizeBytes);
-    if (this.#floor !== "" && key < this.#floor) this.#floor = key;
+    this.#gaps.onWrite(key);
     return this.#active.replace(key, sizeBytes);
   }
 
@@ -234,30 +231,24 @@ export class LmdbTable {
   outline(): TableOutline {
     const overlays = [this.#active, this.#frozen].filter((overlay) => overlay?.isEmpty === false);
     const isCleared = overlays.some((overlay) => overlay?.cleared === true);
-    const bounds = rangeBounds(undefined);
+    const openTree = (bounds: RangeBounds) => this.#reader.cursor(this.#tree, bounds);
     return {
       count: isCleared ? 0 : this.#treeCount,
       unsavedBytes: overlays.reduce((sum, overlay) => sum + (overlay?.sizeBytes ?? 0), 0),
-      entries: () => new TableRange(this, [], this.#reader.cursor(this.#tree, bounds), bounds),
+      entries: () =>
+        new TableRange(this, { overlays: [], openTree, gaps: new KeyGaps() }, rangeBounds(undefined)),
     };
   }
 
   range(options: RangeOptions | undefined): TableRange {
     const overlays: Overlay[] = [this.#active];
     if (!this.#active.cleared && this.#frozen !== undefined) overlays.push(this.#frozen);
-    const asked = rangeBounds(options);
-    const isFromFront = asked.start < this.#floor || asked.start === "";
-    const bounds = isFromFront ? { ...asked, start: this.#floor, exclusive: false } : asked;
     const showsTree = this.#treeCount > 0 && overlays.every((overlay) => !overlay.cleared);
-    const cursor = showsTree
-      ? this.#reader.cursor(this.#tree, { ...bounds, keysOnly: options?.keysOnly })
+    const openTree = showsTree
+      ? (bounds: RangeBounds) => this.#reader.cursor(this.#tree, { ...bounds, keysOnly: options?.keysOnly })
       : undefined;
-    return new TableRange(this, overlays, cursor, bounds, isFromFront ? this.#raiseFloor : undefined);
+    return new TableRange(this, { overlays, openTree, gaps: this.#gaps }, rangeBounds(options));
   }
-
-  readonly #raiseFloor = (key: Key): void => {
-    if (key > this.#floor) this.#floor = key;
-  };
 
   /** Sets the writes so far aside, to be saved. Returns about how many pages of the tree they change. */
   freeze(): number {
@@ -286,6 +277,7 @@ export class LmdbTable {
   /** The frozen overlay, if any, is in the tree, which is now `state`. */
   settle(state: TreeState): void {
     if (this.#frozen !== undefined) this.#cache.onTreeChanged(this.#frozen);
+    this.#gaps.onCheckpoint();
     this.#moveTo(state);
   }
 
@@ -295,7 +287,7 @@ export class LmdbTable {
     this.#active = new Overlay(this.#parts);
     this.#forgetProbe();
     this.#writes += 1;
-    this.#floor = "";
+    this.#gaps.clear();
     this.#heads.clear();
     this.#cache.onTreeChanged(undefined);
     this.#moveTo(state);

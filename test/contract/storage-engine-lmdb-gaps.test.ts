@@ -1,0 +1,150 @@
+/** Ranges of the disk engine over deleted keys that no checkpoint has saved yet. */
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { groupId } from "../../src/core/ids.js";
+import { systemClock } from "../../src/platform/clock.js";
+import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
+import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
+import type { RangeOptions } from "../../src/ports/storage-engine.js";
+import { appliedState, ModelTable, storedValue } from "../support/engine-model.js";
+import { LogRecorder } from "../support/log-recorder.js";
+import { Seeded, testSeed } from "../support/seeded.js";
+import { makeTempDir } from "../support/temp-dir.js";
+
+const keyOf = (i: number): string => `${i}`.padStart(4, "0");
+
+/** With so many saved keys, beside a model of it. */
+async function newTable(t: TestContext, count: number) {
+  const options = { path: makeTempDir(t), clock: systemClock(), logger: new LogRecorder() };
+  const engine = await openLmdbEngine(options);
+  t.after(() => engine.close());
+  const store = (await engine.openGroup(groupId(1))) as LmdbGroupStore;
+  let index = 0;
+  store.onCheckpoint(() => appliedState((index += 1)));
+  const model = new ModelTable();
+  const put = (from: number, to = from + 1): void => {
+    for (let i = from; i < to; i += 1) {
+      store.put("data", keyOf(i), storedValue("v"));
+      model.entries.set(keyOf(i), "v");
+    }
+  };
+  const remove = (from: number, to: number): void => {
+    for (let i = from; i < to; i += 1) {
+      store.delete("data", keyOf(i));
+      model.entries.delete(keyOf(i));
+    }
+  };
+  /** Checks what the range gives. Returns how many keys it has looked at, in all levels. */
+  const visitsOf = (range: RangeOptions = {}, why?: string): number => {
+    const [table] = store.tables;
+    const before = table.visits;
+    assert.deepEqual(
+      Array.from(store.range("data", range), ([key]) => key),
+      model.range(range).map(([key]) => key),
+      why,
+    );
+    return table.visits - before;
+  };
+  put(0, count);
+  await engine.checkpoint();
+  return { engine, store, put, remove, visitsOf };
+}
+
+test("a table whose keys are all deleted is gone through once", async (t) => {
+  const { remove, visitsOf } = await newTable(t, 2_000);
+  remove(0, 2_000);
+  assert.equal(visitsOf(), 4_000);
+  assert.equal(visitsOf(), 0);
+  assert.equal(visitsOf({ prefix: "1" }), 0);
+});
+
+test("so are deleted keys between others, wherever a range begins", async (t) => {
+  const { remove, visitsOf } = await newTable(t, 2_000);
+  remove(5, 1_000);
+  remove(1_005, 1_995);
+  visitsOf();
+  // The first tombstone of each gap is met in two levels.
+  assert.equal(visitsOf(), 15 + 2 * 2);
+  assert.equal(visitsOf({ start: keyOf(500), end: keyOf(1_500) }), 5 + 2);
+  assert.equal(visitsOf({ start: keyOf(4), exclusive: true, end: keyOf(1_000) }), 0);
+});
+
+test("a list behind other keys that grows at its end and is taken from at its front is passed once", async (t) => {
+  const { put, remove, visitsOf } = await newTable(t, 100);
+  let visits = 0;
+  for (let from = 1_000; from < 3_000; from += 10) {
+    put(from, from + 10);
+    visits += visitsOf({ start: keyOf(1_000) });
+    remove(from, from + 10);
+    visits += visitsOf({ start: keyOf(1_000) });
+  }
+  assert.equal(visits, 2 * 2_000);
+});
+
+test("of many gaps, the longest are remembered", async (t) => {
+  const { remove, visitsOf } = await newTable(t, 3_000);
+  remove(1_001, 2_000);
+  for (let from = 1; from < 3_000; from += 20) remove(from, from + 19);
+  visitsOf();
+  assert.equal(visitsOf({ start: keyOf(1_001), end: keyOf(2_000) }), 0);
+  assert.ok(visitsOf() > 3_000, "all were remembered, and each write is compared with them");
+});
+
+test("a gap outlasts a checkpoint, and is forgotten with the next unless a range has used it", async (t) => {
+  for (const isUsed of [true, false]) {
+    const { engine, put, remove, visitsOf } = await newTable(t, 1_000);
+    remove(0, 1_000);
+    visitsOf();
+    put(5_000);
+    await engine.checkpoint();
+    if (isUsed) visitsOf();
+    put(5_000);
+    await engine.checkpoint();
+    // Deleted unseen, they leave tombstones.
+    remove(0, 1_000);
+    assert.equal(visitsOf({ end: keyOf(1_000) }), isUsed ? 0 : 1_000);
+  }
+});
+
+test("a snapshot that is installed shows its keys where there was a gap", async (t) => {
+  const { store, put, remove, visitsOf } = await newTable(t, 100);
+  const snapshot = await store.snapshot();
+  remove(0, 100);
+  visitsOf();
+  const install = store.beginInstall();
+  for (let chunk = await snapshot.next(4_096); chunk !== undefined; chunk = await snapshot.next(4_096))
+    await install.write(chunk);
+  snapshot.release();
+  await install.commit(snapshot.applied);
+  assert.equal([...store.range("data")].length, 100);
+  put(0, 100);
+  visitsOf();
+});
+
+test("ranges give what a model gives, among stretches that are deleted and written again", async (t) => {
+  const seed = testSeed();
+  const random = new Seeded(seed);
+  const { engine, put, remove, visitsOf } = await newTable(t, 400);
+  let saving = Promise.resolve();
+  for (let step = 0; step < 3_000; step += 1) {
+    const from = random.below(400);
+    const to = from + 1 + random.below(random.pick([2, 30, 120]));
+    if (random.chance(0.3)) remove(from, to);
+    else if (random.chance(0.4)) put(from, random.chance(0.5) ? to : from + 1);
+    else if (random.chance(0.02)) {
+      await saving;
+      saving = engine.checkpoint();
+    } else {
+      const start = { start: keyOf(from), exclusive: random.chance(0.5) };
+      const range = random.pick([
+        {},
+        start,
+        { ...start, end: keyOf(to) },
+        { prefix: keyOf(from).slice(0, 3) },
+      ]);
+      visitsOf(range, `step ${step} of MINIKEYDB_TEST_SEED=${seed}`);
+    }
+  }
+  await saving;
+});
