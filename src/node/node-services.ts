@@ -92,6 +92,7 @@ export class ClientServices {
     this.latches = new Latches({ ...context, keeper: () => context.leaderOf(META_GROUP) });
     this.coordinator = new Coordinator({
       ...context,
+      homes,
       latches: this.latches,
       notifications: context.publisher,
     });

@@ -332,6 +332,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     incarnation = 0,
     unfilled = [],
     asked = [],
+    inTurns = [],
     homeOf = [],
     clocks = [],
   } = note as Partial<Record<keyof Report, unknown>>;
@@ -351,6 +352,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(incarnation) &&
     isListOf(unfilled, isTime) &&
     isListOf(asked, isTime) &&
+    isListOf(inTurns, isTime) &&
     isListOf(homeOf, isTime) &&
     isListOf(clocks, isRelayedClock)
   );

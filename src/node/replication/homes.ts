@@ -1,14 +1,16 @@
 /**
- * Which node is the home of a keyspace: the one that its clients send nearly all commands to. It is to lead all that it
- * holds of it, so that these commands are passed on to nobody (docs/adr/0036).
+ * Which node is the home of a keyspace, and is to lead all that it holds of it (docs/adr/0036): the one that its clients send nearly
+ * all commands to, so that these are passed on to nobody. Or one of several that take turns on its keys: their rounds follow each
+ * other in any case, and with one leader each round takes one write of every log.
  *
  * Nodes tell each other how much they are asked. Each decides for itself alone whether it is a home, and tells that too:
  * so no two of them hand leaders back and forth since they have counted differently.
  *
  * ```
- *   no home ── asked enough, and three quarters of all, for 3 s ──▶ home
- *   no home ◀── less than half of all for 3 s, or all together not asked enough for a minute ── home
+ *   no home ── asked three quarters of all; or the first of nodes that take turns with a fifth of all; for 3 s ──▶ home
+ *   no home ◀── asked less than half, and less than a tenth take turns, for 3 s; or all not asked enough for a minute ── home
  * ```
+ * Turns count only while no other node is a home.
  */
 import { type KeyspaceId, keyspaceId, type NodeId } from "../../core/ids.js";
 
@@ -16,6 +18,8 @@ import { type KeyspaceId, keyspaceId, type NodeId } from "../../core/ids.js";
 export interface HomeNews {
   /** `[keyspace, commands a second, …]` from the sender's own clients. */
   readonly asked?: readonly number[];
+  /** The same of those that have waited for the turn of another node. */
+  readonly inTurns?: readonly number[];
   readonly homeOf?: readonly number[];
 }
 
@@ -29,10 +33,31 @@ export interface HomeRules {
 
 export const HOME_RULES: HomeRules = { askedMin: 50, shareToBegin: 0.75, shareToStay: 0.5 };
 
+/** As in `HomeRules`, of the commands that take turns. Of a reliable queue's push, move and removal, only the move does. */
+const TURNS_TO_BEGIN = 0.2;
+const TURNS_TO_STAY = 0.1;
 const SECOND_MS = 1_000;
 const SECONDS_TO_CHANGE = 3;
 /** A program that works in bursts finds its leaders where it left them. */
 const IDLE_SECONDS_MAX = 60;
+
+/** By keyspace, commands a second. */
+type Rates = ReadonlyMap<number, number>;
+
+interface Load {
+  readonly asked: Rates;
+  readonly inTurns: Rates;
+}
+
+/** Of one keyspace, in commands a second. */
+interface Demand {
+  readonly own: number;
+  readonly all: number;
+  /** Of all nodes; none while another is a home. */
+  readonly inTurns: number;
+  /** Of the nodes that take turns, this one is the first by name. */
+  readonly isFirstInTurns: boolean;
+}
 
 interface Standing {
   isHome: boolean;
@@ -46,11 +71,12 @@ export class Homes {
   readonly #rules: HomeRules | undefined;
   /** By keyspace, since `#countedMs`. */
   #counts: (number | undefined)[] = [];
+  #countsInTurns: (number | undefined)[] = [];
   #countedMs: number;
-  #asked = new Map<KeyspaceId, number>();
+  #own: Load = { asked: new Map(), inTurns: new Map() };
   /** Of keyspaces whose home this node is, or may soon be. */
   readonly #standings = new Map<KeyspaceId, Standing>();
-  readonly #told = new Map<NodeId, { asked: Map<number, number>; homeOf: ReadonlySet<number> }>();
+  readonly #told = new Map<NodeId, Load & { readonly homeOf: ReadonlySet<number> }>();
 
   /** Without `rules` this node is never a home. */
   constructor(self: NodeId, rules: HomeRules | undefined, nowMs: number) {
@@ -64,41 +90,57 @@ export class Homes {
     this.#counts[keyspace] = (this.#counts[keyspace] ?? 0) + 1;
   }
 
+  /** So many of those have waited for the turn of another node. One that is never a home tells of none: it would be the first in vain. */
+  countInTurn(keyspace: KeyspaceId, commands: number): void {
+    if (this.#rules !== undefined)
+      this.#countsInTurns[keyspace] = (this.#countsInTurns[keyspace] ?? 0) + commands;
+  }
+
   /** About once a second. */
   judge(nowMs: number): void {
     const seconds = Math.max(1, (nowMs - this.#countedMs) / SECOND_MS);
-    const counts = Object.entries(this.#counts);
-    this.#asked = new Map(
-      counts.map(([id, count = 0]) => [keyspaceId(Number(id)), Math.ceil(count / seconds)]),
-    );
+    this.#own = { asked: ratesOf(this.#counts, seconds), inTurns: ratesOf(this.#countsInTurns, seconds) };
     this.#counts = [];
+    this.#countsInTurns = [];
     this.#countedMs = nowMs;
     const rules = this.#rules;
     if (rules === undefined) return;
-    for (const keyspace of new Set([...this.#asked.keys(), ...this.#standings.keys()])) {
-      const own = this.#asked.get(keyspace) ?? 0;
-      let all = own;
-      for (const [node, { asked }] of this.#told) if (node !== this.#self) all += asked.get(keyspace) ?? 0;
+    for (const id of new Set([...this.#own.asked.keys(), ...this.#standings.keys()])) {
+      const keyspace = keyspaceId(id);
       const standing = this.#standings.get(keyspace) ?? { isHome: false, seconds: 0, idleSeconds: 0 };
-      advance(standing, own, all, rules);
+      advance(standing, this.#demandOf(keyspace), rules);
       if (standing.isHome || standing.seconds > 0) this.#standings.set(keyspace, standing);
       else this.#standings.delete(keyspace);
     }
   }
 
+  #demandOf(keyspace: KeyspaceId): Demand {
+    const others = [...this.#told].filter(([node]) => node !== this.#self);
+    const loads: (readonly [NodeId, Load])[] = [[this.#self, this.#own], ...others];
+    const sumOf = (kind: keyof Load) =>
+      loads.reduce((sum, [, load]) => sum + (load[kind].get(keyspace) ?? 0), 0);
+    const takingTurns = loads.filter(([, { inTurns }]) => inTurns.has(keyspace)).map(([node]) => node);
+    return {
+      own: this.#own.asked.get(keyspace) ?? 0,
+      all: sumOf("asked"),
+      inTurns: others.some(([, { homeOf }]) => homeOf.has(keyspace)) ? 0 : sumOf("inTurns"),
+      isFirstInTurns: takingTurns.sort()[0] === this.#self,
+    };
+  }
+
   news(): HomeNews {
+    const { asked, inTurns } = this.#own;
     const homeOf = [...this.#standings].filter(([, { isHome }]) => isHome).map(([keyspace]) => keyspace);
     return {
-      ...(this.#asked.size === 0 ? {} : { asked: [...this.#asked].flat() }),
+      ...(asked.size === 0 ? {} : { asked: [...asked].flat() }),
+      ...(inTurns.size === 0 ? {} : { inTurns: [...inTurns].flat() }),
       ...(homeOf.length === 0 ? {} : { homeOf }),
     };
   }
 
   /** This node's own report too. */
-  onTold(from: NodeId, { asked: pairs = [], homeOf = [] }: HomeNews): void {
-    const asked = new Map<number, number>();
-    for (let i = 0; i + 1 < pairs.length; i += 2) asked.set(pairs[i], pairs[i + 1]);
-    this.#told.set(from, { asked, homeOf: new Set(homeOf) });
+  onTold(from: NodeId, { asked = [], inTurns = [], homeOf = [] }: HomeNews): void {
+    this.#told.set(from, { asked: ratesIn(asked), inTurns: ratesIn(inTurns), homeOf: new Set(homeOf) });
   }
 
   onDown(peer: NodeId): void {
@@ -111,19 +153,35 @@ export class Homes {
   }
 }
 
-/** By a second in which this node was asked `own` commands of `all`. */
-function advance(standing: Standing, own: number, all: number, rules: HomeRules): void {
-  if (all < rules.askedMin) {
+const ratesOf = (counts: readonly (number | undefined)[], seconds: number): Rates =>
+  new Map(Object.entries(counts).map(([id, count = 0]) => [Number(id), Math.ceil(count / seconds)]));
+
+/** `pairs`: as `HomeNews` has them. */
+function ratesIn(pairs: readonly number[]): Rates {
+  const rates = new Map<number, number>();
+  for (let i = 0; i + 1 < pairs.length; i += 2) rates.set(pairs[i], pairs[i + 1]);
+  return rates;
+}
+
+/** By a second with that demand. */
+function advance(standing: Standing, demand: Demand, rules: HomeRules): void {
+  if (demand.all < rules.askedMin) {
     standing.idleSeconds += 1;
     if (standing.idleSeconds < IDLE_SECONDS_MAX) return;
     standing.isHome = false;
     standing.seconds = 0;
     return;
   }
-  const isForChange = standing.isHome ? own < rules.shareToStay * all : own >= rules.shareToBegin * all;
+  const isForChange = standing.isHome ? !mayStay(demand, rules) : mayBegin(demand, rules);
   standing.seconds = isForChange ? standing.seconds + 1 : 0;
   standing.idleSeconds = 0;
   if (standing.seconds < SECONDS_TO_CHANGE) return;
   standing.isHome = !standing.isHome;
   standing.seconds = 0;
 }
+
+const mayBegin = ({ own, all, inTurns, isFirstInTurns }: Demand, rules: HomeRules): boolean =>
+  own >= rules.shareToBegin * all || (isFirstInTurns && inTurns >= TURNS_TO_BEGIN * all);
+
+const mayStay = ({ own, all, inTurns }: Demand, rules: HomeRules): boolean =>
+  own >= rules.shareToStay * all || inTurns >= TURNS_TO_STAY * all;

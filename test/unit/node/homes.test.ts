@@ -1,16 +1,17 @@
-/** Leaders go to the node that is asked nearly everything, and are spread again when it is not. */
+/** Leaders go to the node that is asked nearly everything, or to one of those that take turns, and are spread again. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import type { SimClusterOptions } from "../../../sim/cluster/cluster-options.js";
+import { NOTHING_WATCHED, transactionWords } from "../../../sim/workloads/transfers.js";
 import { keyspaceId, type NodeId, partitionId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
 import { topologyOf } from "../../../src/server/resp/topology.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
 import { slotRangeOf } from "../../../src/sharding/partitions.js";
-import { electionsWithin, pass, startedCluster, until } from "./scenario.js";
+import { electionsWithin, keysApart, pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 6;
 
@@ -58,6 +59,30 @@ function client(cluster: SimCluster, node: SimNode, pauseMs = 10): { stop(): voi
     },
   };
 }
+
+/** Adds one to two counters in different partitions, one transaction after the other, until it is stopped. */
+function transacting(cluster: SimCluster, node: SimNode, prefix = "shared"): { stop(): void } {
+  const increments = keysApart(PARTITIONS, 2, prefix).map((key) => ["INCR", key]);
+  const context = newContext();
+  let isStopped = false;
+  const next = (): void => {
+    if (isStopped) return;
+    cluster.submissions.submit(node, transactionWords(increments, NOTHING_WATCHED), context, (answer) => {
+      assert(Array.isArray(answer) && answer[0] === answer[1], String(answer));
+      next();
+    });
+  };
+  next();
+  return {
+    stop: () => {
+      isStopped = true;
+    },
+  };
+}
+
+/** Three clients on each of these nodes, all on the same keys. */
+const takingTurns = (cluster: SimCluster, nodes: readonly SimNode[]) =>
+  [...nodes, ...nodes, ...nodes].map((node) => transacting(cluster, node));
 
 async function stays(cluster: SimCluster, expected: string, seconds: number): Promise<void> {
   for (let i = 0; i < 4 * seconds; i += 1) {
@@ -111,6 +136,25 @@ test("a node that is told to lead its share only is no home", async () => {
   const cluster = await evenCluster({ homeRules: undefined });
   client(cluster, cluster.nodes[1]);
   await stays(cluster, "2 2 2", 10);
+});
+
+test("leaders gather on one of the nodes that take turns on keys, and are spread when that ends", async () => {
+  const cluster = await evenCluster();
+  const [first, ...others] = cluster.nodes;
+  const clients = takingTurns(cluster, others);
+  for (const node of cluster.nodes) client(cluster, node, 50);
+  await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0", 10_000);
+  clients.push(...takingTurns(cluster, [first]));
+  await stays(cluster, "0 6 0", 8);
+  for (const one of clients) one.stop();
+  for (const node of cluster.nodes) client(cluster, node);
+  await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2", 10_000);
+});
+
+test("transactions of all nodes on keys of their own move no leader", async () => {
+  const cluster = await evenCluster();
+  for (const node of cluster.nodes) transacting(cluster, node, node.id);
+  await stays(cluster, "2 2 2", 8);
 });
 
 test("a home whose disk is slow leads nothing", async () => {

@@ -18,6 +18,7 @@ import { YoungMap } from "../../../core/young-map.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import { asReply } from "../../protocol/refusal.js";
+import type { Homes } from "../../replication/homes.js";
 import { Gathering } from "../gathering.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { TurnWork } from "../turn-work.js";
@@ -39,6 +40,7 @@ import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./t
 
 export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
   readonly latches: Pick<Latches, "acquire">;
+  readonly homes: Pick<Homes, "countInTurn">;
 }
 
 interface Queued extends QueuedTransaction {
@@ -273,6 +275,8 @@ export class TransactionQueue implements TurnWork {
   }
 
   #runChain(members: readonly Queued[], mode: ReadMode, latch: Latch | undefined): void {
+    const { keyspace } = members[0].transaction.route;
+    if (latch?.hasWaited === true) this.#host.homes.countInTurn(keyspace.id, members.length);
     this.#follow({ members, verdict: new TransactionRound(this.#host, members).runChain(mode) }, latch);
   }
 

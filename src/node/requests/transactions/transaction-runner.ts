@@ -38,6 +38,7 @@ export interface TransactionRunnerParts {
   readonly logger: Logger;
   readonly requests: Requests;
   readonly latches: Latches;
+  readonly homes: QueueHost["homes"];
   /** As `NodeOptions` has it. */
   readonly turnMs?: number | undefined;
 }
@@ -63,14 +64,14 @@ export class TransactionRunner {
   readonly #lockedReads = new Map<KeyspaceId, LockedReads>();
 
   constructor(parts: TransactionRunnerParts, lister: KeyLister) {
-    const { requests, clock, random, logger, self, latches, turnMs } = parts;
+    const { requests, clock, random, logger, self, latches, homes, turnMs } = parts;
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
     this.#steps = new StepQueue(clock);
     const heavyRuns = new HeavyRuns(clock, turnMs);
-    this.#queueHost = { requests, clock, logger, latches, lister, commits, heavyRuns };
+    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, heavyRuns };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
