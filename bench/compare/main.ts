@@ -9,6 +9,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { FIRST_RELEASE, skipWithoutRelease } from "../../test/support/release.js";
+import { measureAllNodes } from "./all-nodes.js";
 import { measureLoad } from "./cities.js";
 import { versionOf } from "./command.js";
 import { measureEventual } from "./eventual.js";
@@ -33,6 +34,7 @@ const PARTS = [
   "program",
   "patterns",
   "five-nodes",
+  "all-nodes",
   "release",
   "mset",
   "megabytes",
@@ -117,6 +119,7 @@ async function main(): Promise<void> {
   if (wants("program", withServer, "no redis-server")) rows.push(...(await measureProgram(options)));
   if (wants("patterns", withServer, "no redis-server")) rows.push(...(await measurePatterns(options)));
   if (options.only.includes("five-nodes")) rows.push(...(await measureFiveNodes(options)));
+  if (wants("all-nodes", withServer, "no redis-server")) rows.push(...(await measureAllNodes(options)));
   const noRelease = options.only.includes("release") && skipWithoutRelease(FIRST_RELEASE);
   if (wants("release", noRelease === false, `${noRelease}`))
     rows.push(...(await measureBesideRelease(options)));
