@@ -82,7 +82,30 @@ test("a list behind other keys that grows at its end and is taken from at its fr
   assert.equal(visits, 2 * 2_000);
 });
 
-test("of many gaps, the longest are remembered", async (t) => {
+test("a key that comes and goes before or among deleted ones has none of them passed again", async (t) => {
+  for (const lock of [0, 1_000]) {
+    const { put, remove, visitsOf } = await newTable(t, 2_000);
+    remove(0, 2_000);
+    visitsOf();
+    for (let round = 0; round < 20; round += 1) {
+      put(lock);
+      remove(lock, lock + 1);
+      assert.ok(visitsOf() <= 4, `round ${round} with key ${lock}`);
+    }
+  }
+});
+
+test("the front of a list is remembered beside many gaps that hold more", async (t) => {
+  const { remove, visitsOf } = await newTable(t, 3_000);
+  for (let from = 1_001; from < 3_000; from += 200) remove(from, from + 199);
+  visitsOf();
+  for (let front = 0; front < 100; front += 1) {
+    remove(front, front + 1);
+    assert.equal(visitsOf({ end: keyOf(front + 1) }), 2);
+  }
+});
+
+test("of many gaps, the fullest are remembered", async (t) => {
   const { remove, visitsOf } = await newTable(t, 3_000);
   remove(1_001, 2_000);
   for (let from = 1; from < 3_000; from += 20) remove(from, from + 19);
@@ -125,7 +148,7 @@ test("a snapshot that is installed shows its keys where there was a gap", async 
 test("ranges give what a model gives, among stretches that are deleted and written again", async (t) => {
   const seed = testSeed();
   const random = new Seeded(seed);
-  const { engine, put, remove, visitsOf } = await newTable(t, 400);
+  const { engine, store, put, remove, visitsOf } = await newTable(t, 400);
   let saving = Promise.resolve();
   for (let step = 0; step < 3_000; step += 1) {
     const from = random.below(400);
@@ -135,6 +158,10 @@ test("ranges give what a model gives, among stretches that are deleted and writt
     else if (random.chance(0.02)) {
       await saving;
       saving = engine.checkpoint();
+      if (random.chance(0.5)) await saving;
+    } else if (random.chance(0.2)) {
+      // As most callers do, it stops early.
+      for (const [key] of store.range("data", { start: keyOf(from) })) if (key >= keyOf(to)) break;
     } else {
       const start = { start: keyOf(from), exclusive: random.chance(0.5) };
       const range = random.pick([

@@ -10,7 +10,7 @@
  *   no home ── asked three quarters of all; or the first of nodes that take turns with a fifth of all; for 3 s ──▶ home
  *   no home ◀── asked less than half, and less than a tenth take turns, for 3 s; or all not asked enough for a minute ── home
  * ```
- * Turns count only while no other node is a home.
+ * Turns count only for a node that has a real part in them, and has no other home to give way to.
  */
 import { type KeyspaceId, keyspaceId, type NodeId } from "../../core/ids.js";
 
@@ -18,7 +18,7 @@ import { type KeyspaceId, keyspaceId, type NodeId } from "../../core/ids.js";
 export interface HomeNews {
   /** `[keyspace, commands a second, …]` from the sender's own clients. */
   readonly asked?: readonly number[];
-  /** The same of those that have waited for the turn of another node. */
+  /** The same for commands that have waited for the turn of another node; one that is tried again counts again. */
   readonly inTurns?: readonly number[];
   readonly homeOf?: readonly number[];
 }
@@ -36,6 +36,9 @@ export const HOME_RULES: HomeRules = { askedMin: 50, shareToBegin: 0.75, shareTo
 /** As in `HomeRules`, of the commands that take turns. Of a reliable queue's push, move and removal, only the move does. */
 const TURNS_TO_BEGIN = 0.2;
 const TURNS_TO_STAY = 0.1;
+/** Of the turns of the node that has most: with less, a node would lead for the clients of others. */
+const PART_TO_BEGIN = 0.5;
+const PART_TO_STAY = 0.125;
 const SECOND_MS = 1_000;
 const SECONDS_TO_CHANGE = 3;
 /** A program that works in bursts finds its leaders where it left them. */
@@ -49,14 +52,22 @@ interface Load {
   readonly inTurns: Rates;
 }
 
-/** Of one keyspace, in commands a second. */
-interface Demand {
-  readonly own: number;
-  readonly all: number;
-  /** Of all nodes; none while another is a home. */
+/** Of one node and one keyspace, in commands a second. */
+interface NodeDemand {
+  readonly node: NodeId;
+  readonly asked: number;
   readonly inTurns: number;
-  /** Of the nodes that take turns, this one is the first by name. */
-  readonly isFirstInTurns: boolean;
+}
+
+/** Of one keyspace. */
+interface Demand {
+  readonly own: NodeDemand;
+  readonly others: readonly (NodeDemand & { readonly isHome: boolean })[];
+  /** Of all nodes together. */
+  readonly asked: number;
+  readonly inTurns: number;
+  /** Of the node that has most. */
+  readonly inTurnsMax: number;
 }
 
 interface Standing {
@@ -90,7 +101,7 @@ export class Homes {
     this.#counts[keyspace] = (this.#counts[keyspace] ?? 0) + 1;
   }
 
-  /** So many of those have waited for the turn of another node. One that is never a home tells of none: it would be the first in vain. */
+  /** So many of those have waited for the turn of another node. A node that is never a home tells of none, or the others would leave it to that one. */
   countInTurn(keyspace: KeyspaceId, commands: number): void {
     if (this.#rules !== undefined)
       this.#countsInTurns[keyspace] = (this.#countsInTurns[keyspace] ?? 0) + commands;
@@ -115,16 +126,22 @@ export class Homes {
   }
 
   #demandOf(keyspace: KeyspaceId): Demand {
-    const others = [...this.#told].filter(([node]) => node !== this.#self);
-    const loads: (readonly [NodeId, Load])[] = [[this.#self, this.#own], ...others];
-    const sumOf = (kind: keyof Load) =>
-      loads.reduce((sum, [, load]) => sum + (load[kind].get(keyspace) ?? 0), 0);
-    const takingTurns = loads.filter(([, { inTurns }]) => inTurns.has(keyspace)).map(([node]) => node);
+    const at = (node: NodeId, load: Load): NodeDemand => ({
+      node,
+      asked: load.asked.get(keyspace) ?? 0,
+      inTurns: load.inTurns.get(keyspace) ?? 0,
+    });
+    const own = at(this.#self, this.#own);
+    const others = [...this.#told]
+      .filter(([node]) => node !== this.#self)
+      .map(([node, told]) => ({ ...at(node, told), isHome: told.homeOf.has(keyspace) }));
+    const all = [own, ...others];
     return {
-      own: this.#own.asked.get(keyspace) ?? 0,
-      all: sumOf("asked"),
-      inTurns: others.some(([, { homeOf }]) => homeOf.has(keyspace)) ? 0 : sumOf("inTurns"),
-      isFirstInTurns: takingTurns.sort()[0] === this.#self,
+      own,
+      others,
+      asked: all.reduce((sum, { asked }) => sum + asked, 0),
+      inTurns: all.reduce((sum, { inTurns }) => sum + inTurns, 0),
+      inTurnsMax: Math.max(...all.map(({ inTurns }) => inTurns)),
     };
   }
 
@@ -165,7 +182,7 @@ function ratesIn(pairs: readonly number[]): Rates {
 
 /** By a second with that demand. */
 function advance(standing: Standing, demand: Demand, rules: HomeRules): void {
-  if (demand.all < rules.askedMin) {
+  if (demand.asked < rules.askedMin) {
     standing.idleSeconds += 1;
     if (standing.idleSeconds < IDLE_SECONDS_MAX) return;
     standing.isHome = false;
@@ -180,8 +197,17 @@ function advance(standing: Standing, demand: Demand, rules: HomeRules): void {
   standing.seconds = 0;
 }
 
-const mayBegin = ({ own, all, inTurns, isFirstInTurns }: Demand, rules: HomeRules): boolean =>
-  own >= rules.shareToBegin * all || (isFirstInTurns && inTurns >= TURNS_TO_BEGIN * all);
+function mayBegin({ own, others, asked, inTurns, inTurnsMax }: Demand, rules: HomeRules): boolean {
+  if (own.asked >= rules.shareToBegin * asked) return true;
+  const takesPart = (demand: NodeDemand): boolean => demand.inTurns >= PART_TO_BEGIN * inTurnsMax;
+  const givesWay = others.some((other) => other.isHome || (other.node < own.node && takesPart(other)));
+  return inTurns >= TURNS_TO_BEGIN * asked && takesPart(own) && !givesWay;
+}
 
-const mayStay = ({ own, all, inTurns }: Demand, rules: HomeRules): boolean =>
-  own >= rules.shareToStay * all || inTurns >= TURNS_TO_STAY * all;
+/** Of two homes, only one gives way. */
+function mayStay({ own, others, asked, inTurns, inTurnsMax }: Demand, rules: HomeRules): boolean {
+  const isAsked = (demand: NodeDemand): boolean => demand.asked >= rules.shareToStay * asked;
+  if (isAsked(own)) return true;
+  const givesWay = others.some((other) => other.isHome && (other.node < own.node || isAsked(other)));
+  return inTurns >= TURNS_TO_STAY * asked && own.inTurns >= PART_TO_STAY * inTurnsMax && !givesWay;
+}

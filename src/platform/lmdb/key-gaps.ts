@@ -11,15 +11,20 @@ import type { Key } from "../../core/bytes.js";
 /** Greater than every key, whose characters are bytes. */
 export const BEHIND_ALL_KEYS: Key = "\u0100";
 
+/** The smallest key behind this one. */
+export const behind = (key: Key): Key => `${key}\0`;
+
+/** Fewer tombstones between two values are passed as quickly as the cursors jump. */
+export const GAP_TOMBSTONES_MIN = 16;
 /** Each write is compared with all. */
 const GAPS_MAX = 8;
 
 interface Gap {
   readonly from: Key;
   /** Not in it. */
-  to: Key;
-  /** Passed in it since the last checkpoint. */
-  tombstones: number;
+  readonly to: Key;
+  /** About so many were passed in it since the last checkpoint. */
+  readonly tombstones: number;
   /** By a range, since the last checkpoint. */
   isUsed: boolean;
 }
@@ -39,19 +44,26 @@ export class KeyGaps {
     return undefined;
   }
 
-  /** No key from `from` to before `to` has a value. Beyond the bound, the gap with the fewest tombstones is forgotten. */
+  /** No key from `from` to before `to` has a value. */
   add(from: Key, to: Key, tombstones: number): void {
     const isApart = (gap: Gap): boolean => gap.to < from || gap.from > to;
     const joined = this.#gaps.filter((gap) => !isApart(gap));
     const gap = joined.reduce(union, { from, to, tombstones, isUsed: true });
-    this.#gaps = [...this.#gaps.filter(isApart), gap].sort((a, b) => b.tombstones - a.tombstones);
-    if (this.#gaps.length > GAPS_MAX) this.#gaps.pop();
+    this.#gaps = [gap, ...fullest(this.#gaps.filter(isApart), GAPS_MAX - 1)];
   }
 
-  /** The key gets a value. What lies before it stays a gap: lists that are taken from at their front grow at their end. */
+  /**
+   * The key gets a value, which splits its gap. Each part counts as half, so a run of writes soon stops making new ones.
+   * The front stays however little it holds: lists that are taken from at their front grow at their end.
+   */
   onWrite(key: Key): void {
     const gap = this.#gapAt(key);
-    if (gap !== undefined) gap.to = key;
+    if (gap === undefined) return;
+    const tombstones = gap.tombstones / 2;
+    const gaps = this.#gaps.filter((other) => other !== gap);
+    if (gap.from < key) gaps.push({ ...gap, to: key, tombstones });
+    if (tombstones >= GAP_TOMBSTONES_MIN) gaps.push({ ...gap, from: behind(key), tombstones });
+    this.#gaps = fullest(gaps, GAPS_MAX);
   }
 
   /** Most tombstones are gone. Gaps that no range has used would only slow writes down. */
@@ -65,6 +77,9 @@ export class KeyGaps {
     this.#gaps = [];
   }
 }
+
+const fullest = (gaps: Gap[], count: number): Gap[] =>
+  gaps.sort((a, b) => b.tombstones - a.tombstones).slice(0, count);
 
 const union = (a: Gap, b: Gap): Gap => ({
   from: a.from < b.from ? a.from : b.from,

@@ -5,7 +5,7 @@ import type { StoredValue } from "../../ports/storage-engine.js";
 import { type Overlay, TOMBSTONE } from "../../storage/overlay/overlay.js";
 import type { SortedKeysCursor } from "../../storage/overlay/sorted-keys.js";
 import type { RangeBounds } from "../../storage/range-bounds.js";
-import { BEHIND_ALL_KEYS, type KeyGaps } from "./key-gaps.js";
+import { BEHIND_ALL_KEYS, behind, GAP_TOMBSTONES_MIN, type KeyGaps } from "./key-gaps.js";
 import type { TreeCursor } from "./reader.js";
 
 /** What a range needs of its table. */
@@ -24,12 +24,6 @@ export interface RangeLevels {
   readonly gaps: KeyGaps;
 }
 
-/** Fewer tombstones between two values are passed as quickly as the cursors jump. */
-const GAP_TOMBSTONES_MIN = 16;
-
-/** The smallest key behind this one. */
-const behind = (key: Key): Key => `${key}\0`;
-
 export class TableRange implements IterableIterator<[Key, StoredValue]> {
   readonly #table: RangedTable;
   readonly #writesAtStart: number;
@@ -39,7 +33,7 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
   /** In the order of the overlays. */
   #cursors: readonly SortedKeysCursor[] = [];
   #treeCursor: TreeCursor | undefined;
-  /** That was given last. */
+  /** Of the entry that `next` has given last. */
   #lastKey: Key | undefined;
   #done = false;
 
@@ -91,7 +85,7 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
     return true;
   }
 
-  /** So many were passed since the last value. A start counts with any: whoever polls a table comes back to it. */
+  /** `tombstones`: passed since the last value. At the start of a range one is enough: whoever polls a table comes back there. */
   #noteGap(to: Key, tombstones: number): void {
     const last = this.#lastKey;
     if (tombstones < (last === undefined ? 1 : GAP_TOMBSTONES_MIN)) return;
