@@ -39,6 +39,12 @@ const expireTogether: Prepare = async (port, client, writes) => {
   };
 };
 
+const listAfterwards: Prepare = async (port, client, writes) => {
+  const untilGone = await expireTogether(port, client, writes);
+  await untilGone();
+  return () => client.keys("*").then(() => sleep(POLL_MS));
+};
+
 /** The first round is not counted. */
 async function longestPingMs(
   port: number,
@@ -65,6 +71,7 @@ export async function measureExpiry({ rounds, scale }: { rounds: number; scale: 
   const loads = [
     [`\`INFO\`, after ${writes} renewals of ${SESSIONS} sessions`, renewSessions],
     [`${writes} keys that expire at one moment`, expireTogether],
+    ["the first `KEYS` when these are gone", listAfterwards],
   ] as const;
   const rows: Row[] = [];
   const server = await RedisServer.start([]);

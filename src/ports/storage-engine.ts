@@ -107,6 +107,8 @@ export interface RangeOptions {
   readonly exclusive?: boolean;
   /** The values are not wanted: an engine may give empty ones, and leave them on its disk. */
   readonly keysOnly?: boolean;
+  /** Told of each deleted key that the engine still has to pass. False ends the range behind it. */
+  readonly onDeleted?: ((key: Key) => boolean) | undefined;
 }
 
 export interface GroupStore {

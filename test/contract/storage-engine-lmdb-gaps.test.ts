@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { groupId } from "../../src/core/ids.js";
+import { ScanBudget, TOMBSTONES_MAX } from "../../src/commands/listing/scan-budget.js";
+import { HybridClock } from "../../src/core/hybrid-clock.js";
+import { groupId, replicaOf } from "../../src/core/ids.js";
+import { EventualState } from "../../src/node/eventual/replicas/state.js";
+import { EventualView } from "../../src/node/eventual/replicas/view.js";
+import { StoreView } from "../../src/node/partition/store-view.js";
 import { systemClock } from "../../src/platform/clock.js";
 import { openLmdbEngine } from "../../src/platform/lmdb/engine.js";
 import type { LmdbGroupStore } from "../../src/platform/lmdb/group-store.js";
@@ -59,7 +64,29 @@ test("a table whose keys are all deleted is gone through once", async (t) => {
   assert.equal(visitsOf({ prefix: "1" }), 0);
 });
 
-test("so are deleted keys between others, wherever a range begins", async (t) => {
+const VIEWS = {
+  strong: (store: LmdbGroupStore) => new StoreView(store, 1),
+  eventual: (store: LmdbGroupStore) =>
+    new EventualView(new EventualState(store, replicaOf(1, 1), true, 1), new HybridClock(), 1),
+};
+
+for (const [consistency, viewOf] of Object.entries(VIEWS)) {
+  test(`a listing of ${consistency} keys passes so many deleted ones a page, and the next listing none`, async (t) => {
+    const { store, remove } = await newTable(t, 2.5 * TOMBSTONES_MAX);
+    remove(0, 2.5 * TOMBSTONES_MAX);
+    const view = viewOf(store);
+    const endOfPage = (after?: string): string | undefined => {
+      const budget = new ScanBudget();
+      assert.deepEqual([...view.keys({ after, budget })], []);
+      return budget.spentAt;
+    };
+    const [first, second] = [keyOf(TOMBSTONES_MAX - 1), keyOf(2 * TOMBSTONES_MAX - 1)];
+    assert.deepEqual([endOfPage(), endOfPage(first), endOfPage(second)], [first, second, undefined]);
+    assert.equal(endOfPage(), undefined);
+  });
+}
+
+test("deleted keys between others are gone through once, wherever a range begins", async (t) => {
   const { remove, visitsOf } = await newTable(t, 2_000);
   remove(5, 1_000);
   remove(1_005, 1_995);
@@ -161,7 +188,8 @@ test("ranges give what a model gives, among stretches that are deleted and writt
       if (random.chance(0.5)) await saving;
     } else if (random.chance(0.2)) {
       // As most callers do, it stops early.
-      for (const [key] of store.range("data", { start: keyOf(from) })) if (key >= keyOf(to)) break;
+      const onDeleted = (): boolean => random.chance(0.97);
+      for (const [key] of store.range("data", { start: keyOf(from), onDeleted })) if (key >= keyOf(to)) break;
     } else {
       const start = { start: keyOf(from), exclusive: random.chance(0.5) };
       const range = random.pick([

@@ -1,7 +1,7 @@
 /**
  * How much one page of a scan may cost beside its keys. Any number of records without a key may lie between two keys: deletions
- * in an eventual keyspace (docs/adr/0014), and what has expired and is not removed yet. And a record that has to be read may have
- * megabytes. What looks for keys ends when its budget is spent, and goes on in another turn.
+ * in an eventual keyspace (docs/adr/0014) or not yet saved (docs/adr/0010), and what has expired and is not removed yet. And a record
+ * that has to be read may have megabytes. What looks for keys ends when its budget is spent, and goes on in another turn.
  */
 import type { Key } from "../../core/bytes.js";
 
@@ -23,6 +23,9 @@ export class ScanBudget {
   noteRead(sizeBytes: number): void {
     this.#readBytes += sizeBytes;
   }
+
+  /** For `RangeOptions`. */
+  readonly onDeleted = (key: Key): boolean => this.pass(key, false);
 
   /** The walk is done with the record of `key`. False: it ends here. */
   pass(key: Key, isThere: boolean): boolean {

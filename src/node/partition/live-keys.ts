@@ -29,12 +29,8 @@ export class LiveKeys {
   *at(nowMs: number, { after = "", prefix = "", budget }: KeyRange): IterableIterator<Key> {
     const due = this.#dueAt(nowMs);
     const keysOnly = due.size <= DUE_KEYS_MAX;
-    for (const [key, listed] of this.#store.range("data", {
-      start: after,
-      exclusive: true,
-      prefix,
-      keysOnly,
-    })) {
+    const range = { start: after, exclusive: true, prefix, keysOnly, onDeleted: budget?.onDeleted };
+    for (const [key, listed] of this.#store.range("data", range)) {
       const record = !keysOnly ? listed : due.has(key) ? this.#store.peek("data", key) : undefined;
       const expiresAtMs = record === undefined ? 0 : readExpiry(record);
       const isThere = expiresAtMs === 0 || expiresAtMs > nowMs;

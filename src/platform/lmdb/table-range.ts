@@ -1,7 +1,7 @@
 /** A table's entries in key order: overlays and tree merged, the newest level deciding. */
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
-import type { StoredValue } from "../../ports/storage-engine.js";
+import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
 import { type Overlay, TOMBSTONE } from "../../storage/overlay/overlay.js";
 import type { SortedKeysCursor } from "../../storage/overlay/sorted-keys.js";
 import type { RangeBounds } from "../../storage/range-bounds.js";
@@ -30,6 +30,7 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
   readonly #levels: RangeLevels;
   readonly #start: Key;
   readonly #end: Key | undefined;
+  readonly #onDeleted: RangeOptions["onDeleted"];
   /** In the order of the overlays. */
   #cursors: readonly SortedKeysCursor[] = [];
   #treeCursor: TreeCursor | undefined;
@@ -37,12 +38,18 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
   #lastKey: Key | undefined;
   #done = false;
 
-  constructor(table: RangedTable, levels: RangeLevels, bounds: RangeBounds) {
+  constructor(
+    table: RangedTable,
+    levels: RangeLevels,
+    bounds: RangeBounds,
+    onDeleted?: RangeOptions["onDeleted"],
+  ) {
     this.#table = table;
     this.#writesAtStart = table.writes;
     this.#levels = levels;
     this.#start = bounds.exclusive ? behind(bounds.start) : bounds.start;
     this.#end = bounds.end;
+    this.#onDeleted = onDeleted;
     if (!this.#jumpFrom(this.#start)) this.#openCursors(bounds);
   }
 
@@ -64,6 +71,10 @@ export class TableRange implements IterableIterator<[Key, StoredValue]> {
         this.#noteGap(key, tombstones);
         this.#lastKey = key;
         return { done: false, value: [key, value] };
+      }
+      if (this.#onDeleted?.(key) === false) {
+        this.#noteGap(behind(key), tombstones + 1);
+        return this.return();
       }
       this.#jumpFrom(key);
     }

@@ -247,7 +247,12 @@ export class LmdbTable {
     const openTree = showsTree
       ? (bounds: RangeBounds) => this.#reader.cursor(this.#tree, { ...bounds, keysOnly: options?.keysOnly })
       : undefined;
-    return new TableRange(this, { overlays, openTree, gaps: this.#gaps }, rangeBounds(options));
+    return new TableRange(
+      this,
+      { overlays, openTree, gaps: this.#gaps },
+      rangeBounds(options),
+      options?.onDeleted,
+    );
   }
 
   /** Sets the writes so far aside, to be saved. Returns about how many pages of the tree they change. */

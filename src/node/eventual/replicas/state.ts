@@ -50,6 +50,7 @@ import {
   type AppliedState,
   type GroupStore,
   PREFETCH_KEYS_MAX,
+  type RangeOptions,
   type StoredValue,
 } from "../../../ports/storage-engine.js";
 import { dueKeys, moveExpiry } from "../../partition/expiry-table.js";
@@ -225,10 +226,15 @@ export class EventualState {
   }
 
   /** Keys after `after`, in their order, with this prefix, and their records; tombstones too. */
-  *records(after: Key | undefined, prefix: Key | undefined): IterableIterator<[Key, StoredValue]> {
+  *records(
+    after: Key | undefined,
+    prefix: Key | undefined,
+    onDeleted?: RangeOptions["onDeleted"],
+  ): IterableIterator<[Key, StoredValue]> {
     yield* this.#store.range("data", {
       ...(after === undefined ? {} : { start: after, exclusive: true }),
       ...(prefix === undefined ? {} : { prefix }),
+      onDeleted,
     });
   }
 

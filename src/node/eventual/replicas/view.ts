@@ -167,7 +167,7 @@ export class EventualView implements KeyValueView {
   }
 
   *keys({ after, prefix, budget }: KeyRange): IterableIterator<Key> {
-    for (const [key, record] of this.#state.records(after, prefix)) {
+    for (const [key, record] of this.#state.records(after, prefix, budget?.onDeleted)) {
       const isThere = isThereAt(record, this.nowMs);
       if (isThere) yield key;
       budget?.noteRead(record.end - record.start);
