@@ -57,12 +57,13 @@ interface NodeDemand {
   readonly node: NodeId;
   readonly asked: number;
   readonly inTurns: number;
+  readonly isHome: boolean;
 }
 
 /** Of one keyspace. */
 interface Demand {
   readonly own: NodeDemand;
-  readonly others: readonly (NodeDemand & { readonly isHome: boolean })[];
+  readonly others: readonly NodeDemand[];
   /** Of all nodes together. */
   readonly asked: number;
   readonly inTurns: number;
@@ -119,22 +120,23 @@ export class Homes {
     for (const id of new Set([...this.#own.asked.keys(), ...this.#standings.keys()])) {
       const keyspace = keyspaceId(id);
       const standing = this.#standings.get(keyspace) ?? { isHome: false, seconds: 0, idleSeconds: 0 };
-      advance(standing, this.#demandOf(keyspace), rules);
+      advance(standing, this.#demandOf(keyspace, standing), rules);
       if (standing.isHome || standing.seconds > 0) this.#standings.set(keyspace, standing);
       else this.#standings.delete(keyspace);
     }
   }
 
-  #demandOf(keyspace: KeyspaceId): Demand {
-    const at = (node: NodeId, load: Load): NodeDemand => ({
+  #demandOf(keyspace: KeyspaceId, standing: Standing): Demand {
+    const at = (node: NodeId, load: Load, isHome: boolean): NodeDemand => ({
       node,
+      isHome,
       asked: load.asked.get(keyspace) ?? 0,
       inTurns: load.inTurns.get(keyspace) ?? 0,
     });
-    const own = at(this.#self, this.#own);
+    const own = at(this.#self, this.#own, standing.isHome);
     const others = [...this.#told]
       .filter(([node]) => node !== this.#self)
-      .map(([node, told]) => ({ ...at(node, told), isHome: told.homeOf.has(keyspace) }));
+      .map(([node, told]) => at(node, told, told.homeOf.has(keyspace)));
     const all = [own, ...others];
     return {
       own,
@@ -189,7 +191,7 @@ function advance(standing: Standing, demand: Demand, rules: HomeRules): void {
     standing.seconds = 0;
     return;
   }
-  const isForChange = standing.isHome ? !mayStay(demand, rules) : mayBegin(demand, rules);
+  const isForChange = demand.own.isHome ? !mayStay(demand, rules) : mayBegin(demand, rules);
   standing.seconds = isForChange ? standing.seconds + 1 : 0;
   standing.idleSeconds = 0;
   if (standing.seconds < SECONDS_TO_CHANGE) return;

@@ -61,9 +61,9 @@ export class KeyGaps {
     if (gap === undefined) return;
     const tombstones = gap.tombstones / 2;
     const gaps = this.#gaps.filter((other) => other !== gap);
-    if (gap.from < key) gaps.push({ ...gap, to: key, tombstones });
     if (tombstones >= GAP_TOMBSTONES_MIN) gaps.push({ ...gap, from: behind(key), tombstones });
-    this.#gaps = fullest(gaps, GAPS_MAX);
+    gaps.push({ ...gap, to: key, tombstones });
+    this.#gaps = fullest(gaps.filter(isStretch), GAPS_MAX);
   }
 
   /** Most tombstones are gone. Gaps that no range has used would only slow writes down. */
@@ -77,6 +77,8 @@ export class KeyGaps {
     this.#gaps = [];
   }
 }
+
+const isStretch = ({ from, to }: Gap): boolean => from < to;
 
 const fullest = (gaps: Gap[], count: number): Gap[] =>
   gaps.sort((a, b) => b.tombstones - a.tombstones).slice(0, count);
