@@ -12,6 +12,15 @@ const SIZE_BYTES_MAX = 1024 * MIB;
 /** Room that is made at first, for each that is expected. */
 const USUAL_BYTES = 16;
 
+/** Throws `VALUE_TOO_LARGE`. */
+export function checkGatheredBytes(sizeBytes: number): void {
+  if (sizeBytes <= SIZE_BYTES_MAX) return;
+  throw new MinikeyError(
+    "VALUE_TOO_LARGE",
+    `a command gathers at most ${SIZE_BYTES_MAX / MIB} MiB of members or values`,
+  );
+}
+
 export class ByteStrings {
   #bytes: Bytes;
   /** String i lies between bounds i and i + 1. */
@@ -49,12 +58,7 @@ export class ByteStrings {
   }
 
   #growTo(sizeBytes: number): void {
-    if (sizeBytes > SIZE_BYTES_MAX) {
-      throw new MinikeyError(
-        "VALUE_TOO_LARGE",
-        `a command gathers at most ${SIZE_BYTES_MAX / MIB} MiB of members or values`,
-      );
-    }
+    checkGatheredBytes(sizeBytes);
     const larger = allocUnsafeBytes(Math.min(SIZE_BYTES_MAX, Math.max(sizeBytes, 2 * this.#bytes.length)));
     copyInto(larger, 0, this.#bytes, 0, this.sizeBytes);
     this.#bytes = larger;

@@ -165,6 +165,12 @@ export class Stream<T extends Tree = Tree> {
     yield* this.#walk(from, this.#positionBehind(last), direction, wanted);
   }
 
+  /** The same, but for the first `passed` of them. */
+  entriesBehind(first: StreamId, last: StreamId, direction: 1 | -1, passed: number): Iterable<Walk> {
+    const [from, to] = [this.tree.seek(entryKey(first)).position, this.#positionBehind(last)];
+    return direction === 1 ? this.#walk(from + passed, to) : this.#walk(from, to - passed, direction);
+  }
+
   /** The same walk each time, at the next item. */
   *#walk(from: number, to: number, direction: 1 | -1 = 1, wanted = 0): IterableIterator<Walk> {
     const walk = this.tree.walk(direction === 1 ? from : to - 1, direction, Math.min(wanted, to - from));

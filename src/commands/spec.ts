@@ -38,6 +38,7 @@ type Optional =
   | "prepare"
   | "run"
   | "steps"
+  | "readInSteps"
   | "items"
   | "weigh"
   | "rewrites"
@@ -75,6 +76,7 @@ export function command(fields: CommandFields): CommandSpec {
     prepare: fields.prepare,
     run: fields.run,
     steps: fields.steps,
+    readInSteps: fields.readInSteps,
     items: fields.items,
     weigh: fields.weigh,
     rewrites: fields.rewrites ?? false,

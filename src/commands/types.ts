@@ -402,6 +402,11 @@ export interface CommandSpec {
   readonly run: Run | undefined;
   /** Of one that may go through any number of items: the same in steps, for a node to take between other things. */
   readonly steps: ((view: LastingView, args: Args) => Steps) | undefined;
+  /**
+   * Of a read whose reply may be long: what `run` answers, in steps (docs/adr/0055). It reads only the keys that it names, and no
+   * step keeps a page for the next.
+   */
+  readonly readInSteps: ((view: WeighedView, args: Args) => Work<Reply>) | undefined;
   /** Where those items are its last arguments: how many each has, and which is the first. */
   readonly items: { readonly width: number; firstIn(view: LastingView, args: Args): number } | undefined;
   /** Where those items are not its arguments. */

@@ -199,6 +199,8 @@ export class NodeCore {
       requestTimeoutMs,
       valueBytesMax,
       batchBudgetBytes,
+      shortReadBytesMax: this.#options.shortReadBytesMax,
+      background: this.background,
       time: this.time,
       versions: this.versions,
       view: this.view,

@@ -13,17 +13,17 @@ import {
   parseLongDouble,
 } from "../numbers/long-double.js";
 import { ITEM_BYTES_MAX, ReadSize } from "../read-size.js";
-import { OK, type Reply, Slice } from "../reply.js";
+import { type ListForm, OK, type Reply, Slice } from "../reply.js";
 import { integerArg } from "../spec.js";
-import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, WeighedView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
-import { allOf, type ItemRow, rowReply } from "./item-replies.js";
+import { allOf, type ItemRow, readingRow } from "./item-replies.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
-const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
+const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
 
 const valueReply = (value: Span | undefined): Reply => (value === undefined ? null : spanReply(value));
 
@@ -32,12 +32,11 @@ function valueOf(hash: Tree | undefined, field: Span): Span | undefined {
   return spot?.isFound === true ? spot.value : undefined;
 }
 
-const all =
-  (shown: ItemRow["shown"]) =>
-  (view: KeyValueView, args: Args): Reply => {
+const all = (shown: ItemRow["shown"], form: ListForm = "list") =>
+  readingRow((view, args) => {
     const hash = read(view, args);
-    return rowReply(hash, allOf(hash, shown), shown === "both" ? "map" : "list");
-  };
+    return [hash, allOf(hash, shown)];
+  }, form);
 
 // --- Writing ---
 
@@ -270,7 +269,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the fields and values in a hash",
-    run: all("both"),
+    ...all("both", "map"),
   }),
   hash({
     name: "HKEYS",
@@ -280,7 +279,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the fields in a hash",
-    run: all("keys"),
+    ...all("keys"),
   }),
   hash({
     name: "HVALS",
@@ -290,7 +289,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the values in a hash",
-    run: all("values"),
+    ...all("values"),
   }),
   hash({
     name: "HSCAN",

@@ -5,6 +5,8 @@ import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Bytes } from "../../core/bytes.js";
 import { DoubleReply, inForm, type ListForm, LongList, type Reply, Slice } from "../reply.js";
+import type { Args, CommandSpec, WeighedView } from "../types.js";
+import { inParts, isPartFull, PART_ITEMS_MAX } from "./list-parts.js";
 import { spanReply } from "./open.js";
 
 /** More are sent in parts. */
@@ -12,16 +14,22 @@ export const SHORT_ITEMS_MAX = 8_192;
 
 export const shortOrLong = (list: LongList): Reply => (list.length > SHORT_ITEMS_MAX ? list : list.whole());
 
-export const stringsReply = (strings: ByteStrings, form: ListForm = "list"): Reply =>
-  shortOrLong(new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form));
+const stringsList = (strings: ByteStrings, form: ListForm = "list"): LongList =>
+  new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form);
 
-export function membersReply(members: Members, withScores: boolean): Reply {
+export const stringsReply = (strings: ByteStrings, form?: ListForm): Reply =>
+  shortOrLong(stringsList(strings, form));
+
+export function membersList(members: Members, withScores: boolean): LongList {
   const { names, length } = members;
-  if (!withScores) return stringsReply(names);
+  if (!withScores) return stringsList(names);
   const itemAt = (i: number): Reply =>
     i % 2 === 0 ? spanReply(names.at(i / 2)) : new DoubleReply(members.scoreAt((i - 1) / 2));
-  return shortOrLong(new LongList(2 * length, names.sizeBytes, itemAt, "pairs"));
+  return new LongList(2 * length, names.sizeBytes, itemAt, "pairs");
 }
+
+export const membersReply = (members: Members, withScores: boolean): Reply =>
+  shortOrLong(membersList(members, withScores));
 
 export const pairReply = (members: Members, i: number): readonly [Slice, DoubleReply] => [
   spanReply(members.names.at(i)),
@@ -62,6 +70,27 @@ export function rowReply(tree: Tree | undefined, row: ItemRow, form: ListForm = 
   return stringsReply(strings, form);
 }
 
+/** A command that answers with a row of items. */
+export const readingRow = (
+  find: (view: WeighedView, args: Args) => readonly [Tree | undefined, ItemRow],
+  form: ListForm = "list",
+): Pick<CommandSpec, "run" | "readInSteps"> => ({
+  run(view, args) {
+    const [tree, row] = find(view, args);
+    return rowReply(tree, row, form);
+  },
+  *readInSteps(view, args) {
+    const [tree, row] = find(view, args);
+    let done = 0;
+    return yield* inParts(() => {
+      const strings = new ByteStrings(PART_ITEMS_MAX);
+      const rest = { ...row, from: row.from + done * row.direction, count: row.count - done };
+      done += visitRow(tree, rest, (bytes, start, end) => strings.push(bytes, start, end), isPartFull);
+      return stringsList(strings, form);
+    });
+  },
+});
+
 /** They last as long as the tree's pages do. */
 export function slicesOf(tree: Tree | undefined, row: ItemRow): Slice[] {
   const slices: Slice[] = [];
@@ -69,15 +98,20 @@ export function slicesOf(tree: Tree | undefined, row: ItemRow): Slice[] {
   return slices;
 }
 
+/** Returns how many items it has visited. `isEnough` is told of those so far, with what is not shown of them. */
 function visitRow(
   tree: Tree | undefined,
   { from, count, direction, shown }: ItemRow,
   visit: (bytes: Bytes, start: number, end: number) => void,
-): void {
+  isEnough?: (count: number, sizeBytes: number) => boolean,
+): number {
   const walk = tree?.walk(from, direction, count);
-  for (let i = 0; i < count; i += 1) {
+  for (let i = 0, sizeBytes = 0; i < count; i += 1) {
+    if (isEnough?.(i, sizeBytes) === true) return i;
     assert(walk?.advance() === true, "a tree has as many items as it says");
     if (shown !== "values") visit(walk.bytes, walk.keyStart, walk.keyEnd);
     if (shown !== "keys") visit(walk.bytes, walk.valueStart, walk.valueEnd);
+    sizeBytes += walk.keyEnd - walk.keyStart + walk.valueEnd - walk.valueStart;
   }
+  return count;
 }

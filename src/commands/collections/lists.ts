@@ -10,18 +10,18 @@ import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
 import { valueBytesOf } from "../reply-encoding.js";
 import { integerArg, isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, itemCountAt, saving, stepwise } from "../stepwise.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { itemByItem } from "./item-by-item.js";
-import { type ItemRow, rowReply } from "./item-replies.js";
+import { type ItemRow, readingRow, rowReply } from "./item-replies.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
 import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
-const read = (view: KeyValueView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
+const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
 
 const edit = (view: LastingView, args: Args, i = 1): TreeEdit => new TreeEdit(view, args.key(i), "list");
 
@@ -175,12 +175,11 @@ function setElement(view: KeyValueView, args: Args): Reply {
   return OK;
 }
 
-function range(view: KeyValueView, args: Args): Reply {
+const RANGE = readingRow((view, args) => {
   const list = read(view, args);
-  if (list === undefined) return [];
-  const { from, to } = rangeArgs(args, 2, list.size);
-  return rowReply(list, { from, count: to - from, direction: 1, shown: "values" });
-}
+  const { from, to } = rangeArgs(args, 2, list?.size ?? 0);
+  return [list, { from, count: to - from, direction: 1, shown: "values" }];
+});
 
 function trim(view: KeyValueView, args: Args): Reply {
   const list = edit(view, args);
@@ -424,7 +423,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     summary: "Get a range of elements from a list",
     check: (args) => checkRangeArgs(args, 2),
-    run: range,
+    ...RANGE,
   }),
   list({
     name: "LTRIM",

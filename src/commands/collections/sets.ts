@@ -11,13 +11,13 @@ import { syntaxError } from "../errors.js";
 import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { combinedCount, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
-import { allOf, rowReply, stringsReply } from "./item-replies.js";
+import { allOf, readingRow, stringsReply } from "./item-replies.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
 import { choosePositions, itemsAt } from "./random-items.js";
@@ -26,7 +26,7 @@ import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
 
-const read = (view: LastingView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
+const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
 
 const hasMember = (set: Tree | undefined, member: Span): boolean => set?.seek(member).isFound === true;
 
@@ -245,10 +245,10 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     ...ANY_ORDER,
     summary: "Get all the members in a set",
-    run: (view, args) => {
+    ...readingRow((view, args) => {
       const members = read(view, args);
-      return rowReply(members, allOf(members, "keys"), "set");
-    },
+      return [members, allOf(members, "keys")];
+    }, "set"),
   }),
   set({
     name: "SSCAN",

@@ -22,6 +22,7 @@ import { FreshPages } from "./fresh-pages.js";
 import { InnerPageRoom, InnerPages } from "./inner-pages.js";
 import { PageCopies } from "./page-copies.js";
 import { PageSizes } from "./page-sizes.js";
+import type { ReadLimit } from "./read-limit.js";
 
 const PAGE = "p";
 const DROPPED = "x";
@@ -45,6 +46,8 @@ export class StorePages implements Pages {
   /** While it holds pages back, the store lacks them. */
   readonly fresh = new FreshPages((page, node) => this.#put(page, node));
   readonly allocate = this.fresh.allocate;
+  /** Set during a read that is to stop when it turns out long. */
+  readLimit: ReadLimit | undefined = undefined;
   readonly #store: GroupStore;
   readonly #inner: InnerPages;
   #sizes: PageSizes | undefined;
@@ -62,6 +65,7 @@ export class StorePages implements Pages {
   /** The store may have pages whose numbers are beyond `made`. */
   #mayHaveAhead = false;
   readonly #copies = new Set<PageCopies>();
+  #areLasting = true;
 
   constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
@@ -71,6 +75,7 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
+    this.#areLasting = true;
     this.#mayHaveAhead = true;
     this.#sizes = undefined;
     this.#inner.clear();
@@ -109,9 +114,17 @@ export class StorePages implements Pages {
     return this.fresh.get(page) ?? this.#inner.get(page);
   }
 
+  get expect(): Pages["expect"] {
+    return this.readLimit?.expect;
+  }
+
   read(page: number): NodeBytes {
-    const copy = this.copyOf(page);
-    if (copy !== undefined) return copy;
+    const node = this.copyOf(page) ?? this.#readStored(page);
+    this.readLimit?.onRead(node);
+    return node;
+  }
+
+  #readStored(page: number): NodeBytes {
     const node = this.#found(page, this.find(page));
     this.#inner.noteRead(page, node);
     return node;
@@ -176,6 +189,31 @@ export class StorePages implements Pages {
     const copies: PageCopies = new PageCopies(this, () => this.#copies.delete(copies));
     this.#copies.add(copies);
     return copies;
+  }
+
+  /** The same of the pages that are there now, between two commands and while they `areLasting`. */
+  copyPresent(onEnding: () => void): PageCopies {
+    // One that is held back would go without a copy.
+    this.fresh.release();
+    const copies = this.copyWhatGoes();
+    copies.limitToPresent();
+    copies.onEnding = onEnding;
+    return copies;
+  }
+
+  /** False from `beginToEnd` until `resumeAt`. */
+  get areLasting(): boolean {
+    return this.#areLasting;
+  }
+
+  /** The store is about to be replaced or closed, in a later turn perhaps. */
+  beginToEnd(): void {
+    this.#areLasting = false;
+    this.#endReaders();
+  }
+
+  #endReaders(): void {
+    for (const copies of this.#copies) copies.onEnding?.();
   }
 
   dropTree(page: number, isLeaf = false): void {
@@ -251,11 +289,13 @@ export class StorePages implements Pages {
 
   /** The replica is gone, and other partitions can have the room of its copies. */
   close(): void {
+    this.beginToEnd();
     this.#inner.clear();
   }
 
   /** All collections are gone. */
   clear(): void {
+    this.#endReaders();
     if (this.made > 0) this.#store.clear("meta");
     this.fresh.clear();
     this.#inner.clear();

@@ -125,6 +125,7 @@ export class SnapshotReceiver {
         core.snapshotRejected(chunk.meta);
         return;
       }
+      this.#group.machine.view.pages.beginToEnd();
       receipt.isCommitting = true;
       await receipt.install.commit(receipt.applied);
       this.#receipt = undefined;

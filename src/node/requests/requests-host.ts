@@ -10,6 +10,7 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { Congestion } from "../cluster/congestion.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
+import type { BackgroundWork } from "../pacing/background-work.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { LogVersions } from "../replication/log-versions.js";
 import type { ProposalsHost } from "./writes/proposals.js";
@@ -24,8 +25,10 @@ export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "ma
   /** The longest value that a transaction may write. */
   readonly valueBytesMax: number;
   readonly preloader?: Preloader | undefined;
-  /** As `NodeOptions` has it. */
+  /** As `NodeOptions` has them. */
   readonly batchBudgetBytes?: number | undefined;
+  readonly shortReadBytesMax?: number | undefined;
+  readonly background: Pick<BackgroundWork, "add">;
   readonly scripts?: Scripts | undefined;
   /** The node that leads the group, as far as this one knows. */
   leaderOf(group: GroupId): NodeId | undefined;

@@ -36,6 +36,7 @@ import type { PartitionReader } from "./reads/partition-reader.js";
 import type { ReaderHost } from "./reads/reader-host.js";
 import { ReaderWakeups } from "./reads/reader-wakeups.js";
 import { ReplyBudget } from "./reads/reply-budget.js";
+import { SteppedReads } from "./reads/stepped-reads.js";
 import type { RequestsHost } from "./requests-host.js";
 import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
@@ -70,6 +71,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   /** Keys that were removed at this node's wish, as their time had come. */
   expiredKeys = 0;
   readonly replyBudget: ReplyBudget;
+  readonly steppedReads: SteppedReads;
   /** Of partitions from which others have taken over. */
   readonly handover: Handover;
   readonly paused: PausedWrites;
@@ -91,6 +93,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   constructor(host: RequestsHost) {
     this.#host = host;
     this.replyBudget = new ReplyBudget((run) => host.clock.after(0, run));
+    this.steppedReads = new SteppedReads(host.background, this.replyBudget, host.shortReadBytesMax);
     this.requestTimeoutMs = host.requestTimeoutMs;
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
@@ -284,7 +287,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   get pending(): number {
     let pending = this.#pendingOf(true);
     for (const writer of this.#open.ownWriters.values()) pending += writer.pending;
-    return pending + (this.localReads?.pending ?? 0);
+    return pending + this.steppedReads.pending + (this.localReads?.pending ?? 0);
   }
 
   readonly #pendingOf = (withReads: boolean): number => {
@@ -331,6 +334,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.#open.isClosed = true;
     for (const group of this.#open.groups()) this.#closeGroup(group);
     this.localReads?.close();
+    this.steppedReads.close();
   }
 
   get isClosed(): boolean {

@@ -14,7 +14,8 @@ import { parseScoreBound } from "../../numbers/double-text.js";
 import { DoubleReply, inForm, type Reply } from "../../reply.js";
 import { numberArg } from "../../spec.js";
 import type { Args } from "../../types.js";
-import { membersReply, SHORT_ITEMS_MAX } from "../item-replies.js";
+import { membersList, membersReply, SHORT_ITEMS_MAX } from "../item-replies.js";
+import { inParts, isPartFull, PART_ITEMS_MAX } from "../list-parts.js";
 import { spanArg, spanReply } from "../open.js";
 
 /** The members from position `from` to before `to`. */
@@ -187,6 +188,24 @@ export function rangeReply(
   });
   while (advance());
   return inForm(items, withScores ? "pairs" : "list");
+}
+
+/** The same in steps. */
+export function rangeReplyInSteps(
+  set: SortedSet,
+  range: Positions,
+  isReversed: boolean,
+  withScores: boolean,
+): Work<Reply> {
+  let done = 0;
+  return inParts(() => {
+    const members = new Members(PART_ITEMS_MAX);
+    const rest = limited(range, done, -1, isReversed);
+    const advance = visiting(set, rest, isReversed, (member, score) => members.add(member, score));
+    while (!isPartFull(members.length, members.names.sizeBytes) && advance());
+    done += members.length;
+    return membersList(members, withScores);
+  });
 }
 
 interface Scored {

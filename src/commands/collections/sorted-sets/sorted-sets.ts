@@ -8,7 +8,7 @@ import { parseDouble } from "../../numbers/double-text.js";
 import { DoubleReply, NO_LIST, type Reply } from "../../reply.js";
 import { isWord, numberArg, TWO_KEYS } from "../../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../../stepwise.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh } from "../../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../../types.js";
 import { storeMembers } from "../combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "../command.js";
 import { drawing } from "../draws.js";
@@ -24,10 +24,11 @@ import {
   type RangeOf,
   rangeArgs,
   rangeReply,
+  rangeReplyInSteps,
 } from "./sorted-set-ranges.js";
 import { popCommand, removal } from "./sorted-set-removal.js";
 
-const read = (view: LastingView, args: Args) => readSortedSet(view, args.key(1));
+const read = (view: WeighedView, args: Args) => readSortedSet(view, args.key(1));
 
 const scoreReply = (score: number | undefined): Reply =>
   score === undefined ? null : new DoubleReply(score);
@@ -235,7 +236,10 @@ function select(set: SortedSet, { kind, isReversed, limit, range }: RangeOptions
   return limit === undefined || kind === "rank" ? positions : limited(positions, ...limit, isReversed);
 }
 
-function ranges(how: { kind?: RangeKind; isReversed?: boolean }): Pick<CommandSpec, "check" | "run"> {
+function ranges(how: {
+  kind?: RangeKind;
+  isReversed?: boolean;
+}): Pick<CommandSpec, "check" | "run" | "readInSteps"> {
   return {
     check: (args) => {
       parseRange(args, 2, how);
@@ -245,6 +249,12 @@ function ranges(how: { kind?: RangeKind; isReversed?: boolean }): Pick<CommandSp
       const set = read(view, args);
       if (set === undefined) return [];
       return rangeReply(set, select(set, options), options.isReversed, options.withScores);
+    },
+    *readInSteps(view, args) {
+      const options = parseRange(args, 2, how);
+      const set = read(view, args);
+      if (set === undefined) return [];
+      return yield* rangeReplyInSteps(set, select(set, options), options.isReversed, options.withScores);
     },
   };
 }

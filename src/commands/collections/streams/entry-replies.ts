@@ -6,7 +6,9 @@ import { ID_BYTES, ID_MAX, ID_MIN, idText, type StreamId } from "../../../collec
 import { countTexts, fieldsIn, fieldsOf, idOf, NO_SPAN } from "../../../collections/stream-layout.js";
 import type { Walk } from "../../../collections/tree.js";
 import type { Bytes } from "../../../core/bytes.js";
+import type { Work } from "../../../core/work.js";
 import { LongList, NO_LIST, type Reply } from "../../reply.js";
+import { inParts, isPartFull, PART_ITEMS_MAX } from "../list-parts.js";
 import { spanReply } from "../open.js";
 
 /** More are copied into one piece of memory, and sent in parts. */
@@ -28,6 +30,11 @@ export class EntryReplies {
   /** Ids and fields, in turns. */
   #long: ByteStrings | undefined;
   readonly #texts = { count: 0, sizeBytes: 0 };
+
+  /** `expected`: given for a reply that is long from the start. */
+  constructor(expected?: number) {
+    if (expected !== undefined) this.#long = new ByteStrings(2 * expected);
+  }
 
   /** `fields`: undefined for an entry that was deleted. */
   add(id: StreamId, fields: Span = NO_SPAN): void {
@@ -115,4 +122,25 @@ export function entriesIn(
     if (entries.length === countMax) break;
   }
   return entries;
+}
+
+export type FoundEntries = Pick<EntryReplies, "length" | "sizeBytes" | "reply" | "longReply">;
+
+/** The same in steps. */
+export function* entriesInSteps(
+  stream: Stream,
+  { first, last, countMax, direction = 1 }: EntriesAsked,
+): Work<FoundEntries> {
+  let [length, sizeBytes] = [0, 0];
+  const reply = yield* inParts(() => {
+    const part = new EntryReplies(PART_ITEMS_MAX);
+    for (const walk of stream.entriesBehind(first, last, direction, length)) {
+      if (length + part.length === countMax || isPartFull(part.length, part.sizeBytes)) break;
+      part.addAt(walk);
+    }
+    length += part.length;
+    sizeBytes += part.sizeBytes;
+    return part.longReply;
+  });
+  return { length, sizeBytes, reply, longReply: reply };
 }

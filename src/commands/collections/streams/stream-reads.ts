@@ -7,7 +7,7 @@ import { ID_MAX, ID_MIN, idText, nextId, type StreamId } from "../../../collecti
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { listOf } from "../../../core/lists.js";
-import { atOnce, type Work } from "../../../core/work.js";
+import { atOnce, inOneStep, type Work } from "../../../core/work.js";
 import { syntaxError } from "../../errors.js";
 import { ITEM_BYTES_MAX, ReadTooLarge } from "../../read-size.js";
 import { LongList, NO_LIST, PairsReply, type Reply, Slice } from "../../reply.js";
@@ -18,7 +18,6 @@ import type {
   Args,
   CommandSpec,
   KeyPositions,
-  KeyValueView,
   LastingView,
   Steps,
   Waiting,
@@ -29,7 +28,7 @@ import { collectionCommand } from "../command.js";
 import { isOption } from "../count-args.js";
 import { readStream, spanArg } from "../open.js";
 import { checkRepeats } from "../repeated-keys.js";
-import { entriesIn } from "./entry-replies.js";
+import { type EntriesAsked, entriesIn, entriesInSteps, type FoundEntries } from "./entry-replies.js";
 import { checkName, idArg, shownArg } from "./stream-args.js";
 import { countDeliverable, type Delivered, type Delivery, delivering, NEW_ONES } from "./stream-delivery.js";
 import { Portion, weightOfPortion } from "./stream-portion.js";
@@ -125,7 +124,12 @@ function afterArg(args: Args, i: number, stream: Stream | undefined): StreamId {
 /** Of the streams behind so many bytes, no entry is an object before it is sent. */
 const SHORT_STREAMS_BYTES_MAX = 1024 * 1024;
 
-function read(view: KeyValueView, args: Args): Reply {
+/** `entriesOf`: at once, or in steps. */
+function* reading(
+  view: WeighedView,
+  args: Args,
+  entriesOf: (stream: Stream, asked: EntriesAsked) => Work<FoundEntries>,
+): Work<Reply> {
   const { countMax, first, streams } = parseRead(args, "XREAD");
   const asked = Array.from({ length: streams }, (_, i) => {
     const stream = readStream(view, args.key(first + i));
@@ -136,7 +140,7 @@ function read(view: KeyValueView, args: Args): Reply {
   for (const [i, { stream, after }] of asked.entries()) {
     const from = nextId(after);
     if (stream === undefined || from === undefined) continue;
-    const entries = entriesIn(stream, { first: from, last: ID_MAX, countMax });
+    const entries = yield* entriesOf(stream, { first: from, last: ID_MAX, countMax });
     if (entries.length === 0) continue;
     const isLong = sizeBytes > SHORT_STREAMS_BYTES_MAX;
     sizeBytes += entries.sizeBytes;
@@ -145,6 +149,8 @@ function read(view: KeyValueView, args: Args): Reply {
   }
   return streamsReply(found);
 }
+
+const entriesInOneStep = (stream: Stream, asked: EntriesAsked) => inOneStep(() => entriesIn(stream, asked));
 
 // --- XREADGROUP ---
 
@@ -275,7 +281,8 @@ export const STREAM_READS: readonly CommandSpec[] = [
     keyAccess: "RO access",
     summary: "Return the entries of one or more streams behind the given IDs",
     check: (args) => checkRead(args, "XREAD"),
-    run: read,
+    run: (view, args) => atOnce(reading(view, args, entriesInOneStep)),
+    readInSteps: (view, args) => reading(view, args, entriesInSteps),
     waits: waitsWith("XREAD"),
   }),
   collectionCommand("stream", {

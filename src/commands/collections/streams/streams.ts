@@ -25,7 +25,7 @@ import { type CollectionFields, collectionCommand } from "../command.js";
 import { isOption } from "../count-args.js";
 import { counting, type ItemEdit, itemByItem, NO_ITEMS } from "../item-by-item.js";
 import { readStream, StreamEdit, spanArg } from "../open.js";
-import { entriesIn } from "./entry-replies.js";
+import { type EntriesAsked, entriesIn, entriesInSteps } from "./entry-replies.js";
 import { boundArg, idArg, idArgs, type WantedId } from "./stream-args.js";
 import { parseStreamOptions, trimStream } from "./stream-trim.js";
 
@@ -96,12 +96,13 @@ function rangeCount(args: Args): number {
   return count;
 }
 
-function range(isReversed: boolean): Pick<CollectionFields, "check" | "run"> {
+function range(isReversed: boolean): Pick<CollectionFields, "check" | "run" | "readInSteps"> {
   const [startAt, endAt] = isReversed ? [3, 2] : [2, 3];
-  const asked = (args: Args) => ({
+  const asked = (args: Args): EntriesAsked => ({
     first: boundArg(args, startAt, "start"),
     last: boundArg(args, endAt, "end"),
     countMax: rangeCount(args),
+    direction: isReversed ? -1 : 1,
   });
   return {
     check(args) {
@@ -110,9 +111,14 @@ function range(isReversed: boolean): Pick<CollectionFields, "check" | "run"> {
     run(view, args) {
       const stream = readStream(view, args.key(1));
       if (stream === undefined) return [];
-      const { first, last, countMax } = asked(args);
-      if (countMax === 0) return NO_LIST;
-      return entriesIn(stream, { first, last, countMax, direction: isReversed ? -1 : 1 }).reply;
+      const entries = asked(args);
+      return entries.countMax === 0 ? NO_LIST : entriesIn(stream, entries).reply;
+    },
+    *readInSteps(view, args) {
+      const stream = readStream(view, args.key(1));
+      if (stream === undefined) return [];
+      const entries = asked(args);
+      return entries.countMax === 0 ? NO_LIST : (yield* entriesInSteps(stream, entries)).reply;
     },
   };
 }

@@ -9,7 +9,8 @@
  * the purge is a part of, and shows the key. Neither waits past a write of its key that begins later (stalled-reads.ts).
  *
  * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
- * may be at any time: but before a later write of its own connection is applied. Then only its answer waits.
+ * may be at any time: but before a later write of its own connection is applied. Then only its answer waits. So does
+ * that of a long range, which is read in steps (stepped-reads.ts).
  */
 
 import type { Reply } from "../../../commands/reply.js";
@@ -33,8 +34,9 @@ import { KeptReplies } from "./kept-replies.js";
 import { ReadBatch } from "./read-batch.js";
 import type { ReaderHost } from "./reader-host.js";
 import { RemoteReads } from "./remote-reads.js";
-import { isTimed } from "./reply-budget.js";
+import { isTimed, ownerOf } from "./reply-budget.js";
 import { StalledReads } from "./stalled-reads.js";
+import { NEEDS_STEPS } from "./stepped-reads.js";
 
 const RETRY_MS = 10;
 /** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
@@ -119,11 +121,14 @@ export class PartitionReader implements BatchPlaces {
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
     const isDue = guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp;
     // Those that were put off would show more than this one: it takes its place behind them now.
-    const mustQueue = isDue && this.#host.replyBudget.hasPutOff(context ?? sink.owner ?? sink);
+    const mustQueue = isDue && this.#host.replyBudget.hasPutOff(ownerOf(sink, context));
     if (isDue && !mustQueue) {
       const replica = this.#host.replica(this.group);
       if (replica !== undefined && replica.machine.split.target === undefined) {
-        answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
+        const { machine } = replica;
+        const reply = this.#host.steppedReads.tryAtOnce(machine, spec, args, this.#host.nowMs());
+        if (reply === NEEDS_STEPS) this.#host.steppedReads.begin(machine, spec, args, { sink, context });
+        else answer(sink, context, "read", reply);
         return;
       }
     }
@@ -301,7 +306,8 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     const reply = this.#read(batch, i, replica.machine, 0);
-    if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
+    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, replica.machine);
+    else if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
     else this.#putOff(batch, i);
   }
@@ -516,21 +522,30 @@ export class PartitionReader implements BatchPlaces {
     const reply = this.#read(batch, i, machine, nowMs);
     const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
     if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
-    if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
+    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
+    else if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
     else this.#putOff(batch, i);
     return true;
   }
 
   /** The command that is loaded. */
-  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply {
+  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply | typeof NEEDS_STEPS {
     const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
     if (hasNoPlace) return refusalError("unreachable");
     const spec = batch.specs[i];
     if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
-    const reply = machine.read(spec, this.#args, nowMs);
+    const reply = this.#host.steppedReads.tryAtOnce(machine, spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
     return reply;
+  }
+
+  /** The command that is loaded: it is this reader's no more. */
+  #beginSteps(batch: ReadBatch, i: number, machine: PartitionMachine): void {
+    const read = batch.take(i);
+    if (read === undefined) return;
+    this.#open -= 1;
+    this.#host.steppedReads.begin(machine, batch.specs[i], this.#args, read);
   }
 
   /** Of the command that is loaded, the keys at `positions`. False when there are none. */

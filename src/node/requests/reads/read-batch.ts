@@ -16,6 +16,7 @@ import { type MovedCommand, placeOfRead } from "../moved-commands.js";
 import type { Awaited } from "../turn-work.js";
 import type { WritePlaces } from "../writes/write-places.js";
 import type { ForwardedReads } from "./forwarded-reads.js";
+import { ownerOf } from "./reply-budget.js";
 
 /** Whether there is an earlier batch to wait for; if so, it is told. */
 export function awaits(earlier: ReadBatch | undefined): boolean {
@@ -244,7 +245,7 @@ export class ReadBatch {
 
   /** Of a read that is not answered: whose share of a turn its answer takes. */
   ownerOf(i: number): object {
-    return this.contexts[i] ?? this.sinks[i]?.owner ?? (this.sinks[i] as ReplySink);
+    return ownerOf(this.sinks[i] as ReplySink, this.contexts[i]);
   }
 
   take(i: number): { sink: ReplySink; context: RequestContext | undefined } | undefined {

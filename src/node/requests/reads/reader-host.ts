@@ -10,9 +10,11 @@ import type { Sending } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { RequestClockHost } from "../request-clock.js";
 import type { ReplyBudget } from "./reply-budget.js";
+import type { SteppedReads } from "./stepped-reads.js";
 
 export interface ReaderHost<Reader> extends RequestClockHost {
   readonly replyBudget: ReplyBudget;
+  readonly steppedReads: SteppedReads;
   /** While the store is cold any read may take long: those of other nodes are not preloaded. */
   readonly preloader?: Preloader | undefined;
   readonly writtenElsewhere: { has(group: GroupId): boolean };

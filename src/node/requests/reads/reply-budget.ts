@@ -10,6 +10,7 @@
 import { type Reply, Slice } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import type { CommandSpec } from "../../../commands/types.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
 
 /** A millisecond's work, as each byte is copied a few times on its way to the socket. */
 export const ANSWERED_BYTES_MAX = 1024 * 1024;
@@ -25,6 +26,10 @@ const SLOW_MS = 0.1;
 /** A read may take much longer than its answer shows, unless that is the whole value. The most frequent one is spared the clock. */
 export const isTimed = ({ access, name }: CommandSpec): boolean => access === "read" && name !== "GET";
 
+/** Whose share of a turn a read takes. */
+export const ownerOf = (sink: ReplySink, context: RequestContext | undefined): object =>
+  context ?? sink.owner ?? sink;
+
 export class ReplyBudget {
   /** Of answers that are read and wait for their turn (kept-replies.ts). */
   keptBytes = 0;
@@ -37,6 +42,8 @@ export class ReplyBudget {
   #isTurnDue = false;
   /** The reads put off of each owner, oldest first. The owner at the front is next. */
   readonly #waiting = new Map<object, (() => void)[]>();
+  /** Those of owners that get no turn, and by how many they are held. */
+  readonly #held = new Map<object, { readonly reads: (() => void)[]; holders: number }>();
 
   constructor(atNextTurn: (run: () => void) => void) {
     this.#atNextTurn = atNextTurn;
@@ -49,7 +56,23 @@ export class ReplyBudget {
   }
 
   hasPutOff(owner: object): boolean {
-    return this.#waiting.size > 0 && this.#waiting.has(owner);
+    return (
+      (this.#waiting.size > 0 && this.#waiting.has(owner)) || (this.#held.size > 0 && this.#held.has(owner))
+    );
+  }
+
+  /** The owner's reads are put off until the function is called that it returns. */
+  hold(owner: object): () => void {
+    const held = this.#held.get(owner) ?? { reads: this.#waiting.get(owner) ?? [], holders: 0 };
+    this.#waiting.delete(owner);
+    this.#held.set(owner, held);
+    held.holders += 1;
+    return () => {
+      held.holders -= 1;
+      if (held.holders > 0) return;
+      this.#held.delete(owner);
+      for (const read of held.reads) this.putOff(owner, read);
+    };
   }
 
   /** A read of this owner has taken so long. */
@@ -76,7 +99,7 @@ export class ReplyBudget {
 
   /** Calls `read` in a later turn, behind what this owner has put off before. */
   putOff(owner: object, read: () => void): void {
-    const reads = this.#waiting.get(owner);
+    const reads = this.#held.get(owner)?.reads ?? this.#waiting.get(owner);
     if (reads === undefined) this.#waiting.set(owner, [read]);
     else reads.push(read);
     this.#awaitTurn();

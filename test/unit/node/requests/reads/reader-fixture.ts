@@ -17,6 +17,7 @@ import type { GroupReplica } from "../../../../../src/node/replication/group-rep
 import { PartitionReader } from "../../../../../src/node/requests/reads/partition-reader.js";
 import type { ReaderHost } from "../../../../../src/node/requests/reads/reader-host.js";
 import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
+import { SteppedReads } from "../../../../../src/node/requests/reads/stepped-reads.js";
 import { WrittenElsewhere } from "../../../../../src/node/requests/writes/written-elsewhere.js";
 import {
   batchOf,
@@ -41,6 +42,8 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly lulls = { onLockMet: () => undefined };
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
+  /** A step a turn. */
+  readonly steppedReads = new SteppedReads({ add: (step) => (this.#step = step) }, this.replyBudget);
   readonly writtenElsewhere = new WrittenElsewhere(
     () => this.local,
     () => this.reader.onCaughtUp(),
@@ -55,6 +58,7 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   clockMs = 0;
   #requests = 0;
   #turns: (() => void)[] = [];
+  #step: (() => void) | undefined;
 
   constructor(local?: GroupReplica) {
     this.local = local;
@@ -121,7 +125,15 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
 
   /** Where the answer to a `GET` will be. */
   get(key: string, guarantee: ReadGuarantee = "linearizable", context?: RequestContext): unknown[] {
-    const { spec, args } = readOf("GET", key);
+    return this.read(["GET", key], guarantee, context);
+  }
+
+  read(
+    words: readonly string[],
+    guarantee: ReadGuarantee = "linearizable",
+    context?: RequestContext,
+  ): unknown[] {
+    const { spec, args } = readOf(...words);
     const answers: unknown[] = [];
     const onReply = (reply: Reply) => answers.push(plain(reply));
     this.reader.submit(spec, args, guarantee, { onReply }, context);
@@ -130,6 +142,9 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
 
   nextTurn(): void {
     for (const run of this.#turns.splice(0)) run();
+    const step = this.#step;
+    this.#step = undefined;
+    step?.();
   }
 
   at(timeMs: number): void {

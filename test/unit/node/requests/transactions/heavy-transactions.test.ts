@@ -93,7 +93,18 @@ async function inSteps(
   return answers;
 }
 
+const MEMBERS = listOf(SIZE, (i) => `member ${i}`);
+
 const CASES: readonly (readonly [what: string, commands: readonly Words[], replies: readonly unknown[]])[] = [
+  [
+    "a long range between writes to its key",
+    [
+      ["ZADD", A, "-1", "first"],
+      ["ZRANGE", A, "0", "-1"],
+      ["ZREM", A, "member 9000"],
+    ],
+    [1, 1, ["first", ...MEMBERS]],
+  ],
   [
     "a write in the middle of a pipeline",
     [
@@ -146,7 +157,6 @@ for (const [what, commands, expected] of CASES) {
   });
 }
 
-const MEMBERS = listOf(SIZE, (i) => `member ${i}`);
 const EVERY_OTHER = MEMBERS.filter((_, i) => i % 2 === 0);
 
 for (const [name, fill, answerOf] of [

@@ -1,0 +1,38 @@
+/** How much of its collections a read may go through at once. One that wants more is stopped, and goes in steps (docs/adr/0055). */
+import { isLeaf, type NodeBytes } from "../../collections/node.js";
+import type { ItemRange } from "../../collections/tree.js";
+
+/** Either takes some milliseconds to read and send. */
+const ITEMS_MAX = 4_096;
+const BYTES_MAX = 512 * 1024;
+
+/** Thrown through the command. One serves for all: a stack trace would cost more than the read so far. */
+export const BEYOND_LIMIT = new Error("a read is too long for one turn");
+
+export class ReadLimit {
+  readonly #bytesMax: number;
+  #items = 0;
+  #sizeBytes = 0;
+
+  constructor(bytesMax = BYTES_MAX) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** For the next read. */
+  reset(): void {
+    this.#items = 0;
+    this.#sizeBytes = 0;
+  }
+
+  /** As `PageReader` has it. */
+  readonly expect = ({ from, to }: ItemRange): void => {
+    this.#items += to - from;
+    if (this.#items > ITEMS_MAX) throw BEYOND_LIMIT;
+  };
+
+  /** Inner pages do not count: the same ones are passed on the way to each leaf. */
+  onRead(node: NodeBytes): void {
+    if (isLeaf(node)) this.#sizeBytes += node.end - node.start;
+    if (this.#sizeBytes > this.#bytesMax) throw BEYOND_LIMIT;
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Reads of long ranges and whole collections, which take many turns of the event loop (docs/adr/0055).
+ *
+ * Invariants:
+ * - A read shows the moment at which it began, as if it had been carried out then. No write waits for it, or makes it fail.
+ * - The later reads of its owner are put off until it is answered.
+ * - Only the oldest takes steps, so one unfinished reply is in memory. A read whose pages are about to be lost is finished at once.
+ */
+import { namedKeys } from "../../../commands/plan.js";
+import type { Reply } from "../../../commands/reply.js";
+import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { assert } from "../../../core/assert.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { Work } from "../../../core/work.js";
+import type { BackgroundWork } from "../../pacing/background-work.js";
+import { MomentView } from "../../partition/moment-view.js";
+import type { PartitionMachine } from "../../partition/partition-machine.js";
+import { BEYOND_LIMIT, ReadLimit } from "../../partition/read-limit.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import { answer } from "../../protocol/pending.js";
+import { nodeStopping } from "../../protocol/refusal.js";
+import { ownerOf, type ReplyBudget } from "./reply-budget.js";
+
+/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads are carried out at once. */
+const READS_MAX = 16;
+
+/** In place of a reply: the read has not been carried out, and is to `begin`. */
+export const NEEDS_STEPS = Symbol("needs steps");
+
+interface Asker {
+  readonly sink: ReplySink;
+  readonly context: RequestContext | undefined;
+}
+
+class SteppedRead {
+  /** Undefined until it is finished. */
+  reply: Reply | undefined = undefined;
+  readonly onReply: (reply: Reply) => void;
+  readonly #view: MomentView;
+  readonly #steps: Work<Reply>;
+
+  constructor(machine: PartitionMachine, spec: CommandSpec, args: Args, onReply: (reply: Reply) => void) {
+    assert(spec.readInSteps !== undefined, "% can be read in steps", spec.name);
+    this.onReply = onReply;
+    this.#view = new MomentView(machine.view, namedKeys(spec, args), () => {
+      while (this.reply === undefined) this.step();
+    });
+    this.#steps = spec.readInSteps(this.#view, copyArgs(args));
+  }
+
+  step(): void {
+    try {
+      const step = this.#steps.next();
+      if (step.done === true) this.finish(step.value);
+    } catch (error) {
+      if (!(error instanceof MinikeyError)) throw error;
+      this.finish(error);
+    }
+  }
+
+  finish(reply: Reply): void {
+    this.reply = reply;
+    this.#view.close();
+  }
+}
+
+export class SteppedReads {
+  readonly #background: Pick<BackgroundWork, "add">;
+  readonly #budget: Pick<ReplyBudget, "hold">;
+  readonly #limit: ReadLimit;
+  /** The oldest first. */
+  readonly #reads: SteppedRead[] = [];
+
+  /** `shortReadBytesMax`: as `NodeOptions` has it. */
+  constructor(
+    background: Pick<BackgroundWork, "add">,
+    budget: Pick<ReplyBudget, "hold">,
+    shortReadBytesMax?: number,
+  ) {
+    this.#background = background;
+    this.#budget = budget;
+    this.#limit = new ReadLimit(shortReadBytesMax);
+  }
+
+  get pending(): number {
+    return this.#reads.length;
+  }
+
+  /** As `PartitionMachine.read`, unless that would take long. */
+  tryAtOnce(
+    machine: PartitionMachine,
+    spec: CommandSpec,
+    args: Args,
+    nowMs: number,
+  ): Reply | typeof NEEDS_STEPS {
+    const { pages } = machine.view;
+    if (spec.readInSteps === undefined || !pages.areLasting || this.#reads.length >= READS_MAX)
+      return machine.read(spec, args, nowMs);
+    this.#limit.reset();
+    pages.readLimit = this.#limit;
+    try {
+      return machine.read(spec, args, nowMs);
+    } catch (error) {
+      if (error !== BEYOND_LIMIT) throw error;
+      return NEEDS_STEPS;
+    } finally {
+      pages.readLimit = undefined;
+    }
+  }
+
+  /** Right behind `tryAtOnce`, whose time it goes by. It is answered in a later turn. */
+  begin(machine: PartitionMachine, spec: CommandSpec, args: Args, { sink, context }: Asker): void {
+    const release = this.#budget.hold(ownerOf(sink, context));
+    const onReply = (reply: Reply): void => {
+      release();
+      answer(sink, context, "read", reply);
+    };
+    this.#reads.push(new SteppedRead(machine, spec, args, onReply));
+    this.#background.add(this.#step);
+  }
+
+  readonly #step = (): void => {
+    const read = this.#reads.at(0);
+    if (read === undefined) return;
+    if (read.reply === undefined) read.step();
+    if (read.reply !== undefined) {
+      this.#reads.shift();
+      read.onReply(read.reply);
+    }
+    if (this.#reads.length > 0) this.#background.add(this.#step);
+  };
+
+  /** The node stops: everything unanswered is refused. */
+  close(): void {
+    const refusal = nodeStopping();
+    for (const read of this.#reads.splice(0)) {
+      read.finish(refusal);
+      read.onReply(refusal);
+    }
+  }
+}

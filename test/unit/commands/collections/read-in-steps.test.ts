@@ -1,0 +1,115 @@
+/** What a read answers in steps is what it answers at once, to the byte. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Walk } from "../../../../src/collections/tree.js";
+import { inParts } from "../../../../src/commands/collections/list-parts.js";
+import { LongList, type Reply } from "../../../../src/commands/reply.js";
+import { COMMANDS } from "../../../../src/commands/table.js";
+import { listOf } from "../../../../src/core/lists.js";
+import { atOnce } from "../../../../src/core/work.js";
+import { type Protocol, RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
+import { apply, newMachine, readOf, type Words } from "../../node/partition/partition-fixture.js";
+
+/** Two parts and a half. */
+const SIZE = 2_560;
+const LARGE = "x".repeat(100_000);
+
+const machine = await newMachine();
+const numbered = (i: number) => `${i}`.padStart(5, "0");
+const all = (item: (i: number) => string[]) => listOf(SIZE, item).flat();
+const FILLING: readonly Words[] = [
+  ["HSET", "hash", ...all((i) => [`field ${i}`, `value ${i}`])],
+  ["HSET", "pages", ...listOf(10, (i) => [`${i}`, LARGE]).flat()],
+  ["SADD", "set", ...all((i) => [`member ${i}`])],
+  ["RPUSH", "list", ...all((i) => [i % 500 === 0 ? LARGE : `${i}`])],
+  ["ZADD", "board", ...all((i) => [`${i / 4}`, numbered(i)])],
+  ["ZADD", "names", ...all((i) => ["0", numbered(i)])],
+  ...listOf(SIZE, (i) => ["XADD", "log", `${i + 1}-0`, "a", `${i}`, "b", i % 999 === 0 ? LARGE : ""]),
+  ["XADD", "short", "1-0", "a", "1"],
+];
+apply(machine, { session: 5, sequence: 1, commands: FILLING });
+
+const READS = [
+  "HGETALL hash",
+  "HKEYS hash",
+  "HVALS pages",
+  "HGETALL none",
+  "SMEMBERS set",
+  "LRANGE list 0 -1",
+  "LRANGE list 7 2054",
+  "LRANGE list 9 3",
+  "ZRANGE board 0 -1 WITHSCORES",
+  "ZRANGE board (500 3 BYSCORE REV LIMIT 5 1500",
+  "ZRANGE none 0 -1",
+  "ZREVRANGE board 3 -4",
+  "ZRANGEBYSCORE board 2 +inf WITHSCORES LIMIT 10 -1",
+  "ZREVRANGEBYSCORE board 600 (1",
+  "ZRANGEBYLEX names (00010 [02400",
+  "ZRANGEBYLEX board [00010 (02400",
+  "ZREVRANGEBYLEX board [02400 -",
+  "XRANGE log - +",
+  "XRANGE log (5 2500 COUNT 2048",
+  "XRANGE log 9 3",
+  "XRANGE log - + COUNT 0",
+  "XRANGE none - +",
+  "XREVRANGE log 2500 (5",
+  "XREVRANGE log + - COUNT 1025",
+  "XREAD STREAMS short none log 0 0 3",
+  "XREAD COUNT 1500 STREAMS log short 0 1",
+  "XREAD STREAMS log $",
+];
+
+function stepsOf(line: string) {
+  const { spec, args } = readOf(...line.split(" "));
+  assert.ok(spec.readInSteps !== undefined);
+  return spec.readInSteps(machine.view, args);
+}
+
+function encoded(reply: Reply, protocol: Protocol): string {
+  const writer = new RespWriter(64);
+  writer.write(reply, protocol);
+  return writer.written.latin1Slice();
+}
+
+for (const line of READS) {
+  test(line, () => {
+    const { spec, args } = readOf(...line.split(" "));
+    const [inSteps, inOne] = [atOnce(stepsOf(line)), machine.read(spec, args, 0)];
+    for (const protocol of [2, 3] as const)
+      assert.ok(encoded(inSteps, protocol) === encoded(inOne, protocol), `RESP${protocol}`);
+  });
+}
+
+test("these are all commands that can be read in steps", () => {
+  const names = COMMANDS.specs.filter((spec) => spec.readInSteps !== undefined).map(({ name }) => name);
+  assert.deepEqual(new Set(names), new Set(READS.map((line) => line.split(" ")[0])));
+});
+
+test("a step ends after a thousand items, or a quarter of a megabyte, shown or not", (t) => {
+  const { mock } = t.mock.method(Walk.prototype, "advance");
+  const mostInAStep = (line: string): number => {
+    const counts: number[] = [];
+    atOnce(stepsOf(line), () => {
+      counts.push(mock.callCount());
+      mock.resetCalls();
+    });
+    mock.resetCalls();
+    return Math.max(...counts);
+  };
+  for (const line of ["SMEMBERS set", "ZRANGE board 0 -1", "XRANGE log - +", "XREAD STREAMS log 0"])
+    assert.ok(Math.abs(mostInAStep(line) - 1_024) < 8, line);
+  assert.equal(mostInAStep("HKEYS pages"), 3);
+});
+
+test("the items of parts can be had in any order", () => {
+  const parts = [[0, 1], [2], [3, 4, 5], []].map((items) => new LongList(items.length, 0, (i) => items[i]));
+  const list = atOnce(inParts(() => parts.shift()!));
+  assert.deepEqual([5, 0, 3, 2, 2, 1, 4].map(list.itemAt), [5, 0, 3, 2, 2, 1, 4]);
+});
+
+test("parts of more than 1 GiB together are refused", () => {
+  let count = 0;
+  const nextPart = () => new LongList((count += 1) > 9 ? 0 : 1, 512 * 1024 * 1024, () => null);
+  assert.throws(() => atOnce(inParts(nextPart)), { code: "VALUE_TOO_LARGE" });
+  assert.equal(count, 3);
+});
