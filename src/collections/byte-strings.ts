@@ -27,9 +27,9 @@ export class ByteStrings {
   #bounds: Uint32Array;
   #length = 0;
 
-  /** `expected`: it grows when it gets more. */
-  constructor(expected: number) {
-    this.#bytes = allocUnsafeBytes(Math.min(USUAL_BYTES * expected, MIB));
+  /** It grows when it gets more than is expected. */
+  constructor(expected: number, expectedBytes = USUAL_BYTES * expected) {
+    this.#bytes = allocUnsafeBytes(Math.min(expectedBytes, MIB));
     this.#bounds = uint32s(expected + 1);
     this.#bounds[0] = 0;
   }

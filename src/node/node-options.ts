@@ -59,7 +59,7 @@ export interface NodeOptions extends Silences {
   readonly writeWindow?: WindowSizes | undefined;
   /** What one entry of a log may answer and write before it stops (docs/adr/0049); left out: 4 MiB. */
   readonly batchBudgetBytes?: number | undefined;
-  /** Of a collection's pages: a read of more goes in steps (docs/adr/0055); left out: 512 KiB. */
+  /** Of a collection's pages: a read of more goes in steps (docs/adr/0055); left out: 2 MiB. */
   readonly shortReadBytesMax?: number | undefined;
   readonly version: string;
 }

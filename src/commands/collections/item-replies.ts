@@ -82,10 +82,13 @@ export const readingRow = (
   *readInSteps(view, args) {
     const [tree, row] = find(view, args);
     let done = 0;
+    let roomBytes: number | undefined;
     return yield* inParts(() => {
-      const strings = new ByteStrings(PART_ITEMS_MAX);
+      const strings = new ByteStrings(2 * PART_ITEMS_MAX, roomBytes);
       const rest = { ...row, from: row.from + done * row.direction, count: row.count - done };
       done += visitRow(tree, rest, (bytes, start, end) => strings.push(bytes, start, end), isPartFull);
+      // The next part is about as large.
+      roomBytes = Math.ceil(1.125 * strings.sizeBytes);
       return stringsList(strings, form);
     });
   },

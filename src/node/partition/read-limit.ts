@@ -2,9 +2,9 @@
 import { isLeaf, type NodeBytes } from "../../collections/node.js";
 import type { ItemRange } from "../../collections/tree.js";
 
-/** Either takes some milliseconds to read and send. */
-const ITEMS_MAX = 4_096;
-const BYTES_MAX = 512 * 1024;
+/** Either takes 5 to 15 ms to read and send. Steps cost a copy more. */
+const ITEMS_MAX = 8_192;
+const BYTES_MAX = 2 * 1024 * 1024;
 
 /** Thrown through the command. One serves for all: a stack trace would cost more than the read so far. */
 export const BEYOND_LIMIT = new Error("a read is too long for one turn");

@@ -8,7 +8,7 @@ import { apply, batchOf, commandEntry, type Words } from "../../partition/partit
 import { type LoneReplica, snapshotAt } from "../../replication/lone-replica.js";
 import { codeOf, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
 
-const ELEMENTS = listOf(5_000, (i) => `element ${i}`);
+const ELEMENTS = listOf(9_000, (i) => `element ${i}`);
 const ALL = ["LRANGE", "list", "0", "-1"];
 
 async function hostWithList(): Promise<{ replica: LoneReplica; host: ScriptedHost }> {
@@ -38,17 +38,17 @@ function assertWholeList(host: ScriptedHost, answers: readonly unknown[]): void 
 
 test("a linearizable range is read over several turns, a short one at once", async () => {
   const { replica, host } = await hostWithList();
-  const [long, short] = [host.read(ALL), host.read(["LRANGE", "list", "0", "3999"])];
+  const [long, short] = [host.read(ALL), host.read(["LRANGE", "list", "0", "7999"])];
   host.reader.flush();
   await confirmReads(replica, 1);
-  assert.deepEqual([long, short], [[], [ELEMENTS.slice(0, 4_000)]]);
+  assert.deepEqual([long, short], [[], [ELEMENTS.slice(0, 8_000)]]);
   assert.deepEqual([host.reader.pending, host.steppedReads.pending], [0, 1]);
   assert.ok(turnsUntilAnswered(host, long) >= 5);
   assert.deepEqual([long, host.steppedReads.pending], [[ELEMENTS], 0]);
 });
 
 test("few large elements take steps, too", async () => {
-  const large = listOf(8, (i) => `${i}`.repeat(100_000));
+  const large = listOf(8, (i) => `${i}`.repeat(300_000));
   const host = new ScriptedHost((await followerWith(["RPUSH", "list", ...large])).group);
   const answers = host.read(ALL, "stale");
   assert.ok(turnsUntilAnswered(host, answers) >= 3);
@@ -57,7 +57,7 @@ test("few large elements take steps, too", async () => {
 
 const CHANGES: Readonly<Record<string, readonly Words[]>> = {
   "writes to its elements": [
-    ["LSET", "list", "4000", "other"],
+    ["LSET", "list", "8000", "other"],
     ["RPOP", "list", "300"],
     ["LPUSH", "list", "first"],
   ],
@@ -137,13 +137,13 @@ test("later reads of its connection wait for it, and those of others do not", as
   const other = host.read(["LLEN", "list"]);
   host.reader.flush();
   await confirmReads(replica, 1);
-  assert.deepEqual([reads, other, host.steppedReads.pending], [[[], [], []], [5_000], 1]);
+  assert.deepEqual([reads, other, host.steppedReads.pending], [[[], [], []], [9_000], 1]);
   assertWholeList(host, reads[0]);
   assert.deepEqual(reads.slice(1), [[], []]);
   assertWholeList(host, reads[1]);
   assert.deepEqual(reads[2], []);
   turnsUntilAnswered(host, reads[2]);
-  assert.deepEqual(reads[2], [5_000]);
+  assert.deepEqual(reads[2], [9_000]);
 });
 
 test("sixteen wait for their steps, in order, and a further one is read at once", async () => {
