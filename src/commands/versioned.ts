@@ -17,21 +17,41 @@
  */
 import { JsonTextScanner } from "../codec/json-text.js";
 import { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import { checkCanonical } from "./canonical.js";
 import type { AdmissionRules } from "./check.js";
-import { wholeEntry } from "./collections/whole-entry.js";
+import { wholeEntry, wholeEntryInSteps } from "./collections/whole-entry.js";
 import { invalidExpireTime, notAnInteger, syntaxError } from "./errors.js";
 import { ScanBudget } from "./listing/scan-budget.js";
 import { type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
-import { Args, type CommandSpec, type EventualRule, type KeyValueView, type ValueType } from "./types.js";
+import {
+  Args,
+  type CommandSpec,
+  type Entry,
+  type EventualRule,
+  type KeyValueView,
+  type ValueType,
+  type WeighedView,
+} from "./types.js";
+
+const entryReply = ({ type, version, expiresAtMs, bytes, start, end }: Entry): Reply => [
+  type,
+  version,
+  expiresAtMs,
+  new Slice(bytes, start, end),
+];
 
 function runKvGet(view: KeyValueView, args: Args): Reply {
   const key = args.key(1);
   const entry = view.get(key);
-  if (entry === undefined) return null;
-  const { type, version, expiresAtMs, bytes, start, end } = wholeEntry(view, key, entry);
-  return [type, version, expiresAtMs, new Slice(bytes, start, end)];
+  return entry === undefined ? null : entryReply(wholeEntry(view, key, entry));
+}
+
+function* kvGetInSteps(view: WeighedView, args: Args): Work<Reply> {
+  const key = args.key(1);
+  const entry = view.get(key);
+  return entry === undefined ? null : entryReply(yield* wholeEntryInSteps(view, key, entry));
 }
 
 const VALUE_ARG = 6;
@@ -175,6 +195,7 @@ export const VERSIONED_COMMANDS: readonly CommandSpec[] = [
     group: "minikey",
     summary: "Get a value with its type, version and expiry",
     run: runKvGet,
+    readInSteps: kvGetInSteps,
   }),
   command({
     name: "KV.PUT",

@@ -8,7 +8,7 @@ import { LongList, type Reply } from "../reply.js";
 
 /** A part ends behind the item with which it has so many items, or bytes. */
 export const PART_ITEMS_MAX = LIGHT_ITEMS_A_STEP;
-const PART_BYTES_MAX = 256 * 1024;
+export const PART_BYTES_MAX = 256 * 1024;
 
 export const isPartFull = (count: number, sizeBytes: number): boolean =>
   count >= PART_ITEMS_MAX || sizeBytes >= PART_BYTES_MAX;

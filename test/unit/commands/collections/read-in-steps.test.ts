@@ -26,6 +26,7 @@ const FILLING: readonly Words[] = [
   ["ZADD", "names", ...all((i) => ["0", numbered(i)])],
   ...listOf(SIZE, (i) => ["XADD", "log", `${i + 1}-0`, "a", `${i}`, "b", i % 999 === 0 ? LARGE : ""]),
   ["XADD", "short", "1-0", "a", "1"],
+  ["SET", "text", "v"],
 ];
 apply(machine, { session: 5, sequence: 1, commands: FILLING });
 
@@ -57,6 +58,7 @@ const READS = [
   "XREAD STREAMS short none log 0 0 3",
   "XREAD COUNT 1500 STREAMS log short 0 1",
   "XREAD STREAMS log $",
+  ...["hash", "pages", "list", "board", "log", "short", "text", "none"].map((key) => `KV.GET ${key}`),
 ];
 
 function stepsOf(line: string) {
@@ -99,6 +101,11 @@ test("a step ends after a thousand items, or a quarter of a megabyte, shown or n
   for (const line of ["SMEMBERS set", "ZRANGE board 0 -1", "XRANGE log - +", "XREAD STREAMS log 0"])
     assert.ok(Math.abs(mostInAStep(line) - 1_024) < 8, line);
   assert.equal(mostInAStep("HKEYS pages"), 3);
+  assert.equal(
+    [...stepsOf("KV.GET pages")].length,
+    2 * 5,
+    "each part is read, and then joined to the others",
+  );
 });
 
 test("the items of parts can be had in any order", () => {
