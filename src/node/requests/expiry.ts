@@ -47,10 +47,10 @@ export class Expiry {
     if (!this.#mayPurge(group)) return;
     const { requests, time } = this.#parts;
     const { view } = group.machine;
-    const disk = requests.preloader?.holds(group.id) === true ? requests.preloader : undefined;
-    const countMax = disk === undefined ? BATCH_KEYS_MAX : this.#pace.keysMax(group, view, disk.isCold);
+    const isCold = requests.preloader?.holds(group.id) === true && requests.preloader.isCold;
+    const countMax = this.#pace.keysMax(group, view, isCold);
     const due = view.dueKeys(time.nowMs(), countMax);
-    if (disk !== undefined) this.#pace.onBatch(group, view, due.length);
+    this.#pace.onBatch(group, view, due.length);
     if (due.length === 0) return;
     this.#busy.add(group);
     let open = due.length;
@@ -59,7 +59,7 @@ export class Expiry {
       open -= 1;
       if (open > 0) return;
       this.#busy.delete(group);
-      // The disk sets the pace of small batches, and not the ticks.
+      // The replicas set the pace of small batches, and not the ticks.
       if (reply === 1 && due.length === countMax && countMax < BATCH_KEYS_MAX) this.#purgeSoon(group);
     };
     for (const key of due) requests.purgeKey(group.id, key, onReply);

@@ -7,6 +7,8 @@
 export const BATCH_KEYS_MAX = 1_000;
 /** Shared by the partitions that this node purges. */
 const SMALL_BATCH_KEYS = 128;
+/** The same, while the store is warm: a turn's work for a replica, which has the batches of all nodes. */
+const LARGE_BATCH_KEYS = 1_536;
 /** Others may be about to begin. */
 const FIRST_BATCH_KEYS = 16;
 
@@ -27,10 +29,12 @@ export class PurgePace<Partition> {
 
   keysMax(partition: Partition, counts: Counts, isCold: boolean): number {
     const last = this.#last.get(partition);
-    const share = Math.ceil(SMALL_BATCH_KEYS / Math.max(this.#last.size, 1));
+    const partitions = Math.max(this.#last.size, 1);
+    const share = Math.ceil(SMALL_BATCH_KEYS / partitions);
     if (last === undefined) return Math.min(share, FIRST_BATCH_KEYS);
     const added = Math.max(0, counts.expiring - last.left);
-    return Math.min(share + added + (isCold ? 0 : 2 * last.keys), BATCH_KEYS_MAX);
+    const grown = isCold ? share : Math.min(share + 2 * last.keys, Math.ceil(LARGE_BATCH_KEYS / partitions));
+    return Math.min(grown + added, BATCH_KEYS_MAX);
   }
 
   /** Before it is applied. */

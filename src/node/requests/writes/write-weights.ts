@@ -13,6 +13,8 @@ import type { WritePlaces } from "./write-places.js";
 
 /** An entry rewrites about 2 MiB. */
 const REWRITTEN_BYTES_A_WEIGHT = 2 * 1024;
+/** A member is in both, so half as many share an entry. */
+const SORTED_SET_TREES = 2;
 
 export class WriteWeights {
   readonly #places: Pick<WritePlaces, "given" | "isSettled">;
@@ -39,6 +41,7 @@ export class WriteWeights {
   #weighCommand(spec: CommandSpec | undefined, args: Args): number {
     if (spec === undefined) return args.count;
     if (goesByData(spec)) return this.#weighOnData(spec, args);
+    if (spec.group === "sorted-set") return SORTED_SET_TREES * args.count;
     return args.count + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
   }
 

@@ -30,7 +30,7 @@ async function startWithDueKeys(t: TestContext, kind: string) {
 }
 
 for (const [kind, most] of [
-  ["strong", 1_000],
+  ["strong", 494],
   ["eventual", 272],
 ] as const) {
   test(`keys of three ${kind} partitions that are due together go ${most} a turn`, async (t) => {

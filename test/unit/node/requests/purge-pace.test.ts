@@ -21,6 +21,13 @@ test("batches grow in a warm store, and begin small again when nothing was due",
   assert.equal(batches(pace, false)[0], 16);
 });
 
+test("partitions share a turn's work there, and take on top of it what clients add", () => {
+  const pace = new PurgePace<string>();
+  for (let i = 0; i < 11; i += 1) pace.onBatch(`${i}`, { expiring: 9 }, 1);
+  assert.deepEqual(batches(pace, false), [12, 35, 81, 128]);
+  assert.deepEqual(batches(pace, false, 500).slice(1), [628, 628, 628]);
+});
+
 test("in a cold one they stay ahead of the clients", () => {
   assert.deepEqual(batches(new PurgePace(), true, 500), [16, 628, 628, 628]);
 });

@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { listOf } from "../../../../../src/core/lists.js";
+import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
+import { WriteWeights } from "../../../../../src/node/requests/writes/write-weights.js";
+import { readOf } from "../../partition/partition-fixture.js";
+
+test("members of a sorted set weigh twice as much as fields of a hash", () => {
+  const weights = new WriteWeights(new WritePlaces(), () => undefined);
+  const weigh = (name: string): number => {
+    const { spec, args } = readOf(name, "key", ...listOf(200, String));
+    return weights.weigh(spec.opcode, args);
+  };
+  assert.deepEqual([weigh("HSET"), weigh("ZADD")], [202, 404]);
+});
