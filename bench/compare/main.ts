@@ -27,6 +27,7 @@ import { measureProgram } from "./program.js";
 import { measureBesideRelease } from "./release.js";
 import { describeMachine, markdownTable } from "./report.js";
 import { compareInRounds } from "./rounds.js";
+import { measureTurns } from "./turns.js";
 
 const PARTS = [
   "etcd",
@@ -37,6 +38,7 @@ const PARTS = [
   "all-nodes",
   "release",
   "mset",
+  "turns",
   "megabytes",
   "transactions",
   "bulk",
@@ -124,6 +126,8 @@ async function main(): Promise<void> {
   if (wants("release", noRelease === false, `${noRelease}`))
     rows.push(...(await measureBesideRelease(options)));
   if (wants("mset", withServer, "no redis-server")) rows.push(...(await measureMset(options)));
+  if (wants("turns", process.platform === "linux", "it needs Linux"))
+    rows.push(...(await measureTurns(options)));
   if (wants("megabytes", withServer, "no redis-server")) rows.push(...(await measureMegabytes(options)));
   for (const only of ["transactions", "bulk", "combining", "keys"] as const)
     if (wants(only, withServer, "no redis-server")) rows.push(...(await measureLongWrites(only, options)));

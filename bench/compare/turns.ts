@@ -1,0 +1,161 @@
+/**
+ * The longest turn of the event loop on any of three nodes because of one client, in processor time (turn-watch.ts). Unlike the
+ * wait of a `PING`, that leaves out the wait for a core. Medians of the rounds, after one that is not counted.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Redis } from "ioredis";
+import { listOf } from "../../src/core/lists.js";
+import { withCluster } from "../../test/support/cluster.js";
+import { withIoredis } from "./one-connection.js";
+import { TURN_MS_MAX } from "./pinged.js";
+import { VALUE_BYTES } from "./redis.js";
+import { median, type Row, whole } from "./report.js";
+
+const VALUE = "v".repeat(VALUE_BYTES);
+const JOB = "j".repeat(10_000);
+const MEGABYTE = Buffer.alloc(1024 * 1024, "v");
+const ITEMS_A_COMMAND = 100;
+const COMMANDS_AT_ONCE = 200;
+/** No machine takes longer to write a key. */
+const WRITE_MS_MAX = 0.1;
+const SETTLING_MS = 500;
+
+interface Load {
+  /** With `#` for the count. */
+  readonly name: string;
+  readonly count: number;
+  readonly prepare?: (client: Redis, count: number) => Promise<unknown>;
+  readonly run: (client: Redis, count: number, httpPort: number) => Promise<unknown>;
+}
+
+async function sendAll(count: number, send: (i: number) => Promise<unknown>): Promise<void> {
+  for (let from = 0; from < count; from += COMMANDS_AT_ONCE)
+    await Promise.all(listOf(Math.min(COMMANDS_AT_ONCE, count - from), (i) => send(from + i)));
+}
+
+/** Fills the key `k` by that command. */
+const filling =
+  (command: string, itemAt: (i: number) => readonly string[]) => (client: Redis, count: number) =>
+    sendAll(Math.ceil(count / ITEMS_A_COMMAND), (i) =>
+      client.call(command, "k", ...listOf(ITEMS_A_COMMAND, (j) => itemAt(i * ITEMS_A_COMMAND + j)).flat()),
+    );
+
+const fillHash = filling("HSET", (i) => [`field:${i}`, VALUE]);
+const fillQueue = filling("RPUSH", () => [JOB]);
+const fillBoard = filling("ZADD", (i) => [`${Math.floor(Math.random() * 1e6)}`, `member:${i}`]);
+const setMegabytes = (client: Redis, count: number) => sendAll(count, (i) => client.set(`${i}`, MEGABYTE));
+
+async function setKeysThatExpire(client: Redis, count: number): Promise<void> {
+  const dueMs = Math.ceil(Date.now() + count * WRITE_MS_MAX + 4 * SETTLING_MS);
+  await sendAll(count, (i) => client.set(`${i}`, "v", "PXAT", dueMs));
+  const leftMs = dueMs - 2 * SETTLING_MS - Date.now();
+  if (leftMs < 0) throw new Error("the keys were not written before their time");
+  await sleep(leftMs);
+}
+
+async function untilEmpty(client: Redis): Promise<void> {
+  while ((await client.dbsize()) > 0) await sleep(100);
+}
+
+async function getOverHttp(port: number): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${port}/kv/k`);
+  await response.arrayBuffer();
+  if (!response.ok) throw new Error(`GET /kv/k was answered ${response.status}`);
+}
+
+const LOADS: readonly Load[] = [
+  {
+    name: "# pipelined `GET`s of 1 MiB",
+    count: 100,
+    prepare: setMegabytes,
+    run: (client, count) => sendAll(count, (i) => client.getBuffer(`${i}`)),
+  },
+  { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
+  { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
+  {
+    name: "`GET /kv/{key}` of # fields",
+    count: 200_000,
+    prepare: fillHash,
+    run: (_client, _count, httpPort) => getOverHttp(httpPort),
+  },
+  {
+    name: "`LRANGE` of # elements of 10 KB",
+    count: 5_000,
+    prepare: fillQueue,
+    run: (client) => client.lrangeBuffer("k", 0, -1),
+  },
+  {
+    name: "`LPOP` of # elements of 10 KB",
+    count: 5_000,
+    prepare: fillQueue,
+    run: (client, count) => client.lpopBuffer("k", count),
+  },
+  {
+    name: "`XRANGE` of # entries",
+    count: 100_000,
+    prepare: (client, count) => sendAll(count, () => client.xadd("k", "*", "field", VALUE)),
+    run: (client) => client.xrange("k", "-", "+"),
+  },
+  { name: "pipelined `ZADD`s of # members, 100 each", count: 50_000, run: fillBoard },
+  { name: "# keys that expire at one moment", count: 100_000, prepare: setKeysThatExpire, run: untilEmpty },
+];
+
+interface Options {
+  readonly rounds: number;
+  readonly scale: number;
+}
+
+/** `file`: where the nodes write. */
+async function measure(
+  load: Load,
+  client: Redis,
+  httpPort: number,
+  file: string,
+  options: Options,
+): Promise<Row> {
+  const count = Math.ceil(load.count * options.scale);
+  const longestMs: number[] = [];
+  for (let round = 0; round <= options.rounds; round += 1) {
+    await client.flushdb();
+    await load.prepare?.(client, count);
+    await sleep(SETTLING_MS);
+    writeFileSync(file, "");
+    await load.run(client, count, httpPort);
+    await sleep(SETTLING_MS);
+    longestMs.push(Math.max(...readFileSync(file, "latin1").split("\n").map(Number)));
+  }
+  const turnMs = median(longestMs.slice(1));
+  return {
+    what: `longest turn: ${load.name.replace("#", whole.format(count))}`,
+    ours: turnMs === 0 ? "under 5 ms" : `${Math.round(turnMs)} ms`,
+    theirs: "its target",
+    ratio: turnMs / TURN_MS_MAX,
+    bound: `≤ ${TURN_MS_MAX} ms`,
+    kept: turnMs <= TURN_MS_MAX,
+    command: "npm run bench -- compare --only turns",
+  };
+}
+
+export async function measureTurns(options: Options): Promise<Row[]> {
+  const directory = mkdtempSync(join(tmpdir(), "minikey-bench-turns-"));
+  const file = join(directory, "turns");
+  const environment = {
+    NODE_OPTIONS: `--import=${new URL("turn-watch.js", import.meta.url).href}`,
+    MINIKEYDB_BENCH_TURNS: file,
+  };
+  try {
+    return await withCluster({ environment }, async (cluster) => {
+      const { respPort, httpPort } = cluster.node("n1");
+      return await withIoredis(respPort, 0, async (client) => {
+        const rows: Row[] = [];
+        for (const load of LOADS) rows.push(await measure(load, client, httpPort, file, options));
+        return rows;
+      });
+    });
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
