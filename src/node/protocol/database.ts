@@ -29,11 +29,18 @@ export const DEFAULT_LEVELS: Readonly<
   eventual: { read: "one", write: "one" },
 };
 
+/** Whose reads take their turns in order: a connection, or another node that passes reads on. */
+export interface ReadOwner {
+  readonly isPeer?: boolean;
+  /** Whether its client has yet to take so much that further long replies had better wait. */
+  isClientBehind?: () => boolean;
+}
+
 /**
  * What a connection (or an HTTP request) carries from command to command. Commands of one context are applied
  * in the order submitted: a read sees the context's earlier writes.
  */
-export interface RequestContext {
+export interface RequestContext extends ReadOwner {
   keyspace: KeyspaceId;
   /** What was selected, if the keyspace was chosen by its number. Set by `selectNumber`. */
   number?: number | undefined;
@@ -50,8 +57,8 @@ export interface RequestContext {
 
 /** Gets exactly one reply; errors are replies too (`MinikeyError`). `Slice`s in it are valid during the call only. */
 export interface ReplySink {
-  /** Of a read that is asked for without its context: whose it is. Reads of one owner take their turns in order. */
-  readonly owner?: object;
+  /** Of a read that is asked for without its context: whose it is. */
+  readonly owner?: ReadOwner;
   /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */
   readonly isAbandoned?: boolean;
   /**

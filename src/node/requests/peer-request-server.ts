@@ -13,7 +13,7 @@ import type { Transport } from "../../ports/transport.js";
 import { readBatchHeader } from "../partition/batch.js";
 import type { AppliedBatch } from "../partition/partition-machine.js";
 import { newReadRetainer } from "../partition/retain-reply.js";
-import type { ReplySink } from "../protocol/database.js";
+import type { ReadOwner, ReplySink } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
 import {
   encodeReadResultFrame,
@@ -47,7 +47,7 @@ export class PeerRequestServer {
   /** Which node a session belongs to: where the results go. */
   readonly #originOfSession = new Map<number, NodeId>();
   /** A node's reads of a group have one owner, and so take their turns in order: those of one connection are among them. */
-  readonly #owners = new Map<NodeId, Map<GroupId, object>>();
+  readonly #owners = new Map<NodeId, Map<GroupId, ReadOwner>>();
 
   constructor(host: PeerRequestServerHost) {
     this.#host = host;
@@ -109,9 +109,9 @@ export class PeerRequestServer {
     if (!answer.isSent && this.#host.hasLastingLock(group) && this.#takesParts(from)) send(STILL_LOCKED);
   }
 
-  #ownerOf(node: NodeId, group: GroupId): object {
-    const owners = this.#owners.get(node) ?? new Map<GroupId, object>();
-    const owner = owners.get(group) ?? {};
+  #ownerOf(node: NodeId, group: GroupId): ReadOwner {
+    const owners = this.#owners.get(node) ?? new Map<GroupId, ReadOwner>();
+    const owner = owners.get(group) ?? { isPeer: true };
     this.#owners.set(node, owners.set(group, owner));
     return owner;
   }
@@ -172,11 +172,11 @@ class ReadAnswer {
 
 /** Of one read of a request: what is too much for the answer is not read. */
 class ReadSink implements ReplySink {
-  readonly owner: object;
+  readonly owner: ReadOwner;
   readonly #answer: ReadAnswer;
   readonly #index: number;
 
-  constructor(owner: object, answer: ReadAnswer, index: number) {
+  constructor(owner: ReadOwner, answer: ReadAnswer, index: number) {
     this.owner = owner;
     this.#answer = answer;
     this.#index = index;

@@ -10,12 +10,15 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { Congestion } from "../cluster/congestion.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
-import type { BackgroundWork } from "../pacing/background-work.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { LogVersions } from "../replication/log-versions.js";
+import type { SteppedReadsHost } from "./reads/stepped-reads.js";
 import type { ProposalsHost } from "./writes/proposals.js";
 
-export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "map"> {
+export interface RequestsHost
+  extends ProposalsHost,
+    Omit<SteppedReadsHost, "clock">,
+    Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
   readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs">;
@@ -25,10 +28,8 @@ export interface RequestsHost extends ProposalsHost, Pick<NewPartitionsHost, "ma
   /** The longest value that a transaction may write. */
   readonly valueBytesMax: number;
   readonly preloader?: Preloader | undefined;
-  /** As `NodeOptions` has them. */
+  /** As `NodeOptions` has it. */
   readonly batchBudgetBytes?: number | undefined;
-  readonly shortReadBytesMax?: number | undefined;
-  readonly background: Pick<BackgroundWork, "add">;
   readonly scripts?: Scripts | undefined;
   /** The node that leads the group, as far as this one knows. */
   leaderOf(group: GroupId): NodeId | undefined;

@@ -93,7 +93,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   constructor(host: RequestsHost) {
     this.#host = host;
     this.replyBudget = new ReplyBudget((run) => host.clock.after(0, run));
-    this.steppedReads = new SteppedReads(host.background, this.replyBudget, host.shortReadBytesMax);
+    this.steppedReads = new SteppedReads(host, this.replyBudget);
     this.requestTimeoutMs = host.requestTimeoutMs;
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;

@@ -61,6 +61,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.socket = socket;
     this.session = session;
     this.#replies = new ReplyStream(host, this);
+    this.session.context.isClientBehind = () => this.#replies.isClientBehind;
     this.#parser = new RequestParser(this, host.limits);
     this.#listen(socket);
   }

@@ -133,7 +133,8 @@ export function* entriesInSteps(
 ): Work<FoundEntries> {
   let [length, sizeBytes] = [0, 0];
   const reply = yield* inParts(() => {
-    const part = new EntryReplies(PART_ITEMS_MAX);
+    // An `XREAD` may find one entry in each of thousands of streams.
+    const part = new EntryReplies(Math.min(length + 1, PART_ITEMS_MAX));
     for (const walk of stream.entriesBehind(first, last, direction, length)) {
       if (length + part.length === countMax || isPartFull(part.length, part.sizeBytes)) break;
       part.addAt(walk);

@@ -125,10 +125,8 @@ export class PartitionReader implements BatchPlaces {
     if (isDue && !mustQueue) {
       const replica = this.#host.replica(this.group);
       if (replica !== undefined && replica.machine.split.target === undefined) {
-        const { machine } = replica;
-        const reply = this.#host.steppedReads.tryAtOnce(machine, spec, args, this.#host.nowMs());
-        if (reply === NEEDS_STEPS) this.#host.steppedReads.begin(machine, spec, args, { sink, context });
-        else answer(sink, context, "read", reply);
+        // Never in steps: it is by these answers that the connection knows when to stop reading commands.
+        answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
         return;
       }
     }
@@ -535,7 +533,11 @@ export class PartitionReader implements BatchPlaces {
     const spec = batch.specs[i];
     if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
-    const reply = this.#host.steppedReads.tryAtOnce(machine, spec, this.#args, nowMs);
+    // A peer has one owner for all of its clients, and repeats what takes long.
+    const reply =
+      batch.sinks[i]?.owner?.isPeer === true
+        ? machine.read(spec, this.#args, nowMs)
+        : this.#host.steppedReads.tryAtOnce(machine, spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
     return reply;
   }

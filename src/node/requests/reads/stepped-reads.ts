@@ -2,9 +2,9 @@
  * Reads of long ranges and whole collections, which take many turns of the event loop (docs/adr/0055).
  *
  * Invariants:
- * - A read shows the moment at which it began, as if it had been carried out then. No write waits for it, or makes it fail.
- * - The later reads of its owner are put off until it is answered.
- * - Only the oldest takes steps, so one unfinished reply is in memory. A read whose pages are about to be lost is finished at once.
+ * - A read shows the moment at which it began, as if it had been carried out then. No write makes it fail.
+ * - Later reads of its owner are put off until it is answered and the client has caught up, unless a write is about to pass them.
+ * - Only the oldest takes steps. Any whose pages are about to be lost is finished at once.
  */
 import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
@@ -12,20 +12,30 @@ import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.j
 import { assert } from "../../../core/assert.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Work } from "../../../core/work.js";
+import type { Clock } from "../../../ports/clock.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
 import { MomentView } from "../../partition/moment-view.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
 import { BEYOND_LIMIT, ReadLimit } from "../../partition/read-limit.js";
-import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import type { ReadOwner, ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
 
 /** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads are carried out at once. */
-const READS_MAX = 16;
+const READS_MAX = 4;
+/** How often is looked whether a client has caught up. */
+const CLIENT_LOOK_MS = 10;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
+
+export interface SteppedReadsHost {
+  readonly clock: Pick<Clock, "after">;
+  readonly background: Pick<BackgroundWork, "add">;
+  /** As `NodeOptions` has it. */
+  readonly shortReadBytesMax?: number | undefined;
+}
 
 interface Asker {
   readonly sink: ReplySink;
@@ -65,21 +75,17 @@ class SteppedRead {
 }
 
 export class SteppedReads {
-  readonly #background: Pick<BackgroundWork, "add">;
+  readonly #host: SteppedReadsHost;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #limit: ReadLimit;
   /** The oldest first. */
   readonly #reads: SteppedRead[] = [];
+  #isClosed = false;
 
-  /** `shortReadBytesMax`: as `NodeOptions` has it. */
-  constructor(
-    background: Pick<BackgroundWork, "add">,
-    budget: Pick<ReplyBudget, "hold">,
-    shortReadBytesMax?: number,
-  ) {
-    this.#background = background;
+  constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
+    this.#host = host;
     this.#budget = budget;
-    this.#limit = new ReadLimit(shortReadBytesMax);
+    this.#limit = new ReadLimit(host.shortReadBytesMax);
   }
 
   get pending(): number {
@@ -112,11 +118,17 @@ export class SteppedReads {
   begin(machine: PartitionMachine, spec: CommandSpec, args: Args, { sink, context }: Asker): void {
     const release = this.#budget.hold(ownerOf(sink, context));
     const onReply = (reply: Reply): void => {
-      release();
       answer(sink, context, "read", reply);
+      this.#whenCaughtUp(context ?? sink.owner, release);
     };
     this.#reads.push(new SteppedRead(machine, spec, args, onReply));
-    this.#background.add(this.#step);
+    this.#host.background.add(this.#step);
+  }
+
+  /** A long reply is gathered faster than it is sent: those of a pipeline would pile up beyond the connection's limit. */
+  #whenCaughtUp(owner: ReadOwner | undefined, run: () => void): void {
+    if (this.#isClosed || owner?.isClientBehind?.() !== true) run();
+    else this.#host.clock.after(CLIENT_LOOK_MS, () => this.#whenCaughtUp(owner, run));
   }
 
   readonly #step = (): void => {
@@ -127,11 +139,12 @@ export class SteppedReads {
       this.#reads.shift();
       read.onReply(read.reply);
     }
-    if (this.#reads.length > 0) this.#background.add(this.#step);
+    if (this.#reads.length > 0) this.#host.background.add(this.#step);
   };
 
   /** The node stops: everything unanswered is refused. */
   close(): void {
+    this.#isClosed = true;
     const refusal = nodeStopping();
     for (const read of this.#reads.splice(0)) {
       read.finish(refusal);

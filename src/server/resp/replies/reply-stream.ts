@@ -86,6 +86,12 @@ export class ReplyStream implements ReplyQueue {
     return this.#long !== undefined;
   }
 
+  /** It has a quarter of its limit unsent, and only the client holds that up: no reply that is missing. */
+  get isClientBehind(): boolean {
+    const isSending = this.isInLongReply || this.#recipient.socket.writableLength > 0;
+    return isSending && !this.isClosed && this.unsentBytes >= this.#host.limits.outputBytesMax / 4;
+  }
+
   /** At a limit of flow-limits.ts: no more commands are to be read. */
   get isFull(): boolean {
     return (

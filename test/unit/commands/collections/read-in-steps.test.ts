@@ -1,10 +1,12 @@
 /** What a read answers in steps is what it answers at once, to the byte. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
+import { spanOf } from "../../../../src/collections/node.js";
 import { Walk } from "../../../../src/collections/tree.js";
 import { inParts } from "../../../../src/commands/collections/list-parts.js";
 import { LongList, type Reply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { atOnce } from "../../../../src/core/work.js";
 import { type Protocol, RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
@@ -67,6 +69,26 @@ function stepsOf(line: string) {
   return spec.readInSteps(machine.view, args);
 }
 
+/** The memory of a page is used for something else after the step in which it was read. */
+function readWithBriefPages(t: TestContext, line: string): Reply {
+  const { pages } = machine.view;
+  const read = pages.read.bind(pages);
+  const lent: Bytes[] = [];
+  const { mock } = t.mock.method(pages, "read", (page: number) => {
+    const { bytes, start, end } = read(page);
+    const copy = copyBytes(bytes, start, end);
+    lent.push(copy);
+    return spanOf(copy);
+  });
+  const spoil = () => {
+    for (const bytes of lent.splice(0)) bytes.fill(0xff);
+  };
+  const reply = atOnce(stepsOf(line), spoil);
+  spoil();
+  mock.restore();
+  return reply;
+}
+
 function encoded(reply: Reply, protocol: Protocol): string {
   const writer = new RespWriter(64);
   writer.write(reply, protocol);
@@ -74,9 +96,9 @@ function encoded(reply: Reply, protocol: Protocol): string {
 }
 
 for (const line of READS) {
-  test(line, () => {
+  test(line, (t) => {
     const { spec, args } = readOf(...line.split(" "));
-    const [inSteps, inOne] = [atOnce(stepsOf(line)), machine.read(spec, args, 0)];
+    const [inSteps, inOne] = [readWithBriefPages(t, line), machine.read(spec, args, 0)];
     for (const protocol of [2, 3] as const)
       assert.ok(encoded(inSteps, protocol) === encoded(inOne, protocol), `RESP${protocol}`);
   });

@@ -43,7 +43,18 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly reader: PartitionReader;
   readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
   /** A step a turn. */
-  readonly steppedReads = new SteppedReads({ add: (step) => (this.#step = step) }, this.replyBudget);
+  readonly steppedReads = new SteppedReads(
+    {
+      background: { add: (step) => (this.#step = step) },
+      clock: {
+        after: (_, run) => {
+          this.#turns.push(run);
+          return () => undefined;
+        },
+      },
+    },
+    this.replyBudget,
+  );
   readonly writtenElsewhere = new WrittenElsewhere(
     () => this.local,
     () => this.reader.onCaughtUp(),

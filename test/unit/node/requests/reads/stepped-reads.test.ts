@@ -1,10 +1,12 @@
 /** Long ranges take many turns, and show the moment at which they began. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newContext } from "../../../../../sim/cluster/client.js";
+import { newContext, plain } from "../../../../../sim/cluster/client.js";
+import type { Reply } from "../../../../../src/commands/reply.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { nodeStopping } from "../../../../../src/node/protocol/refusal.js";
-import { apply, batchOf, commandEntry, type Words } from "../../partition/partition-fixture.js";
+import { NEEDS_STEPS } from "../../../../../src/node/requests/reads/stepped-reads.js";
+import { apply, batchOf, commandEntry, readOf, type Words } from "../../partition/partition-fixture.js";
 import { type LoneReplica, snapshotAt } from "../../replication/lone-replica.js";
 import { codeOf, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
 
@@ -20,6 +22,18 @@ async function hostWithList(): Promise<{ replica: LoneReplica; host: ScriptedHos
 function write({ group: { machine } }: LoneReplica, ...commands: Words[]): void {
   const { status } = apply(machine, { session: 5, sequence: machine.appliedIndex + 1, commands });
   assert.equal(status, "applied");
+}
+
+/** As the reader does, once a read may be carried out. */
+function readAll({ local, steppedReads }: ScriptedHost): unknown[] {
+  assert.ok(local !== undefined);
+  const { spec, args } = readOf(...ALL);
+  const answers: unknown[] = [];
+  const sink = { onReply: (reply: Reply) => answers.push(plain(reply)) };
+  const reply = steppedReads.tryAtOnce(local.machine, spec, args, 0);
+  if (reply === NEEDS_STEPS) steppedReads.begin(local.machine, spec, args, { sink, context: undefined });
+  else sink.onReply(reply);
+  return answers;
 }
 
 function turnsUntilAnswered(host: ScriptedHost, answers: readonly unknown[]): number {
@@ -50,7 +64,7 @@ test("a linearizable range is read over several turns, a short one at once", asy
 test("few large elements take steps, too", async () => {
   const large = listOf(8, (i) => `${i}`.repeat(300_000));
   const host = new ScriptedHost((await followerWith(["RPUSH", "list", ...large])).group);
-  const answers = host.read(ALL, "stale");
+  const answers = readAll(host);
   assert.ok(turnsUntilAnswered(host, answers) >= 3);
   assert.deepEqual(answers, [large]);
 });
@@ -68,7 +82,7 @@ const CHANGES: Readonly<Record<string, readonly Words[]>> = {
 for (const [what, commands] of Object.entries(CHANGES)) {
   test(`it does not show ${what} during its steps`, async () => {
     const { replica, host } = await hostWithList();
-    const answers = host.read(ALL, "stale");
+    const answers = readAll(host);
     host.nextTurn();
     write(replica, ...commands);
     replica.group.removeDroppedPages(1_000);
@@ -86,7 +100,7 @@ test("one that begins amid a batch keeps the pages that were held back then", as
   replica.group.machine.apply(entry, {
     enter: () => true,
     beforeCommand(i) {
-      if (i === 1) answers = host.read(ALL, "stale");
+      if (i === 1) answers = readAll(host);
     },
     leave: () => undefined,
   });
@@ -96,7 +110,7 @@ test("one that begins amid a batch keeps the pages that were held back then", as
 test("it is finished when more pages go than are copied for it", async () => {
   const { replica, host } = await hostWithList();
   for (let i = 0; i < 70; i += 1) write(replica, ["RPUSH", "other", "x".repeat(1_000_000)]);
-  const answers = host.read(ALL, "stale");
+  const answers = readAll(host);
   write(replica, ["DEL", "other"]);
   while (replica.group.removeDroppedPages(1_000) > 0);
   write(replica, ["DEL", "list"]);
@@ -106,7 +120,7 @@ test("it is finished when more pages go than are copied for it", async () => {
 
 test("it is finished before a snapshot replaces the data", async () => {
   const { replica, host } = await hostWithList();
-  const answers = host.read(ALL, "stale");
+  const answers = readAll(host);
   const { meta, first, rest } = await snapshotAt(9);
   let offsetBytes = 0;
   for (const [i, chunk] of [first, ...rest].entries()) {
@@ -117,14 +131,14 @@ test("it is finished before a snapshot replaces the data", async () => {
   assert.equal(replica.group.machine.appliedIndex, 9);
   assertWholeList(host, answers);
   write(replica, ["RPUSH", "list", ...ELEMENTS]);
-  assert.deepEqual(host.read(ALL, "stale"), [], "later ones take steps again");
+  assert.deepEqual(readAll(host), [], "later ones take steps again");
 });
 
 test("it is finished before its replica is closed, and none begins then", async () => {
   const { replica, host } = await hostWithList();
-  const answers = host.read(ALL, "stale");
+  const answers = readAll(host);
   const closing = replica.group.close();
-  assert.deepEqual(host.read(ALL, "stale"), [ELEMENTS]);
+  assert.deepEqual(readAll(host), [ELEMENTS]);
   await closing;
   assert.equal(turnsUntilAnswered(host, answers), 1);
   assert.deepEqual(answers, [ELEMENTS]);
@@ -146,19 +160,45 @@ test("later reads of its connection wait for it, and those of others do not", as
   assert.deepEqual(reads[2], [9_000]);
 });
 
-test("sixteen wait for their steps, in order, and a further one is read at once", async () => {
+test("four wait for their steps, in order, and a further one is read at once", async () => {
   const { host } = await hostWithList();
-  const reads = listOf(17, () => host.read(ALL, "stale"));
+  const reads = listOf(5, () => readAll(host));
   assert.deepEqual(reads.pop(), [ELEMENTS]);
   for (const [i, answers] of reads.entries()) {
     assertWholeList(host, answers);
-    assert.equal(host.steppedReads.pending, 15 - i);
+    assert.equal(host.steppedReads.pending, 3 - i);
   }
+});
+
+test("they also wait until its client has caught up", async () => {
+  const { replica, host } = await hostWithList();
+  let isBehind = true;
+  const context = { ...newContext(), isClientBehind: () => isBehind };
+  const [first, second] = [ALL, ALL].map((words) => host.read(words, "linearizable", context));
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assertWholeList(host, first);
+  for (let turn = 0; turn < 100; turn += 1) host.nextTurn();
+  assert.deepEqual([second, host.steppedReads.pending], [[], 0]);
+  isBehind = false;
+  assertWholeList(host, second);
+});
+
+test("a stale read, and one that another node passes on, take no steps", async () => {
+  const { replica, host } = await hostWithList();
+  assert.deepEqual(host.read(ALL, "stale"), [ELEMENTS]);
+  const { spec, args } = readOf(...ALL);
+  const answers: unknown[] = [];
+  const sink = { owner: { isPeer: true }, onReply: (reply: Reply) => answers.push(plain(reply)) };
+  host.reader.submit(spec, args, "linearizable", sink, undefined);
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assert.deepEqual(answers, [ELEMENTS]);
 });
 
 test("a node that stops refuses it", async () => {
   const { host } = await hostWithList();
-  const answers = host.read(ALL, "stale");
+  const answers = readAll(host);
   host.steppedReads.close();
   host.nextTurn();
   assert.deepEqual([codeOf(answers), answers.length], [nodeStopping().code, 1]);
