@@ -18,6 +18,14 @@ const HUGE: Attack = { scenario: "collections-huge", seedsMax: 40 };
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
+    name: "stepped-read-loses-pages",
+    mistake: "A range that is read in steps gets no copy of the pages that writes drop meanwhile.",
+    file: "src/node/partition/moment-view.ts",
+    text: "copies.pages.get(page) ?? view.pages.read(page)",
+    replacement: "view.pages.read(page)",
+    attack: LISTS,
+  },
+  {
     name: "precomputed-pages-not-counted",
     mistake:
       "The pages of a command that was precomputed do not count as made: their numbers are given again.",
