@@ -1,7 +1,7 @@
 /**
  * How many keys of a partition are purged at once. Each may cost its replicas a read of the disk, for which all later commands
- * of the partition wait (docs/adr/0053). So batches begin small, and grow only while the store is warm, up to a turn's work. On top of that
- * each has as many keys as got a time to live since the last, up to the largest batch: so expiry keeps up with clients.
+ * of the partition wait (docs/adr/0053). So batches begin small, and grow only while the store is warm, up to a turn's work.
+ * On top of that each has as many keys as got a time to live since the last, up to the largest batch: so expiry keeps up.
  */
 
 export const BATCH_KEYS_MAX = 1_000;
