@@ -28,8 +28,8 @@ export interface PipeSettings {
   readonly windowBytes: number;
   /** How often a chunk is cut where it should not be. */
   readonly cutShare: number;
-  /** A chunk is sometimes lost, and sent again after this. */
-  readonly resendMs: number;
+  /** A chunk is sometimes lost, and sent again after this. It may change while the pipe is in use. */
+  resendMs: number;
 }
 
 const RESEND_SHARE = 0.01;

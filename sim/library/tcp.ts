@@ -93,6 +93,8 @@ export class SimTcp {
   /** From now on connections do what they should. */
   heal(): void {
     this.#weather = { ...this.#weather, resets: 0, stalls: 0, lostReplies: 0 };
+    // With losses a small window carries 100 KB a second: no program would get a large collection in time.
+    this.#weather.pipe.resendMs = 0;
     for (const connection of this.#open) connection.flow();
   }
 }
