@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - A read shows the moment at which it began, as if it had been carried out then. No write makes it fail.
- * - Later reads of its owner are put off until it is answered and the client has caught up, unless a write is about to pass them.
+ * - Later reads of its owner are put off until it is answered, and briefly for a client that is behind, unless a write is about to pass them.
  * - Only the oldest takes steps. Any whose pages are about to be lost is finished at once.
  */
 import { namedKeys } from "../../../commands/plan.js";
@@ -26,6 +26,8 @@ import { ownerOf, type ReplyBudget } from "./reply-budget.js";
 const READS_MAX = 4;
 /** How often is looked whether a client has caught up. */
 const CLIENT_LOOK_MS = 10;
+/** Its reads and their kept answers count towards the node's limits meanwhile. Then its own limit decides. */
+const CLIENT_WAIT_MS_MAX = 2_000;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
@@ -126,9 +128,10 @@ export class SteppedReads {
   }
 
   /** A long reply is gathered faster than it is sent: those of a pipeline would pile up beyond the connection's limit. */
-  #whenCaughtUp(owner: ReadOwner | undefined, run: () => void): void {
-    if (this.#isClosed || owner?.isClientBehind?.() !== true) run();
-    else this.#host.clock.after(CLIENT_LOOK_MS, () => this.#whenCaughtUp(owner, run));
+  #whenCaughtUp(owner: ReadOwner | undefined, run: () => void, waitedMs = 0): void {
+    if (this.#isClosed || waitedMs >= CLIENT_WAIT_MS_MAX || owner?.isClientBehind?.() !== true) run();
+    else
+      this.#host.clock.after(CLIENT_LOOK_MS, () => this.#whenCaughtUp(owner, run, waitedMs + CLIENT_LOOK_MS));
   }
 
   readonly #step = (): void => {

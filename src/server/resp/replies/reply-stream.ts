@@ -86,7 +86,7 @@ export class ReplyStream implements ReplyQueue {
     return this.#long !== undefined;
   }
 
-  /** It has a quarter of its limit unsent, and only the client holds that up: no reply that is missing. */
+  /** It has a quarter of its limit unsent, and some of that waits for the client, not for a missing reply. */
   get isClientBehind(): boolean {
     const isSending = this.isInLongReply || this.#recipient.socket.writableLength > 0;
     return isSending && !this.isClosed && this.unsentBytes >= this.#host.limits.outputBytesMax / 4;

@@ -184,7 +184,16 @@ test("they also wait until its client has caught up", async () => {
   assertWholeList(host, second);
 });
 
-test("a stale read, and one that another node passes on, take no steps", async () => {
+test("a client that never catches up is not waited for without end", async () => {
+  const { replica, host } = await hostWithList();
+  const context = { ...newContext(), isClientBehind: () => true };
+  const [, second] = [ALL, ALL].map((words) => host.read(words, "linearizable", context));
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assertWholeList(host, second);
+});
+
+test("a stale read that is answered as it comes, and one that another node passes on, take no steps", async () => {
   const { replica, host } = await hostWithList();
   assert.deepEqual(host.read(ALL, "stale"), [ELEMENTS]);
   const { spec, args } = readOf(...ALL);
