@@ -271,6 +271,7 @@ class Life {
     this.#openedLibrary ??= new Library(this.#cluster, (message) => {
       this.#found.push(new Violation("the library answers each call in time", message));
     });
+    if (this.#isHealing) this.#openedLibrary.heal();
     return this.#openedLibrary;
   }
 

@@ -29,10 +29,10 @@ test("a range shows none of the writes that are pipelined behind it", async () =
     const client = await cluster.resp("n1");
     for (const write of ["DEL list", "LTRIM list 5 9", "LSET list 49000 other"]) {
       await client.call("DEL", "list");
-      await client.call("RPUSH", "list", ...elements.slice(0, -1));
+      await client.call("RPUSH", "list", ...elements);
       const lines = ["RPUSH list last", "LRANGE list 0 -1", "RPUSH list later", write];
       const [, range] = await client.pipeline(lines.map((line) => line.split(" ")));
-      assert.deepEqual(range, elements.with(-1, "last"));
+      assert.deepEqual(range, [...elements, "last"]);
     }
   });
 });

@@ -39,3 +39,8 @@ test("a life with scripts runs the same way twice, though all lives share one Lu
   assertKept(report, replayCommand(options));
   assert.equal((await simulate(options)).digest, report.digest, replayCommand(options));
 });
+
+test("programs that start only for the final reads have healed connections, which carry a huge collection", async () => {
+  const options = { ...SCENARIOS["collections-huge"].options, seed: 1_011_526 };
+  assertKept(await simulate(options), replayCommand(options));
+});
