@@ -113,23 +113,20 @@ export class Client {
    * Stores a value: bytes from a string or `Uint8Array`, a document from any other JSON value.
    * @returns whether it was stored; false only with `onlyIf`
    */
-  async put(key: KeyInput, value: ValueInput, options: PutOptions = {}): Promise<boolean> {
-    try {
-      return await this.#put(key, value, options);
-    } catch (error) {
-      const isOldNode = error instanceof MinikeyError && error.code === "NOT_AN_INTEGER";
-      if (!isOldNode || options.ttlMs === undefined) throw error;
-      // Version 0.1.0 takes no time to live of a document, but the moment: by this machine's clock.
-      return await this.#put(key, value, options, this.#clock.wallMs());
-    }
+  put(key: KeyInput, value: ValueInput, options: PutOptions = {}): Promise<boolean> {
+    return this.#put(key, value, options);
   }
 
   async #put(key: KeyInput, value: ValueInput, options: PutOptions, nowMs?: number): Promise<boolean> {
     try {
       return (await this.#write(putCommand(key, value, options, nowMs), options)) !== null;
     } catch (error) {
-      if (error instanceof MinikeyError && CONDITION_FAILED.has(error.code)) return false;
-      throw error;
+      if (!(error instanceof MinikeyError)) throw error;
+      if (CONDITION_FAILED.has(error.code)) return false;
+      const isOldNode = error.code === "NOT_AN_INTEGER" && options.ttlMs !== undefined;
+      if (!isOldNode || nowMs !== undefined) throw error;
+      // Version 0.1.0 takes no time to live of a document, but the moment: by this machine's clock.
+      return await this.#put(key, value, options, this.#clock.wallMs());
     }
   }
 
@@ -143,12 +140,12 @@ export class Client {
    * collections and streams, which have commands of their own: `command("HGETALL", key)`.
    */
   async get(key: KeyInput, options: ReadOptions = {}): Promise<Json> {
-    return toEntry(await this.#read(["KV.GET", key], options))?.value ?? null;
+    return toEntry(await this.#readText(["KV.GET", key], options))?.value ?? null;
   }
 
   /** The value with its type, version and expiry; null when there is no such key. */
   async getEntry(key: KeyInput, options: ReadOptions = {}): Promise<StoredEntry | null> {
-    return toEntry(await this.#read(["KV.GET", key], options));
+    return toEntry(await this.#readText(["KV.GET", key], options));
   }
 
   /**
@@ -156,7 +153,7 @@ export class Client {
    * knows it to be; nothing checks it. Rejects with `PATH_NOT_FOUND`, whose message names the part that is missing.
    */
   async query<T extends Json = Json>(path: string, options: ReadOptions = {}): Promise<T> {
-    return queried(await this.#read(["KV.QUERY", path], options)) as T;
+    return queried(await this.#readText(["KV.QUERY", path], options)) as T;
   }
 
   /** The value's bytes, or null when there is none. A document comes as compact JSON. */
@@ -360,6 +357,10 @@ export class Client {
 
   #read(args: readonly Argument[], options: ReadOptions): Promise<WireReply> {
     return requestOf(this.#channel, args, { readLevel: options.consistency, timeoutMs: options.timeoutMs });
+  }
+
+  #readText(args: readonly Argument[], { consistency, timeoutMs }: ReadOptions): Promise<WireReply> {
+    return requestOf(this.#channel, args, { readLevel: consistency, timeoutMs, wantsText: true });
   }
 
   #write(args: readonly Argument[], options: WriteOptions): Promise<WireReply> {

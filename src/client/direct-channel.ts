@@ -19,7 +19,7 @@ import {
 } from "../commands/reply.js";
 import { COMMANDS } from "../commands/table.js";
 import type { Args, CommandSpec } from "../commands/types.js";
-import { toArgs, type Word } from "../commands/words.js";
+import { ArgsBlocks, type Word } from "../commands/words.js";
 import { type Bytes, copyInto } from "../core/bytes.js";
 import { EarlierRequests } from "../core/earlier-requests.js";
 import { MinikeyError } from "../core/errors.js";
@@ -57,6 +57,9 @@ export interface LocalAnswers {
   ): LocalOutcome;
 }
 
+/** Longer values are decoded by their caller, outside of the node's turn: one may be too long for a string. */
+const TEXT_BYTES_MAX = 64 * 1024;
+
 /** No object literal, as requests are none (request.ts). */
 class Sink implements ReplySink {
   readonly onReply: ReplySink["onReply"];
@@ -73,6 +76,7 @@ export class DirectChannel implements Channel {
   readonly #keyspace: string | number;
   readonly #context: RequestContext;
   readonly #listening: DirectListening;
+  readonly #blocks = new ArgsBlocks();
   readonly #earlier = new EarlierRequests();
   /** Calls behind a local command that takes time, as `FLUSHALL` does. */
   readonly #held = new Queue<readonly [Args, WireRequest]>();
@@ -103,7 +107,7 @@ export class DirectChannel implements Channel {
       return;
     }
     this.#open += 1;
-    const args = toArgs(request.args.map(wordOf));
+    const args = this.#blocks.toArgs(request.args.map(wordOf));
     if (this.#isHolding || this.#held.length > 0) this.#held.push([args, request]);
     else this.#begin(args, request);
   }
@@ -177,7 +181,7 @@ export class DirectChannel implements Channel {
   }
 
   #answer(request: WireRequest, reply: Reply): void {
-    const wire = toWire(reply);
+    const wire = request.wantsText === true ? toWireText(reply) : toWire(reply);
     this.#open -= 1;
     request.onReply(wire);
     if (this.#open === 0) this.#whenIdle?.();
@@ -224,6 +228,14 @@ function bufferOf({ bytes, start, end }: Slice): Buffer {
   const buffer = Buffer.allocUnsafe(end - start);
   copyInto(buffer as unknown as Bytes, 0, bytes, start, end);
   return buffer;
+}
+
+/** As `toWire`, without buffers that would only be read as text. */
+function toWireText(reply: Reply): WireReply {
+  if (typeof reply === "string") return new VerbatimReply(reply);
+  if (Array.isArray(reply)) return (reply as readonly Reply[]).map(toWireText);
+  if (!(reply instanceof Slice) || reply.end - reply.start > TEXT_BYTES_MAX) return toWire(reply);
+  return new VerbatimReply(reply.bytes.utf8Slice(reply.start, reply.end));
 }
 
 /** As RESP would bring it, with memory of its own. */

@@ -14,7 +14,7 @@ import {
   type WriteLevel,
 } from "./wire.js";
 
-export interface RequestLevels {
+export interface RequestLevels extends Pick<WireRequest, "wantsText"> {
   readonly readLevel?: ReadLevel | undefined;
   readonly writeLevel?: WriteLevel | undefined;
   readonly timeoutMs?: number | undefined;
@@ -57,6 +57,7 @@ class Request implements WireRequest {
   readonly readLevel: ReadLevel | undefined;
   readonly writeLevel: WriteLevel | undefined;
   readonly timeoutMs: number | undefined;
+  readonly wantsText: boolean | undefined;
   readonly onReply: WireRequest["onReply"];
 
   constructor(args: readonly Argument[], levels: RequestLevels, onReply: WireRequest["onReply"]) {
@@ -65,6 +66,7 @@ class Request implements WireRequest {
     this.readLevel = levels.readLevel;
     this.writeLevel = levels.writeLevel;
     this.timeoutMs = levels.timeoutMs;
+    this.wantsText = levels.wantsText;
     this.onReply = onReply;
   }
 }

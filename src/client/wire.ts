@@ -59,6 +59,8 @@ export interface WireRequest {
   readonly writeLevel?: WriteLevel | undefined;
   /** From submission to answer, retries included. The channel's default when absent. */
   readonly timeoutMs?: number | undefined;
+  /** All bytes of the reply will be read as UTF-8: a channel may give `VerbatimReply`s in their place. */
+  readonly wantsText?: boolean | undefined;
   readonly onReply: (reply: WireReply) => void;
 }
 
