@@ -223,8 +223,8 @@ const PLACES: readonly Mutant[] = [
     mistake:
       "A read is carried out as soon as a ReadIndex allows, also before the writes of its own connection.",
     file: "src/node/requests/reads/partition-reader.ts",
-    text: "if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;",
-    replacement: "if (batch.sinks[i] === undefined) continue;",
+    text: "if (batch.reads[i].sink === undefined || !this.writes.isSettled(batch.reads[i].behind)) continue;",
+    replacement: "if (batch.reads[i].sink === undefined) continue;",
     attack: PIPELINES,
   },
   {
@@ -232,8 +232,8 @@ const PLACES: readonly Mutant[] = [
     mistake:
       "A read takes its place behind a write that has left already: it misses what others were told since.",
     file: "src/node/requests/reads/read-batch.ts",
-    text: "this.isJoined.push(behind > writes.sent);",
-    replacement: "this.isJoined.push(behind > 0);",
+    text: "const isJoined = behind > writes.sent;",
+    replacement: "const isJoined = behind > 0;",
     attack: PIPELINES,
   },
   {
@@ -254,7 +254,7 @@ const PLACES: readonly Mutant[] = [
     file: "src/node/requests/reads/partition-reader.ts",
     text: "  onLeaderFound(): void {\n",
     replacement: `  onLeaderFound(): void {
-    for (const batch of this.#asked) batch.next = batch.places.length;
+    for (const batch of this.#asked) batch.next = batch.reads.length;
 `,
     attack: PIPELINES,
   },

@@ -15,7 +15,7 @@ import {
   valueReply,
   withArgument,
 } from "./spec.js";
-import type { Args, CommandSpec, Entry, KeyValueView } from "./types.js";
+import { type Args, borrowFrom, type CommandSpec, type Entry, type KeyValueView } from "./types.js";
 
 const READ = ["@read", "@string", "@fast"] as const;
 const READ_SLOW = ["@read", "@string", "@slow"] as const;
@@ -118,7 +118,7 @@ function expiringSet(name: string, unitMs: 1 | 1000): Pick<CommandSpec, "check" 
 // --- Reading, with a side effect or without ---
 
 function runGet(view: KeyValueView, args: Args): Reply {
-  const entry = view.get(args.key(1));
+  const entry = borrowFrom(view, args.key(1));
   return entry === undefined ? null : valueReply(entry);
 }
 

@@ -44,6 +44,8 @@ export interface KeyValueView {
   /** The longest value allowed, part of the keyspace's rules: the same on every replica. */
   readonly valueBytesMax: number;
   get(key: Key): Entry | undefined;
+  /** As `get`, where that copies: the bytes are valid only until the next write. */
+  borrow?(key: Key): Entry | undefined;
   has(key: Key): boolean;
   /** Stores `bytes[start, end)`, which the view keeps; returns the new version. A collection comes as a whole. */
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number;
@@ -165,6 +167,10 @@ export interface KeyRange {
   /** What may be passed over and read: once it is spent, the keys end early. */
   readonly budget?: ScanBudget;
 }
+
+/** For a read whose reply is the value as it lies there. */
+export const borrowFrom = (view: KeyValueView, key: Key): Entry | undefined =>
+  view.borrow === undefined ? view.get(key) : view.borrow(key);
 
 /** A command's arguments: positions in a buffer that belongs to somebody else and may change after the call. */
 export class Args {

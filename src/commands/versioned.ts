@@ -27,6 +27,7 @@ import { type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
 import {
   Args,
+  borrowFrom,
   type CommandSpec,
   type Entry,
   type EventualRule,
@@ -44,7 +45,7 @@ const entryReply = ({ type, version, expiresAtMs, bytes, start, end }: Entry): R
 
 function runKvGet(view: KeyValueView, args: Args): Reply {
   const key = args.key(1);
-  const entry = view.get(key);
+  const entry = borrowFrom(view, key);
   return entry === undefined ? null : entryReply(wholeEntry(view, key, entry));
 }
 

@@ -101,7 +101,7 @@ export function readBatchHeader(batch: Bytes): BatchHeader {
     session: readU48(batch, 8),
     sequence: batch.readUInt32LE(14),
     acked: batch.readUInt32LE(18),
-    budgetBytes: batch[0] === BUDGET_FORMAT ? 2 ** (batch[1] >> 1) : undefined,
+    budgetBytes: batch[0] === BUDGET_FORMAT ? (1 << (batch[1] >> 1)) >>> 0 : undefined,
   };
 }
 

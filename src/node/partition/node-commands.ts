@@ -235,7 +235,7 @@ function decodePreparePart(args: Args): DecodedPart {
 /** Of a `TXN.PREPARE` or `TXN.APPLY`. Those that it writes are among them. */
 export function checkedKeysOf(args: Args): WantedKey[] {
   const { checks, wantsValues } = decodePreparePart(args);
-  return checks.map(({ key, version }) => ({ key, isHeadEnough: version === ANY_VERSION && !wantsValues }));
+  return checks.map(({ key }) => ({ key, isHeadEnough: !wantsValues }));
 }
 
 /**
@@ -290,7 +290,7 @@ function obstacleTo(
     return "LOCKED";
   if (guarded?.some((prefix) => !transactions.mayGuard(prefix, holder)) === true) return "LOCKED";
   for (const { key, version } of checks) {
-    if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version) return "CONFLICT";
+    if (version !== ANY_VERSION && view.versionOf(key) !== version) return "CONFLICT";
   }
   return undefined;
 }

@@ -37,6 +37,8 @@ export function readRecord(stored: StoredValue): Entry {
 
 export const readType = ({ bytes, start }: StoredValue): ValueType => VALUE_TYPES[bytes[start] & TYPE_MASK];
 
+export const readVersion = ({ bytes, start }: StoredValue): number => readU48(bytes, start + 1);
+
 /** The expiry alone, 0 for none. */
 export function readExpiry(stored: StoredValue): number {
   return stored.bytes[stored.start] >= HAS_EXPIRY ? stored.bytes.readDoubleLE(stored.start + 7) : 0;

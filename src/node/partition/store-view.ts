@@ -22,7 +22,15 @@ import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from 
 import { dueKeys, moveExpiry } from "./expiry-table.js";
 import type { InnerPageRoom } from "./inner-pages.js";
 import { LiveKeys } from "./live-keys.js";
-import { clampExpiry, readExpiry, readRecord, readType, recordBytes, writeRecord } from "./record.js";
+import {
+  clampExpiry,
+  readExpiry,
+  readRecord,
+  readType,
+  readVersion,
+  recordBytes,
+  writeRecord,
+} from "./record.js";
 import { StorePages } from "./store-pages.js";
 
 /** A value as it is in another partition. Of a collection, the whole, or a part as a leaf. */
@@ -53,7 +61,7 @@ export class StoreView implements KeyValueView {
   nowMs = 0;
   /** Bytes of all values written so far by this process. */
   writtenBytes = 0;
-  /** How often `get` or `has` has found a key whose time has come, and said that there is none. */
+  /** How often a lookup has found a key whose time has come, and said that there is none. */
   dueKeysMet = 0;
   /** Is told of every change, while the partition is copied into others. */
   changes: ChangeListener | undefined;
@@ -116,6 +124,17 @@ export class StoreView implements KeyValueView {
   get(key: Key): Entry | undefined {
     const entry = this.peek(key);
     return entry === undefined || this.#countIfDue(entry.expiresAtMs) ? undefined : entry;
+  }
+
+  borrow(key: Key): Entry | undefined {
+    const stored = this.#store.peek("data", key);
+    return stored === undefined || this.#countIfDue(readExpiry(stored)) ? undefined : readRecord(stored);
+  }
+
+  /** 0 for a key that is not there. */
+  versionOf(key: Key): number {
+    const stored = this.#store.head("data", key);
+    return stored === undefined || this.#countIfDue(readExpiry(stored)) ? 0 : readVersion(stored);
   }
 
   #countIfDue(expiresAtMs: number): boolean {

@@ -41,6 +41,11 @@ export class ReadCache {
     return older;
   }
 
+  /** As `get`, among the writes of the last checkpoint alone, and where they lie. */
+  peekSaved(key: Key): StoredValue | undefined {
+    return this.#saved?.peek(key);
+  }
+
   /** As `Overlay.prefetch`. The generations are small, and hardly wait for memory. */
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void {
     this.#saved?.prefetch(bytes, spans, from, to);

@@ -119,16 +119,25 @@ export class LmdbTable {
 
   peek(key: Key): StoredValue | undefined {
     const written = this.#active.peek(key);
-    return written === undefined ? this.#getUnwritten(key) : valueOf(written);
+    return written === undefined ? this.#peekUnwritten(key) : valueOf(written);
   }
 
   head(key: Key): StoredValue | undefined {
     const written = this.#active.peek(key);
     if (written !== undefined) return valueOf(written);
     const head = this.#heads.get(key);
-    if (head === undefined) return this.#getUnwritten(key);
+    if (head === undefined) return this.#peekUnwritten(key);
     if (key !== this.#probedKey) this.#noteProbe(key, true);
     return head;
+  }
+
+  /** As `#getUnwritten`, without a copy of what the last checkpoint has saved. */
+  #peekUnwritten(key: Key): StoredValue | undefined {
+    const saved = this.#active.cleared || this.#frozen !== undefined ? undefined : this.#cache.peekSaved(key);
+    if (saved === undefined) return this.#getUnwritten(key);
+    this.#treeReads += 1;
+    this.#noteProbe(key, saved !== TOMBSTONE);
+    return valueOf(saved);
   }
 
   /** The key is not in the active overlay. */

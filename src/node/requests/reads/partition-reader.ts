@@ -166,7 +166,7 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     batch.askedMs = this.#host.monotonicMs();
-    batch.isDue = batch.isJoined.includes(false);
+    batch.isDue = batch.reads.some(({ isJoined }) => !isJoined);
   }
 
   // --- Places among the writes of this node ---
@@ -212,8 +212,8 @@ export class PartitionReader implements BatchPlaces {
   #refuseOvertaken(): void {
     const batches = [...this.#asked];
     for (const batch of batches) {
-      for (let i = 0; i < batch.sinks.length; i += 1) {
-        const isApplied = this.writes.applied > batch.places[i];
+      for (let i = 0; i < batch.reads.length; i += 1) {
+        const isApplied = this.writes.applied > batch.reads[i].place;
         if (isApplied && batch.isOvertaken(i, this.group))
           this.#answer(batch, i, refusalError("unreachable"));
       }
@@ -253,7 +253,7 @@ export class PartitionReader implements BatchPlaces {
     if (this.#held.length > 0) for (const { batch, i } of this.#held.splice(0)) this.#readNow(batch, i);
     for (const batch of this.#asked) {
       if (this.#mayOvertake) this.#readOvertaken(batch, write);
-      while (batch.next < batch.places.length && batch.places[batch.next] < write) {
+      while (batch.next < batch.reads.length && batch.reads[batch.next].place < write) {
         const i = batch.next;
         batch.next += 1;
         this.#readNow(batch, i);
@@ -264,7 +264,7 @@ export class PartitionReader implements BatchPlaces {
   /** Reads put off that would see a later write of their own connection. */
   #readOvertaken(batch: ReadBatch, write: number): void {
     for (const i of [...batch.late]) {
-      if (batch.places[i] < write && batch.isOvertaken(i, this.group)) this.#readNow(batch, i);
+      if (batch.reads[i].place < write && batch.isOvertaken(i, this.group)) this.#readNow(batch, i);
     }
   }
 
@@ -272,10 +272,10 @@ export class PartitionReader implements BatchPlaces {
   #readBehindWrites(): void {
     const { applied } = this.writes;
     for (const batch of this.#asked) {
-      for (let i = batch.next; i < batch.sinks.length; i += 1) {
-        const behind = batch.behind[i];
-        if (batch.sinks[i] === undefined || behind === 0 || behind > applied) continue;
-        if (batch.isConfirmed || batch.isJoined[i]) this.#readNow(batch, i);
+      for (let i = batch.next; i < batch.reads.length; i += 1) {
+        const { sink, behind, isJoined } = batch.reads[i];
+        if (sink === undefined || behind === 0 || behind > applied) continue;
+        if (batch.isConfirmed || isJoined) this.#readNow(batch, i);
       }
     }
   }
@@ -283,14 +283,14 @@ export class PartitionReader implements BatchPlaces {
   /** At the time of the partition, which is that of the write beside it. */
   #readNow(batch: ReadBatch, i: number): void {
     const replica = this.#host.applyingReplica(this.group);
-    if (batch.sinks[i] === undefined || replica === undefined) return;
+    if (batch.reads[i].sink === undefined || replica === undefined) return;
     const { replyBudget } = this.#host;
     if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, this.group)) {
       this.#putOff(batch, i);
       return;
     }
     batch.load(i, this.#args);
-    const spec = batch.specs[i];
+    const { spec } = batch.reads[i];
     if (replica.machine.transactions.blocks(spec, this.#args)) {
       this.#held.push({ batch, i });
       this.#stalled.add(batch, i, this.#args);
@@ -330,13 +330,13 @@ export class PartitionReader implements BatchPlaces {
   #putOff(batch: ReadBatch, i: number): void {
     if (batch.late.has(i)) return;
     batch.late.add(i);
-    batch.contexts[i]?.order?.notePutOff();
+    batch.reads[i].context?.order?.notePutOff();
     this.#host.replyBudget.putOff(batch.ownerOf(i), () => this.#readLate(batch, i));
   }
 
   #readLate(batch: ReadBatch, i: number): void {
     if (!batch.late.delete(i)) return;
-    if (batch.sinks[i]?.isAbandoned === true) {
+    if (batch.reads[i].sink?.isAbandoned === true) {
       this.#answer(batch, i, null);
       this.#forgetIfDone(batch);
       return;
@@ -495,10 +495,10 @@ export class PartitionReader implements BatchPlaces {
     const nowMs = batch.isPurged ? machine.timeMs : this.#host.nowMs();
     batch.isPurged = false;
     let isBlocked = false;
-    for (let i = 0; i < batch.sinks.length; i += 1) {
+    for (let i = 0; i < batch.reads.length; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) batch.prefetch(i, machine, this.#spans);
       // One that is to see a write waits for that: it is carried out here soon.
-      if (batch.sinks[i] === undefined || !this.writes.isSettled(batch.behind[i])) continue;
+      if (batch.reads[i].sink === undefined || !this.writes.isSettled(batch.reads[i].behind)) continue;
       if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
       else if (!this.#tryRead(batch, i, machine, nowMs)) {
         isBlocked = true;
@@ -512,7 +512,7 @@ export class PartitionReader implements BatchPlaces {
   /** Answers the read, or puts it off. False when a lock or a key whose time has come is in its way. */
   #tryRead(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): boolean {
     batch.load(i, this.#args);
-    const spec = batch.specs[i];
+    const { spec } = batch.reads[i];
     if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
     // While a purge is under way it is not worked out in vain, at each try.
     if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
@@ -528,14 +528,15 @@ export class PartitionReader implements BatchPlaces {
 
   /** The command that is loaded. */
   #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply | typeof NEEDS_STEPS {
-    const hasNoPlace = this.writes.appliedElsewhere > batch.places[i] && batch.isOvertaken(i, this.group);
+    const hasNoPlace =
+      this.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.group);
     if (hasNoPlace) return refusalError("unreachable");
-    const spec = batch.specs[i];
+    const { spec } = batch.reads[i];
     if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.#args, nowMs);
     const startMs = this.#host.monotonicMs();
     // A peer has one owner for all of its clients, and repeats what takes long.
     const reply =
-      batch.sinks[i]?.owner?.isPeer === true
+      batch.reads[i].sink?.owner?.isPeer === true
         ? machine.read(spec, this.#args, nowMs)
         : this.#host.steppedReads.tryAtOnce(machine, spec, this.#args, nowMs);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
@@ -547,7 +548,7 @@ export class PartitionReader implements BatchPlaces {
     const read = batch.take(i);
     if (read === undefined) return;
     this.#open -= 1;
-    this.#host.steppedReads.begin(machine, batch.specs[i], this.#args, read);
+    this.#host.steppedReads.begin(machine, batch.reads[i].spec, this.#args, read);
   }
 
   /** Of the command that is loaded, the keys at `positions`. False when there are none. */
@@ -576,7 +577,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** Answers whatever waits for more than its turn. */
   #expire(batch: ReadBatch, error: MinikeyError): void {
-    for (let i = 0; i < batch.sinks.length; i += 1) {
+    for (let i = 0; i < batch.reads.length; i += 1) {
       if (!batch.late.has(i)) this.#answer(batch, i, error);
     }
     this.#forgetIfDone(batch);

@@ -24,23 +24,30 @@ export function awaits(earlier: ReadBatch | undefined): boolean {
   return earlier !== undefined;
 }
 
-export class ReadBatch {
-  readonly guarantee: ReadGuarantee;
-  deadlineMs: number;
-  readonly bytes = new ByteWriter(1024, allocUnsafeBytes);
-  readonly offsets: number[] = [];
-  readonly specs: CommandSpec[] = [];
-  /** Where in `offsets` each command's arguments start; one more at the end. */
-  readonly firsts: number[] = [0];
-  readonly sinks: (ReplySink | undefined)[] = [];
-  /** Of each read the writes of this node before it, and the last of them that it has to see; 0 for none. */
-  readonly places: number[] = [];
-  readonly behind: number[] = [];
+export interface BatchedRead {
+  readonly spec: CommandSpec;
+  /** Undefined once it is answered. */
+  sink: ReplySink | undefined;
+  readonly context: RequestContext | undefined;
+  /** The writes of this node before it, and the last of them that it has to see; 0 for none. */
+  readonly place: number;
+  readonly behind: number;
   /**
    * Whether that write had yet to leave when the read came: then it is in the log behind all that anybody was told
    * before, and the read needs no ReadIndex.
    */
-  readonly isJoined: boolean[] = [];
+  readonly isJoined: boolean;
+  /** Where the first of its arguments starts, among the bounds of its batch. */
+  readonly firstBound: number;
+}
+
+export class ReadBatch {
+  readonly guarantee: ReadGuarantee;
+  deadlineMs: number;
+  readonly reads: BatchedRead[] = [];
+  readonly #bytes = new ByteWriter(512, allocUnsafeBytes);
+  /** In `#bytes`: each argument ends where the next starts. */
+  readonly #bounds: number[] = [0];
   /** All are of connections that waited for a write when they came; for a write, or for many reads. */
   #isBehindWrites = true;
   #isAmongOthers = true;
@@ -52,7 +59,6 @@ export class ReadBatch {
   isConfirmed = false;
   /** Some of the reads wait for a ReadIndex, the first or another. */
   isDue = true;
-  readonly contexts: (RequestContext | undefined)[] = [];
   /** Some were asked for with their context, and so have places. */
   #hasPlaced = false;
   /** Reads that could be carried out, and wait for a turn with room for their answers. */
@@ -88,27 +94,30 @@ export class ReadBatch {
     writes: WritePlaces,
     behind: number,
   ): void {
-    if (this.places.length === 0) this.#sentBefore = writes.sent;
-    this.places.push(writes.given);
-    this.behind.push(behind);
+    if (this.reads.length === 0) this.#sentBefore = writes.sent;
     if (context?.order?.hasOpenWrites !== true) this.#isBehindWrites = false;
     if (context?.order?.isBusy !== true) this.#isAmongOthers = false;
-    this.isJoined.push(behind > writes.sent);
-    this.#addCommand(spec, args, sink, context);
+    if (context !== undefined) this.#hasPlaced = true;
+    const isJoined = behind > writes.sent;
+    this.reads.push({
+      spec,
+      sink,
+      context,
+      place: writes.given,
+      behind,
+      isJoined,
+      firstBound: this.#keep(args),
+    });
+    this.open += 1;
   }
 
-  #addCommand(spec: CommandSpec, args: Args, sink: ReplySink, context: RequestContext | undefined): void {
-    for (let i = 0; i < args.count; i += 1) {
-      const at = this.bytes.length;
-      this.bytes.raw(args.bytes, args.start(i), args.end(i));
-      this.offsets.push(at, this.bytes.length);
+  /** Of the next read, all but its name. Returns its `firstBound`. */
+  #keep(args: Args): number {
+    for (let i = 1; i < args.count; i += 1) {
+      this.#bytes.raw(args.bytes, args.start(i), args.end(i));
+      this.#bounds.push(this.#bytes.length);
     }
-    this.firsts.push(this.offsets.length);
-    this.specs.push(spec);
-    this.sinks.push(sink);
-    this.contexts.push(context);
-    if (context !== undefined) this.#hasPlaced = true;
-    this.open += 1;
+    return this.#bounds.length - args.count;
   }
 
   /** Shares its owners out among itself and new batches, `count` in all at most. Returns the new ones. `args` is scratch space. */
@@ -117,17 +126,15 @@ export class ReadBatch {
     if (this.late.size > 0 || this.#hasPlaced) return [];
     const shares: ReadBatch[] = [this];
     const shareOf = new Map<object, number>();
-    this.sinks.forEach((sink, i) => {
-      if (sink === undefined) return;
+    this.reads.forEach((read, i) => {
+      if (read.sink === undefined) return;
       const at = shareOf.get(this.ownerOf(i)) ?? shareOf.size % count;
       shareOf.set(this.ownerOf(i), at);
       if (at === 0) return;
       const share = (shares[at] ??= new ReadBatch(this.guarantee, this.deadlineMs));
-      share.places.push(this.places[i]);
-      share.behind.push(this.behind[i]);
-      share.isJoined.push(this.isJoined[i]);
       this.load(i, args);
-      share.#addCommand(this.specs[i], args, sink, undefined);
+      share.reads.push({ ...read, firstBound: share.#keep(args) });
+      share.open += 1;
       this.take(i);
     });
     return shares.slice(1);
@@ -147,14 +154,16 @@ export class ReadBatch {
 
   /** One that is not answered. */
   hasPlacedReadOf(order: ContextOrder): boolean {
-    const isOpen = (context: RequestContext | undefined, i: number) =>
-      context?.order === order && this.sinks[i] !== undefined;
-    return this.#hasPlaced && this.contexts.some(isOpen);
+    return (
+      this.#hasPlaced &&
+      this.reads.some(({ context, sink }) => context?.order === order && sink !== undefined)
+    );
   }
 
   /** The read's connection has written to the partition since: elsewhere than at its place it might show that. */
   isOvertaken(i: number, group: GroupId): boolean {
-    return (this.contexts[i]?.order?.lastWrite(group) ?? 0) > this.places[i];
+    const { context, place } = this.reads[i];
+    return (context?.order?.lastWrite(group) ?? 0) > place;
   }
 
   /** Whether that is so of a read that was put off. */
@@ -165,7 +174,7 @@ export class ReadBatch {
 
   /** Each read has its place beside a write of its connection that has yet to leave, and is carried out there. */
   goesWithWrites(group: GroupId): boolean {
-    return this.isJoined.every((isJoined, i) => isJoined || this.isOvertaken(i, group));
+    return this.reads.every(({ isJoined }, i) => isJoined || this.isOvertaken(i, group));
   }
 
   /**
@@ -173,7 +182,7 @@ export class ReadBatch {
    * prepared later, and so committed after the read came: a busy partition is never without one. So each key counts by itself.
    */
   isBlocked(i: number, args: Args, transactions: Transactions): boolean {
-    const spec = this.specs[i];
+    const { spec } = this.reads[i];
     if (!transactions.blocks(spec, args)) return false;
     if ((spec.routing !== "all" && spec.routing !== "all-sum") || transactions.isClosed) return true;
     this.#awaited ??= transactions.awaitedByListings;
@@ -183,28 +192,34 @@ export class ReadBatch {
 
   /** Whether each read is carried out that has its place before that write, and a later one of its connection. */
   hasLeftBefore(write: number, group: GroupId): boolean {
-    return this.sinks.every(
-      (sink, i) => sink === undefined || this.places[i] >= write - 1 || !this.isOvertaken(i, group),
+    return this.reads.every(
+      ({ sink, place }, i) => sink === undefined || place >= write - 1 || !this.isOvertaken(i, group),
     );
   }
 
   /** Those that are not answered, for other partitions. `args` is scratch space. */
   takeRest(args: Args): MovedCommand[] {
     const { guarantee } = this;
-    return this.specs.flatMap(({ opcode }, i) => {
+    return this.reads.flatMap(({ spec: { opcode }, place }, i) => {
       const read = this.take(i);
       if (read === undefined) return [];
       this.load(i, args);
-      return { ...read, place: placeOfRead(this.places[i]), opcode, args: copyArgs(args), guarantee };
+      return { ...read, place: placeOfRead(place), opcode, args: copyArgs(args), guarantee };
     });
   }
 
-  /** Points `args` at command i. */
+  /** Points `args` at command i. Its name is empty, as that of a command from the log. */
   load(i: number, args: Args): void {
-    args.reset(this.bytes.bytes);
-    for (let at = this.firsts[i]; at < this.firsts[i + 1]; at += 2) {
-      args.push(this.offsets[at], this.offsets[at + 1]);
-    }
+    const bounds = this.#bounds;
+    const { firstBound } = this.reads[i];
+    args.reset(this.#bytes.bytes);
+    args.push(bounds[firstBound], bounds[firstBound]);
+    for (let at = firstBound, last = this.#lastBound(i); at < last; at += 1)
+      args.push(bounds[at], bounds[at + 1]);
+  }
+
+  #lastBound(i: number): number {
+    return i + 1 < this.reads.length ? this.reads[i + 1].firstBound : this.#bounds.length - 1;
   }
 
   /** These commands, for another node. `args` is scratch space. */
@@ -212,23 +227,23 @@ export class ReadBatch {
     const commands = new ByteWriter(1024);
     for (const i of reads) {
       this.load(i, args);
-      encodeCommand(commands, this.specs[i].opcode, args);
+      encodeCommand(commands, this.reads[i].spec.opcode, args);
     }
     return commands.toBytes();
   }
 
   /** The first arguments of the commands from the i-th on: as a rule their keys. `spans` is scratch space. */
   prefetch(i: number, machine: PartitionMachine, spans: number[]): void {
-    const end = Math.min(i + PREFETCH_KEYS_MAX, this.sinks.length);
+    const end = Math.min(i + PREFETCH_KEYS_MAX, this.reads.length);
     let count = 0;
     for (let next = i; next < end; next += 1) {
-      const first = this.firsts[next] + 2;
-      if (first === this.firsts[next + 1]) continue;
-      spans[2 * count] = this.offsets[first];
-      spans[2 * count + 1] = this.offsets[first + 1];
+      const { firstBound, sink } = this.reads[next];
+      if (sink === undefined || firstBound === this.#lastBound(next)) continue;
+      spans[2 * count] = this.#bounds[firstBound];
+      spans[2 * count + 1] = this.#bounds[firstBound + 1];
       count += 1;
     }
-    machine.view.prefetch(this.bytes.bytes, spans, 0, count);
+    machine.view.prefetch(this.#bytes.bytes, spans, 0, count);
   }
 
   /** Who has open reads in the batches before this one, and in which first: these will show more than was read for it so far. */
@@ -236,7 +251,7 @@ export class ReadBatch {
     const owners = new Map<object, ReadBatch>();
     for (const earlier of batches) {
       if (earlier === this) break;
-      earlier.sinks.forEach((sink, i) => {
+      earlier.reads.forEach(({ sink }, i) => {
         if (sink !== undefined && !owners.has(earlier.ownerOf(i))) owners.set(earlier.ownerOf(i), earlier);
       });
     }
@@ -245,15 +260,16 @@ export class ReadBatch {
 
   /** Of a read that is not answered: whose share of a turn its answer takes. */
   ownerOf(i: number): object {
-    return ownerOf(this.sinks[i] as ReplySink, this.contexts[i]);
+    const { sink, context } = this.reads[i];
+    return ownerOf(sink as ReplySink, context);
   }
 
   take(i: number): { sink: ReplySink; context: RequestContext | undefined } | undefined {
-    const sink = this.sinks[i];
+    const { sink, context } = this.reads[i];
     if (sink === undefined) return undefined;
-    this.sinks[i] = undefined;
+    this.reads[i].sink = undefined;
     this.open -= 1;
     if (this.late.size > 0) this.late.delete(i);
-    return { sink, context: this.contexts[i] };
+    return { sink, context };
   }
 }

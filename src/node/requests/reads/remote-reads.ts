@@ -59,10 +59,10 @@ export class RemoteReads {
     const ahead = batch.ownersAhead(forwarded.isInParts ? this.#reader.asked() : []);
     const open: number[] = [];
     let isHeldBack = false;
-    for (let i = 0; i < batch.sinks.length; i += 1) {
+    for (let i = 0; i < batch.reads.length; i += 1) {
       if (batch.isOvertaken(i, this.#reader.group))
         this.#reader.answer(batch, i, refusalError("unreachable"));
-      if (batch.sinks[i] === undefined || this.#isBehindOpenWrite(batch, i)) continue;
+      if (batch.reads[i].sink === undefined || this.#isBehindOpenWrite(batch, i)) continue;
       if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
       else open.push(i);
     }
@@ -89,7 +89,7 @@ export class RemoteReads {
     const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
     let [isHeldBack, isTooOld] = [false, false];
     for (const [next, i] of reads.entries()) {
-      if (batch.sinks[i] === undefined) continue;
+      if (batch.reads[i].sink === undefined) continue;
       const owner = batch.ownerOf(i);
       if (awaits(ahead.get(owner))) isHeldBack = true;
       else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
@@ -128,7 +128,9 @@ export class RemoteReads {
   /** The other node may not have the write yet that the read has to see: what this one applies no longer tells. */
   #isBehindOpenWrite(batch: ReadBatch, i: number): boolean {
     const { writes, group } = this.#reader;
-    return !writes.isSettled(batch.behind[i]) && (batch.contexts[i]?.order?.openWrite(group) ?? 0) > 0;
+    return (
+      !writes.isSettled(batch.reads[i].behind) && (batch.reads[i].context?.order?.openWrite(group) ?? 0) > 0
+    );
   }
 
   /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */

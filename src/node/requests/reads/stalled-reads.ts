@@ -23,7 +23,7 @@ export class StalledReads {
 
   /** Read i, which is in `args`. One of several keys is left out: its connection waits for it. */
   add(batch: ReadBatch, i: number, args: Args): void {
-    const { first, last } = batch.specs[i].keys;
+    const { first, last } = batch.reads[i].spec.keys;
     if (first === 0 || first !== last) return;
     const keys = this.#batches.get(batch) ?? new Map<number, Key>();
     if (!keys.has(i)) this.#batches.set(batch, keys.set(i, args.key(first)));
@@ -49,7 +49,7 @@ export class StalledReads {
     for (const [batch, keys] of this.#batches) {
       if (!hasReleased && batch.purging === undefined && batch.open > 0) continue;
       for (const [i, key] of keys) {
-        if (batch.sinks[i] !== undefined && !isReadable(key, machine, nowMs)) continue;
+        if (batch.reads[i].sink !== undefined && !isReadable(key, machine, nowMs)) continue;
         keys.delete(i);
         ready.push([batch, i]);
       }

@@ -93,7 +93,7 @@ export class TransactionSource implements DraftSource {
     // Without a leader a read is refused for certain, where a commit would leave the outcome unknown.
     const isUsable = machine?.transactions.holderOf(key) === undefined && this.#isServed(group);
     if (machine === undefined || !isUsable) throw new NotAtHand(key);
-    const entry = machine.viewAt(this.nowMs).get(key);
+    const entry = machine.viewAt(this.nowMs).borrow(key);
     const own = entry && ownEntry(entry);
     this.#keep(key, own);
     return own;
@@ -188,7 +188,6 @@ function pagesFrom(page: number, count: number, { record, pages }: Read): number
   return wanted;
 }
 
-/** What an engine gives lasts until the turn ends. */
 function ownEntry({ type, bytes, start, end, expiresAtMs, version }: Entry): Entry {
   return { type, bytes: pooledCopy(bytes, start, end), start: 0, end: end - start, expiresAtMs, version };
 }
