@@ -14,6 +14,7 @@ import type { Silences } from "./cluster/cluster-view.js";
 import type { KnownMembers } from "./cluster/known-members.js";
 import { type ClusterMap, foundingMap } from "./cluster/map/cluster-map.js";
 import type { WeighingRules } from "./cluster/moves/weights.js";
+import type { MixRules } from "./protocol/command-mix.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import type { HomeRules } from "./replication/homes.js";
 import type { WindowSizes } from "./requests/dispatch/write-window.js";
@@ -57,6 +58,7 @@ export interface NodeOptions extends Silences {
   /** Of snapshots, and of eventual records, so much is queued for a peer at a time. */
   readonly bulkRoundBytes?: number | undefined;
   readonly writeWindow?: WindowSizes | undefined;
+  readonly mixRules?: MixRules | undefined;
   /** What one entry of a log may answer and write before it stops (docs/adr/0049); left out: 4 MiB. */
   readonly batchBudgetBytes?: number | undefined;
   /** Of a collection's pages: a read of more goes in steps (docs/adr/0055); left out: 2 MiB. */

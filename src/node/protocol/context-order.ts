@@ -17,7 +17,7 @@
  *
  * A script may read and write any keys, declared or not. So it starts beside other scripts alone, which keep their order among
  * themselves (transaction-place.ts). Where scripts or commands over several slots come thick, each would cost a round in which
- * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts). Reads that would wait
+ * nothing else begins. Then these, and the simple commands between them, count as scripts (script-runs.ts, command-mix.ts). Reads that would wait
  * for each other's slots become one command (reads-together.ts).
  *
  * A slots read (`MGET`, `QUERY`) or a slots write (`MSET`, `RENAME`) has started before it does anything: it first waits
@@ -28,6 +28,7 @@
 
 import { EarlierRequests } from "../../core/earlier-requests.js";
 import type { GroupId } from "../../core/ids.js";
+import { CommandMix } from "./command-mix.js";
 import type { EventualLevel } from "./levels.js";
 import { readsTogether } from "./reads-together.js";
 import { BETWEEN_MAX, bringsCompany, countAsScripts } from "./script-runs.js";
@@ -99,6 +100,7 @@ export class ContextOrder {
   windowBytes = 0;
   /** It waits for room there, and so does much else: whoever submits is to pause while it `hasWaiting`. */
   isCrowded = false;
+  readonly mix = new CommandMix();
   #reads = 0;
   #writes = 0;
   #slotsReads = 0;
@@ -219,6 +221,11 @@ export class ContextOrder {
     return this.#head < this.#waiting.length;
   }
 
+  /** Of the usual kinds, those that wait included. */
+  get underWay(): number {
+    return this.#reads + this.#writes + this.#scripts + this.#waiting.length - this.#head;
+  }
+
   /** The one that came last. */
   get lastWaiting(): DeferredCommand | undefined {
     return this.#waiting.at(-1);
@@ -247,9 +254,13 @@ export class ContextOrder {
     return this.#writes === 0 ? 0 : this.lastWrite(group);
   }
 
+  mayStart(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
+    return !this.hasWaiting && this.#commutes(kind, slots);
+  }
+
   /** True when a command of this kind may start now; it is then counted as under way. */
   tryStart(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
-    if (this.hasWaiting || !this.#commutes(kind, slots)) return false;
+    if (!this.mayStart(kind, slots)) return false;
     this.#count(kind, 1);
     return true;
   }

@@ -515,6 +515,11 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.#rounds.hurry();
   }
 
+  /** As `Rounds` has it. */
+  yieldToAnswers(): void {
+    this.#rounds.yieldToAnswers();
+  }
+
   onRead(reader: PartitionReader, context: RequestContext | undefined): void {
     if (context?.order?.isBusy === true) this.#countInRound("read", context.order);
     this.#rounds.wakeReader(reader);

@@ -60,6 +60,7 @@ export class Rounds {
   #hasReads = false;
   #hadReads = false;
   #isAwaited = false;
+  #yieldsToAnswers = false;
   /** As counted last, and those that have come since. */
   #underWayMax = 0;
   #leftMs = 0;
@@ -84,6 +85,11 @@ export class Rounds {
     this.#host.scheduleTurn();
   }
 
+  /** Clients are about to be answered, and can work while the next round is sent: it goes behind all else at this turn's end. */
+  yieldToAnswers(): void {
+    this.#yieldsToAnswers = true;
+  }
+
   wakeReader(reader: TurnWork): void {
     this.#wake(reader, this.#readers);
   }
@@ -102,6 +108,11 @@ export class Rounds {
 
   /** At the end of a turn. `pending` counts the commands that are not answered, which takes a look at each partition. */
   flush(pending: (withReads: boolean) => number): void {
+    if (this.#yieldsToAnswers) {
+      this.#yieldsToAnswers = false;
+      this.#host.scheduleTurn();
+      return;
+    }
     if (this.#underWayMax >= COMMANDS_MIN) this.#underWayMax = pending(this.#hasReads || this.#hadReads);
     const mayGather = !this.#isAwaited && this.#ownWriters.length === 0;
     if (mayGather && this.#gathering.mustWait(this.#gathered, this.#underWayMax)) {

@@ -35,17 +35,17 @@ import { CommandKinds, type CommandKindsParts, kindOf } from "./command-kinds.js
 import { slotsOf } from "./command-slots.js";
 import { CommandStarter, type CommandStarterParts } from "./command-starter.js";
 import { hasOneKeyForm, oneKeyForm } from "./one-key-forms.js";
-import type { PlacedCommand } from "./placed-command.js";
+import { keepCommand, type PlacedCommand } from "./placed-command.js";
 import { PreloadGate } from "./preload-gate.js";
 import { ReadBreaks } from "./read-breaks.js";
 import { ReplacedKeyspaces } from "./replaced-keyspaces.js";
-import { ScriptCompany } from "./script-company.js";
+import { ScriptCompany, type ScriptCompanyParts } from "./script-company.js";
 import { type CommandWithoutKeyspace, UnusedNumbers } from "./unused-numbers.js";
 import { WaitingCommand } from "./waiting-command.js";
 import { beginsRun, mayJoinRun, type Runner, WaitingRun } from "./waiting-run.js";
 import { type WindowSizes, WriteWindow } from "./write-window.js";
 
-export interface DispatchParts extends CommandGateParts {
+export interface DispatchParts extends CommandGateParts, Pick<ScriptCompanyParts, "mixRules"> {
   readonly rules: Required<AdmissionRules>;
   readonly clock: Clock;
   readonly transport: Transport;
@@ -192,6 +192,7 @@ export class CommandDispatch {
     const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
     if (this.#window.mustWait(command, order)) this.#deferForRoom(command, order);
+    else if (this.#company.takesAtOnce(command, order)) this.#starter.startAsScript(keepCommand(command));
     else if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);
     else this.#defer(command, order);
   }

@@ -14,6 +14,8 @@ import { isCollection } from "../../../core/value-types.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Route, Router } from "../../cluster/router.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
+import { MIX_RULES, type MixRules } from "../../protocol/command-mix.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
@@ -24,8 +26,11 @@ export interface ScriptCompanyParts {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly router: Pick<Router, "current">;
   readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
-  readonly coordinator: { readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits"> };
+  readonly coordinator: {
+    readonly transactions: Pick<TransactionRunner, "contendedIn" | "hasConflictsIn" | "commits">;
+  };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
+  readonly mixRules?: MixRules | undefined;
 }
 
 interface Step {
@@ -45,10 +50,30 @@ const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
   readonly #keptOut: ContendedKeys;
+  readonly #mixRules: MixRules;
 
   constructor(parts: ScriptCompanyParts) {
     this.#parts = parts;
     this.#keptOut = new ContendedKeys(parts.clock, KEPT_OUT_MS);
+    this.#mixRules = parts.mixRules ?? MIX_RULES;
+  }
+
+  /** Of each command as it comes. True when it waits for no transaction to follow it: it is then under way as a script. */
+  takesAtOnce(command: PlacedCommand, order: ContextOrder): boolean {
+    const { mix } = order;
+    mix.note(command.kind, order.underWay, this.#mixRules);
+    if (!mix.isMixed || command.kind === "script" || !order.mayStart("script")) return false;
+    if (this.#admitsAtOnce(command)) return order.tryStart("script");
+    mix.reset();
+    return false;
+  }
+
+  /** Not what a blocked client tries: it has to learn late what it has taken. And the larger a round is, the likelier it loses. */
+  #admitsAtOnce(command: PlacedCommand): boolean {
+    const { sink, route } = command;
+    if (sink.onOverdue !== undefined || this.#parts.coordinator.transactions.hasConflictsIn(route))
+      return false;
+    return this.admits(command, undefined) && !this.wouldOvertake(command);
   }
 
   /** `beside`: another that it would go with. */
@@ -63,11 +88,14 @@ export class ScriptCompany {
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args, keys);
     if (!steps.every((step) => isSimple(step.spec))) return false;
-    this.#keepOutContended(keys, route);
-    const contended = keys.filter((key) => this.#keptOut.hasAny([key]));
+    const contended = this.#contendedOf(keys, route);
     if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
-    if (keys.some((key) => !contended.includes(key) && this.#isHeldByOthers(key, route))) return false;
-    return keys.every((key) => this.#isEasy(specsAt(key, steps), key, route));
+    return keys.every((key) => {
+      const group = groupOfKey(key, route);
+      return (
+        (contended.includes(key) || !this.#isHeldByOthers(key, group)) && this.#isEasy(key, group, steps)
+      );
+    });
   }
 
   /** Whether it would overtake a write to its partitions that has timed out, and is still sent. A plain write by itself comes behind that. */
@@ -82,26 +110,26 @@ export class ScriptCompany {
   }
 
   /** A round is run again when others have written one of its keys. With a key that they write all the time, each would be. */
-  #keepOutContended(keys: readonly Key[], route: Route): void {
+  #contendedOf(keys: readonly Key[], route: Route): readonly Key[] {
     const contended = this.#parts.coordinator.transactions.contendedIn(route);
     if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
+    return this.#keptOut.hasAny(keys) ? keys.filter((key) => this.#keptOut.hasAny([key])) : [];
   }
 
-  #isHeldByOthers(key: Key, route: Route): boolean {
+  #isHeldByOthers(key: Key, group: GroupId): boolean {
     const { requests, coordinator } = this.#parts;
-    const isHeld = requests.replica(groupOfKey(key, route))?.machine.transactions.refusesWrites(key) === true;
+    const isHeld = requests.replica(group)?.machine.transactions.refusesWrites(key) === true;
     return isHeld && !coordinator.transactions.commits.isUnderWay(key);
   }
 
-  /** As far as this node knows. `specs`: what would else be carried out on the key in its partition. */
-  #isEasy(specs: readonly CommandSpec[], key: Key, route: Route): boolean {
+  /** As far as this node knows. `steps`: what would else be carried out in the key's partition. */
+  #isEasy(key: Key, group: GroupId, steps: readonly Step[]): boolean {
     const { requests } = this.#parts;
-    const group = groupOfKey(key, route);
     if (!requests.isServed(group)) return false;
     const machine = requests.replica(group)?.machine;
-    if (machine === undefined) return !specs.some(mayGoThroughCollection);
-    const entry = machine.view.peek(key);
-    return entry === undefined || isCheap(specs, entry);
+    if (machine === undefined) return !specsAt(key, steps).some(mayGoThroughCollection);
+    const entry = machine.view.borrow(key);
+    return entry === undefined || isCheap(key, entry, steps);
   }
 }
 
@@ -141,9 +169,9 @@ function isSimple(spec: CommandSpec): boolean {
 }
 
 /** A transaction reads a large collection page by page, wherever it stands. */
-function isCheap(specs: readonly CommandSpec[], entry: Entry): boolean {
+function isCheap(key: Key, entry: Entry, steps: readonly Step[]): boolean {
   if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
-  return !hasPages(entry) || specs.every(isFast);
+  return !hasPages(entry) || specsAt(key, steps).every(isFast);
 }
 
 /** Not `DEL`, which is summed: most keys that are deleted are small. */

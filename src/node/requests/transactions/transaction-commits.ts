@@ -313,6 +313,7 @@ export class TransactionCommits {
       onOver();
       return isTold;
     });
+    this.#requests.yieldToAnswers();
     onCommitted();
     // Whoever reads from now on sees it, or meets its locks, which are about to go.
     if (level !== "all") return "committed";
@@ -393,7 +394,7 @@ export class TransactionCommits {
     level: BatchLevel = "majority",
     ...more: readonly string[]
   ): Promise<Reply[]> {
-    const args = makeArgs([command.name, id, ...more]);
+    const args = makeArgs([command.name, id, ...more], allocUnsafeBytes);
     return await this.#write(command, groups, level, () => args);
   }
 

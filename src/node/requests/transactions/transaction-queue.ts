@@ -72,8 +72,9 @@ const STARTED_MAX = 1024;
 const SHORT_CHAIN_MAX = 16;
 /** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
 const GATHERING_MS = 50;
-/** With transactions usually under way, from which on a round waits for those that are about to come. */
-const CONNECTIONS_MIN = 4;
+/** Transactions usually under way, from which on a round waits for those that are about to come. */
+const UNDER_WAY_MIN = 4;
+const CONFLICT_REMEMBERED_MS = 1_000;
 /** After so many conflicts. The first may have come of a replica that lags. */
 const LATCHED_FROM = 2;
 const LOCKED_FROM = 3;
@@ -97,12 +98,21 @@ export class TransactionQueue implements TurnWork {
   /** Of those that were committed since the last turn. Replaced, not cleared: see young-map.ts. */
   #moved = new Set<Claim>();
   readonly #clients: Gathering;
+  /** While a round waits for clients and nothing happens but that others come: how many were not ready. */
+  #unreadyCount: number | undefined;
+  #lastConflictMs: number | undefined;
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
     this.contended = new ContendedKeys(host.clock);
     this.#overwritten = new ContendedKeys(host.clock);
-    this.#clients = new Gathering(CONNECTIONS_MIN, host.clock, () => this.#wake());
+    this.#clients = new Gathering(UNDER_WAY_MIN, host.clock, () => this.#wake());
+  }
+
+  /** Others were faster than a round lately. */
+  get hasConflicts(): boolean {
+    const lastMs = this.#lastConflictMs;
+    return lastMs !== undefined && this.#host.clock.monotonicMs() - lastMs < CONFLICT_REMEMBERED_MS;
   }
 
   run(transaction: Transaction): void {
@@ -130,7 +140,14 @@ export class TransactionQueue implements TurnWork {
       gathering: "not begun",
       refusal: undefined,
     });
-    this.#wake();
+    if (!this.#stillWaitsForClients()) this.#wake();
+  }
+
+  /** Even if all that have come since are ready. To find out takes a look at each, and a client may send one in each turn. */
+  #stillWaitsForClients(): boolean {
+    const { length } = this.#queued;
+    const unready = this.#unreadyCount;
+    return unready !== undefined && length < STARTED_MAX && this.#clients.mustWait(length - unready, length);
   }
 
   #runInTurn(transaction: Transaction): void {
@@ -141,6 +158,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   #wake(): void {
+    this.#unreadyCount = undefined;
     if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
     else this.#moved = new Set();
   }
@@ -153,7 +171,9 @@ export class TransactionQueue implements TurnWork {
   #beginRounds(grant: Grant | undefined): void {
     const awaited = new Set<Claim>();
     const ready = this.#takeReady(awaited);
-    if (this.#waitsForClients(ready, grant)) return;
+    const waits = this.#waitsForClients(ready, grant);
+    this.#unreadyCount = waits ? this.#queued.length - ready.length : undefined;
+    if (waits) return;
     // There is company enough.
     if (ready.length === STARTED_MAX) awaited.clear();
     const chains = connected(ready).map(alikeAtFirst);
@@ -178,10 +198,10 @@ export class TransactionQueue implements TurnWork {
 
   /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
   #waitsForClients(ready: readonly Queued[], grant: Grant | undefined): boolean {
-    const gathered = sendersOf(ready);
+    const gathered = ready.length;
     const mayWait =
       grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
-    if (mayWait && this.#clients.mustWait(gathered, sendersOf(this.#queued))) return true;
+    if (mayWait && this.#clients.mustWait(gathered, this.#queued.length)) return true;
     if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(gathered);
     for (const one of ready) one.wasReady = true;
     return false;
@@ -326,6 +346,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   #onConflict(members: readonly Queued[], release: () => void): void {
+    this.#lastConflictMs = this.#host.clock.monotonicMs();
     for (const member of members) {
       member.conflicts += 1;
       // Its own run does not count as a wait.
@@ -383,12 +404,6 @@ const isAnyIn = (known: ContendedKeys, chain: readonly Queued[]): boolean =>
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): number =>
   2 * route.keyspace.id + (route.level === "all" ? 1 : 0);
-
-function sendersOf(members: readonly Queued[]): number {
-  const senders = new Set<Claim>();
-  for (const { sender } of members) senders.add(sender);
-  return senders.size;
-}
 
 /** The surest that one of them needs. */
 const modeOf = (chain: readonly Queued[]): ReadMode =>
