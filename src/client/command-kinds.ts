@@ -49,9 +49,9 @@ const isLarge = (arg: Argument): boolean =>
 export function mayTakeLong(args: readonly Argument[]): boolean {
   if (args.length > BATCH_WEIGHT_MAX || args.some(isLarge)) return true;
   const spec = COMMANDS.byName(String(args[0]));
-  return (
-    spec !== undefined && (spec.script !== undefined || goesByData(spec) || LONG_COMMANDS.has(spec.name))
-  );
+  if (spec === undefined) return false;
+  const takesOneItem = args.length === 2 && spec.flags.includes("fast");
+  return spec.script !== undefined || (goesByData(spec) && !takesOneItem) || LONG_COMMANDS.has(spec.name);
 }
 
 /** The keyspace that a `SELECT` asks for; undefined for any other command. */

@@ -14,7 +14,8 @@ import { checkTimeout } from "../timeout-arg.js";
 import type { Args, CommandSpec, KeyPositions, Waiting } from "../types.js";
 import { collectionCommand } from "./command.js";
 import { countedKeys, keyCountArg } from "./count-args.js";
-import { type End, endArg, move, parseMultiPop, popFromFirst, runMultiPop } from "./lists.js";
+import { type End, endArg, multiPop, parseMultiPop, popFromFirst } from "./list-pops.js";
+import { move } from "./lists.js";
 import {
   multiPop as multiPopOfSet,
   parseMultiPop as parseMultiPopOfSet,
@@ -91,7 +92,7 @@ function listPop(name: string, opcode: number, end: End, which: string): Command
     opcode,
     flags: "write blocking",
     summary: `Remove and get the ${which} element in a list, or block until one is available`,
-    run: (view, args) => popFromFirst(view, args, [1, args.count - 2], { end }),
+    run: (view, args) => popFromFirst(view, args, { keys: [1, args.count - 2], end }),
     waits: {
       ...LAST_IS_TIMEOUT,
       type: "list",
@@ -190,7 +191,7 @@ export const BLOCKING_COMMANDS: readonly CommandSpec[] = [
       parseMultiPop(args, 2);
       timeoutArg(args, 1);
     },
-    run: runMultiPop(2),
+    ...multiPop(2),
     waits: {
       ...FIRST_IS_TIMEOUT,
       type: "list",

@@ -4,6 +4,7 @@ import type { Members } from "../../collections/members.js";
 import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Bytes } from "../../core/bytes.js";
+import type { Work } from "../../core/work.js";
 import { DoubleReply, inForm, type ListForm, LongList, type Reply, Slice } from "../reply.js";
 import type { Args, CommandSpec, WeighedView } from "../types.js";
 import { inParts, isPartFull, PART_ITEMS_MAX } from "./list-parts.js";
@@ -70,6 +71,19 @@ export function rowReply(tree: Tree | undefined, row: ItemRow, form: ListForm = 
   return stringsReply(strings, form);
 }
 
+export function* rowInSteps(tree: Tree | undefined, row: ItemRow, form: ListForm = "list"): Work<LongList> {
+  let done = 0;
+  let roomBytes: number | undefined;
+  return yield* inParts(() => {
+    const strings = new ByteStrings(2 * PART_ITEMS_MAX, roomBytes);
+    const rest = { ...row, from: row.from + done * row.direction, count: row.count - done };
+    done += visitRow(tree, rest, (bytes, start, end) => strings.push(bytes, start, end), isPartFull);
+    // The next part is about as large.
+    roomBytes = Math.ceil(1.125 * strings.sizeBytes);
+    return stringsList(strings, form);
+  });
+}
+
 /** A command that answers with a row of items. */
 export const readingRow = (
   find: (view: WeighedView, args: Args) => readonly [Tree | undefined, ItemRow],
@@ -81,16 +95,7 @@ export const readingRow = (
   },
   *readInSteps(view, args) {
     const [tree, row] = find(view, args);
-    let done = 0;
-    let roomBytes: number | undefined;
-    return yield* inParts(() => {
-      const strings = new ByteStrings(2 * PART_ITEMS_MAX, roomBytes);
-      const rest = { ...row, from: row.from + done * row.direction, count: row.count - done };
-      done += visitRow(tree, rest, (bytes, start, end) => strings.push(bytes, start, end), isPartFull);
-      // The next part is about as large.
-      roomBytes = Math.ceil(1.125 * strings.sizeBytes);
-      return stringsList(strings, form);
-    });
+    return yield* rowInSteps(tree, row, form);
   },
 });
 

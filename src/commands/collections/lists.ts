@@ -2,38 +2,27 @@
 
 import { isSameSpan, type Span } from "../../collections/node.js";
 import type { Tree, Walk } from "../../collections/tree.js";
-import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
-import { repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
-import { noSuchKey, syntaxError, wrongArity } from "../errors.js";
-import { NO_LIST, OK, type Reply, Slice } from "../reply.js";
-import { valueBytesOf } from "../reply-encoding.js";
-import { integerArg, isWord, keyReply, numberArg, TWO_KEYS } from "../spec.js";
+import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import { noSuchKey, syntaxError } from "../errors.js";
+import { OK, type Reply } from "../reply.js";
+import { integerArg, isWord, numberArg, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, itemCountAt, saving, stepwise } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
 import { type CollectionFields, collectionCommand } from "./command.js";
-import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
+import { countArg, countedKeys, isOption } from "./count-args.js";
 import { itemByItem } from "./item-by-item.js";
-import { type ItemRow, readingRow, rowReply } from "./item-replies.js";
+import { readingRow } from "./item-replies.js";
+import { isPartFull } from "./list-parts.js";
+import { checkPop, type End, elementOf, endArg, multiPop, parseMultiPop, pop, popOne } from "./list-pops.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
-import { checkItemCount, checkReplyBytes } from "./reply-size.js";
-
-export type End = "LEFT" | "RIGHT";
 
 const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
 
 const edit = (view: LastingView, args: Args, i = 1): TreeEdit => new TreeEdit(view, args.key(i), "list");
 
-const elementOf = ({ bytes, valueStart, valueEnd }: Walk): Slice => new Slice(bytes, valueStart, valueEnd);
-
 // --- At the ends ---
-
-export function endArg(args: Args, i: number): End {
-  if (isWord(args, i, "LEFT")) return "LEFT";
-  if (isWord(args, i, "RIGHT")) return "RIGHT";
-  throw syntaxError();
-}
 
 const pushAt = ({ tree }: TreeEdit, end: End, value: Span): void =>
   tree.insertAt(end === "LEFT" ? 0 : tree.size, { value });
@@ -53,95 +42,6 @@ const push = (end: End, onlyIfThere: boolean) =>
       },
     };
   });
-
-/** Up to `count` elements, the outermost first. */
-function atEnd(list: Tree, end: End, count: number): ItemRow {
-  const taken = Math.min(count, list.size);
-  checkItemCount(taken);
-  const isLeft = end === "LEFT";
-  return { from: isLeft ? 0 : list.size - 1, count: taken, direction: isLeft ? 1 : -1, shown: "values" };
-}
-
-function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
-  if (end === "LEFT") tree.removeRange(0, count);
-  else tree.removeRange(tree.size - count, tree.size);
-}
-
-function popOne(list: TreeEdit, end: End): Slice {
-  assert(list.before !== undefined, "there is a list to pop from");
-  const walk = list.before.walk(end === "LEFT" ? 0 : list.tree.size - 1, 1, 1);
-  assert(walk.advance(), "a list has an element");
-  const taken = elementOf(walk);
-  removeAtEnd(list, end, 1);
-  return taken;
-}
-
-/** Takes up to `count` elements away, as a reply, which may be a long one. */
-function popMany(list: TreeEdit, before: Tree, end: End, count: number): Reply {
-  const row = atEnd(before, end, count);
-  const taken = rowReply(before, row);
-  checkReplyBytes(row.count, valueBytesOf(taken));
-  removeAtEnd(list, end, row.count);
-  return taken;
-}
-
-const checkPop =
-  (name: string) =>
-  (args: Args): void => {
-    if (args.count > 3) throw wrongArity(name);
-    if (args.count === 3) countArg(args, 2);
-  };
-
-/** `LPOP key [count]` */
-const pop =
-  (end: End) =>
-  (view: KeyValueView, args: Args): Reply => {
-    const hasCount = args.count === 3;
-    const list = edit(view, args);
-    if (list.before === undefined) return hasCount ? NO_LIST : null;
-    const count = hasCount ? countArg(args, 2) : 1;
-    if (count === 0) return [];
-    const popped = hasCount ? popMany(list, list.before, end, count) : popOne(list, end);
-    list.save();
-    return popped;
-  };
-
-/** `LMPOP numkeys key [key …] LEFT|RIGHT [COUNT count]`; `countAt`: the argument that is the number of keys. */
-export function parseMultiPop(args: Args, countAt: number): { readonly end: End; readonly count: number } {
-  const endAt = countAt + 1 + keyCountArg(args, countAt);
-  if (endAt >= args.count) throw syntaxError();
-  const end = endArg(args, endAt);
-  if (endAt + 1 === args.count) return { end, count: 1 };
-  if (!isOption(args, endAt + 1, "COUNT")) throw syntaxError();
-  const count = countArg(args, endAt + 2, 1, "count should be greater than 0");
-  if (endAt + 3 < args.count) throw syntaxError();
-  return { end, count };
-}
-
-/** From the first of the keys `first` to `last` that there is: the key, and what was taken. Without a count that is no list. */
-export function popFromFirst(
-  view: KeyValueView,
-  args: Args,
-  [first, last]: readonly [first: number, last: number],
-  { end, count }: { readonly end: End; readonly count?: number },
-): Reply {
-  for (let i = first; i <= last; i += 1) {
-    const list = edit(view, args, i);
-    if (list.before === undefined) continue;
-    const popped = count === undefined ? popOne(list, end) : popMany(list, list.before, end, count);
-    list.save();
-    return [keyReply(args.key(i)), popped];
-  }
-  return NO_LIST;
-}
-
-/** `countAt`: as `parseMultiPop` has it. */
-export const runMultiPop =
-  (countAt: number) =>
-  (view: KeyValueView, args: Args): Reply => {
-    const keys = [countAt + 1, countAt + keyCountArg(args, countAt)] as const;
-    return popFromFirst(view, args, keys, parseMultiPop(args, countAt));
-  };
 
 /** `LMOVE source destination LEFT|RIGHT LEFT|RIGHT` */
 export function move(view: KeyValueView, args: Args, from: End, to: End): Reply {
@@ -282,18 +182,28 @@ function rankArg(args: Args, i: number): number {
   );
 }
 
-function positionsOf(view: KeyValueView, args: Args): Reply {
+function* positionsOf(view: WeighedView, args: Args): Work<Reply> {
   const { rank, count, lookedAtMax } = parsePositionOptions(args);
   const list = read(view, args);
   const positions: number[] = [];
   const most = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
   let left = lookedAtMax || Number.POSITIVE_INFINITY;
   let toSkip = Math.abs(rank) - 1;
-  const walk = rank > 0 ? list?.walk(0) : list?.walk(list.size - 1, -1);
+  const direction = rank > 0 ? 1 : -1;
+  let walk = list?.walk(rank > 0 ? 0 : list.size - 1, direction);
+  let [stepItems, stepBytes] = [0, 0];
   for (; left > 0 && positions.length < most && walk?.advance() === true; left -= 1) {
-    if (!isArg(walk, args, 2)) continue;
-    if (toSkip === 0) positions.push(walk.position);
-    else toSkip -= 1;
+    stepItems += 1;
+    stepBytes += walk.valueEnd - walk.valueStart;
+    if (isArg(walk, args, 2)) {
+      if (toSkip === 0) positions.push(walk.position);
+      else toSkip -= 1;
+    }
+    if (!isPartFull(stepItems, stepBytes)) continue;
+    [stepItems, stepBytes] = [0, 0];
+    yield;
+    // The pages that it has read last no longer than a turn.
+    walk = list?.walk(walk.position + direction, direction);
   }
   return count === undefined ? (positions.at(0) ?? null) : positions;
 }
@@ -345,7 +255,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     opcode: 334,
     summary: "Remove and get the first elements in a list",
     check: checkPop("lpop"),
-    run: pop("LEFT"),
+    ...pop("LEFT"),
   }),
   list({
     ...POP,
@@ -353,7 +263,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     opcode: 335,
     summary: "Remove and get the last elements in a list",
     check: checkPop("rpop"),
-    run: pop("RIGHT"),
+    ...pop("RIGHT"),
   }),
   list({
     name: "LMPOP",
@@ -366,7 +276,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       parseMultiPop(args, 1);
     },
-    run: runMultiPop(1),
+    ...multiPop(1),
   }),
   list({
     ...MOVE,
@@ -469,6 +379,7 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       parsePositionOptions(args);
     },
-    run: positionsOf,
+    run: (view, args) => atOnce(positionsOf(view, args)),
+    readInSteps: positionsOf,
   }),
 ];

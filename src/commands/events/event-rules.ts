@@ -3,7 +3,7 @@
  * Redis 7.0: https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/
  */
 import type { Key } from "../../core/bytes.js";
-import { endArg, parseMultiPop } from "../collections/lists.js";
+import { endArg, parseMultiPop } from "../collections/list-pops.js";
 import { parseMultiPop as parseMultiPopOfSet } from "../collections/sorted-sets/sorted-set-removal.js";
 import { parseAddOptions } from "../collections/sorted-sets/sorted-sets.js";
 import { numberArg } from "../spec.js";

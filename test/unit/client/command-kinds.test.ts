@@ -45,3 +45,12 @@ test("a write of megabytes may take long, one of kilobytes not", () => {
     [true, true, false, false],
   );
 });
+
+test("so may a pop with a count, and no pop of one item", () => {
+  const pops = [
+    ["LPOP", "k", 5_000],
+    ["LPOP", "k"],
+    ["ZPOPMIN", "k"],
+  ];
+  assert.deepEqual(pops.map(mayTakeLong), [true, false, false]);
+});

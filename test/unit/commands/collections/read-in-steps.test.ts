@@ -24,6 +24,7 @@ const FILLING: readonly Words[] = [
   ["HSET", "pages", ...listOf(10, (i) => [`${i}`, LARGE]).flat()],
   ["SADD", "set", ...all((i) => [`member ${i}`])],
   ["RPUSH", "list", ...all((i) => [i % 500 === 0 ? LARGE : `${i}`])],
+  ["RPUSH", "same", ...all(() => ["x"])],
   ["ZADD", "board", ...all((i) => [`${i / 4}`, numbered(i)])],
   ["ZADD", "names", ...all((i) => ["0", numbered(i)])],
   ...listOf(SIZE, (i) => ["XADD", "log", `${i + 1}-0`, "a", `${i}`, "b", i % 999 === 0 ? LARGE : ""]),
@@ -41,6 +42,10 @@ const READS = [
   "LRANGE list 0 -1",
   "LRANGE list 7 2054",
   "LRANGE list 9 3",
+  "LPOS list 2559",
+  "LPOS list 1 RANK -1",
+  "LPOS none 1",
+  "LPOS same x COUNT 0",
   "ZRANGE board 0 -1 WITHSCORES",
   "ZRANGE board (500 3 BYSCORE REV LIMIT 5 1500",
   "ZRANGE none 0 -1",
@@ -103,6 +108,21 @@ for (const line of READS) {
       assert.ok(encoded(inSteps, protocol) === encoded(inOne, protocol), `RESP${protocol}`);
   });
 }
+
+test("LPOS goes on where it has paused, in both directions", () => {
+  let pauses = 0;
+  const positions = (options: string) =>
+    atOnce(stepsOf(`LPOS same x COUNT 0 ${options}`), () => (pauses += 1));
+  assert.deepEqual(
+    positions("RANK 3 MAXLEN 2500"),
+    listOf(2_498, (i) => 2 + i),
+  );
+  assert.deepEqual(
+    positions("RANK -1"),
+    listOf(SIZE, (i) => SIZE - 1 - i),
+  );
+  assert.equal(pauses, 4);
+});
 
 test("these are all commands that can be read in steps", () => {
   const names = COMMANDS.specs.filter((spec) => spec.readInSteps !== undefined).map(({ name }) => name);

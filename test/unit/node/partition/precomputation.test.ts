@@ -199,6 +199,26 @@ test("so is each that has much to do by the data, and a new collection's pages a
   assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "50", "50"]), [50, false]);
 });
 
+test("so is a pop of megabytes, or of very many elements", async () => {
+  const apply = await allWays();
+  const jobs = items((i) => `${i}`.padEnd(100_000), 160);
+  for (let from = 0; from < jobs.length; from += 20) apply(["RPUSH", "l", ...jobs.slice(from, from + 20)]);
+  for (const [words, reply, hasPaused] of [
+    [["LPOP", "l", "10"], jobs.splice(0, 10), false],
+    [["LPOP", "l", "25"], jobs.splice(0, 25), true],
+    [["ONCE", "client", "1", "RPOP", "l", "25"], jobs.splice(-25).toReversed(), true],
+    [["LMPOP", "2", "none", "l", "LEFT", "COUNT", "25"], ["l", jobs.splice(0, 25)], true],
+    [multi(["LPOP", "l"], ["LPOP", "l", "24"], ["LLEN", "l"]), [jobs.shift(), jobs.splice(0, 24), 50], true],
+    [["BLMPOP", "0", "1", "l", "RIGHT", "COUNT", "1000000"], ["l", jobs.toReversed()], true],
+    [["EXISTS", "l"], 0, false],
+  ] as const) {
+    assert.deepEqual(apply(words), [reply, hasPaused], words[0]);
+  }
+  const numbers = items((i) => `${i}`, 40_000);
+  apply(["RPUSH", "l", ...numbers]);
+  assert.deepEqual(apply(["LPOP", "l", "39999"]), [numbers.slice(0, -1), true]);
+});
+
 test("so is each that delivers, claims or removes many entries of a stream", async () => {
   const apply = await allWays();
   const ids = items((i) => `${i + 1}-0`);
