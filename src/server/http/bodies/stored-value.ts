@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { spanOf } from "../../../collections/node.js";
 import { itemsToJson } from "../../../commands/collections/items-json.js";
-import { type Bytes, concatBytes, utf8ToBytes } from "../../../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, concatBytes, utf8ToBytes } from "../../../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../../../core/value-types.js";
 import { nextTurn } from "./next-turn.js";
 
@@ -16,6 +16,7 @@ export interface StoredValue {
 
 /** Bytes of text made into JSON before the event loop gets its turn: a millisecond or two of work. */
 const RENDER_SLICE_BYTES = 262_144;
+const JOINED_BYTES_A_TURN = 2 * 1024 * 1024;
 
 /** A promise where it may take several turns. */
 type Rendered = Uint8Array | string | Promise<Uint8Array>;
@@ -38,10 +39,10 @@ export async function renderAtPath(
 /** `"value": …` between `head` and `tail`; a document's text goes out as it is. */
 function renderMember(head: string, type: ValueType, value: Bytes, tail: string): Rendered {
   if (isCollection(type)) return renderItems(`${head}"type":"${type}","value":`, type, value, tail);
-  if (type === "json") return wrap(`${head}"value":`, [value], tail);
+  if (type === "json") return concatBytes([utf8ToBytes(`${head}"value":`), value, utf8ToBytes(tail)]);
   if (!isUtf8(value)) return `${head}"value":"${toBase64(value)}","encoding":"base64"${tail}`;
   if (value.length > RENDER_SLICE_BYTES) {
-    return escapeLong(value).then((parts) => wrap(`${head}"value":"`, parts, `"${tail}`));
+    return escapeLong(value).then((parts) => wrapInTurns(`${head}"value":"`, parts, `"${tail}`));
   }
   return `${head}"value":${JSON.stringify(value.utf8Slice())}${tail}`;
 }
@@ -53,9 +54,9 @@ async function renderItems(
   tail: string,
 ): Promise<Uint8Array> {
   const texts = await jsonOf(type, value, false);
-  if (texts !== undefined) return wrap(head, texts, tail);
+  if (texts !== undefined) return await wrapInTurns(head, texts, tail);
   const packed = (await jsonOf(type, value, true)) ?? [];
-  return wrap(head, packed, `,"encoding":"base64"${tail}`);
+  return await wrapInTurns(head, packed, `,"encoding":"base64"${tail}`);
 }
 
 /** Undefined when a text is not UTF-8 and `isPacked` false. */
@@ -69,8 +70,19 @@ async function jsonOf(type: CollectionType, value: Bytes, isPacked: boolean): Pr
   return parts;
 }
 
-const wrap = (head: string, parts: readonly Bytes[], tail: string): Bytes =>
-  concatBytes([utf8ToBytes(head), ...parts, utf8ToBytes(tail)]);
+/** New memory takes up to a millisecond a megabyte when it is first written. */
+async function wrapInTurns(head: string, parts: readonly Bytes[], tail: string): Promise<Bytes> {
+  const all = [utf8ToBytes(head), ...parts, utf8ToBytes(tail)];
+  const whole = allocUnsafeBytes(all.reduce((sum, { length }) => sum + length, 0));
+  let [at, turnEnd] = [0, JOINED_BYTES_A_TURN];
+  for (const part of all) {
+    at += part.copy(whole, at);
+    if (at < turnEnd) continue;
+    turnEnd = at + JOINED_BYTES_A_TURN;
+    await nextTurn();
+  }
+  return whole;
+}
 
 /** What stands between the quotes of the JSON string for this UTF-8, which is made slice by slice. */
 async function escapeLong(value: Bytes): Promise<Bytes[]> {
