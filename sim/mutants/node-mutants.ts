@@ -126,7 +126,7 @@ const EXPIRY: readonly Mutant[] = [
     name: "expiry-decided-by-replica",
     mistake:
       "A read takes a key for gone when its own node's clock says so, without having it removed for all.",
-    file: "src/node/requests/reads/partition-reader.ts",
+    file: "src/node/requests/reads/read-runner.ts",
     text: "if (hasMetDueKey && this",
     replacement: "if (batch.isPurged && hasMetDueKey && this",
     attack: ANY,

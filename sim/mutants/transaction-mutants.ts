@@ -118,9 +118,9 @@ const TRANSACTIONS: readonly Mutant[] = [
     name: "read-past-locks",
     mistake:
       "A read shows a locked key as it was before the transaction, which may be carried out elsewhere.",
-    file: "src/node/requests/reads/partition-reader.ts",
-    text: "if (batch.isBlocked(i, this.#args, machine.transactions)) return false;",
-    replacement: "if (machine.transactions.blocks(spec, this.#args) && batch.isPurged) return false;",
+    file: "src/node/requests/reads/read-runner.ts",
+    text: "if (batch.isBlocked(i, this.args, machine.transactions)) return false;",
+    replacement: "if (machine.transactions.blocks(spec, this.args) && batch.isPurged) return false;",
     attack: MANY,
   },
 ];

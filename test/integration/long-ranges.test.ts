@@ -8,18 +8,48 @@ import { withCluster } from "../support/cluster.js";
 const JOBS = listOf(400, (i) => `${i}`.padEnd(10_000, "j"));
 const REPLY_BYTES = "*400\r\n".length + JOBS.length * `$10000\r\n${JOBS[0]}\r\n`.length;
 
-test("a client that pipelines more ranges than may be unsent gets them all", async () => {
-  const count = 200;
+const KEYS = listOf(24, (i) => `key${i}`);
+
+/** Sends the lines, and counts what comes back, up to `wantedBytes`. It begins to read once `before` has resolved. */
+async function receive(
+  port: number,
+  lines: readonly string[],
+  wantedBytes: number,
+  before?: () => Promise<void>,
+) {
+  const socket = connect(port, "127.0.0.1");
+  socket.write(lines.map((line) => `${line}\r\n`).join(""));
+  await before?.();
+  let receivedBytes = 0;
+  for await (const chunk of socket) {
+    receivedBytes += (chunk as Buffer).length;
+    if (receivedBytes >= wantedBytes) break;
+  }
+  return receivedBytes;
+}
+
+test("a client that pipelines more ranges than may be unsent gets them all, of any partitions", async () => {
+  const lines = listOf(200, (i) => `LRANGE ${KEYS[i % KEYS.length]} 0 -1`);
+  const wantedBytes = lines.length * REPLY_BYTES;
   await withCluster({ nodes: 1 }, async (cluster) => {
-    await (await cluster.resp("n1")).call("RPUSH", "jobs", ...JOBS);
-    const socket = connect(cluster.node("n1").respPort, "127.0.0.1");
-    socket.write("LRANGE jobs 0 -1\r\n".repeat(count));
-    let receivedBytes = 0;
-    for await (const chunk of socket) {
-      receivedBytes += (chunk as Buffer).length;
-      if (receivedBytes >= count * REPLY_BYTES) break;
-    }
-    assert.equal(receivedBytes, count * REPLY_BYTES);
+    const client = await cluster.resp("n1");
+    for (const key of KEYS) await client.call("RPUSH", key, ...JOBS);
+    assert.equal(await receive(cluster.node("n1").respPort, lines, wantedBytes), wantedBytes);
+  });
+});
+
+test("so does one that pipelines large values, and is late to read them", async () => {
+  const value = "v".repeat(2_000_000);
+  const lines = listOf(300, (i) => `GET ${KEYS[i % KEYS.length]}`);
+  const wantedBytes = lines.length * `$${value.length}\r\n${value}\r\n`.length;
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const client = await cluster.resp("n1");
+    for (const key of KEYS) await client.call("SET", key, value);
+    // The node could read a value in each of these turns.
+    const manyTurns = async () => {
+      for (const _ of lines) await client.call("PING");
+    };
+    assert.equal(await receive(cluster.node("n1").respPort, lines, wantedBytes, manyTurns), wantedBytes);
   });
 });
 

@@ -32,8 +32,8 @@ export const DEFAULT_LEVELS: Readonly<
 /** Whose reads take their turns in order: a connection, or another node that passes reads on. */
 export interface ReadOwner {
   readonly isPeer?: boolean;
-  /** Whether its client has yet to take so much that further long replies had better wait. */
-  isClientBehind?: () => boolean;
+  /** Whether its client has yet to take so much that the next long reply had better wait. `sink`: of that, if known. */
+  isClientBehind?: (sink?: ReplySink) => boolean;
 }
 
 /**

@@ -61,7 +61,8 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.socket = socket;
     this.session = session;
     this.#replies = new ReplyStream(host, this);
-    this.session.context.isClientBehind = () => this.#replies.isClientBehind;
+    this.session.context.isClientBehind = (sink) =>
+      this.#departure === undefined && this.#replies.isClientBehind(sink);
     this.#parser = new RequestParser(this, host.limits);
     this.#listen(socket);
   }

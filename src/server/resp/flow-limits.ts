@@ -7,6 +7,8 @@ const PENDING_MAX = 1024;
 export const ANSWERS_PAUSE = 2048;
 /** Replies that the client has not taken. */
 export const OUTPUT_BYTES_PAUSE = 1024 * 1024;
+/** Of what a connection may have unsent: from there on its reads of large values pause, too. */
+export const BEHIND_SHARE = 1 / 32;
 /** Expected size of the replies under way. */
 const EXPECTED_BYTES_PAUSE = 4 * 1024 * 1024;
 /** Arguments that the node keeps for commands that wait for earlier ones. */

@@ -187,10 +187,12 @@ export class CommandStarter implements ReadStarter {
         this.#requests.read(group, spec, kept, now.guarantee, { onReply: done, owner: context }, undefined);
       }
     };
+    const { replyBudget } = this.#requests;
+    const sequence = replyBudget.nextSequence();
     const read = (isSeen: boolean) => {
       if (!isSeen) onReply(refusalError("unreachable"));
       else if (kind === "query" || partition !== -1 || !order.hasOpenReads) readNow(onReply);
-      else readBehindOthers(this.#requests.replyBudget, context, readNow, onReply);
+      else readBehindOthers(replyBudget, context, sequence, readNow, onReply);
     };
     this.#takeovers.whenOver(route, () => {
       this.#requests.earlier.afterWrites(order, this.#parts.router.current(route), read);

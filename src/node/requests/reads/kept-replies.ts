@@ -39,8 +39,8 @@ export class KeptReplies {
     return this.#kept.size;
   }
 
-  /** `reply` need be valid during the call only. */
-  answerLater(sink: ReplySink, context: RequestContext | undefined, reply: Reply): void {
+  /** `reply` need be valid during the call only. `sequence`: of its read, as `ReplyBudget` gave it. */
+  answerLater(sink: ReplySink, context: RequestContext | undefined, reply: Reply, sequence: number): void {
     const copy = this.#copyOf(reply);
     if (copy === undefined) {
       answer(sink, context, "read", reply);
@@ -49,7 +49,7 @@ export class KeptReplies {
     copy.readers += 1;
     const kept = { sink, context, copy };
     this.#kept.add(kept);
-    this.#budget.putOff(context ?? sink, () => this.#answer(kept));
+    this.#budget.putOff(context ?? sink, () => this.#answer(kept), { sequence, sink });
   }
 
   answerAll(): void {

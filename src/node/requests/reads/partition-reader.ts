@@ -8,18 +8,15 @@
  * gone. By the leader's it may not be time yet; then the read goes by the partition's time, which that of
  * the purge is a part of, and shows the key. Neither waits past a write of its key that begins later (stalled-reads.ts).
  *
- * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
- * may be at any time: but before a later write of its own connection is applied. Then only its answer waits. So does
- * that of a long range, which is read in steps (stepped-reads.ts).
+ * This decides when a read is carried out; read-runner.ts does it.
  */
 
 import type { Reply } from "../../../commands/reply.js";
-import { Args, type CommandSpec } from "../../../commands/types.js";
-import { EMPTY_BYTES } from "../../../core/bytes.js";
+import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
-import type { BatchPlaces, PartitionMachine } from "../../partition/partition-machine.js";
+import type { BatchPlaces } from "../../partition/partition-machine.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
@@ -30,13 +27,12 @@ import { MOVED, type MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import type { Awaited } from "../turn-work.js";
 import { type SentBatch, WritePlaces } from "../writes/write-places.js";
-import { KeptReplies } from "./kept-replies.js";
 import { ReadBatch } from "./read-batch.js";
+import { ReadRunner } from "./read-runner.js";
 import type { ReaderHost } from "./reader-host.js";
 import { RemoteReads } from "./remote-reads.js";
-import { isTimed, ownerOf } from "./reply-budget.js";
+import { ownerOf } from "./reply-budget.js";
 import { StalledReads } from "./stalled-reads.js";
-import { NEEDS_STEPS } from "./stepped-reads.js";
 
 const RETRY_MS = 10;
 /** Reads that have met locks more often wait for their next try: thousands may be waiting for a transaction that is stuck. */
@@ -62,14 +58,13 @@ export class PartitionReader implements BatchPlaces {
   readonly #stalled = new StalledReads();
   /** The partition's, when reads were last tried for it. */
   #releases = 0;
-  readonly #args = new Args(EMPTY_BYTES);
   /** Of keys that are about to be read. */
   readonly #spans: number[] = [];
   #gathering: ReadBatch | undefined;
   /** Asked for, or waiting to be. */
   #asked: ReadBatch[] = [];
   #open = 0;
-  readonly #kept: KeptReplies;
+  readonly #runner: ReadRunner;
   readonly #remote: RemoteReads;
   /** Other partitions have taken over: nothing new is asked. */
   #isLeaving = false;
@@ -78,7 +73,13 @@ export class PartitionReader implements BatchPlaces {
     this.group = group;
     this.#host = host;
     this.clock = new RequestClock(group, host);
-    this.#kept = new KeptReplies(host.replyBudget);
+    this.#runner = new ReadRunner(host, {
+      group,
+      writes: this.writes,
+      onTaken: () => (this.#open -= 1),
+      ask: (batch) => this.#ask(batch),
+      readLate: (batch, i) => this.#readLate(batch, i),
+    });
     this.#remote = new RemoteReads({
       group,
       clock: this.clock,
@@ -86,7 +87,7 @@ export class PartitionReader implements BatchPlaces {
       asked: () => this.#asked,
       newRequest: () => host.newRequest(this),
       send: (request, guarantee, commands) => host.sendReads(group, request, guarantee, commands),
-      answer: (batch, i, reply) => this.#answer(batch, i, reply),
+      answer: (batch, i, reply) => this.#runner.answer(batch, i, reply),
       forgetIfDone: (batch) => this.#forgetIfDone(batch),
       ask: (batch) => this.#ask(batch),
       askLater: (batch) => this.#askLater(batch, "unreachable"),
@@ -97,7 +98,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** Reads not answered yet. */
   get pending(): number {
-    return this.#open + this.#kept.count;
+    return this.#open + this.#runner.kept.count;
   }
 
   /** Not once a write has left since: what gathers is not carried out when that is applied. */
@@ -142,7 +143,7 @@ export class PartitionReader implements BatchPlaces {
       batch = new ReadBatch(guarantee, this.clock.newDeadlineMs());
       this.#gathering = batch;
     }
-    batch.add(spec, args, sink, context, this.writes, behind);
+    batch.add(spec, args, sink, context, this.writes, behind, this.#host.replyBudget.nextSequence());
     if (mustQueue) this.flush();
     else this.#host.onRead(this, context);
   }
@@ -215,7 +216,7 @@ export class PartitionReader implements BatchPlaces {
       for (let i = 0; i < batch.reads.length; i += 1) {
         const isApplied = this.writes.applied > batch.reads[i].place;
         if (isApplied && batch.isOvertaken(i, this.group))
-          this.#answer(batch, i, refusalError("unreachable"));
+          this.#runner.answer(batch, i, refusalError("unreachable"));
       }
     }
     // Only now: a batch that is done has those behind it tried again.
@@ -284,30 +285,12 @@ export class PartitionReader implements BatchPlaces {
   #readNow(batch: ReadBatch, i: number): void {
     const replica = this.#host.applyingReplica(this.group);
     if (batch.reads[i].sink === undefined || replica === undefined) return;
-    const { replyBudget } = this.#host;
-    if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, this.group)) {
-      this.#putOff(batch, i);
-      return;
-    }
-    batch.load(i, this.#args);
-    const { spec } = batch.reads[i];
-    if (replica.machine.transactions.blocks(spec, this.#args)) {
+    const obstacle = this.#runner.tryAtPlace(batch, i, replica.machine);
+    if (obstacle === "locked") {
       this.#held.push({ batch, i });
-      this.#stalled.add(batch, i, this.#args);
-      this.#askLater(batch, "locked");
-      return;
+      this.#stalled.add(batch, i, this.#runner.args);
     }
-    // `WATCH` would take a later purge for a change, and so waits for it.
-    const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, this.group);
-    if (isWatch && replica.machine.overdueKeys(spec, this.#args, 0).length > 0) {
-      this.#askLater(batch, "unreachable");
-      return;
-    }
-    const reply = this.#read(batch, i, replica.machine, 0);
-    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, replica.machine);
-    else if (replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
-    else if (batch.isOvertaken(i, this.group)) this.#answer(batch, i, reply, "later");
-    else this.#putOff(batch, i);
+    if (obstacle !== undefined) this.#askLater(batch, obstacle);
   }
 
   /**
@@ -327,23 +310,18 @@ export class PartitionReader implements BatchPlaces {
 
   // --- Reads put off ---
 
-  #putOff(batch: ReadBatch, i: number): void {
-    if (batch.late.has(i)) return;
-    batch.late.add(i);
-    batch.reads[i].context?.order?.notePutOff();
-    this.#host.replyBudget.putOff(batch.ownerOf(i), () => this.#readLate(batch, i));
-  }
-
   #readLate(batch: ReadBatch, i: number): void {
     if (!batch.late.delete(i)) return;
+    // The wait for its turn, or its client, is no part of a request's time.
+    if (!batch.isDue) batch.deadlineMs = this.clock.newDeadlineMs();
     if (batch.reads[i].sink?.isAbandoned === true) {
-      this.#answer(batch, i, null);
+      this.#runner.answer(batch, i, null);
       this.#forgetIfDone(batch);
       return;
     }
     const replica = this.#host.replica(this.group);
     const isHere = replica !== undefined && !replica.isInstalling;
-    if (isHere && this.#tryRead(batch, i, replica.machine, this.#host.nowMs())) {
+    if (isHere && this.#runner.tryConfirmed(batch, i, replica.machine, this.#host.nowMs())) {
       this.#forgetIfDone(batch);
       return;
     }
@@ -410,7 +388,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** What is not answered: it is this reader's no more. */
   takeRest(): MovedCommand[] {
-    const rest = this.#batches.flatMap((batch) => batch.takeRest(this.#args));
+    const rest = this.#batches.flatMap((batch) => batch.takeRest(this.#runner.args));
     this.#open -= rest.length;
     this.#gathering = undefined;
     this.#asked = [];
@@ -426,7 +404,7 @@ export class PartitionReader implements BatchPlaces {
 
   /** Everything unanswered is answered. */
   close(refusal: MinikeyError): void {
-    this.#kept.answerAll();
+    this.#runner.kept.answerAll();
     if (this.#gathering !== undefined) this.#asked.push(this.#gathering);
     this.#gathering = undefined;
     for (const batch of [...this.#asked]) {
@@ -499,86 +477,20 @@ export class PartitionReader implements BatchPlaces {
       if (i % PREFETCH_KEYS_MAX === 0) batch.prefetch(i, machine, this.#spans);
       // One that is to see a write waits for that: it is carried out here soon.
       if (batch.reads[i].sink === undefined || !this.writes.isSettled(batch.reads[i].behind)) continue;
-      if (!replyBudget.mayRead(batch.ownerOf(i))) this.#putOff(batch, i);
-      else if (!this.#tryRead(batch, i, machine, nowMs)) {
+      if (!replyBudget.mayRead(batch.ownerOf(i))) this.#runner.putOff(batch, i);
+      else if (!this.#runner.tryConfirmed(batch, i, machine, nowMs)) {
         isBlocked = true;
-        this.#stalled.add(batch, i, this.#args);
+        this.#stalled.add(batch, i, this.#runner.args);
       }
     }
     if (isBlocked) this.#askLater(batch, batch.purging?.size ? "unreachable" : "locked");
     else this.#forgetIfDone(batch);
   }
 
-  /** Answers the read, or puts it off. False when a lock or a key whose time has come is in its way. */
-  #tryRead(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): boolean {
-    batch.load(i, this.#args);
-    const { spec } = batch.reads[i];
-    if (batch.isBlocked(i, this.#args, machine.transactions)) return false;
-    // While a purge is under way it is not worked out in vain, at each try.
-    if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
-    const { dueKeysMet } = machine.view;
-    const reply = this.#read(batch, i, machine, nowMs);
-    const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
-    if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.#args, nowMs))) return false;
-    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
-    else if (this.#host.replyBudget.mayAnswer(reply)) this.#answer(batch, i, reply);
-    else this.#putOff(batch, i);
-    return true;
-  }
-
-  /** The command that is loaded. */
-  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply | typeof NEEDS_STEPS {
-    const hasNoPlace =
-      this.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.group);
-    if (hasNoPlace) return refusalError("unreachable");
-    const { spec } = batch.reads[i];
-    if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.#args, nowMs);
-    const startMs = this.#host.monotonicMs();
-    // A peer has one owner for all of its clients, and repeats what takes long.
-    const reply =
-      batch.reads[i].sink?.owner?.isPeer === true
-        ? machine.read(spec, this.#args, nowMs)
-        : this.#host.steppedReads.tryAtOnce(machine, spec, this.#args, nowMs);
-    this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
-    return reply;
-  }
-
-  /** The command that is loaded: it is this reader's no more. */
-  #beginSteps(batch: ReadBatch, i: number, machine: PartitionMachine): void {
-    const read = batch.take(i);
-    if (read === undefined) return;
-    this.#open -= 1;
-    this.#host.steppedReads.begin(machine, batch.reads[i].spec, this.#args, read);
-  }
-
-  /** Of the command that is loaded, the keys at `positions`. False when there are none. */
-  #purge(batch: ReadBatch, positions: readonly number[]): boolean {
-    const purging = (batch.purging ??= new Set());
-    for (const key of positions.map((position) => this.#args.key(position))) {
-      if (purging.has(key)) continue;
-      purging.add(key);
-      this.#host.purgeKey(this.group, key, (reply) => {
-        purging.delete(key);
-        if (reply instanceof MinikeyError) return;
-        batch.isPurged = true;
-        if (batch.open > 0 && purging.size === 0) this.#ask(batch);
-      });
-    }
-    return positions.length > 0;
-  }
-
-  #answer(batch: ReadBatch, i: number, reply: Reply, when: "now" | "later" = "now"): void {
-    const read = batch.take(i);
-    if (read === undefined) return;
-    this.#open -= 1;
-    if (when === "now") answer(read.sink, read.context, "read", reply);
-    else this.#kept.answerLater(read.sink, read.context, reply);
-  }
-
   /** Answers whatever waits for more than its turn. */
   #expire(batch: ReadBatch, error: MinikeyError): void {
     for (let i = 0; i < batch.reads.length; i += 1) {
-      if (!batch.late.has(i)) this.#answer(batch, i, error);
+      if (!batch.late.has(i)) this.#runner.answer(batch, i, error);
     }
     this.#forgetIfDone(batch);
   }

@@ -29,6 +29,8 @@ export interface BatchedRead {
   /** Undefined once it is answered. */
   sink: ReplySink | undefined;
   readonly context: RequestContext | undefined;
+  /** As `ReplyBudget` gave it. */
+  readonly sequence: number;
   /** The writes of this node before it, and the last of them that it has to see; 0 for none. */
   readonly place: number;
   readonly behind: number;
@@ -93,6 +95,7 @@ export class ReadBatch {
     context: RequestContext | undefined,
     writes: WritePlaces,
     behind: number,
+    sequence: number,
   ): void {
     if (this.reads.length === 0) this.#sentBefore = writes.sent;
     if (context?.order?.hasOpenWrites !== true) this.#isBehindWrites = false;
@@ -103,6 +106,7 @@ export class ReadBatch {
       spec,
       sink,
       context,
+      sequence,
       place: writes.given,
       behind,
       isJoined,

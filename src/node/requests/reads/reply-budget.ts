@@ -1,6 +1,6 @@
 /**
  * Shares the event loop among those who read large values: so many bytes are answered in one turn, and further reads
- * wait for the next, where their owners take turns. An owner is a connection, or a request that has none.
+ * wait for the next, where their owners take turns (put-off-reads.ts). An owner is a connection, or a request that has none.
  *
  * How long an answer is shows when it is read. So whoever has read one in vain is not tried again in that turn, while
  * short answers to others are never put off.
@@ -11,6 +11,7 @@ import { type Reply, Slice } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import type { CommandSpec } from "../../../commands/types.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import { type PutOffRead, PutOffReads } from "./put-off-reads.js";
 
 /** A millisecond's work, as each byte is copied a few times on its way to the socket. */
 export const ANSWERED_BYTES_MAX = 1024 * 1024;
@@ -33,20 +34,26 @@ export const ownerOf = (sink: ReplySink, context: RequestContext | undefined): o
 export class ReplyBudget {
   /** Of answers that are read and wait for their turn (kept-replies.ts). */
   keptBytes = 0;
-  readonly #atNextTurn: (run: () => void) => void;
+  readonly #later: (run: () => void, delayMs: number) => void;
   /** Read in this turn, of large answers. */
   #readBytes = 0;
   /** Of the slow reads of this turn, and whose they were. */
   #workMs = 0;
   readonly #workers = new Set<object>();
   #isTurnDue = false;
-  /** The reads put off of each owner, oldest first. The owner at the front is next. */
-  readonly #waiting = new Map<object, (() => void)[]>();
-  /** Those of owners that get no turn, and by how many they are held. */
-  readonly #held = new Map<object, { readonly reads: (() => void)[]; holders: number }>();
+  readonly #putOff: PutOffReads;
+  #lastSequence = 0;
 
-  constructor(atNextTurn: (run: () => void) => void) {
-    this.#atNextTurn = atNextTurn;
+  /** `later`: after 0 ms, in the next turn. */
+  constructor(later: (run: () => void, delayMs: number) => void) {
+    this.#later = later;
+    this.#putOff = new PutOffReads(later, () => this.#awaitTurn());
+  }
+
+  /** For a read that comes now, in case it is put off. */
+  nextSequence(): number {
+    this.#lastSequence += 1;
+    return this.#lastSequence;
   }
 
   /** Whether a read of this owner may be carried out in this turn. */
@@ -56,23 +63,12 @@ export class ReplyBudget {
   }
 
   hasPutOff(owner: object): boolean {
-    return (
-      (this.#waiting.size > 0 && this.#waiting.has(owner)) || (this.#held.size > 0 && this.#held.has(owner))
-    );
+    return this.#putOff.has(owner);
   }
 
   /** The owner's reads are put off until the function is called that it returns. */
   hold(owner: object): () => void {
-    const held = this.#held.get(owner) ?? { reads: this.#waiting.get(owner) ?? [], holders: 0 };
-    this.#waiting.delete(owner);
-    this.#held.set(owner, held);
-    held.holders += 1;
-    return () => {
-      held.holders -= 1;
-      if (held.holders > 0) return;
-      this.#held.delete(owner);
-      for (const read of held.reads) this.putOff(owner, read);
-    };
+    return this.#putOff.hold(owner);
   }
 
   /** A read of this owner has taken so long. */
@@ -97,18 +93,15 @@ export class ReplyBudget {
     return isLeft;
   }
 
-  /** Calls `read` in a later turn, behind what this owner has put off before. */
-  putOff(owner: object, read: () => void): void {
-    const reads = this.#held.get(owner)?.reads ?? this.#waiting.get(owner);
-    if (reads === undefined) this.#waiting.set(owner, [read]);
-    else reads.push(read);
-    this.#awaitTurn();
+  /** Calls `run` in a later turn, behind the reads that this owner has put off and that came before `read`; without one, before now. */
+  putOff(owner: object, run: () => void, read?: Omit<PutOffRead, "run">): void {
+    this.#putOff.add(owner, { sequence: read?.sequence ?? this.nextSequence(), sink: read?.sink, run });
   }
 
   #awaitTurn(): void {
     if (this.#isTurnDue) return;
     this.#isTurnDue = true;
-    this.#atNextTurn(() => this.#onTurn());
+    this.#later(() => this.#onTurn(), 0);
   }
 
   #onTurn(): void {
@@ -117,13 +110,9 @@ export class ReplyBudget {
     this.#workMs = 0;
     this.#workers.clear();
     while (this.#readBytes < ANSWERED_BYTES_MAX && this.#workMs < WORK_MS_MAX) {
-      const [next] = this.#waiting;
-      if (next === undefined) return;
-      const [owner, reads] = next;
-      const read = reads.shift();
-      this.#waiting.delete(owner);
-      if (reads.length > 0) this.#waiting.set(owner, reads);
-      read?.();
+      const read = this.#putOff.take();
+      if (read === undefined) return;
+      read.run();
     }
     this.#awaitTurn();
   }

@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - A read shows the moment at which it began, as if it had been carried out then. No write makes it fail.
- * - Later reads of its owner are put off until it is answered, and briefly for a client that is behind, unless a write is about to pass them.
+ * - Later reads of its owner are put off until it is answered, unless a write is about to pass them.
  * - Only the oldest takes steps. Any whose pages are about to be lost is finished at once.
  */
 import { namedKeys } from "../../../commands/plan.js";
@@ -12,28 +12,22 @@ import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.j
 import { assert } from "../../../core/assert.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Work } from "../../../core/work.js";
-import type { Clock } from "../../../ports/clock.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
 import { MomentView } from "../../partition/moment-view.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
 import { BEYOND_LIMIT, ReadLimit } from "../../partition/read-limit.js";
-import type { ReadOwner, ReplySink, RequestContext } from "../../protocol/database.js";
+import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
 
 /** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads are carried out at once. */
 const READS_MAX = 4;
-/** How often is looked whether a client has caught up. */
-const CLIENT_LOOK_MS = 10;
-/** Its reads and their kept answers count towards the node's limits meanwhile. Then its own limit decides. */
-const CLIENT_WAIT_MS_MAX = 2_000;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
 
 export interface SteppedReadsHost {
-  readonly clock: Pick<Clock, "after">;
   readonly background: Pick<BackgroundWork, "add">;
   /** As `NodeOptions` has it. */
   readonly shortReadBytesMax?: number | undefined;
@@ -82,7 +76,6 @@ export class SteppedReads {
   readonly #limit: ReadLimit;
   /** The oldest first. */
   readonly #reads: SteppedRead[] = [];
-  #isClosed = false;
 
   constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
     this.#host = host;
@@ -121,17 +114,10 @@ export class SteppedReads {
     const release = this.#budget.hold(ownerOf(sink, context));
     const onReply = (reply: Reply): void => {
       answer(sink, context, "read", reply);
-      this.#whenCaughtUp(context ?? sink.owner, release);
+      release();
     };
     this.#reads.push(new SteppedRead(machine, spec, args, onReply));
     this.#host.background.add(this.#step);
-  }
-
-  /** A long reply is gathered faster than it is sent: those of a pipeline would pile up beyond the connection's limit. */
-  #whenCaughtUp(owner: ReadOwner | undefined, run: () => void, waitedMs = 0): void {
-    if (this.#isClosed || waitedMs >= CLIENT_WAIT_MS_MAX || owner?.isClientBehind?.() !== true) run();
-    else
-      this.#host.clock.after(CLIENT_LOOK_MS, () => this.#whenCaughtUp(owner, run, waitedMs + CLIENT_LOOK_MS));
   }
 
   readonly #step = (): void => {
@@ -147,7 +133,6 @@ export class SteppedReads {
 
   /** The node stops: everything unanswered is refused. */
   close(): void {
-    this.#isClosed = true;
     const refusal = nodeStopping();
     for (const read of this.#reads.splice(0)) {
       read.finish(refusal);

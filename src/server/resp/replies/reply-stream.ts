@@ -10,9 +10,10 @@
  */
 import type { Reply } from "../../../commands/reply.js";
 import { type Bytes, copyBytes } from "../../../core/bytes.js";
+import type { ReplySink } from "../../../node/protocol/database.js";
 import { tooMuchAtOnce } from "../bad-requests.js";
 import type { ClientSocket, ConnectionHost } from "../connection-host.js";
-import { ANSWERS_PAUSE, ExpectedLoad, OUTPUT_BYTES_PAUSE } from "../flow-limits.js";
+import { ANSWERS_PAUSE, BEHIND_SHARE, ExpectedLoad, OUTPUT_BYTES_PAUSE } from "../flow-limits.js";
 import { GatheredAnswers } from "./gathered-answers.js";
 import { InTurn } from "./in-turn.js";
 import { LongReply } from "./long-reply.js";
@@ -86,10 +87,11 @@ export class ReplyStream implements ReplyQueue {
     return this.#long !== undefined;
   }
 
-  /** It has a quarter of its limit unsent, and some of that waits for the client, not for a missing reply. */
-  get isClientBehind(): boolean {
+  /** Much is unsent, and it waits for the client, or for another reply than that of `sink`. */
+  isClientBehind(sink: ReplySink | undefined): boolean {
+    if (this.isClosed || this.unsentBytes < BEHIND_SHARE * this.#host.limits.outputBytesMax) return false;
     const isSending = this.isInLongReply || this.#recipient.socket.writableLength > 0;
-    return isSending && !this.isClosed && this.unsentBytes >= this.#host.limits.outputBytesMax / 4;
+    return isSending || (sink instanceof PendingReply && sink !== this.#pending.firstWaiting);
   }
 
   /** At a limit of flow-limits.ts: no more commands are to be read. */

@@ -18,7 +18,7 @@ function newKept() {
 test("answers stay as they were read, and the same value is copied once", () => {
   const { turns, budget, kept, replies, sink } = newKept();
   const bytes = latin1ToBytes("abab");
-  for (const start of [0, 2, 1]) kept.answerLater(sink, undefined, new Slice(bytes, start, start + 2));
+  for (const start of [0, 2, 1]) kept.answerLater(sink, undefined, new Slice(bytes, start, start + 2), 0);
   bytes.fill(0);
   turns[0]();
   assert.deepEqual(replies.map(plain), ["ab", "ab", "ba"]);
@@ -29,7 +29,7 @@ test("answers stay as they were read, and the same value is copied once", () => 
 test("a value that is kept once counts once", () => {
   const { budget, kept, replies, sink } = newKept();
   const bytes = latin1ToBytes("x".repeat(1024 * 1024));
-  for (let i = 0; i < 260; i += 1) kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length));
+  for (let i = 0; i < 260; i += 1) kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length), 0);
   assert.deepEqual([replies.length, budget.keptBytes], [0, bytes.length]);
   kept.answerAll();
   assert.deepEqual([replies.length, budget.keptBytes], [260, 0]);
@@ -40,7 +40,7 @@ test("beyond 256 MiB answers are not kept, and each is given once when all have 
   const bytes = latin1ToBytes("x".repeat(1024 * 1024));
   for (let i = 0; i < 260; i += 1) {
     bytes.writeUInt32LE(i, 0);
-    kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length));
+    kept.answerLater(sink, undefined, new Slice(bytes, 0, bytes.length), 0);
   }
   assert.equal(replies.length, 4);
   kept.answerAll();

@@ -46,12 +46,6 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly steppedReads = new SteppedReads(
     {
       background: { add: (step) => (this.#step = step) },
-      clock: {
-        after: (_, run) => {
-          this.#turns.push(run);
-          return () => undefined;
-        },
-      },
     },
     this.replyBudget,
   );

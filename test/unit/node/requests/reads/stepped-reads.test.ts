@@ -5,10 +5,11 @@ import { newContext, plain } from "../../../../../sim/cluster/client.js";
 import type { Reply } from "../../../../../src/commands/reply.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { nodeStopping } from "../../../../../src/node/protocol/refusal.js";
+import { CLIENT_WAIT_MS_MAX } from "../../../../../src/node/requests/reads/put-off-reads.js";
 import { NEEDS_STEPS } from "../../../../../src/node/requests/reads/stepped-reads.js";
 import { apply, batchOf, commandEntry, readOf, type Words } from "../../partition/partition-fixture.js";
 import { type LoneReplica, snapshotAt } from "../../replication/lone-replica.js";
-import { codeOf, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
+import { codeOf, confirmReads, followerWith, lockOf, ScriptedHost, TIMEOUT_MS } from "./reader-fixture.js";
 
 const ELEMENTS = listOf(9_000, (i) => `element ${i}`);
 const ALL = ["LRANGE", "list", "0", "-1"];
@@ -190,7 +191,29 @@ test("a client that never catches up is not waited for without end", async () =>
   const [, second] = [ALL, ALL].map((words) => host.read(words, "linearizable", context));
   host.reader.flush();
   await confirmReads(replica, 1);
-  assertWholeList(host, second);
+  // This host's timers take a turn each.
+  for (let turn = 0; turn < CLIENT_WAIT_MS_MAX; turn += 1) host.nextTurn();
+  assert.deepEqual(second, [ELEMENTS]);
+});
+
+test("a read that has long waited for its client has its time anew when it meets a lock", async () => {
+  const { replica, host } = await hostWithList();
+  let isBehind = true;
+  const context = { ...newContext(), isClientBehind: () => isBehind };
+  const [first, second] = [ALL, ["GET", "k"]].map((words) => host.read(words, "linearizable", context));
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  assertWholeList(host, first);
+  host.at(10 * TIMEOUT_MS);
+  write(replica, lockOf("k"));
+  isBehind = false;
+  for (let turn = 0; turn < 5; turn += 1) host.nextTurn();
+  host.at(10 * TIMEOUT_MS + 1);
+  assert.deepEqual(second, []);
+  write(replica, ["TXN.ABORT", "t"]);
+  host.reader.onApplied(replica.group);
+  await confirmReads(replica, 1);
+  assert.deepEqual(second, [null]);
 });
 
 test("a stale read that is answered as it comes, and one that another node passes on, take no steps", async () => {

@@ -1,0 +1,146 @@
+/**
+ * Carries out one read of a batch on this node's replica, once its reader (partition-reader.ts) says that its moment has come.
+ *
+ * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
+ * may be at any time: but before a later write of its own connection is applied. Then only its answer waits. So does
+ * that of a long range, which is read in steps (stepped-reads.ts).
+ */
+import type { Reply } from "../../../commands/reply.js";
+import { Args } from "../../../commands/types.js";
+import { EMPTY_BYTES } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
+import type { GroupId } from "../../../core/ids.js";
+import type { PartitionMachine } from "../../partition/partition-machine.js";
+import { answer } from "../../protocol/pending.js";
+import { type Refusal, refusalError } from "../../protocol/refusal.js";
+import type { WritePlaces } from "../writes/write-places.js";
+import { KeptReplies } from "./kept-replies.js";
+import type { ReadBatch } from "./read-batch.js";
+import type { ReaderHost } from "./reader-host.js";
+import { isTimed } from "./reply-budget.js";
+import { NEEDS_STEPS } from "./stepped-reads.js";
+
+type RunnerHost = Pick<
+  ReaderHost<never>,
+  "monotonicMs" | "preloader" | "purgeKey" | "replyBudget" | "steppedReads"
+>;
+
+/** What this needs of the partition's reader. */
+export interface RunningReader {
+  readonly group: GroupId;
+  readonly writes: Pick<WritePlaces, "appliedElsewhere">;
+  /** A read has left its batch. */
+  onTaken(): void;
+  ask(batch: ReadBatch): void;
+  /** It was put off, and its turn has come. */
+  readLate(batch: ReadBatch, i: number): void;
+}
+
+export class ReadRunner {
+  /** Of the read that was tried last. */
+  readonly args = new Args(EMPTY_BYTES);
+  readonly kept: KeptReplies;
+  readonly #host: RunnerHost;
+  readonly #reader: RunningReader;
+
+  constructor(host: RunnerHost, reader: RunningReader) {
+    this.kept = new KeptReplies(host.replyBudget);
+    this.#host = host;
+    this.#reader = reader;
+  }
+
+  /** Answers the read at the partition's time, or puts it off. Else it says why it is to be asked for again. */
+  tryAtPlace(batch: ReadBatch, i: number, machine: PartitionMachine): Refusal | undefined {
+    const { replyBudget } = this.#host;
+    const { group } = this.#reader;
+    if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, group)) {
+      this.putOff(batch, i);
+      return undefined;
+    }
+    batch.load(i, this.args);
+    const { spec } = batch.reads[i];
+    if (machine.transactions.blocks(spec, this.args)) return "locked";
+    // `WATCH` would take a later purge for a change, and so waits for it.
+    const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, group);
+    if (isWatch && machine.overdueKeys(spec, this.args, 0).length > 0) return "unreachable";
+    const reply = this.#read(batch, i, machine, 0);
+    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
+    else if (replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
+    else if (batch.isOvertaken(i, group)) this.answer(batch, i, reply, "later");
+    else this.putOff(batch, i);
+    return undefined;
+  }
+
+  /** Answers the read, or puts it off. False when a lock or a key whose time has come is in its way. */
+  tryConfirmed(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): boolean {
+    batch.load(i, this.args);
+    const { spec } = batch.reads[i];
+    if (batch.isBlocked(i, this.args, machine.transactions)) return false;
+    // While a purge is under way it is not worked out in vain, at each try.
+    if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
+    const { dueKeysMet } = machine.view;
+    const reply = this.#read(batch, i, machine, nowMs);
+    const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
+    if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
+    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
+    else if (this.#host.replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
+    else this.putOff(batch, i);
+    return true;
+  }
+
+  /** The command that is loaded. */
+  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply | typeof NEEDS_STEPS {
+    const hasNoPlace =
+      this.#reader.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.#reader.group);
+    if (hasNoPlace) return refusalError("unreachable");
+    const { spec } = batch.reads[i];
+    if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.args, nowMs);
+    const startMs = this.#host.monotonicMs();
+    // A peer has one owner for all of its clients, and repeats what takes long.
+    const reply =
+      batch.reads[i].sink?.owner?.isPeer === true
+        ? machine.read(spec, this.args, nowMs)
+        : this.#host.steppedReads.tryAtOnce(machine, spec, this.args, nowMs);
+    this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
+    return reply;
+  }
+
+  /** The command that is loaded: it is its batch's no more. */
+  #beginSteps(batch: ReadBatch, i: number, machine: PartitionMachine): void {
+    const read = batch.take(i);
+    if (read === undefined) return;
+    this.#reader.onTaken();
+    this.#host.steppedReads.begin(machine, batch.reads[i].spec, this.args, read);
+  }
+
+  /** Of the command that is loaded, the keys at `positions`. False when there are none. */
+  #purge(batch: ReadBatch, positions: readonly number[]): boolean {
+    const purging = (batch.purging ??= new Set());
+    for (const key of positions.map((position) => this.args.key(position))) {
+      if (purging.has(key)) continue;
+      purging.add(key);
+      this.#host.purgeKey(this.#reader.group, key, (reply) => {
+        purging.delete(key);
+        if (reply instanceof MinikeyError) return;
+        batch.isPurged = true;
+        if (batch.open > 0 && purging.size === 0) this.#reader.ask(batch);
+      });
+    }
+    return positions.length > 0;
+  }
+
+  answer(batch: ReadBatch, i: number, reply: Reply, when: "now" | "later" = "now"): void {
+    const read = batch.take(i);
+    if (read === undefined) return;
+    this.#reader.onTaken();
+    if (when === "now") answer(read.sink, read.context, "read", reply);
+    else this.kept.answerLater(read.sink, read.context, reply, batch.reads[i].sequence);
+  }
+
+  putOff(batch: ReadBatch, i: number): void {
+    if (batch.late.has(i)) return;
+    batch.late.add(i);
+    batch.reads[i].context?.order?.notePutOff();
+    this.#host.replyBudget.putOff(batch.ownerOf(i), () => this.#reader.readLate(batch, i), batch.reads[i]);
+  }
+}
