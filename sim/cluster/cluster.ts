@@ -83,6 +83,8 @@ const NARROW_WINDOW = {
   freeBytesMax: 0,
   passingBytesMax: 32,
 };
+/** One transaction among plain commands makes a mix. */
+const EAGER_MIX = { underWayMin: 0, switchesMin: 0.5 };
 export const RESP_PORT = 6_380;
 
 export const REQUEST_TIMEOUT_MS = 2_500;
@@ -402,6 +404,7 @@ export class SimCluster {
         turnMs: process.turnGapMs > 0 ? 0 : undefined,
         bulkRoundBytes: this.#options.seed % 5 === 3 ? 1 : undefined,
         writeWindow: this.#options.seed % 5 === 3 ? NARROW_WINDOW : undefined,
+        mixRules: this.#options.seed % 7 >= 5 ? EAGER_MIX : undefined,
         // Each read of a collection with pages goes in steps.
         shortReadBytesMax: this.#options.seed % 3 === 1 ? undefined : 0,
         version: "test",

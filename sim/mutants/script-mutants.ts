@@ -80,4 +80,13 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     replacement: "      this.#count(next.kind, 1);\n      next.start();",
     attack: ORDER,
   },
+  {
+    name: "mixed-command-by-itself",
+    mistake:
+      "A plain command of a connection that shares whole rounds counts as a script, and starts as what it is.",
+    file: "src/node/requests/dispatch/command-dispatch.ts",
+    text: "order)) this.#starter.startAsScript(keepCommand(command));",
+    replacement: 'order)) (order.change("script", kind), this.#starter.start(keepCommand(command)));',
+    attack: ORDER,
+  },
 ];

@@ -207,3 +207,11 @@ test("a string is neither copied to be replaced beside large collections, nor to
   set(view, "page", "new", NOW_MS);
   assert.deepEqual([view.has("page"), view.delete("page"), copies.callCount()], [true, true, 0]);
 });
+
+test("a key that is borrowed, or asked for its version, is there until its time comes", async () => {
+  const view = new StoreView(await newStore(), 1_000_000);
+  const version = set(view, "k", "v", NOW_MS);
+  assert.deepEqual([view.borrow("k"), view.versionOf("k")], [view.get("k"), version]);
+  view.nowMs = NOW_MS;
+  assert.deepEqual([view.borrow("k"), view.versionOf("k"), view.dueKeysMet], [undefined, 0, 2]);
+});

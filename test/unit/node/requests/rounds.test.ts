@@ -131,3 +131,10 @@ test("a write waits for no reads that cannot go with it, however many are under 
     assert.deepEqual(turn(1, 100), ["write"]);
   }
 });
+
+test("a round that yields to answers asks for another turn, and leaves in that", () => {
+  const { rounds, work, turn } = afterRound(1);
+  rounds.wakeWriter(work("commit"), true);
+  rounds.yieldToAnswers();
+  assert.deepEqual([turn(), turn()], [[], ["commit"]]);
+});
