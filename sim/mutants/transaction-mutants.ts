@@ -102,8 +102,8 @@ const TRANSACTIONS: readonly Mutant[] = [
     mistake:
       "A partition votes yes when the keys are free, also when they have changed since they were read.",
     file: "src/node/partition/node-commands.ts",
-    text: "if (version !== ANY_VERSION && (view.get(key)?.version ?? 0) !== version)",
-    replacement: "if (version < ANY_VERSION && (view.get(key)?.version ?? 0) !== version)",
+    text: "if (version !== ANY_VERSION && view.versionOf(key) !== version)",
+    replacement: "if (version < ANY_VERSION && view.versionOf(key) !== version)",
     attack: MANY,
   },
   {

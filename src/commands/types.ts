@@ -44,7 +44,7 @@ export interface KeyValueView {
   /** The longest value allowed, part of the keyspace's rules: the same on every replica. */
   readonly valueBytesMax: number;
   get(key: Key): Entry | undefined;
-  /** As `get`, where that copies: the bytes are valid only until the next write. */
+  /** As `get`, where that copies: the bytes are valid only until the next write or checkpoint. */
   borrow?(key: Key): Entry | undefined;
   has(key: Key): boolean;
   /** Stores `bytes[start, end)`, which the view keeps; returns the new version. A collection comes as a whole. */

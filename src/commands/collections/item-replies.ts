@@ -55,6 +55,8 @@ export interface ItemRow {
   readonly count: number;
   readonly direction: 1 | -1;
   readonly shown: "keys" | "values" | "both";
+  /** It ends early, behind the item with which it has more. */
+  readonly bytesMax?: number;
 }
 
 export const allOf = (tree: Tree | undefined, shown: ItemRow["shown"]): ItemRow => ({
@@ -73,11 +75,13 @@ export function rowReply(tree: Tree | undefined, row: ItemRow, form: ListForm = 
 
 export function* rowInSteps(tree: Tree | undefined, row: ItemRow, form: ListForm = "list"): Work<LongList> {
   let done = 0;
+  let { bytesMax = Number.POSITIVE_INFINITY } = row;
   let roomBytes: number | undefined;
   return yield* inParts(() => {
     const strings = new ByteStrings(2 * PART_ITEMS_MAX, roomBytes);
-    const rest = { ...row, from: row.from + done * row.direction, count: row.count - done };
+    const rest = { ...row, from: row.from + done * row.direction, count: row.count - done, bytesMax };
     done += visitRow(tree, rest, (bytes, start, end) => strings.push(bytes, start, end), isPartFull);
+    bytesMax -= strings.sizeBytes;
     // The next part is about as large.
     roomBytes = Math.ceil(1.125 * strings.sizeBytes);
     return stringsList(strings, form);
@@ -109,13 +113,13 @@ export function slicesOf(tree: Tree | undefined, row: ItemRow): Slice[] {
 /** Returns how many items it has visited. `isEnough` is told of those so far, with what is not shown of them. */
 function visitRow(
   tree: Tree | undefined,
-  { from, count, direction, shown }: ItemRow,
+  { from, count, direction, shown, bytesMax = Number.POSITIVE_INFINITY }: ItemRow,
   visit: (bytes: Bytes, start: number, end: number) => void,
   isEnough?: (count: number, sizeBytes: number) => boolean,
 ): number {
   const walk = tree?.walk(from, direction, count);
   for (let i = 0, sizeBytes = 0; i < count; i += 1) {
-    if (isEnough?.(i, sizeBytes) === true) return i;
+    if (sizeBytes > bytesMax || isEnough?.(i, sizeBytes) === true) return i;
     assert(walk?.advance() === true, "a tree has as many items as it says");
     if (shown !== "values") visit(walk.bytes, walk.keyStart, walk.keyEnd);
     if (shown !== "keys") visit(walk.bytes, walk.valueStart, walk.valueEnd);

@@ -12,7 +12,7 @@ import { countArg, isOption, keyCountArg } from "./count-args.js";
 import { type ItemRow, rowInSteps, rowReply } from "./item-replies.js";
 import { isPartFull } from "./list-parts.js";
 import { readTree, TreeEdit } from "./open.js";
-import { checkItemCount, checkReplyBytes } from "./reply-size.js";
+import { checkItemCount, checkReplyBytes, REPLY_BYTES_MAX } from "./reply-size.js";
 
 export type End = "LEFT" | "RIGHT";
 
@@ -38,12 +38,18 @@ export function endArg(args: Args, i: number): End {
   throw syntaxError();
 }
 
-/** Up to `count` elements, the outermost first. */
+/** Up to `count` elements, the outermost first. Of too many bytes, no more are read than show that. */
 function atEnd(list: Tree, end: End, count: number): ItemRow {
   const taken = Math.min(count, list.size);
   checkItemCount(taken);
   const isLeft = end === "LEFT";
-  return { from: isLeft ? 0 : list.size - 1, count: taken, direction: isLeft ? 1 : -1, shown: "values" };
+  return {
+    from: isLeft ? 0 : list.size - 1,
+    count: taken,
+    direction: isLeft ? 1 : -1,
+    shown: "values",
+    bytesMax: REPLY_BYTES_MAX,
+  };
 }
 
 function removeAtEnd({ tree }: TreeEdit, end: End, count: number): void {
@@ -158,7 +164,7 @@ const withSteps = (
   run,
   weigh(view, args) {
     const asked = parse(args);
-    if (view === undefined) return ITEM_WEIGHT.edited * asked.count;
+    if (view === undefined) return ITEM_WEIGHT.passed * asked.count;
     const found = findMany(view, args, asked);
     return found === undefined
       ? 0
@@ -170,7 +176,7 @@ const withSteps = (
     if (found === undefined || !isPartFull(found.row.count, found.guessedBytes)) return run;
     const taken = yield* rowInSteps(found.list, found.row);
     return (target) => {
-      checkReplyBytes(taken.length, taken.valueBytes);
+      checkReplyBytes(found.row.count, taken.valueBytes);
       const list = new TreeEdit(target, found.key, "list");
       removeAtEnd(list, asked.end, taken.length);
       list.save();

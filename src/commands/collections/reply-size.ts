@@ -2,7 +2,7 @@
 import { MinikeyError } from "../../core/errors.js";
 
 const MIB = 1024 * 1024;
-const REPLY_BYTES_MAX = 64 * MIB;
+export const REPLY_BYTES_MAX = 64 * MIB;
 /** Every replica remembers them, and makes an object for each when it saves them. */
 export const REPLY_ITEMS_MAX = 1_000_000;
 

@@ -4,6 +4,7 @@
  *
  * A leaky bucket: a switch among many commands under way adds to it, and each command takes one out.
  */
+import type { Clock } from "../../ports/clock.js";
 import type { CommandKind } from "./context-order.js";
 
 export interface MixRules {
@@ -19,6 +20,8 @@ export const MIX_RULES: MixRules = { underWayMin: 32, switchesMin: 4 };
 const COMMANDS_A_SWITCH = 64;
 /** So many in a row that come with nothing under way: the client awaits each answer. */
 const ALONE_MAX = 2;
+/** A burst that begins so long after the last switch is of another load. */
+const IDLE_MS = 1_000;
 
 export class CommandMix {
   isMixed = false;
@@ -26,14 +29,19 @@ export class CommandMix {
   /** Since the last switch. */
   #plain: "none" | "reads" | "writes" = "none";
   #aloneInARow = 0;
+  #switchedMs = 0;
 
   /** Of each command as it comes. `underWay`: those before it that are not answered. */
-  note(kind: CommandKind, underWay: number, { underWayMin, switchesMin }: MixRules): void {
-    if (this.#noteKind(kind) && underWay >= underWayMin) this.#level += COMMANDS_A_SWITCH;
+  note(kind: CommandKind, underWay: number, rules: MixRules, clock: Pick<Clock, "monotonicMs">): void {
+    if (this.#noteKind(kind) && underWay >= rules.underWayMin) {
+      this.#level += COMMANDS_A_SWITCH;
+      this.#switchedMs = clock.monotonicMs();
+    }
     if (this.#level === 0) return;
-    const levelMin = switchesMin * COMMANDS_A_SWITCH;
     this.#aloneInARow = underWay === 0 ? this.#aloneInARow + 1 : 0;
-    this.#level = this.#aloneInARow >= ALONE_MAX ? 0 : Math.min(this.#level - 1, 4 * levelMin);
+    const wasIdle = underWay === 0 && clock.monotonicMs() - this.#switchedMs > IDLE_MS;
+    const levelMin = rules.switchesMin * COMMANDS_A_SWITCH;
+    this.#level = wasIdle || this.#aloneInARow >= ALONE_MAX ? 0 : Math.min(this.#level - 1, 4 * levelMin);
     this.isMixed = this.#level >= levelMin;
   }
 

@@ -162,7 +162,7 @@ export class ContextOrder {
 
   /** Of a transaction that starts now. */
   newTransactionPlace(): TransactionPlace {
-    this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0);
+    this.#lastTransaction = new TransactionPlace(this.#lastTransaction, this.#scripts > 0, this.mix.isMixed);
     return this.#lastTransaction;
   }
 

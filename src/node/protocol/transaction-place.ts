@@ -9,6 +9,8 @@ export type Company = object;
 export class TransactionPlace {
   /** It counts as a script in the order of its connection. */
   readonly isAmongScripts: boolean;
+  /** Its connection is, as `CommandMix` has it. */
+  readonly isMixed: boolean;
   /** The same for those of a connection that have followed each other into a company. */
   sender: object = this;
   #previous: TransactionPlace | undefined;
@@ -17,8 +19,9 @@ export class TransactionPlace {
   #waiting: (() => void)[] | undefined;
 
   /** `previous`: of the transaction that the connection has sent before this one. */
-  constructor(previous: TransactionPlace | undefined, isAmongScripts = false) {
+  constructor(previous: TransactionPlace | undefined, isAmongScripts = false, isMixed = false) {
     this.isAmongScripts = isAmongScripts;
+    this.isMixed = isMixed;
     this.#previous = previous;
     this.#passOver();
   }

@@ -192,7 +192,7 @@ export class CommandDispatch {
     const command: PlacedCommand = { spec, args, partition, kind, route, context, sink };
     const needsSlots = kind !== "query" && order.hasTakenSlots;
     if (this.#window.mustWait(command, order)) this.#deferForRoom(command, order);
-    else if (this.#company.takesAtOnce(command, order)) this.#starter.startAsScript(keepCommand(command));
+    else if (this.#company.tryTake(command, order)) this.#starter.startAsScript(keepCommand(command));
     else if (order.tryStart(kind, needsSlots ? slotsOf(spec, args) : NO_SLOTS)) this.#starter.start(command);
     else this.#defer(command, order);
   }

@@ -27,7 +27,7 @@ export interface ScriptCompanyParts {
   readonly router: Pick<Router, "current">;
   readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
   readonly coordinator: {
-    readonly transactions: Pick<TransactionRunner, "contendedIn" | "hasConflictsIn" | "commits">;
+    readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits">;
   };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
   readonly mixRules?: MixRules | undefined;
@@ -59,27 +59,21 @@ export class ScriptCompany {
   }
 
   /** Of each command as it comes. True when it waits for no transaction to follow it: it is then under way as a script. */
-  takesAtOnce(command: PlacedCommand, order: ContextOrder): boolean {
+  tryTake(command: PlacedCommand, order: ContextOrder): boolean {
     const { mix } = order;
-    mix.note(command.kind, order.underWay, this.#mixRules);
+    mix.note(command.kind, order.underWay, this.#mixRules, this.#parts.clock);
     if (!mix.isMixed || command.kind === "script" || !order.mayStart("script")) return false;
-    if (this.#admitsAtOnce(command)) return order.tryStart("script");
+    // A blocked client has to learn what it has taken, however late.
+    const isAdmitted = command.sink.onOverdue === undefined && this.admits(command, undefined, true);
+    if (isAdmitted && !this.wouldOvertake(command)) return order.tryStart("script");
     mix.reset();
     return false;
   }
 
-  /** Not what a blocked client tries: it has to learn late what it has taken. And the larger a round is, the likelier it loses. */
-  #admitsAtOnce(command: PlacedCommand): boolean {
-    const { sink, route } = command;
-    if (sink.onOverdue !== undefined || this.#parts.coordinator.transactions.hasConflictsIn(route))
-      return false;
-    return this.admits(command, undefined) && !this.wouldOvertake(command);
-  }
-
-  /** `beside`: another that it would go with. */
-  admits(command: PlacedCommand, beside: PlacedCommand | undefined): boolean {
+  /** `beside`: another that it would go with. `needsSizes`: not if this node cannot tell how large its values are. */
+  admits(command: PlacedCommand, beside: PlacedCommand | undefined, needsSizes = false): boolean {
     const { spec, args, kind, route: asked } = command;
-    const { router, versions } = this.#parts;
+    const { requests, router, versions } = this.#parts;
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
@@ -92,6 +86,7 @@ export class ScriptCompany {
     if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
     return keys.every((key) => {
       const group = groupOfKey(key, route);
+      if (needsSizes && requests.replica(group) === undefined) return false;
       return (
         (contended.includes(key) || !this.#isHeldByOthers(key, group)) && this.#isEasy(key, group, steps)
       );

@@ -312,8 +312,6 @@ export class PartitionReader implements BatchPlaces {
 
   #readLate(batch: ReadBatch, i: number): void {
     if (!batch.late.delete(i)) return;
-    // The wait for its turn, or its client, is no part of a request's time.
-    if (!batch.isDue) batch.deadlineMs = this.clock.newDeadlineMs();
     if (batch.reads[i].sink?.isAbandoned === true) {
       this.#runner.answer(batch, i, null);
       this.#forgetIfDone(batch);
@@ -325,6 +323,7 @@ export class PartitionReader implements BatchPlaces {
       this.#forgetIfDone(batch);
       return;
     }
+    batch.renewDeadline(i, this.clock.newDeadlineMs());
     // As any other read again, but for its place, which the batch may have passed.
     if (i < batch.next) this.#held.push({ batch, i });
     this.#askLater(batch, isHere ? "locked" : "unreachable");

@@ -65,6 +65,7 @@ export class ReadBatch {
   #hasPlaced = false;
   /** Reads that could be carried out, and wait for a turn with room for their answers. */
   readonly late = new Set<number>();
+  #renewed: Set<number> | undefined;
   /** Reads not answered yet. */
   open = 0;
   /** Why it was not carried out the last time. */
@@ -154,6 +155,13 @@ export class ReadBatch {
   get awaitsOnlyLocks(): boolean {
     const hasReadIndex = this.isConfirmed && this.guarantee !== "stale";
     return hasReadIndex && this.isDue && this.open > 0 && this.refusal === "locked";
+  }
+
+  /** Read i has waited for its turn or its client, which is no part of a request's time. Once for each read. */
+  renewDeadline(i: number, deadlineMs: number): void {
+    this.#renewed ??= new Set();
+    if (!this.#renewed.has(i)) this.deadlineMs = deadlineMs;
+    this.#renewed.add(i);
   }
 
   /** One that is not answered. */

@@ -6,7 +6,7 @@
  * - A transaction waits for rounds that have one of its keys, or an earlier transaction of its connection, and for those before it
  *   that wait for the same.
  * - Beyond that it waits for a moment at most. For those that wait for it: else pipelines over shared keys fall apart into many
- *   small rounds, each behind the other. And once for busy clients that are about to ask again (gathering.ts).
+ *   small rounds, each behind the other. And once for busy clients that are about to ask again (round-gathering.ts).
  * - The longer a round takes, the more go into the next one.
  * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
  *   (latches.ts), and at last locks its keys, against those who write without reading. The next on these keys begin with these means.
@@ -19,7 +19,6 @@ import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import { asReply } from "../../protocol/refusal.js";
 import type { Homes } from "../../replication/homes.js";
-import { Gathering } from "../gathering.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { TurnWork } from "../turn-work.js";
 import { connected, groupedBy } from "./connected.js";
@@ -35,6 +34,7 @@ import {
   type ReadMode,
   type Transaction,
 } from "./queued-transaction.js";
+import { RoundGathering } from "./round-gathering.js";
 import { lockingParts } from "./transaction-parts.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 
@@ -72,9 +72,6 @@ const STARTED_MAX = 1024;
 const SHORT_CHAIN_MAX = 16;
 /** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
 const GATHERING_MS = 50;
-/** Transactions usually under way, from which on a round waits for those that are about to come. */
-const UNDER_WAY_MIN = 4;
-const CONFLICT_REMEMBERED_MS = 1_000;
 /** After so many conflicts. The first may have come of a replica that lags. */
 const LATCHED_FROM = 2;
 const LOCKED_FROM = 3;
@@ -97,22 +94,13 @@ export class TransactionQueue implements TurnWork {
   readonly #busy = new YoungMap<Claim, number>();
   /** Of those that were committed since the last turn. Replaced, not cleared: see young-map.ts. */
   #moved = new Set<Claim>();
-  readonly #clients: Gathering;
-  /** While a round waits for clients and nothing happens but that others come: how many were not ready. */
-  #unreadyCount: number | undefined;
-  #lastConflictMs: number | undefined;
+  readonly #clients: RoundGathering;
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
     this.contended = new ContendedKeys(host.clock);
     this.#overwritten = new ContendedKeys(host.clock);
-    this.#clients = new Gathering(UNDER_WAY_MIN, host.clock, () => this.#wake());
-  }
-
-  /** Others were faster than a round lately. */
-  get hasConflicts(): boolean {
-    const lastMs = this.#lastConflictMs;
-    return lastMs !== undefined && this.#host.clock.monotonicMs() - lastMs < CONFLICT_REMEMBERED_MS;
+    this.#clients = new RoundGathering(host.clock, () => this.#wake());
   }
 
   run(transaction: Transaction): void {
@@ -140,14 +128,7 @@ export class TransactionQueue implements TurnWork {
       gathering: "not begun",
       refusal: undefined,
     });
-    if (!this.#stillWaitsForClients()) this.#wake();
-  }
-
-  /** Even if all that have come since are ready. To find out takes a look at each, and a client may send one in each turn. */
-  #stillWaitsForClients(): boolean {
-    const { length } = this.#queued;
-    const unready = this.#unreadyCount;
-    return unready !== undefined && length < STARTED_MAX && this.#clients.mustWait(length - unready, length);
+    if (this.#queued.length >= STARTED_MAX || !this.#clients.stillWaits(this.#queued)) this.#wake();
   }
 
   #runInTurn(transaction: Transaction): void {
@@ -158,7 +139,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   #wake(): void {
-    this.#unreadyCount = undefined;
+    this.#clients.onChange();
     if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
     else this.#moved = new Set();
   }
@@ -171,9 +152,7 @@ export class TransactionQueue implements TurnWork {
   #beginRounds(grant: Grant | undefined): void {
     const awaited = new Set<Claim>();
     const ready = this.#takeReady(awaited);
-    const waits = this.#waitsForClients(ready, grant);
-    this.#unreadyCount = waits ? this.#queued.length - ready.length : undefined;
-    if (waits) return;
+    if (this.#waitsForClients(ready, grant)) return;
     // There is company enough.
     if (ready.length === STARTED_MAX) awaited.clear();
     const chains = connected(ready).map(alikeAtFirst);
@@ -198,11 +177,10 @@ export class TransactionQueue implements TurnWork {
 
   /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
   #waitsForClients(ready: readonly Queued[], grant: Grant | undefined): boolean {
-    const gathered = ready.length;
     const mayWait =
       grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
-    if (mayWait && this.#clients.mustWait(gathered, this.#queued.length)) return true;
-    if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(gathered);
+    if (mayWait && this.#clients.mustWait(ready, this.#queued)) return true;
+    if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(ready);
     for (const one of ready) one.wasReady = true;
     return false;
   }
@@ -346,7 +324,6 @@ export class TransactionQueue implements TurnWork {
   }
 
   #onConflict(members: readonly Queued[], release: () => void): void {
-    this.#lastConflictMs = this.#host.clock.monotonicMs();
     for (const member of members) {
       member.conflicts += 1;
       // Its own run does not count as a wait.

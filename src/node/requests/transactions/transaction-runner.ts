@@ -149,10 +149,6 @@ export class TransactionRunner {
     return this.#queueOf(route).contended;
   }
 
-  hasConflictsIn(route: Route): boolean {
-    return this.#queueOf(route).hasConflicts;
-  }
-
   #queueOf({ keyspace }: Route): TransactionQueue {
     const known = this.#queues.get(numberOf(keyspace));
     if (known !== undefined) return known;

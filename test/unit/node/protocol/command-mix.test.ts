@@ -7,8 +7,8 @@ import type { CommandKind } from "../../../../src/node/protocol/context-order.js
 
 const times = (count: number, ...kinds: CommandKind[]): CommandKind[] => listOf(count, () => kinds).flat();
 
-function after(kinds: readonly CommandKind[], underWay = 100, mix = new CommandMix()): CommandMix {
-  for (const kind of kinds) mix.note(kind, underWay, MIX_RULES);
+function after(kinds: readonly CommandKind[], underWay = 100, mix = new CommandMix(), atMs = 0): CommandMix {
+  for (const kind of kinds) mix.note(kind, underWay, MIX_RULES, { monotonicMs: () => atMs });
   return mix;
 }
 
@@ -36,4 +36,9 @@ test("a mix of any length ends within 800 plain commands", () => {
 test("it lasts from one burst to the next, and ends when the client awaits each answer", () => {
   assert.ok(after(times(1, "read"), 0, mixed()).isMixed);
   assert.ok(!after(times(2, "read"), 0, mixed()).isMixed);
+});
+
+test("it does not outlast a pause of a second", () => {
+  assert.ok(after(["read"], 0, mixed(), 900).isMixed);
+  assert.ok(!after(["read"], 0, mixed(), 1_100).isMixed);
 });

@@ -216,6 +216,22 @@ test("a read that has long waited for its client has its time anew when it meets
   assert.deepEqual(second, [null]);
 });
 
+test("but only once, though it is put off again and again", async () => {
+  const replica = await followerWith(lockOf("k"));
+  const host = new ScriptedHost(replica.group);
+  const context = newContext();
+  const answers = host.get("k", "linearizable", context);
+  host.reader.flush();
+  for (let i = 1; i <= 40 && answers.length === 0; i += 1) {
+    const release = host.replyBudget.hold(context);
+    await confirmReads(replica, 1);
+    release();
+    host.nextTurn();
+    host.at((i * TIMEOUT_MS) / 4);
+  }
+  assert.equal(codeOf(answers), "CONFLICT");
+});
+
 test("a stale read that is answered as it comes, and one that another node passes on, take no steps", async () => {
   const { replica, host } = await hostWithList();
   assert.deepEqual(host.read(ALL, "stale"), [ELEMENTS]);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { allocBytes, type Bytes, concatBytes, latin1ToBytes } from "../../../../../src/core/bytes.js";
 import type { ConnectionHost } from "../../../../../src/server/resp/connection-host.js";
 import { OutputBudget } from "../../../../../src/server/resp/replies/output-budget.js";
+import { ReplyCopies } from "../../../../../src/server/resp/replies/reply-copies.js";
 import { type Recipient, ReplyStream } from "../../../../../src/server/resp/replies/reply-stream.js";
 import { WriterPool } from "../../../../../src/server/resp/replies/writer-pool.js";
 import { HandClock } from "../../../../support/hand-clock.js";
@@ -11,19 +12,20 @@ import { HandClock } from "../../../../support/hand-clock.js";
 const LARGE_BYTES = 100_000;
 
 /** Its socket is full: it keeps all that is written. */
-function openUnread(writers: WriterPool, isSecure: boolean) {
+function openUnread(writers: WriterPool, isSecure: boolean, outputBytesMax = Number.POSITIVE_INFINITY) {
   const kept: Bytes[] = [];
   const socket = { writable: true, writableLength: 1, write: (bytes: Bytes) => kept.push(bytes) };
   const host = {
     clock: new HandClock(),
-    limits: { outputBytesMax: Number.POSITIVE_INFINITY },
+    limits: { outputBytesMax },
+    copies: new ReplyCopies(),
     onSent: () => undefined,
     outputBudget: new OutputBudget(Number.POSITIVE_INFINITY),
     writers,
   };
-  const recipient = { socket, isSecure, flushLater: () => undefined };
+  const recipient = { socket, isSecure, flushLater: () => undefined, onAnswer: () => undefined };
   const stream = new ReplyStream(host as unknown as ConnectionHost, recipient as unknown as Recipient);
-  return { stream, kept };
+  return { stream, kept, socket };
 }
 
 for (const isSecure of [false, true]) {
@@ -43,3 +45,14 @@ for (const isSecure of [false, true]) {
     assert.ok(keptBytes <= 2 * messages.join("").length, `${keptBytes} bytes are kept`);
   });
 }
+
+test("where replies have piled up, all further ones had better wait, but for the one that these wait for", () => {
+  const { stream, socket } = openUnread(new WriterPool(), false, 10 * LARGE_BYTES);
+  const [first, second, third] = [stream.reserve(2), stream.reserve(2), stream.reserve(2)];
+  const areBehind = () => [first, third, undefined].map((sink) => stream.isClientBehind(sink));
+  assert.deepEqual(areBehind(), [false, false, false]);
+  second.onReply("v".repeat(LARGE_BYTES));
+  assert.deepEqual(areBehind(), [true, true, true]);
+  socket.writableLength = 0;
+  assert.deepEqual(areBehind(), [false, true, false]);
+});
