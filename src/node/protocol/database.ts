@@ -59,6 +59,8 @@ export interface RequestContext extends ReadOwner {
 export interface ReplySink {
   /** Of a read that is asked for without its context: whose it is. */
   readonly owner?: ReadOwner;
+  /** Of a part of a read over partitions: when another node answers it, it shows nothing older than this one's earlier reads. */
+  readonly follows?: ReadOwner | undefined;
   /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */
   readonly isAbandoned?: boolean;
   /**

@@ -30,7 +30,7 @@ import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
-import type { ReplySink, RequestContext } from "../protocol/database.js";
+import type { ReadOwner, ReplySink, RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
@@ -91,14 +91,15 @@ export class Coordinator implements KeyLister {
     return this.#inSteps === 0;
   }
 
-  /** `args` must stay as they are until `done` is called. */
-  run(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+  /** `args` must stay as they are until `done` is called. `follows`: of an `MGET`, see `ReplySink`. */
+  run(spec: CommandSpec, args: Args, route: Route, done: Done, follows?: ReadOwner): void {
     switch (spec.routing) {
       case "sum":
         this.#sum(splitByPartition(spec, args, route.partitionOf), spec, route, done);
         break;
       case "gather":
-        this.#gather(spec, args, route, done);
+        if (route.guarantee === "stale") this.#gatherStale(spec, args, route, done);
+        else this.getMany(args, route, follows, done);
         break;
       case "transaction":
         this.#transactAlone(spec, args, route, done);
@@ -193,21 +194,20 @@ export class Coordinator implements KeyLister {
     for (let i = 0; i < partitions; i += 1) this.#ask(spec, i, args, route, (reply) => finish(i, reply));
   }
 
-  #gather(spec: CommandSpec, args: Args, route: Route, done: Done): void {
-    if (route.guarantee === "stale") {
-      const shares = splitByPartition(spec, args, route.partitionOf);
-      const finish = gatherAll(shares.length, (replies) => done(inOrder(shares, replies)));
-      const retain = newReadRetainer();
-      shares.forEach((share, i) =>
-        this.#ask(spec, share.partition, share.args, route, (reply) => finish(i, retain(reply))),
-      );
-    } else this.getMany(args, route, done);
+  #gatherStale(spec: CommandSpec, args: Args, route: Route, done: Done): void {
+    const shares = splitByPartition(spec, args, route.partitionOf);
+    const finish = gatherAll(shares.length, (replies) => done(inOrder(shares, replies)));
+    const retain = newReadRetainer();
+    shares.forEach((share, i) =>
+      this.#ask(spec, share.partition, share.args, route, (reply) => finish(i, retain(reply))),
+    );
   }
 
   /** An `MGET` of one moment. `values`: what the reply was made of, in the order of the keys; none with an error. */
   getMany(
     args: Args,
     route: Route,
+    follows: ReadOwner | undefined,
     done: (reply: Reply, values: readonly (Resolved | undefined)[]) => void,
   ): void {
     const { paths } = this.#reads;
@@ -217,7 +217,7 @@ export class Coordinator implements KeyLister {
       if (results instanceof MinikeyError) done(results, []);
       else done(valuesOf(results, isKept === true), results);
     };
-    this.#reads.look(first, route, { onResolved });
+    this.#reads.look(first, route, { onResolved, follows });
   }
 
   /** `args` may be reused as soon as this returns. */

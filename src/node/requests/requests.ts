@@ -92,7 +92,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
 
   constructor(host: RequestsHost) {
     this.#host = host;
-    this.replyBudget = new ReplyBudget((run, delayMs) => host.clock.after(delayMs, run));
+    this.replyBudget = new ReplyBudget(host.clock);
     this.steppedReads = new SteppedReads(host, this.replyBudget);
     this.requestTimeoutMs = host.requestTimeoutMs;
     this.#asked = new AskedRequests(host.random);

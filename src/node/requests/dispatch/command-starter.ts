@@ -181,7 +181,7 @@ export class CommandStarter implements ReadStarter {
       const now = this.#parts.router.current(route);
       const place = now === route ? partition : partitionFor(spec, kept, now);
       if (spec.routing === "query") this.#coordinator.query(spec, kept, now, { onReply: done }, undefined);
-      else if (place === -1) this.#coordinator.run(spec, kept, now, done);
+      else if (place === -1) this.#coordinator.run(spec, kept, now, done, context);
       else {
         const group = groupIn(now.keyspace, place);
         this.#requests.read(group, spec, kept, now.guarantee, { onReply: done, owner: context }, undefined);
@@ -215,9 +215,14 @@ export class CommandStarter implements ReadStarter {
     this.#requests.earlier.afterWrites(order, route, (isSeen) => {
       if (!isSeen) onReply(refusalError("unreachable"), { versions: [] });
       else {
-        this.#coordinator.getMany(read.args, this.#parts.router.current(route), (reply, values) => {
-          onReply(reply, { versions: values.map((value) => value?.version ?? ABSENT) });
-        });
+        this.#coordinator.getMany(
+          read.args,
+          this.#parts.router.current(route),
+          read.context,
+          (reply, values) => {
+            onReply(reply, { versions: values.map((value) => value?.version ?? ABSENT) });
+          },
+        );
       }
     });
   }

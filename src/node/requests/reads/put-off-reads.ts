@@ -4,6 +4,7 @@
  * Replies leave in the order of their commands, and are made faster than they are sent. So that they do not pile up beyond a
  * connection's limit, an owner's reads go in the order in which they came, and pause while its client is behind.
  */
+import type { Clock } from "../../../ports/clock.js";
 import type { ReadOwner, ReplySink } from "../../protocol/database.js";
 
 /** How often is looked whether a client has caught up. */
@@ -12,6 +13,8 @@ const CLIENT_LOOK_MS = 5;
 export const CLIENT_WAIT_MS_MAX = 5_000;
 /** Reads that wait count towards the node's limits: among more, no client is waited for. */
 export const PAUSED_READS_MAX = 16_384;
+
+export type TurnClock = Pick<Clock, "monotonicMs"> & { after(delayMs: number, run: () => void): unknown };
 
 export interface PutOffRead {
   /** A read that came later has a larger one. */
@@ -24,8 +27,7 @@ export interface PutOffRead {
 class Line {
   readonly owner: ReadOwner;
   holders = 0;
-  /** Since its client was last seen not to be behind. */
-  waitedMs = 0;
+  behindSinceMs: number | undefined;
   readonly #reads: PutOffRead[] = [];
   #isSorted = true;
 
@@ -56,7 +58,7 @@ class Line {
 }
 
 export class PutOffReads {
-  readonly #later: (run: () => void, delayMs: number) => void;
+  readonly #clock: TurnClock;
   readonly #onReady: () => void;
   readonly #lines = new Map<ReadOwner, Line>();
   /** Those that are not held. The first is next. */
@@ -64,8 +66,8 @@ export class PutOffReads {
   #count = 0;
 
   /** `onReady`: there may be something to `take`. */
-  constructor(later: (run: () => void, delayMs: number) => void, onReady: () => void) {
-    this.#later = later;
+  constructor(clock: TurnClock, onReady: () => void) {
+    this.#clock = clock;
     this.#onReady = onReady;
   }
 
@@ -109,12 +111,13 @@ export class PutOffReads {
 
   #waitsForClient(line: Line): boolean {
     if (!line.isClientBehind) {
-      line.waitedMs = 0;
+      line.behindSinceMs = undefined;
       return false;
     }
-    if (line.waitedMs >= CLIENT_WAIT_MS_MAX || this.#count > PAUSED_READS_MAX) return false;
-    line.waitedMs += CLIENT_LOOK_MS;
-    this.#later(this.hold(line.owner), CLIENT_LOOK_MS);
+    const nowMs = this.#clock.monotonicMs();
+    line.behindSinceMs ??= nowMs;
+    if (nowMs - line.behindSinceMs >= CLIENT_WAIT_MS_MAX || this.#count > PAUSED_READS_MAX) return false;
+    this.#clock.after(CLIENT_LOOK_MS, this.hold(line.owner));
     return true;
   }
 

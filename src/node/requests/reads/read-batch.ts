@@ -133,8 +133,8 @@ export class ReadBatch {
     const shareOf = new Map<object, number>();
     this.reads.forEach((read, i) => {
       if (read.sink === undefined) return;
-      const at = shareOf.get(this.ownerOf(i)) ?? shareOf.size % count;
-      shareOf.set(this.ownerOf(i), at);
+      const at = shareOf.get(this.remoteOwnerOf(i)) ?? shareOf.size % count;
+      shareOf.set(this.remoteOwnerOf(i), at);
       if (at === 0) return;
       const share = (shares[at] ??= new ReadBatch(this.guarantee, this.deadlineMs));
       this.load(i, args);
@@ -264,7 +264,8 @@ export class ReadBatch {
     for (const earlier of batches) {
       if (earlier === this) break;
       earlier.reads.forEach(({ sink }, i) => {
-        if (sink !== undefined && !owners.has(earlier.ownerOf(i))) owners.set(earlier.ownerOf(i), earlier);
+        if (sink !== undefined && !owners.has(earlier.remoteOwnerOf(i)))
+          owners.set(earlier.remoteOwnerOf(i), earlier);
       });
     }
     return owners;
@@ -274,6 +275,11 @@ export class ReadBatch {
   ownerOf(i: number): object {
     const { sink, context } = this.reads[i];
     return ownerOf(sink as ReplySink, context);
+  }
+
+  /** Among whose reads it keeps its order when another node answers. */
+  remoteOwnerOf(i: number): object {
+    return this.reads[i].sink?.follows ?? this.ownerOf(i);
   }
 
   take(i: number): { sink: ReplySink; context: RequestContext | undefined } | undefined {

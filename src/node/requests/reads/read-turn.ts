@@ -11,11 +11,12 @@ import { PathList } from "../../../document/path-list.js";
 import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
 import type { Route } from "../../cluster/router.js";
 import type { StoreView } from "../../partition/store-view.js";
+import type { ReplySink } from "../../protocol/database.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { LongRead } from "./long-read.js";
 
 /** Gets, once, one result a path, in order, or why there are none. Bytes are valid during the call. */
-export interface PathSink {
+export interface PathSink extends Pick<ReplySink, "follows"> {
   /** `isKept`: the bytes of the results stay as they are, and not only during the call. */
   onResolved(
     results: readonly (Resolved | undefined)[] | MinikeyError,

@@ -63,14 +63,14 @@ export class RemoteReads {
       if (batch.isOvertaken(i, this.#reader.group))
         this.#reader.answer(batch, i, refusalError("unreachable"));
       if (batch.reads[i].sink === undefined || this.#isBehindOpenWrite(batch, i)) continue;
-      if (awaits(ahead.get(batch.ownerOf(i)))) isHeldBack = true;
+      if (awaits(ahead.get(batch.remoteOwnerOf(i)))) isHeldBack = true;
       else open.push(i);
     }
     if (open.length === 0) {
       this.#reader.forgetIfDone(batch);
       return isHeldBack ? "sent" : "unreachable";
     }
-    const reads = forwarded.choose(open, (i) => batch.ownerOf(i));
+    const reads = forwarded.choose(open, (i) => batch.remoteOwnerOf(i));
     const request = this.#reader.newRequest();
     forwarded.onAsked(request, reads);
     return this.#reader.send(request, batch.guarantee, batch.encode(reads, this.#args));
@@ -86,11 +86,11 @@ export class RemoteReads {
     }
     const { forwarded } = batch;
     const ahead = batch.ownersAhead(this.#reader.asked());
-    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.ownerOf(i));
+    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.remoteOwnerOf(i));
     let [isHeldBack, isTooOld] = [false, false];
     for (const [next, i] of reads.entries()) {
       if (batch.reads[i].sink === undefined) continue;
-      const owner = batch.ownerOf(i);
+      const owner = batch.remoteOwnerOf(i);
       if (awaits(ahead.get(owner))) isHeldBack = true;
       else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
       else {

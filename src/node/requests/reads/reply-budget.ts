@@ -11,7 +11,7 @@ import { type Reply, Slice } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 import type { CommandSpec } from "../../../commands/types.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
-import { type PutOffRead, PutOffReads } from "./put-off-reads.js";
+import { type PutOffRead, PutOffReads, type TurnClock } from "./put-off-reads.js";
 
 /** A millisecond's work, as each byte is copied a few times on its way to the socket. */
 export const ANSWERED_BYTES_MAX = 1024 * 1024;
@@ -34,7 +34,7 @@ export const ownerOf = (sink: ReplySink, context: RequestContext | undefined): o
 export class ReplyBudget {
   /** Of answers that are read and wait for their turn (kept-replies.ts). */
   keptBytes = 0;
-  readonly #later: (run: () => void, delayMs: number) => void;
+  readonly #clock: TurnClock;
   /** Read in this turn, of large answers. */
   #readBytes = 0;
   /** Of the slow reads of this turn, and whose they were. */
@@ -44,10 +44,9 @@ export class ReplyBudget {
   readonly #putOff: PutOffReads;
   #lastSequence = 0;
 
-  /** `later`: after 0 ms, in the next turn. */
-  constructor(later: (run: () => void, delayMs: number) => void) {
-    this.#later = later;
-    this.#putOff = new PutOffReads(later, () => this.#awaitTurn());
+  constructor(clock: TurnClock) {
+    this.#clock = clock;
+    this.#putOff = new PutOffReads(clock, () => this.#awaitTurn());
   }
 
   /** For a read that comes now, in case it is put off. */
@@ -101,7 +100,7 @@ export class ReplyBudget {
   #awaitTurn(): void {
     if (this.#isTurnDue) return;
     this.#isTurnDue = true;
-    this.#later(() => this.#onTurn(), 0);
+    this.#clock.after(0, () => this.#onTurn());
   }
 
   #onTurn(): void {

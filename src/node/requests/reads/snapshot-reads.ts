@@ -73,7 +73,7 @@ const NO_PATHS: AskedPaths = {
 };
 
 /** Gets, once, one result a lookup, in order, or why there are none. Bytes are valid during the call, unless they `areKept`. */
-interface LookSink {
+interface LookSink extends Pick<ReplySink, "follows"> {
   onLooked(results: readonly (Looked | undefined)[] | MinikeyError, areKept: boolean): void;
 }
 
@@ -125,7 +125,7 @@ export class SnapshotReads {
       // A short answer is better sent at once.
       sink.onResolved(resolved, asked, areKept && paths.length > LOOKUPS_A_TURN);
     };
-    new SnapshotRead(lookupsOf(paths), route, false, { onLooked }, this.#host).start();
+    new SnapshotRead(lookupsOf(paths), route, false, { onLooked, follows: sink.follows }, this.#host).start();
   }
 
   /** Values, and records of collections, in memory of their own, whatever the route says of reads. Rejects with `MinikeyError`. */
@@ -206,6 +206,7 @@ class SnapshotRead {
       floor,
       revision: NO_FLOOR,
       changedAt: 0,
+      follows: this.#sink?.follows,
       onReply: (reply) => this.#onReply(part, reply),
     };
     return part;

@@ -6,6 +6,7 @@ import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import type { RequestContext } from "../../../../../src/node/protocol/database.js";
+import { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { ask, keysApart, mostInOneTurn, partitionOfKey, pass, startedCluster } from "../../scenario.js";
@@ -165,4 +166,25 @@ test("an MGET asks a partition elsewhere once, when that has answered since its 
   const { answers } = await sendTogether(node, [["MGET", A, B, C]]);
   assert.deepEqual(answers, [["a", "b", "c"]]);
   assert.equal(requests.callCount(), elsewhere(node.sim));
+});
+
+test("an MGET shows nothing older than a GET before it that a snapshot has sent to the leader, and that is lost once", async (t) => {
+  const { cluster, sim: leader } = await start(t);
+  const sim = cluster.nodes.find((other) => other !== leader) ?? assert.fail();
+  await ask(cluster, sim, ["MSET", A, "1", B, "1"]);
+  await pass(cluster, 500);
+  const context = newContext();
+  const answers: unknown[] = [undefined, undefined];
+  cluster.submissions.submit(sim, ["GET", A], context, (answer) => (answers[0] = answer));
+  t.mock.getter(GroupReplica.prototype, "isInstalling", function (this: GroupReplica) {
+    return !this.isLeader;
+  });
+  const heal = cluster.world.network.addWeather({ loss: 1, duplicates: 0, reordering: 0, delayMs: 0 });
+  await pass(cluster, 1);
+  heal();
+  cluster.submissions.submit(sim, ["MGET", A, B], context, (answer) => (answers[1] = answer));
+  await pass(cluster, 10 * DISTANCE_MS);
+  await ask(cluster, leader, ["INCR", A]);
+  await untilAnswered(cluster, answers);
+  assert.deepEqual(answers, ["2", ["2", "1"]]);
 });

@@ -9,7 +9,7 @@ import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget
 
 function newKept() {
   const turns: (() => void)[] = [];
-  const budget = new ReplyBudget((run) => turns.push(run));
+  const budget = new ReplyBudget({ after: (_, run) => turns.push(run), monotonicMs: () => 0 });
   const replies: Reply[] = [];
   const sink = { onReply: (reply: Reply) => replies.push(reply) };
   return { turns, budget, kept: new KeptReplies(budget), replies, sink };

@@ -101,7 +101,7 @@ class Here implements LocalReadsHost {
   readonly reads = new LocalReads(this, {
     ask: (_paths, _route, sink) => sink.onResolved(LONG_WAY, NO_PATHS),
   });
-  readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
+  readonly replyBudget = new ReplyBudget({ after: (_, run) => this.#turns.push(run), monotonicMs: () => 0 });
   timeMs = 1_000;
   woken = 0;
   #turns: (() => void)[] = [];

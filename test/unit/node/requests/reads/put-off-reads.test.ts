@@ -16,10 +16,7 @@ function newReads() {
     for (let read = reads.take(); read !== undefined; read = reads.take()) read.run();
   };
   let isReady = false;
-  const reads = new PutOffReads(
-    (run, delayMs) => clock.after(delayMs, run),
-    () => (isReady = true),
-  );
+  const reads = new PutOffReads(clock, () => (isReady = true));
   const add = (owner: ReadOwner, sequence: number, sink?: ReplySink): void =>
     reads.add(owner, { sequence, sink, run: () => void taken.push(sequence) });
   /** Those that are carried out meanwhile. */

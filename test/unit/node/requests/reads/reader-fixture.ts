@@ -41,7 +41,10 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };
   readonly reader: PartitionReader;
-  readonly replyBudget = new ReplyBudget((run) => this.#turns.push(run));
+  readonly replyBudget = new ReplyBudget({
+    after: (_, run) => this.#turns.push(run),
+    monotonicMs: () => this.timeMs,
+  });
   /** A step a turn. */
   readonly steppedReads = new SteppedReads(
     {

@@ -11,7 +11,7 @@ const SHORT = new Slice(allocOwnBytes(64), 0, 64);
 
 /** Owners that read large values, and what each turn answers. */
 class Turns {
-  readonly budget = new ReplyBudget((run) => this.#due.push(run));
+  readonly budget = new ReplyBudget({ after: (_, run) => this.#due.push(run), monotonicMs: () => 0 });
   answered: string[] = [];
   #due: (() => void)[] = [];
 

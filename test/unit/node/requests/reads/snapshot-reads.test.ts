@@ -84,7 +84,7 @@ class Partitions implements SnapshotHost {
       writtenElsewhere: new Set<number>(),
       replica: () => undefined,
       wakeReader: () => undefined,
-      replyBudget: new ReplyBudget(() => undefined),
+      replyBudget: new ReplyBudget(this.clock),
       monotonicMs: () => this.clock.monotonicMs(),
       nowMs: () => this.clock.wallMs(),
       committedRevision: (group) => this.applied[partitionOf(group)],

@@ -191,8 +191,10 @@ test("a client that never catches up is not waited for without end", async () =>
   const [, second] = [ALL, ALL].map((words) => host.read(words, "linearizable", context));
   host.reader.flush();
   await confirmReads(replica, 1);
-  // This host's timers take a turn each.
-  for (let turn = 0; turn < CLIENT_WAIT_MS_MAX; turn += 1) host.nextTurn();
+  for (let turn = 0; turn < 200; turn += 1) host.nextTurn();
+  assert.equal(second.length, 0);
+  host.at(CLIENT_WAIT_MS_MAX);
+  for (let turn = 0; turn < 200; turn += 1) host.nextTurn();
   assert.deepEqual(second, [ELEMENTS]);
 });
 
