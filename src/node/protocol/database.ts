@@ -60,7 +60,7 @@ export interface ReplySink {
   /** Of a read that is asked for without its context: whose it is. */
   readonly owner?: ReadOwner;
   /** Of a part of a read over partitions: when another node answers it, it shows nothing older than this one's earlier reads. */
-  readonly follows?: ReadOwner | undefined;
+  readonly follows?: RequestContext | undefined;
   /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */
   readonly isAbandoned?: boolean;
   /**

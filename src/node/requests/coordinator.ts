@@ -30,7 +30,7 @@ import type { Random } from "../../ports/random.js";
 import { slotOfKey } from "../../sharding/slots.js";
 import { groupIn, type Route } from "../cluster/router.js";
 import { newReadRetainer, retainReply } from "../partition/retain-reply.js";
-import type { ReadOwner, ReplySink, RequestContext } from "../protocol/database.js";
+import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
@@ -92,7 +92,7 @@ export class Coordinator implements KeyLister {
   }
 
   /** `args` must stay as they are until `done` is called. `follows`: of an `MGET`, see `ReplySink`. */
-  run(spec: CommandSpec, args: Args, route: Route, done: Done, follows?: ReadOwner): void {
+  run(spec: CommandSpec, args: Args, route: Route, done: Done, follows?: RequestContext): void {
     switch (spec.routing) {
       case "sum":
         this.#sum(splitByPartition(spec, args, route.partitionOf), spec, route, done);
@@ -207,7 +207,7 @@ export class Coordinator implements KeyLister {
   getMany(
     args: Args,
     route: Route,
-    follows: ReadOwner | undefined,
+    follows: RequestContext | undefined,
     done: (reply: Reply, values: readonly (Resolved | undefined)[]) => void,
   ): void {
     const { paths } = this.#reads;

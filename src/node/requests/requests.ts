@@ -184,6 +184,14 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     else reader.submit(spec, args, guarantee, sink, context);
   }
 
+  hasPlacedReadOf(order: ContextOrder, group: GroupId): boolean {
+    return order.hasOpenReads && this.#open.readers.get(group)?.hasPlacedReadOf(order) === true;
+  }
+
+  hasForwardedReads(group: GroupId): boolean {
+    return this.#open.readers.get(group)?.hasForwarded === true;
+  }
+
   #hasLane(group: GroupId, order: ContextOrder): boolean {
     return order.hasLanes && this.#open.lanes.get(group)?.has(order) === true;
   }

@@ -34,6 +34,8 @@ export interface LocalReadsHost {
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
   replica(group: GroupId): GroupReplica | undefined;
+  /** Asked of another node before the replica here could be read. They may yet show more than it does. */
+  hasForwardedReads(group: GroupId): boolean;
   readonly replyBudget: ReplyBudget;
   /** Of transactions that are committed, and perhaps not carried out here. */
   readonly endingKeys: { has(key: Key): boolean };
@@ -173,7 +175,8 @@ export class LocalReads {
 
   #newPlace(turn: ReadTurn, group: GroupId): LocalPartition | undefined {
     const replica = this.#host.replica(group);
-    if (replica === undefined || replica.isInstalling) return undefined;
+    if (replica === undefined || replica.isInstalling || this.#host.hasForwardedReads(group))
+      return undefined;
     const place = new LocalPartition(replica);
     turn.groups.set(group, place);
     return place;

@@ -152,6 +152,11 @@ export class PartitionReader implements BatchPlaces {
     return this.#batches.some((batch) => batch.hasPlacedReadOf(order));
   }
 
+  /** Reads are open that another node was asked for. */
+  get hasForwarded(): boolean {
+    return this.#asked.some(({ forwarded }) => forwarded !== undefined);
+  }
+
   get #batches(): readonly ReadBatch[] {
     return this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering];
   }

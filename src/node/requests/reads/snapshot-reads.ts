@@ -89,6 +89,7 @@ export interface SnapshotHost {
     | "localReads"
     | "currentRoute"
     | "hasLastingLock"
+    | "hasPlacedReadOf"
   > &
     LocalReadsHost;
   readonly clock: Clock;
@@ -148,6 +149,8 @@ export class SnapshotReads {
 /** One partition's lookups, and what it answered last. */
 interface Part extends ReplySink {
   readonly group: GroupId;
+  /** Until its first answer: later it would wait for reads that came behind it. */
+  follows: ReplySink["follows"];
   /** Which of all lookups are this partition's. */
   readonly positions: number[];
   /** A revision that was committed before the partition was asked. */
@@ -200,13 +203,16 @@ class SnapshotRead {
 
   #newPart(group: GroupId): Part {
     const floor = this.#host.requests.committedRevision(group) ?? NO_FLOOR;
+    const context = this.#sink?.follows;
+    const isBehind =
+      context?.order !== undefined && this.#host.requests.hasPlacedReadOf(context.order, group);
     const part: Part = {
       group,
       positions: [],
       floor,
       revision: NO_FLOOR,
       changedAt: 0,
-      follows: this.#sink?.follows,
+      follows: isBehind ? context : undefined,
       onReply: (reply) => this.#onReply(part, reply),
     };
     return part;
@@ -259,6 +265,7 @@ class SnapshotRead {
 
   #onReply(part: Part, reply: Reply): void {
     if (!this.#awaits(part)) return;
+    part.follows = undefined;
     if (reply === MOVED) {
       this.#beginAnew();
       return;

@@ -9,8 +9,16 @@ import type { RequestContext } from "../../../../../src/node/protocol/database.j
 import { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
-import { ask, keysApart, mostInOneTurn, partitionOfKey, pass, startedCluster } from "../../scenario.js";
-import { untilAnswered } from "../roles.js";
+import {
+  ask,
+  keysApart,
+  mostInOneTurn,
+  partitionOfKey,
+  pass,
+  startedCluster,
+  until,
+} from "../../scenario.js";
+import { send, untilAnswered } from "../roles.js";
 
 const [A, B, C] = keysApart(3, 3);
 const DISTANCE_MS = 5;
@@ -168,23 +176,43 @@ test("an MGET asks a partition elsewhere once, when that has answered since its 
   assert.equal(requests.callCount(), elsewhere(node.sim));
 });
 
-test("an MGET shows nothing older than a GET before it that a snapshot has sent to the leader, and that is lost once", async (t) => {
-  const { cluster, sim: leader } = await start(t);
-  const sim = cluster.nodes.find((other) => other !== leader) ?? assert.fail();
-  await ask(cluster, sim, ["MSET", A, "1", B, "1"]);
-  await pass(cluster, 500);
-  const context = newContext();
-  const answers: unknown[] = [undefined, undefined];
-  cluster.submissions.submit(sim, ["GET", A], context, (answer) => (answers[0] = answer));
-  t.mock.getter(GroupReplica.prototype, "isInstalling", function (this: GroupReplica) {
-    return !this.isLeader;
+for (const [when, shown] of [
+  ["during", "2"],
+  ["after", "1"],
+]) {
+  test(`an MGET ${when} a snapshot shows nothing older than a GET before it that was lost on its way to the leader`, async (t) => {
+    const { cluster, sim: leader } = await start(t);
+    const sim = cluster.nodes.find((other) => other !== leader) ?? assert.fail();
+    await ask(cluster, sim, ["MSET", A, "1", B, "1"]);
+    await pass(cluster, 500);
+    const context = newContext();
+    const answers: unknown[] = [undefined, undefined];
+    cluster.submissions.submit(sim, ["GET", A], context, (answer) => (answers[0] = answer));
+    const installing = t.mock.getter(GroupReplica.prototype, "isInstalling", function (this: GroupReplica) {
+      return !this.isLeader;
+    });
+    const heal = cluster.world.network.addWeather({ loss: 1, duplicates: 0, reordering: 0, delayMs: 0 });
+    await pass(cluster, 1);
+    heal();
+    if (when === "after") installing.mock.restore();
+    cluster.submissions.submit(sim, ["MGET", A, B], context, (answer) => (answers[1] = answer));
+    await pass(cluster, 10 * DISTANCE_MS);
+    await ask(cluster, leader, ["INCR", A]);
+    await untilAnswered(cluster, answers);
+    assert.deepEqual(answers, [shown, [shown, "1"]]);
   });
-  const heal = cluster.world.network.addWeather({ loss: 1, duplicates: 0, reordering: 0, delayMs: 0 });
-  await pass(cluster, 1);
-  heal();
-  cluster.submissions.submit(sim, ["MGET", A, B], context, (answer) => (answers[1] = answer));
-  await pass(cluster, 10 * DISTANCE_MS);
-  await ask(cluster, leader, ["INCR", A]);
-  await untilAnswered(cluster, answers);
-  assert.deepEqual(answers, ["2", ["2", "1"]]);
+}
+
+test("an MGET through a node without a replica waits for no read that was sent behind it", async (t) => {
+  const { cluster, sim: leader } = await start(t, 1);
+  const sim = cluster.nodes.find((other) => other !== leader) ?? assert.fail();
+  const large =
+    listOf(20, (i) => `large${i}`).find((key) => partitionOfKey(key, 3) === partitionOfKey(A, 3)) ??
+    assert.fail();
+  await ask(cluster, leader, ["MSET", A, "1", B, "1", C, "1", large, "x".repeat(1024 * 1024)]);
+  await pass(cluster, 500);
+  const answers = send(cluster, sim, `MGET ${A} ${B} ${C}`, ...listOf(20, () => `GET ${large}`));
+  await until(cluster, "the MGET is answered", () => answers[0] !== undefined);
+  assert.deepEqual(answers[0], ["1", "1", "1"]);
+  assert(answers.includes(undefined));
 });

@@ -101,6 +101,7 @@ class Here implements LocalReadsHost {
   readonly reads = new LocalReads(this, {
     ask: (_paths, _route, sink) => sink.onResolved(LONG_WAY, NO_PATHS),
   });
+  readonly hasForwardedReads = (): boolean => false;
   readonly replyBudget = new ReplyBudget({ after: (_, run) => this.#turns.push(run), monotonicMs: () => 0 });
   timeMs = 1_000;
   woken = 0;

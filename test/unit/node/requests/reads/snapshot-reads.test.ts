@@ -77,6 +77,8 @@ class Partitions implements SnapshotHost {
     this.requests = {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       hasLastingLock: () => false,
+      hasPlacedReadOf: () => false,
+      hasForwardedReads: () => false,
       deadlines: new Deadlines(this.clock, REQUEST_TIMEOUT_MS),
       // No replica is here to be read at once.
       localReads: undefined,
