@@ -29,6 +29,9 @@ export class Slice {
   }
 }
 
+/** Its bytes were put together for this reply, and stay as they are. */
+export class OwnSlice extends Slice {}
+
 /** What items in a row are in RESP3. Those of a `map` and of `pairs` go two by two. In RESP2 all are a list. */
 export type ListForm = "list" | "set" | "map" | "pairs";
 

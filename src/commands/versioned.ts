@@ -23,7 +23,7 @@ import type { AdmissionRules } from "./check.js";
 import { wholeEntry, wholeEntryInSteps } from "./collections/whole-entry.js";
 import { invalidExpireTime, notAnInteger, syntaxError } from "./errors.js";
 import { ScanBudget } from "./listing/scan-budget.js";
-import { type Reply, Slice } from "./reply.js";
+import { OwnSlice, type Reply, Slice } from "./reply.js";
 import { command, isWord, keyReply, numberArg, ONE_KEY, optionalKeyArg, withArgument } from "./spec.js";
 import {
   Args,
@@ -36,11 +36,11 @@ import {
   type WeighedView,
 } from "./types.js";
 
-const entryReply = ({ type, version, expiresAtMs, bytes, start, end }: Entry): Reply => [
+const entryReply = ({ type, version, expiresAtMs, bytes, start, end }: Entry, Value = Slice): Reply => [
   type,
   version,
   expiresAtMs,
-  new Slice(bytes, start, end),
+  new Value(bytes, start, end),
 ];
 
 function runKvGet(view: KeyValueView, args: Args): Reply {
@@ -52,7 +52,9 @@ function runKvGet(view: KeyValueView, args: Args): Reply {
 function* kvGetInSteps(view: WeighedView, args: Args): Work<Reply> {
   const key = args.key(1);
   const entry = view.get(key);
-  return entry === undefined ? null : entryReply(yield* wholeEntryInSteps(view, key, entry));
+  if (entry === undefined) return null;
+  const whole = yield* wholeEntryInSteps(view, key, entry);
+  return entryReply(whole, whole === entry ? Slice : OwnSlice);
 }
 
 const VALUE_ARG = 6;

@@ -7,6 +7,7 @@ import {
   LongList,
   MapReply,
   NO_LIST,
+  OwnSlice,
   ProtocolReply,
   type Reply,
   SetReply,
@@ -85,6 +86,7 @@ export function copyReply(reply: Reply, keepsLongLists: boolean): Reply {
 }
 
 function copySlice(slice: Slice): Slice {
+  if (slice instanceof OwnSlice) return slice;
   const sizeBytes = slice.end - slice.start;
   if (sizeBytes === 0) return new Slice(EMPTY_BYTES, 0, 0);
   return new Slice(pooledCopy(slice.bytes, slice.start, slice.end), 0, sizeBytes);

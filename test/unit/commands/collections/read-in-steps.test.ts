@@ -9,6 +9,7 @@ import { COMMANDS } from "../../../../src/commands/table.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { atOnce } from "../../../../src/core/work.js";
+import { copyReply } from "../../../../src/server/execute.js";
 import { type Protocol, RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
 import { apply, newMachine, readOf, type Words } from "../../node/partition/partition-fixture.js";
 
@@ -161,4 +162,12 @@ test("parts of more than 1 GiB together are refused", () => {
   const nextPart = () => new LongList((count += 1) > 9 ? 0 : 1, 512 * 1024 * 1024, () => null);
   assert.throws(() => atOnce(inParts(nextPart)), { code: "VALUE_TOO_LARGE" });
   assert.equal(count, 3);
+});
+
+test("whoever keeps a value copies a stored one, but no collection that steps have put together", () => {
+  const isCopied = (key: string): boolean => {
+    const [, , , value] = atOnce(stepsOf(`KV.GET ${key}`)) as Reply[];
+    return copyReply(value, false) !== value;
+  };
+  assert.deepEqual(["text", "hash"].map(isCopied), [true, false]);
 });
