@@ -427,8 +427,10 @@ export class PartitionReader implements BatchPlaces {
       if (sending !== "sent" && batch.open > 0) this.#askLater(batch, sending);
       return;
     }
-    // What is read here from now on may show more than an answer that is on its way.
-    batch.forwarded = undefined;
+    if (this.hasForwarded) {
+      this.#recallWith(batch);
+      return;
+    }
     if (batch.guarantee === "stale") {
       if (this.#isCaughtUp) this.#run(batch, replica);
       return;
@@ -438,6 +440,13 @@ export class PartitionReader implements BatchPlaces {
       if (confirmed) this.#runUpTo(batch, replica);
       else this.#askLater(batch, "unreachable");
     });
+  }
+
+  /** An answer that is on its way may show more, or less, than what is read here from now on: all are asked here, in order. */
+  #recallWith(batch: ReadBatch): void {
+    const batches = this.#asked.filter((each) => each === batch || each.forwarded !== undefined);
+    for (const each of batches) each.forwarded = undefined;
+    for (const each of batches) if (each.open > 0) this.#ask(each);
   }
 
   /**

@@ -564,3 +564,17 @@ test("a read that a write of its connection has passed while there was no replic
   await confirmReads(replica, 1);
   assert.deepEqual([codeOf(passed), others], ["NO_QUORUM", ["later"]]);
 });
+
+test("another node's late answer is not taken once a later read is asked of the replica that has come", async () => {
+  const host = new ScriptedHost();
+  const context: RequestContext = { keyspace: keyspaceId(0), readLevel: "default", writeLevel: "default" };
+  const first = host.get("a", "linearizable", context);
+  host.reader.flush();
+  const replica = await followerWith(["SET", "a", "1"]);
+  host.local = replica.group;
+  const second = host.get("a", "linearizable", context);
+  host.reader.flush();
+  host.reader.onRemoteResult(1, [bytesReply("2")]);
+  await confirmReads(replica, 1);
+  assert.deepEqual([first, second], [["1"], ["1"]]);
+});
