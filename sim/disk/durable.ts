@@ -16,6 +16,7 @@ import {
   type GroupStore,
   HEAD_BYTES,
   type RangeOptions,
+  type Splice,
   type StorageEngine,
   type StoredValue,
   type TableName,
@@ -24,6 +25,7 @@ import { Exclusive } from "../../src/storage/exclusive.js";
 import { sizeOfGroups } from "../../src/storage/group-sizes.js";
 import type { LogAppend, RecoveredGroup, WriteAheadLog } from "../../src/storage/log/types.js";
 import { ChunkReader, ChunkWriter } from "../../src/storage/snapshot-chunk.js";
+import { type SplicedTable, spliceByCopy } from "../../src/storage/splice.js";
 import type { SimProcess, World } from "../world/world.js";
 
 export type Tables = Record<TableName, Map<Key, Bytes>>;
@@ -389,6 +391,16 @@ export class SimStore implements GroupStore {
   reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue {
     assert(!this.has(table, key), "a brief key is new");
     return this.reserve(table, key, sizeBytes);
+  }
+
+  splice(table: TableName, key: Key, change: Splice): StoredValue {
+    const spliced: SplicedTable = {
+      get: (one) => this.get(table, one),
+      reserve: (one, sizeBytes) => this.reserve(table, one, sizeBytes),
+      reserveBrief: (one, sizeBytes) => this.reserveBrief(table, one, sizeBytes),
+      delete: (one) => this.delete(table, one),
+    };
+    return spliceByCopy(spliced, key, change);
   }
 
   delete(table: TableName, key: Key): void {

@@ -91,6 +91,30 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     attack: HASHES,
   },
   {
+    name: "in-place-keeps-count",
+    mistake: "An item that is put or removed in place is not counted in the nodes above it.",
+    file: "src/collections/in-place.ts",
+    text: "countAt(bytes, at) + added)",
+    replacement: "countAt(bytes, at) + 0 * added)",
+    attack: SETS,
+  },
+  {
+    name: "in-place-under-reader",
+    mistake: "A page is changed where it lies while somebody reads its collection as it was.",
+    file: "src/node/partition/store-view.ts",
+    text: "this.before !== undefined || !this.pages.isUnread",
+    replacement: "this.before !== undefined",
+    attack: LISTS,
+  },
+  {
+    name: "in-place-in-expired",
+    mistake: "A collection whose time has come is changed in place, as if it were still there.",
+    file: "src/node/partition/store-view.ts",
+    text: " || this.#hasCome(readExpiry(stored))",
+    replacement: "",
+    attack: HASHES,
+  },
+  {
     name: "range-stays-in-index",
     mistake:
       "Members that are removed by their ranks go from the order, and the last of them stays in the index.",
@@ -127,8 +151,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: "stream-id-from-clock",
     mistake: "An entry's id is the time whenever that differs from the last id, also when it is earlier.",
     file: "src/commands/collections/streams/streams.ts",
-    text: "return nowMs > msOf(lastId) ?",
-    replacement: "return nowMs !== Number(msOf(lastId)) ?",
+    text: "&& nowMs > msOf(lastId))",
+    replacement: "&& nowMs !== Number(msOf(lastId)))",
     attack: STREAMS,
   },
   {

@@ -65,6 +65,10 @@ export const JOINED_BYTES_MAX = 768;
 /** Of a page that is made of many items at once: what comes between them later finds some room. */
 const APPENDED_BYTES_MAX = 896;
 
+/** Whether two neighbours of these sizes become one, when either has lost an item. */
+export const areJoined = (leftBytes: number, rightBytes: number): boolean =>
+  Math.min(leftBytes, rightBytes) <= SMALL_BYTES && leftBytes + rightBytes <= JOINED_BYTES_MAX;
+
 const roomToAppend: Allocate = (sizeBytes) => allocUnsafeBytes(Math.max(sizeBytes, APPENDED_BYTES_MAX));
 
 /** For a position in a leaf: its end, which is found without counting. */
@@ -437,9 +441,7 @@ export class EditableTree extends Tree {
   #join(node: EditNode, leftAt: number, rightAt: number): boolean {
     const leftBytes = this.#sizeOf(pageAt(node.bytes, leftAt));
     const rightBytes = this.#sizeOf(pageAt(node.bytes, rightAt));
-    if (Math.min(leftBytes, rightBytes) > SMALL_BYTES || leftBytes + rightBytes > JOINED_BYTES_MAX) {
-      return false;
-    }
+    if (!areJoined(leftBytes, rightBytes)) return false;
     const right = this.nodeOf(pageAt(node.bytes, rightAt));
     const joined = this.#own(node, leftAt);
     const cursor = new Cursor();

@@ -9,6 +9,8 @@ import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
+  behindSize,
+  behindSpan,
   isLeaf,
   isSameSpan,
   itemBytes,
@@ -70,6 +72,16 @@ export function orderKey(score: number, member: Span = NO_MEMBER): Span {
   return spanOf(key);
 }
 
+/** Of a member of a small set. */
+export function scoreInLeaf({ bytes, start, end }: NodeBytes, member: Span): number | undefined {
+  for (let at = start + LEVEL_BYTES; at < end; ) {
+    const keyStart = behindSize(bytes, at);
+    at = behindSpan(bytes, at);
+    if (isSameSpan(bytes, keyStart + SCORE_BYTES, at, member)) return readScore(bytes, keyStart);
+  }
+  return undefined;
+}
+
 export class SortedSet<T extends Tree = Tree> {
   /** Walks over it find a score at `keyStart`, and a member from `keyStart + SCORE_BYTES` to `keyEnd`. */
   readonly order: T;
@@ -95,17 +107,9 @@ export class SortedSet<T extends Tree = Tree> {
   }
 
   scoreOf(member: Span): number | undefined {
-    if (this.members !== undefined) {
-      const { isFound, value } = this.members.seek(member);
-      return isFound ? readScore(value.bytes, value.start) : undefined;
-    }
-    const walk = this.order.walk(0);
-    while (walk.advance()) {
-      if (isSameSpan(walk.bytes, walk.keyStart + SCORE_BYTES, walk.keyEnd, member)) {
-        return readScore(walk.bytes, walk.keyStart);
-      }
-    }
-    return undefined;
+    if (this.members === undefined) return scoreInLeaf(this.order.root, member);
+    const { isFound, value } = this.members.seek(member);
+    return isFound ? readScore(value.bytes, value.start) : undefined;
   }
 
   /** How many come before a member that is there with that score. */

@@ -54,6 +54,8 @@ export interface Spot {
   readonly isAtLeafStart: boolean;
   /** Of the value, when the key is there. */
   readonly value: Span;
+  /** Where the item begins in the bytes of its leaf, or would. */
+  readonly at: number;
 }
 
 const NO_SPAN: Span = { bytes: EMPTY_BYTES, start: 0, end: 0 };
@@ -200,19 +202,20 @@ function orderOfCursor(cursor: number): Span {
   return spanOf(hash);
 }
 
-/** `keyEnd`: of the item that was found. */
-function foundAt(position: number, bytes: Bytes, keyEnd: number, { hasValues }: Shape): Spot {
+function foundAt(position: number, bytes: Bytes, at: number, { hasValues }: Shape): Spot {
+  const keyEnd = behindSpan(bytes, at);
   const value = hasValues
     ? { bytes, start: behindSize(bytes, keyEnd), end: behindSpan(bytes, keyEnd) }
     : NO_SPAN;
-  return { isFound: true, position, isAtLeafStart: false, value };
+  return { isFound: true, position, isAtLeafStart: false, value, at };
 }
 
-const missingAt = (position: number, isAtLeafStart: boolean): Spot => ({
+const missingAt = (position: number, at: number, isAtLeafStart: boolean): Spot => ({
   isFound: false,
   position,
   isAtLeafStart,
   value: NO_SPAN,
+  at,
 });
 
 /** `before`: how many items come before the leaf. */
@@ -234,14 +237,14 @@ function seekInOrder({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, 
     }
     const keyEnd = behindSpan(bytes, item);
     const order = compareSpans(bytes, behindSize(bytes, item), keyEnd, key.bytes, key.start, key.end);
-    if (order === 0) return foundAt(position + passed, bytes, keyEnd, shape);
+    if (order === 0) return foundAt(position + passed, bytes, item, shape);
     if (order < 0) {
       at = next;
       position += passed + 1;
     } else if (passed > 0) stride = 1;
-    else return missingAt(position, position === before);
+    else return missingAt(position, at, position === before);
   }
-  return missingAt(position, false);
+  return missingAt(position, end, false);
 }
 
 /** In a leaf whose items are in no order. A new one belongs behind them. */
@@ -253,11 +256,11 @@ function seekAmong({ bytes, start, end }: NodeBytes, shape: Shape, key: Span, be
   for (let at = start + LEVEL_BYTES; at < end; position += 1) {
     const keyEnd = behindSpan(bytes, at);
     if (bytes[keyEnd - 1] === lastByte && isSameSpan(bytes, behindSize(bytes, at), keyEnd, key)) {
-      return foundAt(position, bytes, keyEnd, shape);
+      return foundAt(position, bytes, at, shape);
     }
     at = hasValues ? behindSpan(bytes, keyEnd) : keyEnd;
   }
-  return missingAt(position, false);
+  return missingAt(position, end, false);
 }
 
 /** The items of a tree, one after another. */

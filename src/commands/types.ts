@@ -3,6 +3,7 @@
  * RESP, HTTP, shell and library all come from the table (as in Valkey's `commands/*.json`).
  */
 import type { Pages } from "../collections/editable-tree.js";
+import type { OpenCollection } from "../collections/in-place.js";
 import type { NodeBytes } from "../collections/node.js";
 import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
@@ -60,6 +61,11 @@ export interface KeyValueView {
   increment?(key: Key, by: Int64): void;
   /** Absent where there are no collections: in eventual keyspaces, which refuse them. */
   readonly collections?: Collections;
+  /**
+   * The key's collection, to be changed where it is stored. Undefined when the key has none of that type, or somebody reads it as
+   * it was. Absent where writes are held back or recorded.
+   */
+  openInPlace?(key: Key, type: CollectionType): OpenCollection | undefined;
   /** For what a script asks for; absent where none can be run. */
   readonly scripts?: Scripts | undefined;
   /** What these may take at once, where that is not as usual. */

@@ -21,6 +21,15 @@ export interface StoredValue {
   readonly end: number;
 }
 
+/** Room for `sizeBytes` in the place of a value's bytes `[from, to)`. */
+export interface Splice {
+  readonly from: number;
+  readonly to: number;
+  readonly sizeBytes: number;
+  /** The value's key from now on: the same, or one as for `reserveBrief`. */
+  readonly newKey: Key;
+}
+
 export const HEAD_BYTES = 16;
 
 /** What is fetched for the first key must still be at hand when the last is fetched. */
@@ -135,6 +144,11 @@ export interface GroupStore {
   reserve(table: TableName, key: Key, sizeBytes: number): StoredValue;
   /** As `reserve`, of a key that the table does not have, and that is likely to be deleted soon: that may cost less. */
   reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue;
+  /**
+   * Changes a value that the table has, where it lies if the engine can. The caller lays the new part out in the result, and may
+   * write anywhere else in it, as with `reserve`. What `get` has returned stays as it was.
+   */
+  splice(table: TableName, key: Key, change: Splice): StoredValue;
   /** Returns nothing: deleting a missing key is allowed. */
   delete(table: TableName, key: Key): void;
   /** As `delete`, of a key that the table has: no count will look it up. For a missing one, `count` and `isEmpty` go wrong. */

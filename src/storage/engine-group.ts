@@ -9,6 +9,7 @@ import type {
   GroupStore,
   RangeOptions,
   SnapshotOptions,
+  Splice,
   StoredValue,
   TableName,
 } from "../ports/storage-engine.js";
@@ -23,6 +24,7 @@ export interface EngineTable {
   prefetch(bytes: Bytes, spans: readonly number[], from: number, to: number): void;
   reserve(key: Key, sizeBytes: number): StoredValue;
   reserveBrief(key: Key, sizeBytes: number): StoredValue;
+  splice(key: Key, change: Splice): StoredValue;
   delete(key: Key): void;
   deleteExisting(key: Key): void;
   clear(): void;
@@ -98,6 +100,11 @@ export class EngineGroup<T extends EngineTable> implements GroupStore {
   reserveBrief(table: TableName, key: Key, sizeBytes: number): StoredValue {
     assert(!this.#closed, "no write to a closed group");
     return this.tables[tableNumber(table)].reserveBrief(key, sizeBytes);
+  }
+
+  splice(table: TableName, key: Key, change: Splice): StoredValue {
+    assert(!this.#closed, "no write to a closed group");
+    return this.tables[tableNumber(table)].splice(key, change);
   }
 
   delete(table: TableName, key: Key): void {

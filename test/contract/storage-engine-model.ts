@@ -32,6 +32,15 @@ import {
 
 type Call =
   | { do: "put"; group: number; table: TableName; key: Key; value: string; isBrief?: boolean }
+  | {
+      do: "splice";
+      group: number;
+      table: TableName;
+      which: number;
+      cuts: number[];
+      value: string;
+      newKey?: Key;
+    }
   | { do: "delete"; group: number; table: TableName; key: Key }
   | { do: "prefetch"; group: number; table: TableName; keys: Key[] }
   | { do: "read"; group: number; table: TableName; key: Key }
@@ -80,6 +89,20 @@ const calls: fc.Arbitrary<Call> = fc.oneof(
       value: values,
       isBrief: fc.boolean(),
     }),
+  },
+  {
+    weight: 20,
+    arbitrary: fc.record(
+      {
+        do: fc.constant("splice"),
+        ...inTable,
+        which: fc.nat(),
+        cuts: fc.array(fc.nat(), { minLength: 2, maxLength: 2 }),
+        value: values,
+        newKey: keys,
+      },
+      { requiredKeys: ["do", "group", "table", "which", "cuts", "value"] },
+    ),
   },
   { weight: 10, arbitrary: fc.record({ do: fc.constantFrom("delete", "read"), ...inTable, key: keys }) },
   {
@@ -144,6 +167,9 @@ class Subject {
       case "delete":
       case "clear":
         this.#write(call);
+        break;
+      case "splice":
+        this.#splice(call);
         break;
       case "read":
       case "count":
@@ -215,6 +241,27 @@ class Subject {
       store.clear(call.table);
       entries.clear();
     }
+  }
+
+  #splice({ group, table, which, cuts, value, newKey }: Call & { do: "splice" }): void {
+    const { entries } = this.#models[group].tables[table];
+    if (entries.size === 0) return;
+    this.#writes += 1;
+    const store = this.#stores[group];
+    const [key, old] = [...entries][which % entries.size];
+    const [from, to] = cuts.map((cut) => cut % (old.length + 1)).sort((a, b) => a - b);
+    const change = {
+      from,
+      to,
+      sizeBytes: value.length,
+      newKey: newKey === undefined || entries.has(newKey) ? key : newKey,
+    };
+    const read = store.get(table, key);
+    const { bytes, start } = store.splice(table, key, change);
+    bytes.latin1Write(value, start + from);
+    assert.equal(valueText(read), old);
+    entries.delete(key);
+    entries.set(change.newKey, old.slice(0, from) + value + old.slice(to));
   }
 
   #read(call: Call & { do: "read" | "count" | "range" }): void {

@@ -1,10 +1,12 @@
 /** Hashes. Source: Redis 7.0, `t_hash.c`. */
 
+import { tryPut } from "../../collections/in-place.js";
+import { hasItem, valueAt } from "../../collections/item-path.js";
 import { type Span, spanOf } from "../../collections/node.js";
 import type { Tree } from "../../collections/tree.js";
 import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { addInt64, parseInt64 } from "../../core/int64.js";
+import { addInt64, type Int64, parseInt64 } from "../../core/int64.js";
 import { notAFloat, wrongArity } from "../errors.js";
 import {
   addLongDoubles,
@@ -20,6 +22,7 @@ import { type CollectionFields, collectionCommand, randomCommand } from "./comma
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, readingRow } from "./item-replies.js";
+import { hasWords, type InPlaceForm, inPlaceOr, pathToName, removingName, withInPlace } from "./one-item.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
@@ -46,8 +49,23 @@ const checkPairs =
     if (args.count % 2 !== 0) throw wrongArity(name);
   };
 
-/** `replyOf`: is told how many fields are new. */
-const setPairs = (replyOf: (added: number) => Reply) =>
+/** Is told how many fields are new. */
+type SetReplyOf = (added: number) => Reply;
+
+const setPairs = (replyOf: SetReplyOf) => withInPlace(setPairInPlace(replyOf), setEachPair(replyOf));
+
+const setPairInPlace = (replyOf: SetReplyOf): InPlaceForm => ({
+  type: "hash",
+  hasOneItem: hasWords(4),
+  run(hash, args) {
+    const path = pathToName(hash, "hash", args);
+    return tryPut(hash, path, spanArg(args, 2), spanArg(args, 3))
+      ? replyOf(hasItem(path) ? 0 : 1)
+      : undefined;
+  },
+});
+
+const setEachPair = (replyOf: SetReplyOf) =>
   itemByItem(2, (view, args) => {
     const edit = new TreeEdit(view, args.key(1), "hash");
     let added = 0;
@@ -88,21 +106,33 @@ function changeValue(view: KeyValueView, args: Args, change: (old: Span | undefi
   return value;
 }
 
+function sumOf(old: Span | undefined, by: Int64): Int64 {
+  const before = old === undefined ? 0 : parseInt64(old.bytes, old.start, old.end);
+  if (before === undefined) throw new MinikeyError("NOT_AN_INTEGER", "hash value is not an integer");
+  const sum = addInt64(before, by);
+  if (sum === undefined) throw new MinikeyError("OUT_OF_RANGE", "increment or decrement would overflow");
+  return sum;
+}
+
 function increment(view: KeyValueView, args: Args): Reply {
   const by = integerArg(args, 3);
-  let sum: Reply = 0;
+  let sum: Int64 = 0;
   changeValue(view, args, (old) => {
-    const before = old === undefined ? 0 : parseInt64(old.bytes, old.start, old.end);
-    if (before === undefined) throw new MinikeyError("NOT_AN_INTEGER", "hash value is not an integer");
-    const after = addInt64(before, by);
-    if (after === undefined) {
-      throw new MinikeyError("OUT_OF_RANGE", "increment or decrement would overflow");
-    }
-    sum = after;
-    return String(after);
+    sum = sumOf(old, by);
+    return String(sum);
   });
   return sum;
 }
+
+const INCREMENT_IN_PLACE: InPlaceForm = {
+  type: "hash",
+  hasOneItem: hasWords(4),
+  run(hash, args) {
+    const path = pathToName(hash, "hash", args);
+    const sum = sumOf(hasItem(path) ? valueAt(path) : undefined, integerArg(args, 3));
+    return tryPut(hash, path, spanArg(args, 2), spanOf(latin1ToBytes(String(sum)))) ? sum : undefined;
+  },
+};
 
 function floatArg(args: Args): LongDouble {
   const by = parseLongDouble(args.bytes, args.start(3), args.end(3));
@@ -179,7 +209,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Delete one or more hash fields",
-    ...REMOVE,
+    ...withInPlace(removingName("hash"), REMOVE),
   }),
   hash({
     name: "HINCRBY",
@@ -191,7 +221,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     check: (args) => {
       integerArg(args, 3);
     },
-    run: increment,
+    run: inPlaceOr(INCREMENT_IN_PLACE, increment),
   }),
   hash({
     name: "HINCRBYFLOAT",

@@ -2,7 +2,7 @@
 import { listOf } from "../../core/lists.js";
 import { countUpTo } from "../../core/work.js";
 import type { Reply } from "../reply.js";
-import type { Args, CommandSpec, KeyValueView, LastingView } from "../types.js";
+import type { Args, CommandSpec, KeyValueView, LastingView, Run } from "../types.js";
 
 /** One such command under way. */
 export interface ItemEdit {
@@ -24,7 +24,7 @@ const ITEMS_A_STEP = 64;
 export const itemByItem = (
   width: 1 | 2,
   begin: (view: LastingView, args: Args) => ItemEdit,
-): Pick<CommandSpec, "run" | "steps" | "items"> => ({
+): Pick<CommandSpec, "steps" | "items"> & { readonly run: Run } => ({
   items: { width, firstIn: (view, args) => begin(view, args).first },
   run(view, args) {
     const { first, take, finish } = begin(view, args);

@@ -1,7 +1,12 @@
 /** Taking elements off the ends of lists: many or large ones are gathered in steps (docs/adr/0041). Source: Redis 7.0, `t_list.c`. */
+
+import { PAGE_BYTES_MAX } from "../../collections/editable-tree.js";
+import { type OpenCollection, tryRemove } from "../../collections/in-place.js";
+import { type ItemPath, outermostItem, pathToEnd, valueAt } from "../../collections/item-path.js";
+import { SHAPES } from "../../collections/record.js";
 import type { Tree, Walk } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
-import type { Key } from "../../core/bytes.js";
+import { type Key, pooledCopy } from "../../core/bytes.js";
 import { syntaxError, wrongArity } from "../errors.js";
 import { NO_LIST, type Reply, Slice } from "../reply.js";
 import { valueBytesOf } from "../reply-encoding.js";
@@ -11,6 +16,7 @@ import type { Args, CommandSpec, KeyValueView, Run, WeighedView } from "../types
 import { countArg, isOption, keyCountArg } from "./count-args.js";
 import { type ItemRow, rowInSteps, rowReply } from "./item-replies.js";
 import { isPartFull } from "./list-parts.js";
+import { hasWords, inPlaceOr } from "./one-item.js";
 import { readTree, TreeEdit } from "./open.js";
 import { checkItemCount, checkReplyBytes, REPLY_BYTES_MAX } from "./reply-size.js";
 
@@ -68,6 +74,19 @@ export function popOne(list: TreeEdit, end: End): Slice {
   const taken = outermost(list.before, end, list.tree.size);
   removeAtEnd(list, end, 1);
   return taken;
+}
+
+export const pathToListEnd = (list: OpenCollection, end: End): ItemPath =>
+  pathToEnd(list.record, SHAPES.list, end === "LEFT" ? "first" : "last", list);
+
+/** Undefined when nothing is done. */
+function popInPlace(list: OpenCollection, end: End): Slice | undefined {
+  const path = outermostItem(pathToListEnd(list, end));
+  const { bytes, start, end: behind } = valueAt(path);
+  // It is not copied for nothing: one that is larger has a page of its own.
+  if (behind - start > PAGE_BYTES_MAX) return undefined;
+  const element = pooledCopy(bytes, start, behind);
+  return tryRemove(list, path) ? new Slice(element, 0, element.length) : undefined;
 }
 
 /** Takes up to `count` elements away, as a reply, which may be a long one. */
@@ -190,7 +209,7 @@ const ONLY_KEY: Keys = [1, 1];
 /** `LPOP key [count]` */
 export const pop = (end: End): ReturnType<typeof withSteps> =>
   withSteps(
-    runPop(end),
+    inPlaceOr({ type: "list", hasOneItem: hasWords(2), run: (list) => popInPlace(list, end) }, runPop(end)),
     (args) => ({ keys: ONLY_KEY, end, count: args.count === 3 ? countArg(args, 2) : 1 }),
     (_key, taken) => taken,
   );

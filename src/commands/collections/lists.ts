@@ -1,7 +1,10 @@
 /** Lists. Source: Redis 7.0, `t_list.c`. */
 
-import { isSameSpan, type Span } from "../../collections/node.js";
+import { tryPut } from "../../collections/in-place.js";
+import { countOf, isSameSpan, type Span, spanOf } from "../../collections/node.js";
+import { SHAPES } from "../../collections/record.js";
 import type { Tree, Walk } from "../../collections/tree.js";
+import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { noSuchKey, syntaxError } from "../errors.js";
@@ -14,9 +17,22 @@ import { countArg, countedKeys, isOption } from "./count-args.js";
 import { itemByItem } from "./item-by-item.js";
 import { readingRow } from "./item-replies.js";
 import { isPartFull } from "./list-parts.js";
-import { checkPop, type End, elementOf, endArg, multiPop, parseMultiPop, pop, popOne } from "./list-pops.js";
+import {
+  checkPop,
+  type End,
+  elementOf,
+  endArg,
+  multiPop,
+  parseMultiPop,
+  pathToListEnd,
+  pop,
+  popOne,
+} from "./list-pops.js";
+import { hasWords, type InPlaceForm, withInPlace } from "./one-item.js";
 import { readTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
+
+const NO_KEY = spanOf(EMPTY_BYTES);
 
 const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
 
@@ -28,7 +44,18 @@ const pushAt = ({ tree }: TreeEdit, end: End, value: Span): void =>
   tree.insertAt(end === "LEFT" ? 0 : tree.size, { value });
 
 /** `RPUSH key element [element …]`; returns how many elements there are then. */
-const push = (end: End, onlyIfThere: boolean) =>
+const push = (end: End, onlyIfThere: boolean) => withInPlace(pushInPlace(end), pushEach(end, onlyIfThere));
+
+const pushInPlace = (end: End): InPlaceForm => ({
+  type: "list",
+  hasOneItem: hasWords(3),
+  run(list, args) {
+    const size = countOf(list.record, SHAPES.list);
+    return tryPut(list, pathToListEnd(list, end), NO_KEY, spanArg(args, 2)) ? size + 1 : undefined;
+  },
+});
+
+const pushEach = (end: End, onlyIfThere: boolean) =>
   itemByItem(1, (view, args) => {
     const list = new TreeEdit(view, args.key(1), "list");
     const isLeftOut = onlyIfThere && list.before === undefined;

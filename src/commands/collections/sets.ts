@@ -1,6 +1,8 @@
 /** Sets. Source: Redis 7.0, `t_set.c`. */
 
 import { bySize, countShared, difference, intersection, Source, union } from "../../collections/algebra.js";
+import { tryPut } from "../../collections/in-place.js";
+import { hasItem } from "../../collections/item-path.js";
 import type { Members } from "../../collections/members.js";
 import { type Span, spanOf } from "../../collections/node.js";
 import type { Tree } from "../../collections/tree.js";
@@ -18,6 +20,7 @@ import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, readingRow, stringsReply } from "./item-replies.js";
+import { hasWords, type InPlaceForm, pathToName, removingName, withInPlace } from "./one-item.js";
 import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
 import { choosePositions, itemsAt } from "./random-items.js";
@@ -39,6 +42,16 @@ const ADD = itemByItem(1, (view, args) => {
     return !edit.tree.seek(member).isFound && edit.tree.put(member, NO_VALUE);
   });
 });
+
+const ADD_IN_PLACE: InPlaceForm = {
+  type: "set",
+  hasOneItem: hasWords(3),
+  run(set, args) {
+    const path = pathToName(set, "set", args);
+    if (hasItem(path)) return 0;
+    return tryPut(set, path, spanArg(args, 2), NO_VALUE) ? 1 : undefined;
+  },
+};
 
 const REMOVE = itemByItem(1, (view, args) => {
   const edit = new TreeEdit(view, args.key(1), "set");
@@ -178,7 +191,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write denyoom fast",
     keyAccess: "RW insert",
     summary: "Add one or more members to a set",
-    ...ADD,
+    ...withInPlace(ADD_IN_PLACE, ADD),
   }),
   set({
     name: "SREM",
@@ -187,7 +200,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Remove one or more members from a set",
-    ...REMOVE,
+    ...withInPlace(removingName("set"), REMOVE),
   }),
   set({
     name: "SMOVE",

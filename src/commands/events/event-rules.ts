@@ -4,8 +4,8 @@
  */
 import type { Key } from "../../core/bytes.js";
 import { endArg, parseMultiPop } from "../collections/list-pops.js";
+import { parseAddOptions } from "../collections/sorted-sets/sorted-set-additions.js";
 import { parseMultiPop as parseMultiPopOfSet } from "../collections/sorted-sets/sorted-set-removal.js";
-import { parseAddOptions } from "../collections/sorted-sets/sorted-sets.js";
 import { numberArg } from "../spec.js";
 import { parseSetOptions } from "../strings.js";
 import type { Args, KeyValueView } from "../types.js";

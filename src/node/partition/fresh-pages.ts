@@ -27,6 +27,10 @@ export class FreshPages {
     this.#store = store;
   }
 
+  get isHolding(): boolean {
+    return this.#isHolding;
+  }
+
   /** `isFollowed`: by one on the same key. */
   beginCommand(isFollowed: boolean): void {
     this.#isInCommand = true;
@@ -57,6 +61,10 @@ export class FreshPages {
     for (let i = 0; i < this.#nodes.length; i += 1) this.#moveOut(i);
     this.#memory?.giveBack();
     this.#memory = undefined;
+  }
+
+  has(page: number): boolean {
+    return this.#pages.includes(page);
   }
 
   get(page: number): NodeBytes | undefined {

@@ -39,6 +39,10 @@ export const readType = ({ bytes, start }: StoredValue): ValueType => VALUE_TYPE
 
 export const readVersion = ({ bytes, start }: StoredValue): number => readU48(bytes, start + 1);
 
+/** Into a record that is being laid out. */
+export const writeVersion = ({ bytes, start }: StoredValue, version: number): void =>
+  writeU48(bytes, start + 1, version);
+
 /** The expiry alone, 0 for none. */
 export function readExpiry(stored: StoredValue): number {
   return stored.bytes[stored.start] >= HAS_EXPIRY ? stored.bytes.readDoubleLE(stored.start + 7) : 0;
@@ -46,6 +50,8 @@ export function readExpiry(stored: StoredValue): number {
 
 /** Bytes in front of the value. */
 const headBytes = (expiresAtMs: number): number => (expiresAtMs === 0 ? 7 : 15);
+
+export const headBytesOf = (stored: StoredValue): number => headBytes(readExpiry(stored));
 
 /** Of a record with a value of `valueBytes`. */
 export function recordBytes(valueBytes: number, expiresAtMs: number): number {

@@ -167,6 +167,26 @@ export class StorePages implements Pages {
     copyInto(room.bytes, room.start, bytes, start, end);
   }
 
+  /** Whether a page may be changed where it lies: nobody reads collections as they were. */
+  get isUnread(): boolean {
+    return this.#readers === 0 && this.#copies.size === 0;
+  }
+
+  /** As `OpenCollection.splicePage`, while `isUnread`. It counts as `drop` and `write` of the page do, once a command. */
+  splice(page: number, newNumber: number, from: number, to: number, sizeBytes: number): NodeBytes {
+    if (this.fresh.has(page)) this.fresh.release();
+    const key = keyOf(PAGE, page);
+    const newKey = newNumber === page ? key : keyOf(PAGE, newNumber);
+    const node = this.#store.splice("meta", key, { from, to, sizeBytes, newKey });
+    if (newNumber === page) this.writtenBytes += sizeBytes - (to - from);
+    else {
+      this.#inner.forget(page);
+      this.writtenBytes += node.end - node.start;
+      this.writtenAtOnce += 1;
+    }
+    return node;
+  }
+
   drop(page: number): void {
     if (this.#readers === 0 && this.fresh.remove(page)) return;
     this.#inner.forget(page);

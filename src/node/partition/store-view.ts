@@ -9,6 +9,7 @@
  * So is the revision that a replica opens with, of everything before.
  */
 import { applyEdits } from "../../collections/edits.js";
+import type { OpenCollection } from "../../collections/in-place.js";
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
@@ -32,6 +33,7 @@ import {
   writeRecord,
 } from "./record.js";
 import { StorePages } from "./store-pages.js";
+import { type CollectionHost, StoredCollection } from "./stored-collection.js";
 
 /** A value as it is in another partition. Of a collection, the whole, or a part as a leaf. */
 export interface CopiedValue extends NodeBytes {
@@ -77,6 +79,7 @@ export class StoreView implements KeyValueView {
   readonly collections: Collections;
   readonly #store: GroupStore;
   readonly #liveKeys: LiveKeys;
+  readonly #collectionHost: CollectionHost;
   /** By set of keys, the revision of the latest delete. */
   readonly #deletedAt = new Float64Array(DELETE_SETS);
   /** The largest of these. */
@@ -92,6 +95,8 @@ export class StoreView implements KeyValueView {
       put: (key, type, record, expiresAtMs) => this.#putRecord(key, type, record, expiresAtMs),
       rename: (from, to) => this.#rename(from, to),
     };
+    const onWritten = (key: Key, sizeBytes: number) => this.#onWrittenInPlace(key, sizeBytes);
+    this.#collectionHost = { store, pages: this.pages, onWritten };
   }
 
   /** Writes so far: the version given last. */
@@ -181,6 +186,18 @@ export class StoreView implements KeyValueView {
     return this.#put(key, type, record.bytes, record.start, record.end, expiresAtMs);
   }
 
+  openInPlace(key: Key, type: CollectionType): OpenCollection | undefined {
+    if (this.before !== undefined || !this.pages.isUnread) return undefined;
+    // Commands on one list that follow each other change the same few pages: to hand these on costs less.
+    if (type === "list" && this.pages.fresh.isHolding) return undefined;
+    // Now: it writes, and would do so for the first new page.
+    this.pages.removeAhead();
+    const stored = this.#store.peek("data", key);
+    if (stored === undefined || readType(stored) !== type || this.#hasCome(readExpiry(stored)))
+      return undefined;
+    return new StoredCollection(this.#collectionHost, key, stored, this.#revision + 1);
+  }
+
   /** Changes a large collection that is as it was when the patch was made, whether or not its time has come since. */
   patch(key: Key, type: CollectionType, patch: PagePatch, expiresAtMs: number): void {
     const { bytes, start, end } = writePatch(patch, this.pages);
@@ -192,9 +209,19 @@ export class StoreView implements KeyValueView {
   #put(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {
     this.#revision += 1;
     this.#write(key, type, bytes, start, end, clampExpiry(expiresAtMs), this.#revision);
+    this.#noteChange(key);
+    return this.#revision;
+  }
+
+  #onWrittenInPlace(key: Key, sizeBytes: number): void {
+    this.#revision += 1;
+    this.writtenBytes += sizeBytes;
+    this.#noteChange(key);
+  }
+
+  #noteChange(key: Key): void {
     this.changes?.noteChange(key, this.#revision);
     this.awaited?.noteWrite(key);
-    return this.#revision;
   }
 
   #putRecord(key: Key, type: CollectionType, record: NodeBytes, expiresAtMs: number): void {
@@ -331,8 +358,7 @@ export class StoreView implements KeyValueView {
     this.#revision += 1;
     this.#deletedAt[deleteSetOf(key)] = this.#revision;
     this.#deletedLast = this.#revision;
-    this.changes?.noteChange(key, this.#revision);
-    this.awaited?.noteWrite(key);
+    this.#noteChange(key);
   }
 
   /** Up to `countMax` keys whose time has come by `timeMs`, the first due first. */

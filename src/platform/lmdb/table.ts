@@ -17,7 +17,7 @@ import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 import { type WantedKey } from "../../ports/preloader.js";
-import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
+import type { RangeOptions, Splice, StoredValue } from "../../ports/storage-engine.js";
 import {
   BELOW_ABSENT,
   BELOW_PRESENT,
@@ -29,6 +29,7 @@ import {
 } from "../../storage/overlay/overlay.js";
 import { type RangeBounds, rangeBounds } from "../../storage/range-bounds.js";
 import type { TableOutline } from "../../storage/size-estimates.js";
+import { spliceByCopy } from "../../storage/splice.js";
 import { KEY_BYTES_MAX } from "../../storage/tables.js";
 import type { HeldRead } from "./binding.js";
 import { KeyGaps } from "./key-gaps.js";
@@ -184,6 +185,15 @@ export class LmdbTable {
 
   reserveBrief(key: Key, sizeBytes: number): StoredValue {
     return this.#replace(key, sizeBytes) ?? this.#active.addBrief(key, sizeBytes);
+  }
+
+  /** A value that is changed where it lies is small, and has no head. */
+  splice(key: Key, change: Splice): StoredValue {
+    const spliced = this.#active.splice(key, change);
+    if (spliced === undefined) return spliceByCopy(this, key, change);
+    this.#writes += 1;
+    this.#gaps.onWrite(change.newKey);
+    return spliced;
   }
 
   /** Begins a write; undefined when the key has yet to be added to the active overlay. */

@@ -3,11 +3,12 @@
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
-import type { RangeOptions, StoredValue } from "../../ports/storage-engine.js";
+import type { RangeOptions, Splice, StoredValue } from "../../ports/storage-engine.js";
 import type { EngineTable } from "../engine-group.js";
 import { rangeBounds } from "../range-bounds.js";
 import type { TableOutline } from "../size-estimates.js";
 import type { EntryCursor } from "../snapshot-chunk-stream.js";
+import { spliceByCopy } from "../splice.js";
 import { Arena } from "./arena.js";
 import { Leaves } from "./leaf.js";
 import { Recycler } from "./recycler.js";
@@ -78,6 +79,11 @@ export class MemoryTable implements EngineTable {
   /** A trie uses what is deleted again anyway. */
   reserveBrief(key: Key, sizeBytes: number): StoredValue {
     return this.reserve(key, sizeBytes);
+  }
+
+  /** A leaf may belong to a checkpoint, or to a reader. */
+  splice(key: Key, change: Splice): StoredValue {
+    return spliceByCopy(this, key, change);
   }
 
   delete(key: Key): void {

@@ -28,8 +28,8 @@
  */
 
 import type { BlockCopies } from "../../core/block-copies.js";
-import { type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
-import type { StoredValue } from "../../ports/storage-engine.js";
+import { type Bytes, copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import type { Splice, StoredValue } from "../../ports/storage-engine.js";
 import type { BlockPool } from "./block-pool.js";
 import type { KeyHash } from "./key-hash.js";
 import { PrefetchedKeys } from "./prefetched-keys.js";
@@ -59,6 +59,9 @@ export type Below = typeof BELOW_ABSENT | typeof BELOW_PRESENT | typeof BELOW_UN
 const IN_PLACE_BYTES_MAX = 1152;
 /** A value that outgrew its room gets so much more, as it may go on growing. */
 const GROWTH = 1.25;
+/** The same of one that grows piece by piece, as a page does, up to what is still written in place when it is rounded up. */
+const SPLICED_GROWTH = 2;
+const SPLICED_ROOM_MAX = 1024;
 const NO_KEY: Key = "";
 const FIRST_PLACES = 16;
 /** Of the places, so many are used at most: then their number doubles. */
@@ -183,14 +186,59 @@ export class Overlay {
     if (records.renew(position, key, sizeBytes, flags & ~DELETED))
       return records.reserve(position, sizeBytes);
     const isSmall = sizeBytes * GROWTH <= IN_PLACE_BYTES_MAX;
-    const newRoom = isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes;
+    const newest = this.#supersede(key, position, isSmall ? Math.floor(sizeBytes * GROWTH) : sizeBytes);
+    return records.reserve(newest, sizeBytes);
+  }
+
+  /** Gives a key a new record with that room, and returns its position. The old one keeps its value until another is added. */
+  #supersede(key: Key, position: number, room: number): number {
+    const records = this.#records;
+    const flags = records.flags(position);
     const isUnsaved = (flags & UNSAVED) !== 0;
-    const newest = records.add(key, newRoom, isUnsaved ? UNSAVED : AGAIN);
+    const newest = records.add(key, room, isUnsaved ? UNSAVED : AGAIN);
     if (isUnsaved) this.#dropRecord(key, position);
     else records.setFlags(position, flags | OUTDATED);
     this.#places[2 * this.#placeOf(this.#hash.of(key), position) + 1] = newest + 1;
     this.#remember(key, newest);
-    return records.reserve(newest, sizeBytes);
+    return newest;
+  }
+
+  /** As `GroupStore.splice`, of a small value that is here; else undefined, and nothing is done. */
+  splice(key: Key, { from, to, sizeBytes, newKey }: Splice): StoredValue | undefined {
+    const position = this.#find(key);
+    if (position < 0) return undefined;
+    const records = this.#records;
+    const { bytes, start, end } = records.value(position);
+    const newBytes = end - start + sizeBytes - (to - from);
+    const room = records.room(position);
+    if (Math.max(newBytes, room) > IN_PLACE_BYTES_MAX) return undefined;
+    if (newKey !== key && !this.#tryRename(key, position, newKey)) return undefined;
+    if (newBytes <= room) {
+      if (newBytes !== end - start && start + to < end)
+        bytes.copyWithin(start + from + sizeBytes, start + to, end);
+      return records.reserve(position, newBytes);
+    }
+    const newRoom = Math.max(
+      newBytes,
+      roundedRoom(newKey, Math.min(SPLICED_GROWTH * newBytes, SPLICED_ROOM_MAX)),
+    );
+    const larger = records.reserve(this.#supersede(newKey, position, newRoom), newBytes);
+    copyInto(larger.bytes, larger.start, bytes, start, start + from);
+    copyInto(larger.bytes, larger.start + from + sizeBytes, bytes, start + to, end);
+    return larger;
+  }
+
+  /** Gives an unsaved record to a key that has none, as if one were deleted and the other added. */
+  #tryRename(key: Key, position: number, newKey: Key): boolean {
+    const isFree = (this.#records.flags(position) & UNSAVED) !== 0 && position >= this.#sortedEnd;
+    if (!isFree || newKey.length !== key.length) return false;
+    const place = this.#placeOf(this.#hash.of(key), position);
+    if (this.#search(newKey) >= 0) return false;
+    this.#vacate(place);
+    this.#records.setKey(position, newKey);
+    this.#occupy(this.#hash.of(newKey), position);
+    this.#remember(newKey, position);
+    return true;
   }
 
   /** Room for the value of a key that is not in the overlay yet. */

@@ -178,6 +178,11 @@ export class Records {
     return this.#bytes[block].latin1Slice(start, start + (this.#words[block][word] & KEY_SIZE_MASK));
   }
 
+  /** One of the same length as the record has. */
+  setKey(position: number, key: Key): void {
+    writeKey(this.#bytes[position >>> OFFSET_BITS], ((position & OFFSET_MASK) << 3) + HEADER_BYTES, key);
+  }
+
   hasKey(position: number, key: Key): boolean {
     const block = position >>> OFFSET_BITS;
     const word = (position & OFFSET_MASK) << 1;

@@ -1,10 +1,10 @@
 /** Sorted sets, one at a time. Source: Redis 7.2, `t_zset.c`. */
 
+import { MemberInPlace } from "../../../collections/member-in-place.js";
 import { Members } from "../../../collections/members.js";
 import type { SortedSet } from "../../../collections/sorted-set.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { notAFloat, syntaxError, wrongArity } from "../../errors.js";
-import { parseDouble } from "../../numbers/double-text.js";
+import { syntaxError, wrongArity } from "../../errors.js";
 import { DoubleReply, NO_LIST, type Reply } from "../../reply.js";
 import { isWord, numberArg, TWO_KEYS } from "../../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../../stepwise.js";
@@ -12,9 +12,11 @@ import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, Weighe
 import { storeMembers } from "../combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "../command.js";
 import { drawing } from "../draws.js";
-import { answeringEach, counting, type ItemEdit, itemByItem } from "../item-by-item.js";
+import { answeringEach, counting, itemByItem } from "../item-by-item.js";
+import { hasWords, type InPlaceForm, withInPlace } from "../one-item.js";
 import { forManySearches, readSortedSet, SortedSetEdit, spanArg } from "../open.js";
 import { checkScanCursor, scanSortedSet } from "../scan-items.js";
+import { ADD, INCREMENT_BY, scoreReply } from "./sorted-set-additions.js";
 import {
   countIn,
   limited,
@@ -30,110 +32,6 @@ import { popCommand, removal } from "./sorted-set-removal.js";
 
 const read = (view: WeighedView, args: Args) => readSortedSet(view, args.key(1));
 
-const scoreReply = (score: number | undefined): Reply =>
-  score === undefined ? null : new DoubleReply(score);
-
-// --- ZADD, ZINCRBY ---
-
-interface AddOptions {
-  readonly onlyNew: boolean;
-  readonly onlyOld: boolean;
-  readonly onlyGreater: boolean;
-  readonly onlyLess: boolean;
-  readonly countsChanges: boolean;
-  readonly increments: boolean;
-  /** The argument with the first score. */
-  readonly first: number;
-}
-
-const ADD_WORDS = ["NX", "XX", "GT", "LT", "CH", "INCR"] as const;
-
-const NO_OPTIONS: AddOptions = {
-  onlyNew: false,
-  onlyOld: false,
-  onlyGreater: false,
-  onlyLess: false,
-  countsChanges: false,
-  increments: false,
-  first: 2,
-};
-const INCREMENT: AddOptions = { ...NO_OPTIONS, increments: true };
-
-export function parseAddOptions(args: Args): AddOptions {
-  const isPlain = args.count > 2 && args.count % 2 === 0 && !ADD_WORDS.some((word) => isWord(args, 2, word));
-  return isPlain ? NO_OPTIONS : parseGivenOptions(args);
-}
-
-function parseGivenOptions(args: Args): AddOptions {
-  const given = new Set<(typeof ADD_WORDS)[number]>();
-  let first = 2;
-  for (; first < args.count; first += 1) {
-    const word = ADD_WORDS.find((one) => isWord(args, first, one));
-    if (word === undefined) break;
-    given.add(word);
-  }
-  const pairs = args.count - first;
-  if (pairs === 0 || pairs % 2 !== 0) throw syntaxError();
-  const has = (word: (typeof ADD_WORDS)[number]) => given.has(word);
-  if (has("NX") && has("XX")) {
-    throw new MinikeyError("SYNTAX", "XX and NX options at the same time are not compatible");
-  }
-  if ((has("GT") && has("NX")) || (has("LT") && has("NX")) || (has("GT") && has("LT"))) {
-    throw new MinikeyError("SYNTAX", "GT, LT, and/or NX options at the same time are not compatible");
-  }
-  if (has("INCR") && pairs > 2) {
-    throw new MinikeyError("SYNTAX", "INCR option supports a single increment-element pair");
-  }
-  return {
-    onlyNew: has("NX"),
-    onlyOld: has("XX"),
-    onlyGreater: has("GT"),
-    onlyLess: has("LT"),
-    countsChanges: has("CH"),
-    increments: has("INCR"),
-    first,
-  };
-}
-
-function scoreArg(args: Args, i: number): number {
-  const score = parseDouble(args.bytes, args.start(i), args.end(i));
-  if (score === undefined) throw notAFloat();
-  return score;
-}
-
-function checkAdd(args: Args): void {
-  for (let i = parseAddOptions(args).first; i < args.count; i += 2) scoreArg(args, i);
-}
-
-function add(view: LastingView, args: Args, options: AddOptions): ItemEdit {
-  const { onlyNew, onlyOld, onlyGreater, onlyLess, countsChanges, increments, first } = options;
-  const edit = new SortedSetEdit(view, args.key(1));
-  let added = 0;
-  let updated = 0;
-  let result: number | undefined;
-  const take = (i: number): void => {
-    const member = spanArg(args, i + 1);
-    const old = edit.set.scoreOf(member);
-    if (old === undefined ? onlyOld : onlyNew) return;
-    const score = scoreArg(args, i) + (increments ? (old ?? 0) : 0);
-    if (Number.isNaN(score)) {
-      throw new MinikeyError("OUT_OF_RANGE", "resulting score is not a number (NaN)");
-    }
-    if (old !== undefined && ((onlyGreater && score <= old) || (onlyLess && score >= old))) return;
-    result = score;
-    if (old === score) return;
-    edit.set.put(member, score, old);
-    if (old === undefined) added += 1;
-    else updated += 1;
-  };
-  const finish = (target: KeyValueView): Reply => {
-    if (added + updated > 0) edit.save(target);
-    if (increments) return result === undefined ? null : new DoubleReply(result);
-    return countsChanges ? added + updated : added;
-  };
-  return { first, take, finish };
-}
-
 // --- Removing ---
 
 const REMOVE = itemByItem(1, (view, args) => {
@@ -145,6 +43,17 @@ const REMOVE = itemByItem(1, (view, args) => {
     return score !== undefined;
   });
 });
+
+const REMOVE_IN_PLACE: InPlaceForm = {
+  type: "zset",
+  hasOneItem: hasWords(3),
+  run(set, args) {
+    const member = MemberInPlace.find(set, spanArg(args, 2));
+    if (member === undefined) return undefined;
+    if (member.score === undefined) return 0;
+    return member.tryRemove() ? 1 : undefined;
+  },
+};
 
 // --- Reading ---
 
@@ -294,8 +203,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write denyoom fast",
     keyAccess: "RW update",
     summary: "Add one or more members to a sorted set, or update its score if it already exists",
-    check: checkAdd,
-    ...itemByItem(2, (view, args) => add(view, args, parseAddOptions(args))),
+    ...ADD,
   }),
   sortedSet({
     name: "ZINCRBY",
@@ -304,10 +212,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write denyoom fast",
     keyAccess: "RW access update",
     summary: "Increment the score of a member in a sorted set",
-    check: (args) => {
-      scoreArg(args, 2);
-    },
-    ...itemByItem(2, (view, args) => add(view, args, INCREMENT)),
+    ...INCREMENT_BY,
   }),
   sortedSet({
     name: "ZREM",
@@ -316,7 +221,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     flags: "write fast",
     keyAccess: "RW delete",
     summary: "Remove one or more members from a sorted set",
-    ...REMOVE,
+    ...withInPlace(REMOVE_IN_PLACE, REMOVE),
   }),
   sortedSet({
     ...REMOVE_RANGE,

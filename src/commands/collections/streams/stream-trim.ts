@@ -1,6 +1,7 @@
 /** How XADD and XTRIM shorten streams. Source: Redis 7.2, `t_stream.c` (`streamParseAddOrTrimArgsOrReply`, `streamTrim`). */
-import type { EditableStream } from "../../../collections/stream.js";
-import type { StreamId } from "../../../collections/stream-id.js";
+import type { Span } from "../../../collections/node.js";
+import type { EditableStream, Stream } from "../../../collections/stream.js";
+import { compareIds, type StreamId } from "../../../collections/stream-id.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { syntaxError } from "../../errors.js";
 import { isWord, numberArg } from "../../spec.js";
@@ -87,20 +88,33 @@ export function parseStreamOptions(args: Args, command: "XADD" | "XTRIM"): Strea
   return { trim, onlyIfThere, id, next: i };
 }
 
+type Trimmed = Pick<Stream, "length" | "topEntryBytes" | "countBefore">;
+
 /** Returns how many entries it removed. */
-export function trimStream(
-  stream: EditableStream,
-  { lengthMax, idMin, isRough, limit }: TrimOptions,
-): number {
+export function trimStream(stream: EditableStream, options: TrimOptions): number {
+  const count = countToTrim(stream, options);
+  stream.trim(count);
+  return count;
+}
+
+/** Whether any entry would go, once the stream has that one at its end. */
+export function trimsAfter(stream: Stream, id: StreamId, fields: Span, options: TrimOptions): boolean {
+  const longer: Trimmed = {
+    length: stream.length + 1,
+    topEntryBytes: fields.end - fields.start,
+    countBefore: (idMin) => stream.countBefore(idMin) + (compareIds(id, idMin) < 0 ? 1 : 0),
+  };
+  return countToTrim(longer, options) > 0;
+}
+
+function countToTrim(stream: Trimmed, { lengthMax, idMin, isRough, limit }: TrimOptions): number {
   const { length } = stream;
   const tooMany = idMin === undefined ? Math.max(0, length - (lengthMax ?? 0)) : stream.countBefore(idMin);
-  const removed = isRough && tooMany > 0 ? inSteps(tooMany, stream, limit) : tooMany;
-  stream.trim(removed);
-  return removed;
+  return isRough && tooMany > 0 ? inSteps(tooMany, stream, limit) : tooMany;
 }
 
 /** How many make a step goes by the newest entry: it is at hand, and it is what the stream grows by. */
-function inSteps(tooMany: number, { length, topEntryBytes }: EditableStream, limit: number): number {
+function inSteps(tooMany: number, { length, topEntryBytes }: Trimmed, limit: number): number {
   const step = Math.min(STEP_ENTRIES, Math.max(1, Math.floor(STEP_BYTES / topEntryBytes)));
   const wholeSteps = (count: number): number => count - (count % step);
   const removed = tooMany === length ? length : wholeSteps(tooMany);

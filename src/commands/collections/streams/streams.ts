@@ -2,6 +2,7 @@
 
 import type { Span } from "../../../collections/node.js";
 import { plus } from "../../../collections/stream.js";
+import { StreamEnd } from "../../../collections/stream-end.js";
 import {
   compareIds,
   ID_MIN,
@@ -24,10 +25,11 @@ import type { Args, CommandSpec, KeyValueView, LastingView } from "../../types.j
 import { type CollectionFields, collectionCommand } from "../command.js";
 import { isOption } from "../count-args.js";
 import { counting, type ItemEdit, itemByItem, NO_ITEMS } from "../item-by-item.js";
+import { type InPlaceForm, inPlaceOr } from "../one-item.js";
 import { readStream, StreamEdit, spanArg } from "../open.js";
 import { type EntriesAsked, entriesIn, entriesInSteps } from "./entry-replies.js";
 import { boundArg, idArg, idArgs, type WantedId } from "./stream-args.js";
-import { parseStreamOptions, trimStream } from "./stream-trim.js";
+import { parseStreamOptions, trimStream, trimsAfter } from "./stream-trim.js";
 
 // --- XADD ---
 
@@ -50,6 +52,7 @@ const notLarger = (): MinikeyError =>
 
 /** The id of the next entry. Ids never go back, whatever the time does. */
 function newId(wanted: WantedId, lastId: StreamId, nowMs: number): StreamId {
+  if (wanted === "any" && nowMs > msOf(lastId)) return makeId(Math.floor(nowMs), 0);
   const next = nextId(lastId);
   if (next === undefined) {
     throw new MinikeyError(
@@ -57,7 +60,7 @@ function newId(wanted: WantedId, lastId: StreamId, nowMs: number): StreamId {
       "The stream has exhausted the last possible ID, unable to add more items",
     );
   }
-  if (wanted === "any") return nowMs > msOf(lastId) ? makeId(Math.floor(nowMs), 0) : next;
+  if (wanted === "any") return next;
   if ("id" in wanted) {
     if (compareIds(wanted.id, lastId) <= 0) throw notLarger();
     return wanted.id;
@@ -83,6 +86,19 @@ function add(view: KeyValueView, args: Args): Reply {
   if (trimmed > 0) view.noteStreamEvent?.(args.key(1), "xtrim");
   return idText(id);
 }
+
+const ADD_IN_PLACE: InPlaceForm = {
+  type: "stream",
+  hasOneItem: () => true,
+  run(collection, args, { nowMs }) {
+    const { id: wanted = "any", trim, next } = parseAdd(args);
+    const end = new StreamEnd(collection);
+    const id = newId(wanted, end.lastId, nowMs);
+    const fields = fieldsArg(args, next + 1);
+    if (trim !== undefined && trimsAfter(end.stream, id, fields, trim)) return undefined;
+    return end.tryAdd(id, fields) ? idText(id) : undefined;
+  },
+};
 
 // --- Reading ---
 
@@ -209,7 +225,7 @@ export const STREAM_COMMANDS: readonly CommandSpec[] = [
     tips: MAY_DIFFER,
     summary: "Append a new entry to a stream",
     check: (args) => void parseAdd(args),
-    run: add,
+    run: inPlaceOr(ADD_IN_PLACE, add),
   }),
   stream({
     name: "XLEN",

@@ -100,7 +100,12 @@ test("pages are edited in memory that is used again, whether or not commands on 
     return new Set(writes.calls.map(({ arguments: [, node] }) => node.bytes)).size;
   };
   assert.ok(piecesUsed(QUEUEING) <= 128);
-  assert.ok(piecesUsed(QUEUEING.flatMap((words) => [words, ["INCR", "other"]])) <= 8);
+  // With two elements, or a count, they are not carried out in place.
+  const apart = QUEUEING.flatMap((words) => [
+    [...words, "2"],
+    ["INCR", "other"],
+  ]);
+  assert.ok(piecesUsed(apart) <= 8);
   assert.ok(piecesUsed(times(300, (i) => ["HSET", "large", `${i % 4}`, element(i).repeat(100)])) <= 32);
 });
 
