@@ -4,7 +4,7 @@
  * A tree has the members in order: its keys are a score, so written that it sorts as bytes, and a member. In a small set,
  * which is a leaf, a member is looked for from the start. A larger one has a second tree, from members to scores.
  */
-import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES, readU32BE, writeU32BE } from "../core/bytes.js";
 import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
@@ -40,26 +40,23 @@ const STAYING_BYTES_MAX = 256;
 /** Of all that is put in at one go: it lies in one piece of memory. */
 const INDEX_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Writes a score that sorts as its bytes do; −0 is 0. */
+/** A score as its two halves. */
+const scratch = new DataView(new ArrayBuffer(SCORE_BYTES));
+const SIGN = 1 << 31;
+
+/** Writes a score that sorts as its bytes do: big-endian, with the sign inverted, or all bits of a negative one. −0 is 0. */
 function writeScore(bytes: Bytes, at: number, score: number): void {
-  bytes.writeDoubleLE(score === 0 ? 0 : score, at);
-  const isNegative = bytes[at + SCORE_BYTES - 1] >= 0x80;
-  for (let low = at, high = at + SCORE_BYTES - 1; low < high; low += 1, high -= 1) {
-    const byte = bytes[low];
-    bytes[low] = bytes[high];
-    bytes[high] = byte;
-  }
-  if (isNegative) for (let i = at; i < at + SCORE_BYTES; i += 1) bytes[i] ^= 0xff;
-  else bytes[at] ^= 0x80;
+  scratch.setFloat64(0, score === 0 ? 0 : score);
+  const flips = score < 0 ? -1 : 0;
+  writeU32BE(bytes, at, scratch.getInt32(0) ^ (flips | SIGN));
+  writeU32BE(bytes, at + 4, scratch.getInt32(4) ^ flips);
 }
 
-const scratch = allocUnsafeBytes(SCORE_BYTES);
-
 export function readScore(bytes: Bytes, at: number): number {
-  const flips = bytes[at] >= 0x80 ? 0 : 0xff;
-  for (let i = 0; i < SCORE_BYTES; i += 1) scratch[SCORE_BYTES - 1 - i] = bytes[at + i] ^ flips;
-  if (flips === 0) scratch[SCORE_BYTES - 1] ^= 0x80;
-  return scratch.readDoubleLE(0);
+  const flips = bytes[at] >= 0x80 ? 0 : -1;
+  scratch.setInt32(0, readU32BE(bytes, at) ^ (flips | SIGN));
+  scratch.setInt32(4, readU32BE(bytes, at + 4) ^ flips);
+  return scratch.getFloat64(0);
 }
 
 const NO_MEMBER = spanOf(EMPTY_BYTES);

@@ -2,7 +2,7 @@
  * The ids of a stream's entries: milliseconds and a sequence number, each an unsigned 64-bit integer. As bytes they are
  * big-endian, and so sort as they do. Source of the text form: Redis 7.2, `t_stream.c` (`streamGenericParseIDOrReply`).
  */
-import { allocOwnBytes, type Bytes, copyInto } from "../core/bytes.js";
+import { allocOwnBytes, type Bytes, copyInto, readU32BE, writeU32BE } from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
 import { compareSpans, type Span } from "./node.js";
 
@@ -28,13 +28,13 @@ const DASH = 0x2d;
 /** Writes an integer from 0 to 2^64 − 1. */
 export function writeUint64(bytes: Bytes, at: number, value: Int64): void {
   const isExact = typeof value === "number";
-  bytes.writeUInt32BE(isExact ? Math.floor(value / 2 ** 32) : Number(value >> 32n), at);
-  bytes.writeUInt32BE(isExact ? value % 2 ** 32 : Number(value & 0xffff_ffffn), at + 4);
+  writeU32BE(bytes, at, isExact ? Math.floor(value / 2 ** 32) : Number(value >> 32n));
+  writeU32BE(bytes, at + 4, isExact ? value : Number(value & 0xffff_ffffn));
 }
 
 export function readUint64(bytes: Bytes, at: number): Int64 {
-  const high = bytes.readUIntBE(at, 4);
-  const low = bytes.readUIntBE(at + 4, 4);
+  const high = readU32BE(bytes, at);
+  const low = readU32BE(bytes, at + 4);
   return high < 2 ** 21 ? high * 2 ** 32 + low : (BigInt(high) << 32n) | BigInt(low);
 }
 

@@ -174,8 +174,8 @@ export interface KeyRange {
   readonly budget?: ScanBudget;
 }
 
-/** For a read whose reply is the value as it lies there. */
-export const borrowFrom = (view: KeyValueView, key: Key): Entry | undefined =>
+/** For a read whose reply is the value as it lies there, or parts of it. */
+export const borrowFrom = (view: Pick<KeyValueView, "get" | "borrow">, key: Key): Entry | undefined =>
   view.borrow === undefined ? view.get(key) : view.borrow(key);
 
 /** A command's arguments: positions in a buffer that belongs to somebody else and may change after the call. */

@@ -202,3 +202,15 @@ export function writeU48(bytes: Bytes, at: number, value: number): void {
     bytes[at + 3 + i] = high >>> (8 * i);
   }
 }
+
+/** Four bytes that are there, the highest first. A buffer's own methods check their arguments at several times the cost. */
+export const readU32BE = (bytes: Bytes, at: number): number =>
+  ((bytes[at] << 24) | (bytes[at + 1] << 16) | (bytes[at + 2] << 8) | bytes[at + 3]) >>> 0;
+
+/** The lowest 32 bits of an integer. */
+export function writeU32BE(bytes: Bytes, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
+}

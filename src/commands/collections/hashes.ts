@@ -23,10 +23,10 @@ import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, readingRow } from "./item-replies.js";
 import { hasWords, type InPlaceForm, inPlaceOr, pathToName, removingName, withInPlace } from "./one-item.js";
-import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
+import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
 
-const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "hash");
+const read = (view: WeighedView, args: Args): Tree | undefined => borrowTree(view, args.key(1), "hash");
 
 const valueReply = (value: Span | undefined): Reply => (value === undefined ? null : spanReply(value));
 

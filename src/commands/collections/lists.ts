@@ -29,12 +29,12 @@ import {
   popOne,
 } from "./list-pops.js";
 import { hasWords, type InPlaceForm, withInPlace } from "./one-item.js";
-import { readTree, spanArg, TreeEdit } from "./open.js";
+import { borrowTree, spanArg, TreeEdit } from "./open.js";
 import { checkRangeArgs, positionOf, rangeArgs, removingAt } from "./positions.js";
 
 const NO_KEY = spanOf(EMPTY_BYTES);
 
-const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "list");
+const read = (view: WeighedView, args: Args): Tree | undefined => borrowTree(view, args.key(1), "list");
 
 const edit = (view: LastingView, args: Args, i = 1): TreeEdit => new TreeEdit(view, args.key(i), "list");
 

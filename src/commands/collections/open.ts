@@ -5,14 +5,21 @@ import type { NodeBytes, Span } from "../../collections/node.js";
 import { itemTree, recordOf, rootsOf, SHAPES } from "../../collections/record.js";
 import { EditableSortedSet, SortedSet } from "../../collections/sorted-set.js";
 import { EditableStream, Stream } from "../../collections/stream.js";
-import type { PageReader, Tree } from "../../collections/tree.js";
+import { type PageReader, Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { CollectionType } from "../../core/value-types.js";
 import { wrongType } from "../errors.js";
 import { refusedEventually } from "../eventual.js";
 import { Slice } from "../reply.js";
-import type { Args, Collections, Entry, EventualRule, KeyValueView } from "../types.js";
+import {
+  type Args,
+  borrowFrom,
+  type Collections,
+  type Entry,
+  type EventualRule,
+  type KeyValueView,
+} from "../types.js";
 
 type Source = Pick<KeyValueView, "get" | "collections">;
 
@@ -26,9 +33,8 @@ export const spanArg = (args: Args, i: number): Span => ({
 /** A part of a collection as a bulk string. */
 export const spanReply = ({ bytes, start, end }: Span): Slice => new Slice(bytes, start, end);
 
-/** What the key holds of that type; undefined when it is not there. Throws `WRONG_TYPE` for another. */
-function entryOf(view: Source, key: Key, type: CollectionType): Entry | undefined {
-  const entry = view.get(key);
+/** Throws `WRONG_TYPE` for another. */
+function ofType(type: CollectionType, entry: Entry | undefined): Entry | undefined {
   if (entry !== undefined && entry.type !== type) throw wrongType();
   return entry;
 }
@@ -62,13 +68,24 @@ export function readTree(
   type: Exclude<CollectionType, "zset">,
   reading = directly,
 ): Tree | undefined {
-  const entry = entryOf(view, key, type);
+  const entry = ofType(type, view.get(key));
   return entry && itemTree(type, entry, reading(collectionsOf(view).pagesOf(key)));
 }
 
 export function readSortedSet(view: Source, key: Key, reading = directly): SortedSet | undefined {
-  const entry = entryOf(view, key, "zset");
+  const entry = ofType("zset", view.get(key));
   return entry && SortedSet.read(rootsOf(entry), reading(collectionsOf(view).pagesOf(key)));
+}
+
+/** As `readTree`, for a command that writes nothing: the record is not copied. */
+export function borrowTree(view: Source, key: Key, type: Exclude<CollectionType, "zset">): Tree | undefined {
+  const entry = ofType(type, borrowFrom(view, key));
+  return entry && new Tree(SHAPES[type], entry, collectionsOf(view).pagesOf(key));
+}
+
+export function borrowSortedSet(view: Source, key: Key): SortedSet | undefined {
+  const entry = ofType("zset", borrowFrom(view, key));
+  return entry && SortedSet.read(rootsOf(entry), collectionsOf(view).pagesOf(key));
 }
 
 /**
@@ -82,7 +99,7 @@ export class TreeEdit {
   readonly #save: (root: NodeBytes, target?: Source) => void;
 
   constructor(view: Source, key: Key, type: Exclude<CollectionType, "zset">) {
-    const entry = entryOf(view, key, type);
+    const entry = ofType(type, view.get(key));
     const pages = collectionsOf(view).pagesOf(key);
     this.before = entry && itemTree(type, entry, pages);
     this.tree = new EditableTree(SHAPES[type], entry ?? EMPTY_ROOT, pages);
@@ -101,7 +118,7 @@ export class SortedSetEdit {
   readonly #save: (record: NodeBytes, target?: Source) => void;
 
   constructor(view: Source, key: Key) {
-    const entry = entryOf(view, key, "zset");
+    const entry = ofType("zset", view.get(key));
     this.set = new EditableSortedSet(
       entry === undefined ? [EMPTY_ROOT] : rootsOf(entry),
       collectionsOf(view).pagesOf(key),

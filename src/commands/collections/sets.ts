@@ -21,7 +21,7 @@ import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, readingRow, stringsReply } from "./item-replies.js";
 import { hasWords, type InPlaceForm, pathToName, removingName, withInPlace } from "./one-item.js";
-import { forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
+import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
 import { choosePositions, itemsAt } from "./random-items.js";
 import { distinctKeys, type KeyArgs } from "./repeated-keys.js";
@@ -29,7 +29,7 @@ import { checkScanCursor, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
 
-const read = (view: WeighedView, args: Args): Tree | undefined => readTree(view, args.key(1), "set");
+const read = (view: WeighedView, args: Args): Tree | undefined => borrowTree(view, args.key(1), "set");
 
 const hasMember = (set: Tree | undefined, member: Span): boolean => set?.seek(member).isFound === true;
 

@@ -11,12 +11,12 @@ import { concatBytes, latin1ToBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { atOnce, repeat, type Work } from "../../../core/work.js";
 import { parseScoreBound } from "../../numbers/double-text.js";
-import { DoubleReply, inForm, type Reply } from "../../reply.js";
+import { DoubleReply, inForm, type Reply, Slice } from "../../reply.js";
 import { numberArg } from "../../spec.js";
 import type { Args } from "../../types.js";
 import { membersList, membersReply, SHORT_ITEMS_MAX } from "../item-replies.js";
 import { inParts, isPartFull, PART_ITEMS_MAX } from "../list-parts.js";
-import { spanArg, spanReply } from "../open.js";
+import { spanArg } from "../open.js";
 
 /** The members from position `from` to before `to`. */
 export interface Positions {
@@ -146,29 +146,46 @@ const ZERO = latin1ToBytes("\0");
 
 export const countIn = ({ from, to }: Positions): number => Math.max(0, to - from);
 
-/** Visits the next member of a range with each call, forwards or from its end; false behind the last. */
-function visiting(
-  set: SortedSet,
-  range: Positions,
-  isReversed: boolean,
-  visit: (member: Span, score: number) => void,
-): () => boolean {
-  let left = countIn(range);
-  const walk = isReversed ? set.order.walk(range.to - 1, -1, left) : set.order.walk(range.from, 1, left);
-  return () => {
-    if (left === 0 || !walk.advance()) return false;
-    const { member, score } = scoredOf(walk);
-    if (range.isWithin?.(member) === false) return false;
-    left -= 1;
-    visit(member, score);
-    return true;
-  };
+/** The members of a range, forwards or from its end. */
+class RangeWalk {
+  readonly #walk: Walk;
+  readonly #isWithin: Positions["isWithin"];
+  #left: number;
+
+  constructor({ order }: SortedSet, range: Positions, isReversed: boolean) {
+    this.#left = countIn(range);
+    this.#isWithin = range.isWithin;
+    this.#walk = isReversed
+      ? order.walk(range.to - 1, -1, this.#left)
+      : order.walk(range.from, 1, this.#left);
+  }
+
+  /** Goes to the next one; undefined behind the last. */
+  nextMember(): Slice | undefined {
+    if (this.#left === 0 || !this.#walk.advance()) return undefined;
+    this.#left -= 1;
+    const member = memberOf(this.#walk);
+    return this.#isWithin?.(member) === false ? undefined : member;
+  }
+
+  /** Of that member. */
+  get score(): number {
+    return scoreOf(this.#walk);
+  }
+
+  /** False behind the last. */
+  addNextTo(members: Members): boolean {
+    const member = this.nextMember();
+    if (member !== undefined) members.add(member, this.score);
+    return member !== undefined;
+  }
 }
 
 /** The members of a range, forwards or from its end. Throws `VALUE_TOO_LARGE`. */
 export function* membersIn(set: SortedSet, range: Positions, isReversed = false): Work<Members> {
   const members = new Members(countIn(range));
-  yield* repeat(visiting(set, range, isReversed, (member, score) => members.add(member, score)));
+  const walk = new RangeWalk(set, range, isReversed);
+  yield* repeat(() => walk.addNextTo(members));
   return members;
 }
 
@@ -182,11 +199,11 @@ export function rangeReply(
   if (countIn(range) > SHORT_ITEMS_MAX)
     return membersReply(atOnce(membersIn(set, range, isReversed)), withScores);
   const items: Reply[] = [];
-  const advance = visiting(set, range, isReversed, (member, score) => {
-    items.push(spanReply(member));
-    if (withScores) items.push(new DoubleReply(score));
-  });
-  while (advance());
+  const walk = new RangeWalk(set, range, isReversed);
+  for (let member = walk.nextMember(); member !== undefined; member = walk.nextMember()) {
+    items.push(member);
+    if (withScores) items.push(new DoubleReply(walk.score));
+  }
   return inForm(items, withScores ? "pairs" : "list");
 }
 
@@ -201,8 +218,8 @@ export function rangeReplyInSteps(
   return inParts(() => {
     const members = new Members(PART_ITEMS_MAX);
     const rest = limited(range, done, -1, isReversed);
-    const advance = visiting(set, rest, isReversed, (member, score) => members.add(member, score));
-    while (!isPartFull(members.length, members.names.sizeBytes) && advance());
+    const walk = new RangeWalk(set, rest, isReversed);
+    while (!isPartFull(members.length, members.names.sizeBytes) && walk.addNextTo(members));
     done += members.length;
     return membersList(members, withScores);
   });
@@ -213,15 +230,15 @@ interface Scored {
   readonly score: number;
 }
 
-const scoredOf = ({ bytes, keyStart, keyEnd }: Walk): Scored => ({
-  member: { bytes, start: keyStart + SCORE_BYTES, end: keyEnd },
-  score: readScore(bytes, keyStart),
-});
+const memberOf = ({ bytes, keyStart, keyEnd }: Walk): Slice =>
+  new Slice(bytes, keyStart + SCORE_BYTES, keyEnd);
+
+const scoreOf = ({ bytes, keyStart }: Walk): number => readScore(bytes, keyStart);
 
 function scoredAt(set: SortedSet, position: number): Scored {
   const walk = set.order.walk(position);
   assert(walk.advance(), "there is a member at %", position);
-  return scoredOf(walk);
+  return { member: memberOf(walk), score: scoreOf(walk) };
 }
 
 /** `LIMIT offset count` of a range that is read from its end when it is reversed; a negative count stands for all. */

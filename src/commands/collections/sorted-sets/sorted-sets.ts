@@ -14,7 +14,7 @@ import { type CollectionFields, collectionCommand, randomCommand } from "../comm
 import { drawing } from "../draws.js";
 import { answeringEach, counting, itemByItem } from "../item-by-item.js";
 import { hasWords, type InPlaceForm, withInPlace } from "../one-item.js";
-import { forManySearches, readSortedSet, SortedSetEdit, spanArg } from "../open.js";
+import { borrowSortedSet, forManySearches, readSortedSet, SortedSetEdit, spanArg } from "../open.js";
 import { checkScanCursor, scanSortedSet } from "../scan-items.js";
 import { ADD, INCREMENT_BY, scoreReply } from "./sorted-set-additions.js";
 import {
@@ -30,7 +30,7 @@ import {
 } from "./sorted-set-ranges.js";
 import { popCommand, removal } from "./sorted-set-removal.js";
 
-const read = (view: WeighedView, args: Args) => readSortedSet(view, args.key(1));
+const read = (view: WeighedView, args: Args) => borrowSortedSet(view, args.key(1));
 
 // --- Removing ---
 
