@@ -82,6 +82,12 @@ const LOADS: readonly Load[] = [
     run: (_client, _count, httpPort) => getOverHttp(httpPort),
   },
   {
+    name: "`HMGET` of # values of 50 KB",
+    count: 1_000,
+    prepare: (client, count) => sendAll(count, (i) => client.hset("k", i, JOB.repeat(5))),
+    run: (client, count) => client.hmgetBuffer("k", ...listOf(count, String)),
+  },
+  {
     name: "`LRANGE` of # elements of 10 KB",
     count: 5_000,
     prepare: fillQueue,

@@ -2,11 +2,12 @@
 
 import { tryPut } from "../../collections/in-place.js";
 import { hasItem, valueAt } from "../../collections/item-path.js";
-import { type Span, spanOf } from "../../collections/node.js";
-import type { Tree } from "../../collections/tree.js";
+import { copyOfSpan, type Span, spanOf } from "../../collections/node.js";
+import type { PageReader, Tree } from "../../collections/tree.js";
 import { latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { addInt64, type Int64, parseInt64 } from "../../core/int64.js";
+import type { Work } from "../../core/work.js";
 import { notAFloat, wrongArity } from "../errors.js";
 import {
   addLongDoubles,
@@ -15,13 +16,14 @@ import {
   parseLongDouble,
 } from "../numbers/long-double.js";
 import { ITEM_BYTES_MAX, ReadSize } from "../read-size.js";
-import { type ListForm, OK, type Reply, Slice } from "../reply.js";
+import { type ListForm, LongList, OK, type Reply, Slice } from "../reply.js";
 import { integerArg } from "../spec.js";
 import type { Args, CommandSpec, KeyValueView, WeighedView } from "../types.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
 import { allOf, type ItemRow, readingRow } from "./item-replies.js";
+import { inParts, isPartFull } from "./list-parts.js";
 import { hasWords, type InPlaceForm, inPlaceOr, pathToName, removingName, withInPlace } from "./one-item.js";
 import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { checkScanCursor, scanItems } from "./scan-items.js";
@@ -156,6 +158,44 @@ function incrementByFloat(view: KeyValueView, args: Args): Reply {
   );
 }
 
+// --- Several fields ---
+
+const VALUES = answeringEach((view, args) => {
+  const hash = readTree(view, args.key(1), "hash", forManySearches);
+  const size = new ReadSize(ITEM_BYTES_MAX);
+  return (i) => {
+    const value = valueOf(hash, spanArg(args, i));
+    if (value !== undefined) size.add(value.end - value.start);
+    return valueReply(value);
+  };
+});
+
+/** The same where the values turn out large. A part ends by the pages that it has read, which may hold another field's value. */
+function valuesInSteps(view: WeighedView, args: Args): Work<Reply> {
+  const size = new ReadSize(ITEM_BYTES_MAX);
+  let pageBytes = 0;
+  const counted = (pages: PageReader): PageReader => ({
+    read(page) {
+      const node = pages.read(page);
+      pageBytes += node.end - node.start;
+      return node;
+    },
+  });
+  let next = 2;
+  return inParts(() => {
+    const hash = readTree(view, args.key(1), "hash", counted);
+    const values: Reply[] = [];
+    let valueBytes = 0;
+    for (pageBytes = 0; next < args.count && !isPartFull(values.length, pageBytes); next += 1) {
+      const value = valueOf(hash, spanArg(args, next));
+      valueBytes += value === undefined ? 0 : value.end - value.start;
+      values.push(valueReply(value && copyOfSpan(value)));
+    }
+    size.add(valueBytes);
+    return new LongList(values.length, valueBytes, (i) => values[i]);
+  });
+}
+
 // --- Scanning ---
 
 function runScan(view: KeyValueView, args: Args): Reply {
@@ -251,15 +291,8 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     flags: "readonly fast",
     keyAccess: "RO access",
     summary: "Get the values of all the given hash fields",
-    ...answeringEach((view, args) => {
-      const tree = readTree(view, args.key(1), "hash", forManySearches);
-      const size = new ReadSize(ITEM_BYTES_MAX);
-      return (i) => {
-        const value = valueOf(tree, spanArg(args, i));
-        if (value !== undefined) size.add(value.end - value.start);
-        return valueReply(value);
-      };
-    }),
+    ...VALUES,
+    readInSteps: valuesInSteps,
   }),
   hash({
     name: "HEXISTS",

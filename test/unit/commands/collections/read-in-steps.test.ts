@@ -39,6 +39,8 @@ const READS = [
   "HKEYS hash",
   "HVALS pages",
   "HGETALL none",
+  "HMGET pages 9 none 0 1 2 3 3 4",
+  "HMGET none a b",
   "SMEMBERS set",
   "LRANGE list 0 -1",
   "LRANGE list 7 2054",
@@ -170,4 +172,14 @@ test("whoever keeps a value copies a stored one, but no collection that steps ha
     return copyReply(value, false) !== value;
   };
   assert.deepEqual(["text", "hash"].map(isCopied), [true, false]);
+});
+
+test("HMGET reads a quarter of a megabyte a step, also where it finds nothing", () => {
+  for (const fields of ["0 1 2 3 4 5 6 7 8", "a b c d e f g h i"])
+    assert.equal([...stepsOf(`HMGET pages ${fields}`)].length, 3, fields);
+});
+
+test("HMGET in steps is refused at the limit of a reply", () => {
+  const line = `HMGET pages${" 0".repeat(2_700)}`;
+  assert.throws(() => atOnce(stepsOf(line)), /more than 256 MiB/);
 });
