@@ -53,9 +53,9 @@ export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "new-replica-read-at-once",
     mistake: "A replica that has just come answers stale reads, without what its node wrote before.",
-    file: "src/node/requests/writes/written-elsewhere.ts",
-    text: "return this.#groups.has(group);",
-    replacement: "return this.#groups.has(group) && false;",
+    file: "src/node/requests/reads/lagging-replicas.ts",
+    text: " || this.#writtenElsewhere.has(group);",
+    replacement: ";",
     attack: MOVING,
   },
 ];

@@ -110,6 +110,8 @@ export class GroupReplica {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #committed: ApplyQueue;
+  /** What its log said to be committed when it was opened. */
+  readonly #recoveredCommit: LogIndex;
   /** What the latest checkpoint was asked to hold. */
   #checkpointed: SnapshotMeta | undefined;
   /** What was durable when the latest checkpoint began. A snapshot may begin the next before `onCheckpointed` is called. */
@@ -131,6 +133,7 @@ export class GroupReplica {
     this.core = core;
     this.machine = machine;
     this.store = store;
+    this.#recoveredCommit = core.commit;
     this.#isBlank = core.configuration.voters.length === 0;
     this.#host = host;
     const snapshotGroup: SnapshotGroup = {
@@ -190,6 +193,11 @@ export class GroupReplica {
   /** True while a snapshot is replacing the state: reads here would wait for long. */
   get isInstalling(): boolean {
     return this.#receiver.isActive;
+  }
+
+  /** Its state is older than before the node's restart. */
+  get isReplaying(): boolean {
+    return this.machine.appliedIndex < this.#recoveredCommit;
   }
 
   /** The state, however far it has come; undefined while a snapshot replaces it or a split fills it, and once it is closed. */

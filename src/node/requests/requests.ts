@@ -31,6 +31,7 @@ import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
 import { PeerRequestServer } from "./peer-request-server.js";
 import { AskedRequests } from "./reads/asked-requests.js";
+import { LaggingReplicas } from "./reads/lagging-replicas.js";
 import { LocalReads } from "./reads/local-reads.js";
 import type { PartitionReader } from "./reads/partition-reader.js";
 import type { ReaderHost } from "./reads/reader-host.js";
@@ -46,7 +47,6 @@ import type { PartitionWriter } from "./writes/partition-writer.js";
 import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
 import { type WriterHost } from "./writes/writer-host.js";
-import { WrittenElsewhere } from "./writes/written-elsewhere.js";
 
 type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" | "lull" }>;
 
@@ -64,7 +64,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   localReads: LocalReads | undefined;
   readonly endingKeys = new EndingKeys();
   readonly unappliedCommits = new UnappliedCommits(this);
-  readonly writtenElsewhere = new WrittenElsewhere(
+  readonly laggingReplicas = new LaggingReplicas(
     (group) => this.replica(group),
     (group) => this.#open.readers.get(group)?.onCaughtUp(),
   );
@@ -239,7 +239,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
 
   /** What this node sends to the group is not applied here any more. */
   onReplicaRetired(group: GroupId): void {
-    if (this.#open.writers.has(group) || this.#open.ownWriters.has(group)) this.writtenElsewhere.add(group);
+    if (this.#open.writers.has(group) || this.#open.ownWriters.has(group)) this.laggingReplicas.add(group);
     this.#open.readers.get(group)?.onReplicaRetired();
   }
 
@@ -284,7 +284,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
       this.#allReplicaAcks.forget(group);
       this.leaders.forget(group);
     }
-    this.writtenElsewhere.forget(group);
+    this.laggingReplicas.forget(group);
     this.#answeredRevisions.delete(group);
     this.#open.close(group);
   }
@@ -316,7 +316,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     for (const writer of this.#open.allWriters()) writer.sweep();
     for (const reader of this.#open.readers.values()) reader.sweep();
     this.localReads?.sweep();
-    this.writtenElsewhere.sweep();
+    this.laggingReplicas.sweep();
     this.unappliedCommits.sweep();
     this.#allReplicaAcks.sweep(this.#host.congestion.graceMs());
   }

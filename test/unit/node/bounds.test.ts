@@ -26,7 +26,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
     isElecting: () => false,
     isCongested: () => false,
     hasReplica: () => false,
-    writtenElsewhere: new Set<number>(),
+    laggingReplicas: new Set<number>(),
     replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,

@@ -39,7 +39,7 @@ export interface LocalReadsHost {
   readonly replyBudget: ReplyBudget;
   /** Of transactions that are committed, and perhaps not carried out here. */
   readonly endingKeys: { has(key: Key): boolean };
-  readonly writtenElsewhere: { has(group: GroupId): boolean };
+  readonly laggingReplicas: { has(group: GroupId): boolean };
   /** Has `flush` called at the end of this turn. */
   wakeReader(reads: LocalReads): void;
 }
@@ -131,7 +131,7 @@ export class LocalReads {
     const nowMs = this.#host.nowMs();
     return lookThrough(read, (key) => {
       const group = groupOfKey(key, read.route);
-      if (this.#host.endingKeys.has(key) || this.#host.writtenElsewhere.has(group)) return NOT_HERE;
+      if (this.#host.endingKeys.has(key) || this.#host.laggingReplicas.has(group)) return NOT_HERE;
       const replica = this.#host.replica(group);
       const isHere = replica !== undefined && replica.machine.split.target === undefined;
       return isHere ? replica.machine.viewAt(nowMs).get(key) : NOT_HERE;

@@ -236,7 +236,7 @@ export class PartitionReader implements BatchPlaces {
     this.sweep();
   }
 
-  /** The replica has what this node wrote before it came. The stale reads that have waited for that go ahead of new ones. */
+  /** The replica lags no more (lagging-replicas.ts). The stale reads that have waited for that go ahead of new ones. */
   onCaughtUp(): void {
     for (const batch of [...this.#asked]) {
       if (batch.guarantee === "stale" && batch.isDue && batch.open > 0) this.#ask(batch);
@@ -245,7 +245,7 @@ export class PartitionReader implements BatchPlaces {
   }
 
   get #isCaughtUp(): boolean {
-    return !this.#host.writtenElsewhere.has(this.group);
+    return !this.#host.laggingReplicas.has(this.group);
   }
 
   #readStalled(): void {

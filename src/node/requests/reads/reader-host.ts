@@ -17,7 +17,7 @@ export interface ReaderHost<Reader> extends RequestClockHost {
   readonly steppedReads: SteppedReads;
   /** While the store is cold any read may take long: those of other nodes are not preloaded. */
   readonly preloader?: Preloader | undefined;
-  readonly writtenElsewhere: { has(group: GroupId): boolean };
+  readonly laggingReplicas: { has(group: GroupId): boolean };
   /** The cluster's time, in milliseconds since 1970. */
   nowMs(): number;
   replica(group: GroupId): GroupReplica | undefined;

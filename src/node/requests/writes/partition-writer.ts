@@ -286,7 +286,7 @@ export class PartitionWriter {
     const { commands } = batch;
     requirePossible(result, batch, this.#inFlight);
     batch.isDone = true;
-    if (this.#host.replica(this.group) === undefined) this.#host.writtenElsewhere.add(this.group);
+    if (this.#host.replica(this.group) === undefined) this.#host.laggingReplicas.add(this.group);
     this.#unacknowledged.add(result.replies);
     const refusal = result.status === "stopped" ? "overloaded" : "locked";
     if (isCutShort(result.status)) {

@@ -96,7 +96,7 @@ type Outcome = readonly (string | undefined)[] | "slow path";
 
 class Here implements LocalReadsHost {
   readonly endingKeys = new Set<string>();
-  readonly writtenElsewhere = new Set<GroupId>();
+  readonly laggingReplicas = new Set<GroupId>();
   readonly replicas: Replica[] = [];
   readonly reads = new LocalReads(this, {
     ask: (_paths, _route, sink) => sink.onResolved(LONG_WAY, NO_PATHS),
@@ -536,6 +536,6 @@ test("a stale read is answered at once from what is here", async () => {
 test("a stale read does not trust a replica that has just come to the node", async () => {
   const here = await Here.open();
   here.of(b).commit(b, "2");
-  here.writtenElsewhere.add(here.of(b).id);
+  here.laggingReplicas.add(here.of(b).id);
   assert.equal(here.look([a, b], { ...ROUTE, guarantee: "stale" })(), "slow path");
 });

@@ -10,10 +10,10 @@ import { bytesReply, codeOf, confirmReads, followerWith, ScriptedHost } from "./
 test("it answers stale reads when it has caught up, those that have waited first", async () => {
   const replica = await followerWith(["SET", "k", "v"]);
   const host = new ScriptedHost(replica.group);
-  host.writtenElsewhere.add(GROUP);
+  host.laggingReplicas.add(GROUP);
   const asked = host.get("key2", "stale");
   host.reader.flush();
-  host.writtenElsewhere.sweep();
+  host.laggingReplicas.sweep();
   await confirmReads(replica, 2);
   const gathered = host.get("key2", "stale");
   assert.deepEqual([asked, gathered], [[], []]);
@@ -25,7 +25,7 @@ test("it answers stale reads when it has caught up, those that have waited first
 test("a stale read that waits for it goes before a later linearizable one", async () => {
   const replica = await followerWith(["SET", "k", "v"]);
   const host = new ScriptedHost(replica.group);
-  host.writtenElsewhere.add(GROUP);
+  host.laggingReplicas.add(GROUP);
   const answers = [host.get("k", "stale"), host.get("k")];
   host.reader.flush();
   await confirmReads(replica, 1);
@@ -66,4 +66,18 @@ test("a read is refused whose later write is confirmed when the replica here ret
   reader.writes.onConfirmed(1);
   reader.onReplicaRetired();
   assert.equal(codeOf(answers), "NO_QUORUM");
+});
+
+test("one that replays its log answers stale reads afterwards, those that have waited first", async (t) => {
+  const replica = await followerWith(["SET", "k", "v"]);
+  const host = new ScriptedHost(replica.group);
+  const { mock } = t.mock.getter(replica.group, "isReplaying", () => true);
+  const asked = host.get("k", "stale");
+  host.reader.flush();
+  host.laggingReplicas.sweep();
+  mock.mockImplementation(() => false);
+  const later = host.get("k", "stale");
+  assert.deepEqual([asked, later], [[], []]);
+  host.laggingReplicas.sweep();
+  assert.deepEqual([asked, later, host.get("k", "stale")], [["v"], ["v"], ["v"]]);
 });

@@ -14,11 +14,11 @@ import type { RequestContext } from "../../../../../src/node/protocol/database.j
 import type { ReadGuarantee } from "../../../../../src/node/protocol/levels.js";
 import type { Sending } from "../../../../../src/node/protocol/refusal.js";
 import type { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
+import { LaggingReplicas } from "../../../../../src/node/requests/reads/lagging-replicas.js";
 import { PartitionReader } from "../../../../../src/node/requests/reads/partition-reader.js";
 import type { ReaderHost } from "../../../../../src/node/requests/reads/reader-host.js";
 import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
 import { SteppedReads } from "../../../../../src/node/requests/reads/stepped-reads.js";
-import { WrittenElsewhere } from "../../../../../src/node/requests/writes/written-elsewhere.js";
 import {
   batchOf,
   commandEntry,
@@ -52,7 +52,7 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     },
     this.replyBudget,
   );
-  readonly writtenElsewhere = new WrittenElsewhere(
+  readonly laggingReplicas = new LaggingReplicas(
     () => this.local,
     () => this.reader.onCaughtUp(),
   );

@@ -83,7 +83,7 @@ class Partitions implements SnapshotHost {
       // No replica is here to be read at once.
       localReads: undefined,
       endingKeys: new Set<string>(),
-      writtenElsewhere: new Set<number>(),
+      laggingReplicas: new Set<number>(),
       replica: () => undefined,
       wakeReader: () => undefined,
       replyBudget: new ReplyBudget(this.clock),

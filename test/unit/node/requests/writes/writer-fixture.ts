@@ -41,7 +41,7 @@ function keysOf(batch: Bytes): string[] {
 }
 
 export class ScriptedHost implements WriterHost<PartitionWriter> {
-  readonly writtenElsewhere = new Set<number>();
+  readonly laggingReplicas = new Set<number>();
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };
