@@ -69,6 +69,10 @@ const APPENDED_BYTES_MAX = 896;
 export const areJoined = (leftBytes: number, rightBytes: number): boolean =>
   Math.min(leftBytes, rightBytes) <= SMALL_BYTES && leftBytes + rightBytes <= JOINED_BYTES_MAX;
 
+/** Such a root is spread over pages by whoever opens it for a change. That uses up numbers, also if nothing is changed then. */
+export const isCutUpOnOpening = (root: NodeBytes): boolean =>
+  isLeaf(root) && root.end - root.start > PAGE_BYTES_MAX;
+
 const roomToAppend: Allocate = (sizeBytes) => allocUnsafeBytes(Math.max(sizeBytes, APPENDED_BYTES_MAX));
 
 /** For a position in a leaf: its end, which is found without counting. */
@@ -110,7 +114,7 @@ export class EditableTree extends Tree {
     super(shape, root, pages);
     this.#pages = pages;
     const { bytes, start, end } = root;
-    const isWhole = isLeaf(root) && end - start > PAGE_BYTES_MAX;
+    const isWhole = isCutUpOnOpening(root);
     this.#top = isWhole ? EditNode.copyOf(EMPTY_ROOT) : EditNode.copyOf(root, pages.allocate);
     if (isWhole) this.append({ bytes, start: start + LEVEL_BYTES, end });
   }

@@ -64,6 +64,18 @@ test("a table whose keys are all deleted is gone through once", async (t) => {
   assert.equal(visitsOf({ prefix: "1" }), 0);
 });
 
+test("a value that moves to a key among the deleted ones is found there", async (t) => {
+  const { store, remove, visitsOf } = await newTable(t, 2_000);
+  remove(0, 2_000);
+  visitsOf();
+  store.reserveBrief("data", "zzzzz", 0);
+  store.splice("data", "zzzzz", { from: 0, to: 0, sizeBytes: 0, newKey: "1000a" });
+  assert.deepEqual(
+    Array.from(store.range("data"), ([key]) => key),
+    ["1000a"],
+  );
+});
+
 const VIEWS = {
   strong: (store: LmdbGroupStore) => new StoreView(store, 1),
   eventual: (store: LmdbGroupStore) =>

@@ -13,6 +13,7 @@ import { makeTempDir } from "../support/temp-dir.js";
 import { storageEngineModelContract } from "./storage-engine-model.js";
 import { newGroupsContract } from "./storage-engine-new-groups.js";
 import { diskRoomContract } from "./storage-engine-room.js";
+import { spliceContract } from "./storage-engine-splice.js";
 
 export type OpenEngine = (directory: string) => Promise<StorageEngine>;
 
@@ -57,6 +58,7 @@ const keysOf = (range: Iterable<[string, unknown]>): string[] => [...range].map(
 
 export function storageEngineContract(name: string, open: OpenEngine): void {
   describe(`storage engine ${name}: entries`, () => entriesContract(open));
+  describe(`storage engine ${name}: splices`, () => spliceContract(open));
   describe(`storage engine ${name}: ranges`, () => rangesContract(open));
   describe(`storage engine ${name}: checkpoints`, () => checkpointsContract(open));
   describe(`storage engine ${name}: snapshots`, () => snapshotsContract(open));

@@ -170,26 +170,26 @@ const VALUES = answeringEach((view, args) => {
   };
 });
 
-/** The same where the values turn out large. A part ends by the pages that it has read, which may hold another field's value. */
+/** The same where the values turn out large. A part ends by the pages that it has read, too: these may hold other values. */
 function valuesInSteps(view: WeighedView, args: Args): Work<Reply> {
   const size = new ReadSize(ITEM_BYTES_MAX);
   let pageBytes = 0;
-  const counted = (pages: PageReader): PageReader => ({
+  const copying = (pages: PageReader): PageReader => ({
     read(page) {
-      const node = pages.read(page);
+      const node = copyOfSpan(pages.read(page));
       pageBytes += node.end - node.start;
       return node;
     },
   });
+  const hash = readTree(view, args.key(1), "hash", (pages) => forManySearches(copying(pages)));
   let next = 2;
   return inParts(() => {
-    const hash = readTree(view, args.key(1), "hash", counted);
     const values: Reply[] = [];
     let valueBytes = 0;
     for (pageBytes = 0; next < args.count && !isPartFull(values.length, pageBytes); next += 1) {
       const value = valueOf(hash, spanArg(args, next));
       valueBytes += value === undefined ? 0 : value.end - value.start;
-      values.push(valueReply(value && copyOfSpan(value)));
+      values.push(valueReply(value));
     }
     size.add(valueBytes);
     return new LongList(values.length, valueBytes, (i) => values[i]);

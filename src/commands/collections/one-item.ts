@@ -1,4 +1,5 @@
 /** Commands that change one item try to do so in place first (collections/in-place.ts): most can. */
+import { isCutUpOnOpening } from "../../collections/editable-tree.js";
 import { type OpenCollection, tryRemove } from "../../collections/in-place.js";
 import { hasItem, type ItemPath, pathToKey } from "../../collections/item-path.js";
 import { SHAPES } from "../../collections/record.js";
@@ -15,13 +16,14 @@ export interface InPlaceForm {
   readonly run: (collection: OpenCollection, args: Args, view: KeyValueView) => Reply | undefined;
 }
 
-/** Both forms do the same, to the byte. */
+/** Both forms do the same, to the byte and to the number of the next page: also where they change nothing, or fail. */
 export const inPlaceOr =
   ({ type, hasOneItem, run }: InPlaceForm, usual: Run): Run =>
   (view, args) => {
     const collection =
       view.openInPlace !== undefined && hasOneItem(args) ? view.openInPlace(args.key(1), type) : undefined;
-    const reply = collection === undefined ? undefined : run(collection, args, view);
+    if (collection === undefined || isCutUpOnOpening(collection.record)) return usual(view, args);
+    const reply = run(collection, args, view);
     return reply === undefined ? usual(view, args) : reply;
   };
 

@@ -190,8 +190,6 @@ export class StoreView implements KeyValueView {
     if (this.before !== undefined || !this.pages.isUnread) return undefined;
     // Commands on one list that follow each other change the same few pages: to hand these on costs less.
     if (type === "list" && this.pages.fresh.isHolding) return undefined;
-    // Now: it writes, and would do so for the first new page.
-    this.pages.removeAhead();
     const stored = this.#store.peek("data", key);
     if (stored === undefined || readType(stored) !== type || this.#hasCome(readExpiry(stored)))
       return undefined;

@@ -239,7 +239,8 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
 
   /** What this node sends to the group is not applied here any more. */
   onReplicaRetired(group: GroupId): void {
-    if (this.#open.writers.has(group) || this.#open.ownWriters.has(group)) this.laggingReplicas.add(group);
+    if (this.#open.writers.has(group) || this.#open.ownWriters.has(group))
+      this.laggingReplicas.noteWrittenElsewhere(group);
     this.#open.readers.get(group)?.onReplicaRetired();
   }
 

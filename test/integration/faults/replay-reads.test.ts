@@ -10,7 +10,12 @@ const ADDITIONS = listOf(100, (i) => ["ZADD", "board", ...listOf(500, (j) => [`$
 test("after kill -9, stale reads do not go back to the last checkpoint", async () => {
   await withCluster({ partitions: 1 }, async (cluster) => {
     const writer = await cluster.resp("n2");
-    await writer.pipeline([["SET", "session", "open"], ...ADDITIONS, ["DEL", "session"]]);
+    await writer.pipeline([
+      ["SET", "session", "open"],
+      ...ADDITIONS,
+      ["DEL", "session"],
+      ["SET", "last", "there"],
+    ]);
     // The log learns that an entry is committed with the next one.
     await writer.call("CONSISTENCY", "WRITE", "all");
     for (const value of ["1", "2"]) assert.equal(await writer.call("SET", "later", value), "OK");
@@ -21,12 +26,12 @@ test("after kill -9, stale reads do not go back to the last checkpoint", async (
     await reader.call("CONSISTENCY", "READ", "stale");
     const reads = [
       ["GET", "session"],
-      ["MGET", "session", "other"],
+      ["MGET", "session", "last"],
     ];
     const answers = await waitFor("n2 answers", async () => {
       const replies = await reader.pipeline(reads);
       return replies.some((reply) => reply instanceof Error) ? undefined : replies;
     });
-    assert.deepEqual(answers, [null, [null, null]]);
+    assert.deepEqual(answers, [null, [null, "there"]]);
   });
 });

@@ -26,7 +26,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
     isElecting: () => false,
     isCongested: () => false,
     hasReplica: () => false,
-    laggingReplicas: new Set<number>(),
+    laggingReplicas: { noteWrittenElsewhere: () => undefined },
     replica: () => undefined,
     applyingReplica: () => undefined,
     isHeld: () => false,

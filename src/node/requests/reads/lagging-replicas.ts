@@ -22,6 +22,7 @@ export class LaggingReplicas {
     this.#onCaughtUp = onCaughtUp;
   }
 
+  /** Whoever is told yes gets `onCaughtUp`: a replay is watched from here on. */
   has(group: GroupId): boolean {
     if (this.#isReplaying(group)) this.#replaying.add(group);
     return this.#replaying.has(group) || this.#writtenElsewhere.has(group);
@@ -31,8 +32,7 @@ export class LaggingReplicas {
     return this.#replicaOf(group)?.isReplaying === true;
   }
 
-  /** This node writes to the partition without a replica. */
-  add(group: GroupId): void {
+  noteWrittenElsewhere(group: GroupId): void {
     this.#writtenElsewhere.add(group);
   }
 

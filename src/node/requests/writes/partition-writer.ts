@@ -286,7 +286,8 @@ export class PartitionWriter {
     const { commands } = batch;
     requirePossible(result, batch, this.#inFlight);
     batch.isDone = true;
-    if (this.#host.replica(this.group) === undefined) this.#host.laggingReplicas.add(this.group);
+    if (this.#host.replica(this.group) === undefined)
+      this.#host.laggingReplicas.noteWrittenElsewhere(this.group);
     this.#unacknowledged.add(result.replies);
     const refusal = result.status === "stopped" ? "overloaded" : "locked";
     if (isCutShort(result.status)) {

@@ -6,7 +6,7 @@ import type { GroupReplica } from "../../replication/group-replica.js";
 import type { RequestClockHost } from "../request-clock.js";
 
 export interface WriterHost<Writer> extends RequestClockHost {
-  readonly laggingReplicas: { add(group: GroupId): void };
+  readonly laggingReplicas: { noteWrittenElsewhere(group: GroupId): void };
   /** Undefined while some node may not know batches with a budget. */
   readonly batchBudgetBytes: number | undefined;
   wallMs(): number;

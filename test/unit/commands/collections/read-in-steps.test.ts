@@ -174,9 +174,11 @@ test("whoever keeps a value copies a stored one, but no collection that steps ha
   assert.deepEqual(["text", "hash"].map(isCopied), [true, false]);
 });
 
-test("HMGET reads a quarter of a megabyte a step, also where it finds nothing", () => {
-  for (const fields of ["0 1 2 3 4 5 6 7 8", "a b c d e f g h i"])
-    assert.equal([...stepsOf(`HMGET pages ${fields}`)].length, 3, fields);
+test("HMGET reads a quarter of a megabyte a step, and each large page once, also where it finds nothing", (t) => {
+  assert.equal([...stepsOf("HMGET pages 0 1 2 3 4 5 6 7 8")].length, 3);
+  const reads = t.mock.method(machine.view.pages, "read").mock;
+  const steps = [...stepsOf(`HMGET pages ${listOf(1_000, (i) => `none${i}`).join(" ")}`)].length;
+  assert.ok(steps >= 3 && reads.callCount() <= 10, `${reads.callCount()} pages in ${steps} steps`);
 });
 
 test("HMGET in steps is refused at the limit of a reply", () => {

@@ -21,6 +21,7 @@ import { Seeded, testSeed } from "../../../support/seeded.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 import { apply, GROUP, machineOn, newStore, readOf, type Words } from "./partition-fixture.js";
 
+const SEED = testSeed();
 const BATCHES = 600;
 const COMMANDS_A_BATCH = 40;
 
@@ -111,17 +112,64 @@ async function usualPartition(t: TestContext) {
   return { store, machine };
 }
 
-async function compareForms(t: TestContext, store: GroupStore, engine?: StorageEngine): Promise<void> {
-  const random = new Seeded(testSeed());
+/** The commands of one batch. */
+type Workload = (random: Seeded, batch: number) => Words[];
+
+const allTypes: Workload = (random, batch) =>
+  listOf(COMMANDS_A_BATCH, () => anyCommand(random, batch < BATCHES / 2));
+
+/** One command a batch, on collections of a few items that may each be larger than a page. Many change nothing, or fail. */
+const fewLargeItems: Workload = (random) => {
+  const sizes = [1, 1, 300, 700, 1_100, 2_000];
+  const number = random.below(sizes.length);
+  const item = `${number}`.padEnd(sizes[number], ".");
+  const value = "1".repeat(random.pick(sizes));
+  const score = random.pick(["1", "2", "inf", "-inf"]);
+  const commands = [
+    ["HSET", "h", `${number}`, value],
+    ["HINCRBY", "h", `${number}`, "1"],
+    ["HDEL", "h", `${number}`],
+    ["SADD", "s", item],
+    ["SREM", "s", item],
+    ["ZADD", "z", random.pick(["NX", "XX", "INCR"]), score, item],
+    ["ZREM", "z", item],
+    [random.pick(["LPUSH", "RPUSH"]), "l", item],
+    [random.pick(["LPOP", "RPOP"]), "l"],
+    ["XADD", "x", "MAXLEN", `${random.below(4)}`, random.pick(["*", "*", "0-1"]), "f", value],
+  ];
+  return [random.pick(commands)];
+};
+
+/** A sorted set grows and is emptied, again and again. With long separators its tree is high, and its inner pages large. */
+const risingAndFalling =
+  (prefixBytes: number, size: number): Workload =>
+  (random, batch) => {
+    const member = (): string => {
+      const number = random.below(size);
+      return `${number}`.padStart(prefixBytes + (number % 5) * 40, ".");
+    };
+    const from = random.below(size / 2);
+    if (batch % 60 < 25) return listOf(COMMANDS_A_BATCH, () => ["ZADD", "z", "0", member()]);
+    const removals = listOf(COMMANDS_A_BATCH, (): Words => ["ZREM", "z", member()]);
+    return [["ZREMRANGEBYRANK", "z", `${from}`, `${from + random.below(size / 8)}`], ...removals];
+  };
+
+async function compareForms(
+  t: TestContext,
+  workload: Workload,
+  store: GroupStore,
+  { engine, batches = BATCHES }: { readonly engine?: StorageEngine; readonly batches?: number } = {},
+): Promise<void> {
+  const random = new Seeded(SEED);
   const usual = await usualPartition(t);
   const machine = machineOn(store);
   store.onCheckpoint(() => machine.capture());
   let checkpoint: Promise<void> | undefined;
-  for (let batch = 0; batch < BATCHES; batch += 1) {
-    const commands = listOf(COMMANDS_A_BATCH, () => anyCommand(random, batch < BATCHES / 2));
+  for (let batch = 0; batch < batches; batch += 1) {
+    const commands = workload(random, batch);
     // Some follow each other on one key.
     if (batch % 3 === 0) commands.sort((a, b) => Number(a[1] > b[1]) - Number(a[1] < b[1]));
-    const where = `batch ${batch} of MINIKEYDB_TEST_SEED=${testSeed()}`;
+    const where = `batch ${batch} of MINIKEYDB_TEST_SEED=${SEED}`;
     const [replies, expected] = [machine, usual.machine].map((one) =>
       write(one, commands, batch).map(encoded),
     );
@@ -134,7 +182,31 @@ async function compareForms(t: TestContext, store: GroupStore, engine?: StorageE
 }
 
 test("replies, stored bytes and numbers of pages are those of the usual form", async (t) => {
-  await compareForms(t, await newStore());
+  await compareForms(t, allTypes, await newStore());
+});
+
+test("they are in collections of few and large items, after every command", async (t) => {
+  await compareForms(t, fewLargeItems, await newStore(), { batches: 10_000 });
+});
+
+test("they are after a command that changes nothing in a root larger than a page", async (t) => {
+  const commands = [
+    ["HSET", "h", "a", "1"],
+    ["HSET", "h", "b", "2"],
+    ["HSET", "h", "body", "x".repeat(2_000)],
+    ["HDEL", "h", "b"],
+    ["HDEL", "h", "none"],
+  ];
+  await compareForms(t, () => commands, await newStore(), { batches: 1 });
+});
+
+test("they are where trees gain and lose levels, whatever the length of their separators", async (t) => {
+  for (const [prefixBytes, size] of [
+    [4, 40],
+    [20, 800],
+    [330, 200],
+  ])
+    await compareForms(t, risingAndFalling(prefixBytes, size), await newStore());
 });
 
 const ENGINES: Readonly<Record<string, (path: string) => Promise<StorageEngine>>> = {
@@ -152,7 +224,7 @@ for (const [kind, open] of Object.entries(ENGINES)) {
   test(`they are on the ${kind} engine too, while it saves them`, async (t) => {
     const engine = await open(makeTempDir(t));
     try {
-      await compareForms(t, await engine.openGroup(GROUP), engine);
+      await compareForms(t, allTypes, await engine.openGroup(GROUP), { engine });
     } finally {
       await engine.close();
     }

@@ -10,7 +10,7 @@ import { bytesReply, codeOf, confirmReads, followerWith, ScriptedHost } from "./
 test("it answers stale reads when it has caught up, those that have waited first", async () => {
   const replica = await followerWith(["SET", "k", "v"]);
   const host = new ScriptedHost(replica.group);
-  host.laggingReplicas.add(GROUP);
+  host.laggingReplicas.noteWrittenElsewhere(GROUP);
   const asked = host.get("key2", "stale");
   host.reader.flush();
   host.laggingReplicas.sweep();
@@ -25,7 +25,7 @@ test("it answers stale reads when it has caught up, those that have waited first
 test("a stale read that waits for it goes before a later linearizable one", async () => {
   const replica = await followerWith(["SET", "k", "v"]);
   const host = new ScriptedHost(replica.group);
-  host.laggingReplicas.add(GROUP);
+  host.laggingReplicas.noteWrittenElsewhere(GROUP);
   const answers = [host.get("k", "stale"), host.get("k")];
   host.reader.flush();
   await confirmReads(replica, 1);

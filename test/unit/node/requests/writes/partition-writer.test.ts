@@ -415,9 +415,9 @@ test("a write counts as made elsewhere when it is answered, also one before a lo
     const host = new ScriptedHost();
     host.isReplicaHere = status === "applied";
     host.send("a", "b");
-    assert.equal(host.laggingReplicas.size, 0);
+    assert.equal(host.writtenElsewhere.size, 0);
     host.result(host.last, status, status === "applied" ? 2 : 1);
-    assert.equal(host.laggingReplicas.size, 1, status);
+    assert.equal(host.writtenElsewhere.size, 1, status);
   }
 });
 

@@ -41,7 +41,10 @@ function keysOf(batch: Bytes): string[] {
 }
 
 export class ScriptedHost implements WriterHost<PartitionWriter> {
-  readonly laggingReplicas = new Set<number>();
+  readonly writtenElsewhere = new Set<number>();
+  readonly laggingReplicas = {
+    noteWrittenElsewhere: (group: number) => void this.writtenElsewhere.add(group),
+  };
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };
