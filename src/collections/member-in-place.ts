@@ -41,9 +41,10 @@ export class MemberInPlace {
     const key = orderKey(score, this.#member);
     const scoreBytes = { bytes: key.bytes, start: key.start, end: key.start + SCORE_BYTES };
     if (indexed !== undefined && !canPut(indexed, this.#member, scoreBytes)) return false;
-    const old = this.#pathInOrder();
     const place = pathToKey(this.#order, ORDER_SHAPE, key, collection);
-    if (!canPut(place, key, NO_VALUE) || (old !== undefined && !canRemove(collection, old))) return false;
+    if (!canPut(place, key, NO_VALUE)) return false;
+    const old = this.#pathInOrder();
+    if (old !== undefined && !canRemove(collection, old)) return false;
     const edit = new InPlaceEdit(collection);
     if (old !== undefined) edit.remove(old);
     edit.put(old === undefined ? place : afterRemoval(place, old), key, NO_VALUE);

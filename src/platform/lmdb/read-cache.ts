@@ -5,7 +5,8 @@
  *
  * The writes that the last checkpoint saved stay here until the next one has saved others. Of what is read, two
  * generations are kept: the younger takes what is read; when it is full it becomes the older one, and what was
- * older and not asked for meanwhile is gone.
+ * older and not asked for meanwhile is gone. Of values too large for these, the last few are kept as they were read: a command
+ * searches a collection's pages first, and asks for them again to change them.
  *
  * Invariant: what is read is what the tree holds, or hidden by a newer write in `#saved`.
  */
@@ -18,11 +19,18 @@ const GENERATION_VALUES = 8_192;
 const GENERATION_BYTES = 2 * 1024 * 1024;
 /** Larger values cost more to copy than to find. */
 const VALUE_BYTES_MAX = 512;
+/** The pages on the ways to three leaves of a large collection, and a record with two roots. */
+const LATEST_COUNT = 16;
+const LATEST_BYTES_MAX = 2_200;
 
 export class ReadCache {
   #saved: Overlay | undefined;
   #young: Overlay;
   #old: Overlay;
+  /** A ring. */
+  readonly #latestKeys: Key[] = [];
+  readonly #latestValues: StoredValue[] = [];
+  #nextLatest = 0;
 
   constructor(parts: OverlayParts) {
     this.#young = new Overlay(parts);
@@ -36,9 +44,15 @@ export class ReadCache {
     const value = this.#young.get(key);
     if (value !== undefined) return value;
     const older = this.#old.get(key);
+    if (older === undefined) return this.#getLatest(key);
     if (older === TOMBSTONE) this.addAbsent(key);
-    else if (older !== undefined) this.#keep(key, older);
+    else this.#keep(key, older);
     return older;
+  }
+
+  #getLatest(key: Key): StoredValue | undefined {
+    const at = this.#latestKeys.indexOf(key);
+    return at < 0 ? undefined : this.#latestValues[at];
   }
 
   /** As `get`, among the writes of the last checkpoint alone, and where they lie. */
@@ -56,9 +70,15 @@ export class ReadCache {
     return this.#saved?.has(key) ?? this.#young.has(key) ?? this.#old.has(key);
   }
 
-  /** Takes what was read from the tree. */
+  /** Takes what was read from the tree, whose bytes never change. */
   add(key: Key, value: StoredValue): void {
-    if (value.end - value.start <= VALUE_BYTES_MAX) this.#keep(key, value);
+    const sizeBytes = value.end - value.start;
+    if (sizeBytes <= VALUE_BYTES_MAX) this.#keep(key, value);
+    else if (sizeBytes <= LATEST_BYTES_MAX) {
+      this.#latestKeys[this.#nextLatest] = key;
+      this.#latestValues[this.#nextLatest] = value;
+      this.#nextLatest = (this.#nextLatest + 1) % LATEST_COUNT;
+    }
   }
 
   /** The tree has no such key. */
@@ -79,6 +99,9 @@ export class ReadCache {
     this.#saved = saved;
     this.#young.release();
     this.#old.release();
+    this.#latestKeys.length = 0;
+    this.#latestValues.length = 0;
+    this.#nextLatest = 0;
   }
 
   #keep(key: Key, value: StoredValue): void {

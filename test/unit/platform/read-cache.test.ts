@@ -56,3 +56,18 @@ test("a key that is known to be absent is so until the tree changes, and takes p
   assert.equal(cache.has("gone"), true);
   assert.equal(cache.get("0:".padEnd(1_000, "k")), undefined);
 });
+
+test("the last few pages are known as they were read, until the tree changes", () => {
+  const cache = new ReadCache({
+    hash: new KeyHash(1, 2),
+    copies: new BlockCopies(),
+    pool: new BlockPool(systemClock()),
+  });
+  const page = storedValue("p".repeat(1_000));
+  for (let i = 0; i < 40; i += 1) cache.add(`${i}`, page);
+  cache.add("large", storedValue("l".repeat(100_000)));
+  const isKnown = (key: string): boolean => cache.get(key) !== undefined;
+  assert.deepEqual(["23", "24", "39", "large"].map(isKnown), [false, true, true, false]);
+  cache.onTreeChanged(undefined);
+  assert.equal(isKnown("39"), false);
+});
