@@ -186,15 +186,23 @@ function valuesInSteps(view: WeighedView, args: Args): Work<Reply> {
   return inParts(() => {
     const values: Reply[] = [];
     let valueBytes = 0;
-    for (pageBytes = 0; next < args.count && !isPartFull(values.length, pageBytes); next += 1) {
+    for (
+      pageBytes = 0;
+      next < args.count && !isPartFull(values.length, Math.max(pageBytes, valueBytes));
+      next += 1
+    ) {
       const value = valueOf(hash, spanArg(args, next));
       valueBytes += value === undefined ? 0 : value.end - value.start;
-      values.push(valueReply(value));
+      values.push(valueReply(value && withoutRestOfPage(value)));
     }
     size.add(valueBytes);
     return new LongList(values.length, valueBytes, (i) => values[i]);
   });
 }
+
+/** A reply keeps alive no more than twice what it counts. */
+const withoutRestOfPage = (value: Span): Span =>
+  2 * (value.end - value.start) >= value.bytes.length ? value : copyOfSpan(value);
 
 // --- Scanning ---
 

@@ -65,7 +65,7 @@ export class ReadCache {
     this.#saved?.prefetch(bytes, spans, from, to);
   }
 
-  /** As `get`, without the value. */
+  /** As `get`, without the value, and without a look at the last few larger ones. */
   has(key: Key): boolean | undefined {
     return this.#saved?.has(key) ?? this.#young.has(key) ?? this.#old.has(key);
   }

@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { spanOf } from "../../../../src/collections/node.js";
 import { Walk } from "../../../../src/collections/tree.js";
 import { inParts } from "../../../../src/commands/collections/list-parts.js";
-import { LongList, type Reply } from "../../../../src/commands/reply.js";
+import { LongList, type Reply, type Slice } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { type Bytes, copyBytes } from "../../../../src/core/bytes.js";
 import { listOf } from "../../../../src/core/lists.js";
@@ -23,6 +23,7 @@ const all = (item: (i: number) => string[]) => listOf(SIZE, item).flat();
 const FILLING: readonly Words[] = [
   ["HSET", "hash", ...all((i) => [`field ${i}`, `value ${i}`])],
   ["HSET", "pages", ...listOf(10, (i) => [`${i}`, LARGE]).flat()],
+  ["HSET", "beside", "small", "s", "large", "l".repeat(900)],
   ["SADD", "set", ...all((i) => [`member ${i}`])],
   ["RPUSH", "list", ...all((i) => [i % 500 === 0 ? LARGE : `${i}`])],
   ["RPUSH", "same", ...all(() => ["x"])],
@@ -179,6 +180,11 @@ test("HMGET reads a quarter of a megabyte a step, and each large page once, also
   const reads = t.mock.method(machine.view.pages, "read").mock;
   const steps = [...stepsOf(`HMGET pages ${listOf(1_000, (i) => `none${i}`).join(" ")}`)].length;
   assert.ok(steps >= 3 && reads.callCount() <= 10, `${reads.callCount()} pages in ${steps} steps`);
+});
+
+test("HMGET in steps keeps no page alive for a small part of it", () => {
+  const found = atOnce(stepsOf("HMGET beside small")) as LongList;
+  assert.equal((found.itemAt(0) as Slice).bytes.length, 1);
 });
 
 test("HMGET in steps is refused at the limit of a reply", () => {
