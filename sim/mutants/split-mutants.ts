@@ -74,8 +74,9 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
     mistake: "What is deleted after it was copied stays in the new partitions.",
     file: "src/node/partition/store-view.ts",
     text: `    this.#deletedLast = this.#revision;
-    this.changes?.noteChange(key, this.#revision);`,
-    replacement: "    this.#deletedLast = this.#revision;",
+    this.#noteChange(key);`,
+    replacement: `    this.#deletedLast = this.#revision;
+    this.awaited?.noteWrite(key);`,
     attack: attack("registers", "sums"),
   },
   {

@@ -11,15 +11,14 @@ const GROUP = groupId(7);
 const putBrief = (store: GroupStore, key: string, text: string): void =>
   layOut(store.reserveBrief("meta", key, text.length), storedValue(text));
 
-type State = (store: GroupStore, text: string, engine: StorageEngine) => Promise<unknown> | undefined;
+type State = (store: GroupStore, text: string, engine: StorageEngine) => Promise<void> | void;
 
 /** Each leaves the key `old` with that text, and no other. */
 const STATES: Readonly<Record<string, State>> = {
-  "that is new": (store, text) => void putBrief(store, "old", text),
+  "that is new": (store, text) => putBrief(store, "old", text),
   "that a range has passed": (store, text) => {
     putBrief(store, "old", text);
     contentOf(store);
-    return undefined;
   },
   "that is saved": (store, text, engine) => {
     putBrief(store, "old", text);
