@@ -14,6 +14,14 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     attack: BLOCKED,
   },
   {
+    name: "waiters-race-for-elements",
+    mistake: "Clients are called together, so any of them may get the first element.",
+    file: "src/node/waiting/line.ts",
+    text: "      if (isHeld) break;\n",
+    replacement: "",
+    attack: BLOCKED,
+  },
+  {
     name: "waiter-waits-for-next-write",
     mistake: "A client that comes to a key with elements is called only with the next write.",
     file: "src/node/waiting/lines.ts",

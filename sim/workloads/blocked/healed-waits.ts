@@ -64,6 +64,7 @@ export async function checkOrder(load: SimLoad, key: AwaitedKey): Promise<void> 
     const connection = load.connect(isSpread ? random.pick(cluster.nodes) : home);
     key.wait(connection, 0).then((element) => {
       load.expect(typeof element === "string", `client ${i} of ${key.name} got ${element} in quiet times`);
+      load.expect(element === `e${i + 1}`, `client ${i} of ${key.name} got ${element}, out of its turn`);
       served.push(i);
       connection.close();
     }, assert.fail);

@@ -14,7 +14,7 @@ import type { NodeId } from "../../core/ids.js";
 import { isCollection } from "../../core/value-types.js";
 import type { StoreView } from "../partition/store-view.js";
 import type { WaitNews } from "./frames.js";
-import { Line, type Waiter } from "./line.js";
+import { type HandOver, Line, type Waiter } from "./line.js";
 
 export type Awaited = Pick<WaitNews, "key" | "type" | "consumerGroup">;
 
@@ -30,8 +30,8 @@ export class KeyLine extends Line {
   /** For readers: the id of the stream's last entry, when it was looked at last. */
   #topId: string | undefined;
 
-  constructor(view: StoreView, awaited: Awaited, isSilent: (node: NodeId) => boolean) {
-    super(isSilent);
+  constructor(view: StoreView, awaited: Awaited, handOver: HandOver, isSilent: (node: NodeId) => boolean) {
+    super(handOver, isSilent);
     this.#view = view;
     this.awaited = awaited;
     this.isOfReaders = awaited.type === "stream" && awaited.consumerGroup === undefined;

@@ -14,6 +14,14 @@ export interface Waiter {
   readonly count: number;
 }
 
+/** Lets a line call one client after the other, for a limited time. */
+export interface HandOver {
+  /** Whether the next client may be held back until the one before it has been served. */
+  tryHold(): boolean;
+  /** Nobody is held back now. */
+  release(): void;
+}
+
 /** Whoever has been called and does nothing does not keep up the others for longer. */
 const CALLED_MS = 1_000;
 
@@ -33,10 +41,12 @@ export class Line {
   readonly #missed = new Set<Waiter>();
   /** Elements for which somebody has been called, who is not late. */
   #promised = 0;
+  readonly #handOver: HandOver;
   readonly #isSilent: (node: NodeId) => boolean;
 
   /** `isSilent`: its clients are called in their turn, and nobody waits for them. */
-  constructor(isSilent: (node: NodeId) => boolean = () => false) {
+  constructor(handOver: HandOver, isSilent: (node: NodeId) => boolean = () => false) {
+    this.#handOver = handOver;
     this.#isSilent = isSilent;
   }
 
@@ -66,6 +76,7 @@ export class Line {
     if (this.#endCall(waiter)) return;
     const at = this.#placeOf(waiter);
     if (this.#waiting[at] === waiter) this.#waiting.splice(at, 1);
+    if (this.#waiting.length === 0) this.#handOver.release();
   }
 
   /** False when it had not been called. */
@@ -92,14 +103,21 @@ export class Line {
     return this.call(Number.POSITIVE_INFINITY, nowMs);
   }
 
-  /** There are `available` things to take: whose turn it is, beside those who have been called for them. */
+  /**
+   * There are `available` things to take: whose turn it is, beside those who have been called for them. Where that is infinite,
+   * nobody takes anything from another, and all are called together.
+   */
   call(available: number, nowMs: number): readonly Waiter[] {
     let turns = 0;
+    let isHeld = false;
     for (; turns < this.#waiting.length && this.#promised < available; turns += 1) {
+      isHeld = this.#promised > 0 && Number.isFinite(available) && this.#handOver.tryHold();
+      if (isHeld) break;
       const waiter = this.#waiting[turns];
       if (this.#isSilent(waiter.node)) this.#late.add(waiter);
       else this.#promised += waiter.count;
     }
+    if (!isHeld) this.#handOver.release();
     const next = this.#waiting.splice(0, turns);
     for (const waiter of next) this.#called.set(waiter, nowMs);
     return next;

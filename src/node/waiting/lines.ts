@@ -7,17 +7,18 @@
  */
 import type { Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
+import type { Clock } from "../../ports/clock.js";
 import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
 import { digestOf, type WaitNews } from "./frames.js";
+import { HandOvers } from "./hand-overs.js";
 import { type Awaited, KeyLine, lineName } from "./key-line.js";
 import { KeyLines } from "./key-lines.js";
 import type { Waiter } from "./line.js";
 
 export interface LinesHost {
-  monotonicMs(): number;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
   /** It has not been heard for seconds. */
   readonly isSilent: (node: NodeId) => boolean;
-  after(delayMs: number, run: () => void): void;
   /** The partition's data, if it is here. */
   viewOf(group: GroupId): StoreView | undefined;
   /** Since the replica here has last won an election. */
@@ -75,12 +76,12 @@ class GroupLines implements AwaitedKeys {
     }
   }
 
-  lineOf(awaited: Awaited, isSilent: LinesHost["isSilent"]): KeyLine {
+  lineOf(awaited: Awaited, make: () => KeyLine): KeyLine {
     let lines = this.keys.get(awaited.key);
     if (lines === undefined) this.keys.set(awaited.key, (lines = new KeyLines()));
     const name = lineName(awaited);
     let line = lines.get(name);
-    if (line === undefined) lines.set(name, (line = new KeyLine(this.view, awaited, isSilent)));
+    if (line === undefined) lines.set(name, (line = make()));
     return line;
   }
 
@@ -98,9 +99,11 @@ export class Lines {
   readonly #groups = new Map<GroupId, GroupLines>();
   /** By the number that the node has given to it. */
   readonly #places = new Map<NodeId, Map<number, Place>>();
+  readonly #handOvers: HandOvers;
 
   constructor(host: LinesHost) {
     this.#host = host;
+    this.#handOvers = new HandOvers(host.clock);
   }
 
   /** Of that node's clients that wait here. */
@@ -117,7 +120,8 @@ export class Lines {
     }
     if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
       this.#gather(group);
-    const line = group.lineOf({ key, type, consumerGroup }, this.#host.isSilent);
+    const awaited = { key, type, consumerGroup };
+    const line = group.lineOf(awaited, () => this.#newLine(group, awaited));
     const place: Place = { node, number, sinceMs, count, group, line };
     let places = this.#places.get(node);
     if (places === undefined) this.#places.set(node, (places = new Map()));
@@ -129,7 +133,7 @@ export class Lines {
     // Only trying tells a new client of the wrong type, and a reader whether what a stream has is old to it.
     if (isOtherType ? isNew : line.isOfReaders) this.#host.call(place);
     this.#callFor(group, line);
-    this.#host.after(GATHERING_MS, () => {
+    this.#host.clock.after(GATHERING_MS, () => {
       if (this.#places.get(node)?.get(number) !== place) return;
       // This replica may have lacked the client's earlier write when it came.
       if (isNew && !isOtherType && hasOtherType()) this.#host.call(place);
@@ -137,10 +141,17 @@ export class Lines {
     });
   }
 
+  #newLine(group: GroupLines, awaited: Awaited): KeyLine {
+    const name = `${group.id} ${lineName(awaited)} ${awaited.key}`;
+    const handOver = this.#handOvers.forLine(name, () => this.#callFor(group, line));
+    const line: KeyLine = new KeyLine(group.view, awaited, handOver, this.#host.isSilent);
+    return line;
+  }
+
   /** Clients may have waited at another leader for longer than the first one that this node hears of. */
   #gather(group: GroupLines): void {
     group.isGathering = true;
-    this.#host.after(GATHERING_MS, () => {
+    this.#host.clock.after(GATHERING_MS, () => {
       group.isGathering = false;
       group.noteAllWritten();
     });
@@ -210,7 +221,7 @@ export class Lines {
 
   #callFor({ id, view, isGathering }: GroupLines, line: KeyLine): void {
     if ((isGathering && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
-    for (const waiter of line.callDue(this.#host.monotonicMs())) this.#host.call(waiter);
+    for (const waiter of line.callDue(this.#host.clock.monotonicMs())) this.#host.call(waiter);
   }
 
   /** All of the partition's data has been replaced. */
@@ -230,7 +241,7 @@ export class Lines {
     for (const [key, lines] of group.keys) {
       for (const line of lines.values()) {
         if (!line.hasCalled && !group.passedOver.has(key)) continue;
-        const late = line.review(this.#host.monotonicMs());
+        const late = line.review(this.#host.clock.monotonicMs());
         // Called for nothing, one that pauses after its misses would be late again and again.
         const mayFind = line.isOfReaders || line.countAvailable() > 0;
         if (mayFind) for (const waiter of late) this.#host.call(waiter);

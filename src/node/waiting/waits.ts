@@ -111,9 +111,8 @@ export class Waits implements WaitControl {
   constructor(host: WaitsHost) {
     this.#host = host;
     this.#lines = new Lines({
-      monotonicMs: () => host.clock.monotonicMs(),
+      clock: host.clock,
       isSilent: (node) => node !== host.self && host.view.stateOf(node) !== "active",
-      after: (delayMs, run) => host.clock.after(delayMs, run),
       viewOf: (group) => host.groups.serving(group)?.machine.view,
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
       isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,

@@ -68,7 +68,29 @@ test("clients of all nodes are served in the order in which they came", async ()
   await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs", "a", "b", "c"]);
   await until(cluster, "three more are served", () => served.length === 9);
   await pass(cluster, 3_000);
-  assert.deepEqual(new Set(served.slice(6)), new Set([6, 7, 8]));
+  assert.deepEqual(served.slice(6), [6, 7, 8]);
+});
+
+test("of one push the first element goes to the first client, wherever it is and however it takes", async () => {
+  const cluster = await startedCluster();
+  const commands = [
+    ["BLMOVE", "jobs", "taken", "LEFT", "RIGHT", "0"],
+    ["BLPOP", "other", "jobs", "0"],
+    ["BLPOP", "jobs", "0"],
+    ["BLMPOP", "0", "1", "jobs", "LEFT"],
+  ];
+  const elements = Array.from({ length: 12 }, (_, i) => `job ${i}`);
+  const given = new Map<number, unknown>();
+  for (const i of elements.keys()) {
+    wait(cluster.nodes[i % 3], commands[i % 4], (answer) => given.set(i, [answer].flat(2).at(-1)));
+    await pass(cluster, 250);
+  }
+  await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs", ...elements]);
+  await until(cluster, "all are served", () => given.size === elements.length);
+  assert.deepEqual(
+    elements.map((_, i) => given.get(i)),
+    elements,
+  );
 });
 
 test("nobody is forgotten whose element is pushed to the old partition while new ones take over", async () => {
