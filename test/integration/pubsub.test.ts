@@ -60,6 +60,21 @@ test("ioredis and node-redis hear on each node what is published on others", asy
   });
 });
 
+test("no node counts a client whose UNSUBSCRIBE has been answered", async () => {
+  await inCluster(async ({ nodes: [first, ...others] }) => {
+    const subscriber = openIoredis(first);
+    const publishers = others.map(openIoredis);
+    const publish = () => Promise.all(publishers.map((publisher) => publisher.publish("brief", "m")));
+    for (let i = 0; i < 200; i += 1) {
+      await subscriber.subscribe("other", "brief");
+      assert.deepEqual(await publish(), [1, 1]);
+      // Other nodes are told of the second only when they have heard of the first.
+      await Promise.all([subscriber.unsubscribe("other"), subscriber.unsubscribe("brief")]);
+      assert.deepEqual(await publish(), [0, 0]);
+    }
+  });
+});
+
 test("who hears a message reads what its publisher wrote before, on any node", async () => {
   await inCluster(async ({ nodes: [first, second, third] }) => {
     const [subscriber, reader, writer] = [openIoredis(first), openIoredis(second), openIoredis(third)];

@@ -46,6 +46,8 @@ export interface PubSubControl {
   subscribe(kind: TopicKind, names: readonly Key[], subscriber: Subscriber): Promise<void> | undefined;
   /** It gets nothing more of these. Names that it does not have do no harm. */
   unsubscribe(kind: TopicKind, names: Iterable<Key>, subscriber: Subscriber): void;
+  /** Resolves when the nodes that can be reached count subscribers as this one does now. Undefined when they do at once. */
+  whenAnnounced(): Promise<void> | undefined;
   /**
    * Hands a message to all subscribers of this node, and sends it on to the nodes that have more. Returns how many get it, as
    * far as this node knows.

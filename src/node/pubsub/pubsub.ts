@@ -3,7 +3,7 @@
  * somebody is, and `PUBLISH` knows how many get it without asking.
  *
  * - A subscription is confirmed when the other nodes have heard of it: from then on nothing that is published anywhere is missed.
- *   A node that does not answer is waited for `ANNOUNCE_MS` at most.
+ *   So is its end: from then on nobody counts it. A node that does not answer is waited for `ANNOUNCE_MS` at most.
  * - Between two nodes messages keep their order. Nothing is stored: what is published while a node cannot be reached is lost for
  *   its clients.
  * - Only nodes that say in their reports that they know of this are told anything.
@@ -75,7 +75,7 @@ export class PubSub implements PubSubControl {
     if (!this.#hasRoomFor(kind, names)) throw tooManyTopics();
     for (const name of names) this.#tell(this.#table.add(kind, name, subscriber));
     this.#flush();
-    return this.#whenAnnounced();
+    return this.whenAnnounced();
   }
 
   /** A name that a client of this node has already takes no room. */
@@ -85,7 +85,7 @@ export class PubSub implements PubSubControl {
     return new Set(names.filter((name) => (this.#table.get(kind, name)?.ownCount ?? 0) === 0)).size <= room;
   }
 
-  #whenAnnounced(): Promise<void> | undefined {
+  whenAnnounced(): Promise<void> | undefined {
     const announcement = new Announcement();
     for (const link of this.#links.values()) link.hold(announcement);
     if (announcement.isOver) return undefined;

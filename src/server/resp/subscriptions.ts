@@ -232,7 +232,8 @@ export class Subscriptions implements Subscriber {
     const names = isAll ? this.#names[kind].keys() : namesIn(isAtOnce ? args : copyArgs(args));
     if (!isAtOnce) return this.#unsubscribeInSteps(kind, names, protocol);
     const confirmations = this.#remove(kind, [...names]);
-    return this.#tellInTurn(() => this.#tellRemoved(kind, confirmations, protocol));
+    const announced = this.#host.pubsub.whenAnnounced();
+    return this.#tellInTurn(() => this.#tellRemoved(kind, confirmations, protocol), announced);
   }
 
   async #unsubscribeInSteps(kind: TopicKind, names: Iterable<Key>, protocol: Protocol): Promise<undefined> {
