@@ -6,7 +6,7 @@ import type { ChainableCommander, Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
 import { withCluster } from "../../test/support/cluster.js";
 import { measureRequests, openIoredis, popularKey } from "./one-connection.js";
-import { DURABLE, RedisServer, VALUE_BYTES } from "./redis.js";
+import { DURABLE, RATE_LIMITER, RedisServer, VALUE_BYTES } from "./redis.js";
 import { Figures, perSecond, type Row } from "./report.js";
 
 const COMMAND = "npm run bench -- compare --only patterns";
@@ -75,6 +75,14 @@ const PATTERNS: readonly Pattern[] = [
     what: "`ZINCRBY` among 20,000 members",
     prepare: (client) => client.zadd("board", ...scored(20_000)),
     request: (client) => client.zincrby("board", any(100), `member${any(20_000)}`),
+  },
+  {
+    what: "`ZRANGE` of the first 10 of 20,000 members, and 10 % scripts of a rate limiter",
+    prepare: (client) => client.zadd("board", ...scored(20_000)),
+    request: (client) =>
+      any(10) === 0
+        ? client.eval(RATE_LIMITER, 1, `limit:${any(10_000)}`, 1, 60)
+        : client.zrange("board", 0, "9"),
   },
   {
     what: "`LPUSH` or `RPOP` on a queue of 50,000 jobs of 300 bytes",

@@ -17,7 +17,7 @@ import { slotOfKey } from "../../sharding/slots.js";
 import { encodeCommand } from "../encoding.js";
 import { listsKeys } from "../listing/scan.js";
 import { lookupsOf } from "../look.js";
-import { namedKeys, planQuery } from "../plan.js";
+import { allKeysOf, namedKeys, planQuery } from "../plan.js";
 import type { Reply } from "../reply.js";
 import type { Args, CommandSpec } from "../types.js";
 
@@ -116,7 +116,7 @@ export class Bundle {
 
   /** A command that was checked, and has its form. */
   add(spec: CommandSpec, args: Args): void {
-    for (const key of keysOf(spec, args)) this.#keys.add(key);
+    for (const key of possibleKeys(spec, args)) this.#keys.add(key);
     this.#isStaged ||= spec.isStaged || listsKeys(spec);
     this.#commandCount += 1;
     if (!PLAIN_GROUPS.has(spec.group)) this.#otherWork += args.count;
@@ -137,16 +137,11 @@ export class Bundle {
   }
 }
 
-/** Every key that the command may be about. */
-function keysOf(spec: CommandSpec, args: Args): Key[] {
-  const keys = namedKeys(spec, args);
-  const inside = spec.keysInside?.(args) ?? [];
-  for (let i = 0; i < inside.length; i += 2) keys.push(args.bytes.latin1Slice(inside[i], inside[i + 1]));
-  if (spec.query !== undefined) {
-    const { paths } = planLookups(spec, args);
-    for (const { key } of lookupsOf(paths)) keys.push(key);
-  }
-  return keys;
+/** Every key that the command may be about. Throws `MinikeyError` for a query that cannot be planned. */
+export function possibleKeys(spec: CommandSpec, args: Args): Key[] {
+  if (spec.query === undefined) return allKeysOf(spec, args);
+  const looked = lookupsOf(planLookups(spec, args).paths).map(({ key }) => key);
+  return [...new Set([...namedKeys(spec, args), ...looked])];
 }
 
 export function planLookups(spec: CommandSpec, args: Args) {

@@ -9,7 +9,7 @@
 import type { Pages } from "../../collections/editable-tree.js";
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { buildRecord, itemsOfWhole } from "../../collections/record.js";
-import { AssertionFailure, assert } from "../../core/assert.js";
+import { assert } from "../../core/assert.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
@@ -19,13 +19,6 @@ import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "../typ
 
 /** What a staged view reads from, and writes to in the end. */
 export type StagingBase = Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections">;
-
-export function neverApplied(): never {
-  throw new AssertionFailure("a view that is thrown away is not applied");
-}
-
-/** Of the base of a view that is thrown away. */
-export const NOT_WRITTEN = { set: neverApplied, setExpiry: neverApplied, delete: neverApplied };
 
 export interface StagingTerms
   extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts" | "scriptsMs"> {

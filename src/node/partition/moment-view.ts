@@ -4,7 +4,7 @@
  */
 import type { Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
-import { neverApplied } from "../../commands/transactions/staged-view.js";
+import { NO_PAGE_WRITES, neverApplied } from "../../commands/transactions/thrown-away.js";
 import type { Collections, Entry, WeighedView } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import type { StoreView } from "./store-view.js";
@@ -23,14 +23,7 @@ export class MomentView implements WeighedView {
     }
     const copies = view.pages.copyPresent(onEnding);
     const read = (page: number): NodeBytes => copies.pages.get(page) ?? view.pages.read(page);
-    const pages: Pages = {
-      read,
-      peek: read,
-      newPage: neverApplied,
-      write: neverApplied,
-      drop: neverApplied,
-      dropTree: neverApplied,
-    };
+    const pages: Pages = { read, peek: read, newPage: neverApplied, ...NO_PAGE_WRITES };
     this.collections = { pagesOf: () => pages, put: neverApplied, rename: neverApplied };
     this.close = copies.close;
   }

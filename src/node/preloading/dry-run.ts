@@ -12,13 +12,8 @@ import type { Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { FIRST_NEW_PAGE } from "../../collections/page-patch.js";
 import type { ItemRange } from "../../collections/tree.js";
-import {
-  GivenUp,
-  NOT_WRITTEN,
-  neverApplied,
-  StagedView,
-  type StagingBase,
-} from "../../commands/transactions/staged-view.js";
+import { GivenUp, StagedView, type StagingBase } from "../../commands/transactions/staged-view.js";
+import { baseToThrowAway } from "../../commands/transactions/thrown-away.js";
 import type { Entry } from "../../commands/types.js";
 import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
@@ -36,8 +31,6 @@ const SHORT_ITEMS_MAX = 8;
 
 /** Thrown through the command. One serves for all: a stack trace would cost more than the run. */
 const STOP = new Error("a dry run has stopped");
-
-const NO_PAGE_WRITES = { write: neverApplied, drop: neverApplied, dropTree: neverApplied };
 
 export class DryRun {
   readonly #source: ColdSource;
@@ -83,20 +76,14 @@ export class DryRun {
   }
 
   #base(): StagingBase {
-    const known = new Map<Key, Pages>();
-    const pagesOf = (key: Key): Pages => {
-      const pages = known.get(key) ?? this.#pagesOf(key);
-      known.set(key, pages);
-      return pages;
-    };
     const get = (key: Key): Entry | undefined => {
       const entry = entryIn(this.#source, key);
       return entry && this.#counted(entry);
     };
-    return { get, collections: { pagesOf, put: neverApplied, rename: neverApplied }, ...NOT_WRITTEN };
+    return baseToThrowAway(get, (key) => this.#readerOf(key));
   }
 
-  #pagesOf(key: Key): Pages {
+  #readerOf(key: Key): Pick<Pages, "read" | "expect" | "newPage"> {
     const group = this.#source.groupOf(key);
     const read = (page: number): NodeBytes => this.#read(group, page);
     const expect = (range: ItemRange): void => {
@@ -104,7 +91,7 @@ export class DryRun {
       this.#range = new ColdTrees(this.#source, key).loadingRange(range);
       throw STOP;
     };
-    return { read, peek: read, expect, newPage: () => this.#nextPage++, ...NO_PAGE_WRITES };
+    return { read, expect, newPage: () => this.#nextPage++ };
   }
 
   #read(group: GroupId, page: number): NodeBytes {

@@ -5,10 +5,11 @@
 import { hasPages } from "../../../collections/record.js";
 import { namedKeys } from "../../../commands/plan.js";
 import { COMMANDS } from "../../../commands/table.js";
-import type { BundledCommand } from "../../../commands/transactions/bundle.js";
-import { outsideTransactions, visitBundle } from "../../../commands/transactions/transact.js";
+import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
+import { commandsInBundle, outsideTransactions } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, Entry } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { isCollection } from "../../../core/value-types.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -21,6 +22,7 @@ import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
 import type { TransactionRunner } from "../transactions/transaction-runner.js";
 import type { PlacedCommand } from "./placed-command.js";
+import { isShortRun } from "./trial-run.js";
 
 export interface ScriptCompanyParts {
   readonly clock: Pick<Clock, "monotonicMs">;
@@ -33,8 +35,7 @@ export interface ScriptCompanyParts {
   readonly mixRules?: MixRules | undefined;
 }
 
-interface Step {
-  readonly spec: CommandSpec;
+interface Step extends BundledCommand {
   readonly keys: readonly Key[];
 }
 
@@ -43,7 +44,7 @@ const SIZE_BYTES_MAX = 32 * 1024;
 const KEYS_MAX = 16;
 /** A key that rounds have lost on stays out for so long at least, in all keyspaces. */
 const KEPT_OUT_MS = 10_000;
-const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream"]);
+const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream", "json"]);
 /** Of commands on several keys: `MSET`, `RENAME`, `LMOVE`. Those of sets make unions. */
 const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]);
 
@@ -77,11 +78,11 @@ export class ScriptCompany {
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
-    const keys = namedKeys(spec, args);
+    const keys = keysOf(spec, args);
     if (keys.length > KEYS_MAX) return false;
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args, keys);
-    if (!steps.every((step) => isSimple(step.spec))) return false;
+    if (!steps.every(isSimple)) return false;
     const contended = this.#contendedOf(keys, route);
     if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
     return keys.every((key) => {
@@ -121,10 +122,14 @@ export class ScriptCompany {
   #isEasy(key: Key, group: GroupId, steps: readonly Step[]): boolean {
     const { requests } = this.#parts;
     if (!requests.isServed(group)) return false;
-    const machine = requests.replica(group)?.machine;
-    if (machine === undefined) return !specsAt(key, steps).some(mayGoThroughCollection);
-    const entry = machine.view.borrow(key);
-    return entry === undefined || isCheap(key, entry, steps);
+    const replica = requests.replica(group);
+    if (replica === undefined) return !stepsAt(key, steps).some(mayGoThroughValue);
+    const entry = replica.machine.view.borrow(key);
+    if (entry === undefined) return true;
+    if (!isCollection(entry.type) && entry.end - entry.start > SIZE_BYTES_MAX) return false;
+    if (isKnownToBeCheap(key, entry, steps)) return true;
+    const { readable } = replica;
+    return readable !== undefined && isShortRun(readable, stepsAt(key, steps), SIZE_BYTES_MAX);
   }
 }
 
@@ -142,35 +147,45 @@ function awaitsTurnOn(
 
 /** The commands of an `EXEC`; any other command itself, with its `keys`. */
 function stepsOf(spec: CommandSpec, args: Args, keys: readonly Key[]): Step[] {
-  if (spec.name !== "TRANSACT") return [{ spec, keys }];
-  const steps: Step[] = [];
-  const add = (step: BundledCommand) =>
-    steps.push({ spec: step.spec, keys: namedKeys(step.spec, step.args) });
-  visitBundle(args, (opcode) => COMMANDS.byOpcode(opcode), add);
-  return steps;
+  if (spec.name !== "TRANSACT") return [{ spec, args, keys }];
+  const bundled = commandsInBundle(args, (opcode) => COMMANDS.byOpcode(opcode));
+  return Array.from(bundled, (step) => ({ ...step, keys: keysOf(step.spec, step.args) }));
 }
 
-const specsAt = (key: Key, steps: readonly Step[]): CommandSpec[] =>
-  steps.filter(({ keys }) => keys.includes(key)).map(({ spec }) => spec);
+/** None for a query that cannot be planned: whoever carries it out says why. */
+function keysOf(spec: CommandSpec, args: Args): Key[] {
+  if (spec.query === undefined) return namedKeys(spec, args);
+  try {
+    return possibleKeys(spec, args);
+  } catch (error) {
+    if (error instanceof MinikeyError) return [];
+    throw error;
+  }
+}
+
+const stepsAt = (key: Key, steps: readonly Step[]): Step[] => steps.filter(({ keys }) => keys.includes(key));
 
 /** About the keys that it names, and it writes little more than it brings or moves. */
-function isSimple(spec: CommandSpec): boolean {
-  const { routing, access, group, keysInside } = spec;
+function isSimple({ spec, args, keys }: Step): boolean {
+  const { routing, access, group, keysInside, waits } = spec;
   if (routing === "sum" || routing === "gather") return true;
   if (keysInside !== undefined || outsideTransactions(spec) !== undefined) return false;
-  if (routing === "transaction") return access === "write" && MOVING_GROUPS.has(group) && !spec.waits;
+  if (waits !== undefined && waits.isAsked?.(args) !== false) return false;
+  if (routing === "transaction") return keys.length === 1 || (access === "write" && MOVING_GROUPS.has(group));
+  if (routing === "query") return keys.length > 0;
   if (routing !== "single") return false;
   return access === "read" || (SIMPLE_GROUPS.has(group) && spec.name !== "SETRANGE") || isFast(spec);
 }
 
-/** A transaction reads a large collection page by page, wherever it stands. */
-function isCheap(key: Key, entry: Entry, steps: readonly Step[]): boolean {
-  if (!isCollection(entry.type)) return entry.end - entry.start <= SIZE_BYTES_MAX;
-  return !hasPages(entry) || specsAt(key, steps).every(isFast);
+/** A draft reads a large collection page by page, wherever it stands. A path may put a value into every place of a document. */
+function isKnownToBeCheap(key: Key, entry: Entry, steps: readonly Step[]): boolean {
+  if (isCollection(entry.type))
+    return !hasPages(entry) || stepsAt(key, steps).every(({ spec }) => isFast(spec));
+  return !steps.some(({ spec }) => spec.group === "json" && spec.access === "write");
 }
 
 /** Not `DEL`, which is summed: most keys that are deleted are small. */
-const mayGoThroughCollection = (spec: CommandSpec): boolean =>
+const mayGoThroughValue = ({ spec }: Step): boolean =>
   spec.routing !== "sum" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
 
 /** Not `RENAMENX`, as Redis has it: on a draft it moves every page. */

@@ -1,9 +1,11 @@
 /** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
-import { keyIndexes, namedKeys } from "../../../commands/plan.js";
+import { keyIndexes } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
-import { runCommand, runInSteps } from "../../../commands/run.js";
+import { runInSteps } from "../../../commands/run.js";
 import { SlowScript } from "../../../commands/script-runner.js";
+import { possibleKeys } from "../../../commands/transactions/bundle.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
+import { runInTransaction } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../../commands/types.js";
 import { TURN_WEIGHT_MAX, weightOn } from "../../../commands/weight.js";
 import { assert } from "../../../core/assert.js";
@@ -71,7 +73,7 @@ export class CommandTransaction implements Transaction {
 
   namedKeys(): readonly Key[] {
     const { spec, args } = this.#asked;
-    return this.#gatheredKeys ?? distinct(namedKeys(spec, args));
+    return this.#gatheredKeys ?? distinct(possibleKeys(spec, args));
   }
 
   *gatherKeys(): Work {
@@ -85,8 +87,8 @@ export class CommandTransaction implements Transaction {
   run(view: KeyValueView): Reply {
     const { spec, args } = this.#asked;
     try {
-      if (this.#log === undefined) return runCommand(spec, view, args);
-      this.#lastReply = this.#log.recordAttempt(view, () => runCommand(spec, view, args));
+      if (this.#log === undefined) return runInTransaction(spec, view, args);
+      this.#lastReply = this.#log.recordAttempt(view, () => runInTransaction(spec, view, args));
       return this.#lastReply;
     } catch (error) {
       this.isLong ||= error instanceof SlowScript;

@@ -11,11 +11,11 @@ import type { Reply } from "../../../commands/reply.js";
 import { SlowScript } from "../../../commands/script-runner.js";
 import { type Draft, NotAtHand } from "../../../commands/transactions/draft.js";
 import {
-  NOT_WRITTEN,
   StagedView,
   type StagingBase,
   type StagingTerms,
 } from "../../../commands/transactions/staged-view.js";
+import { NOT_WRITTEN } from "../../../commands/transactions/thrown-away.js";
 import type { Entry } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
 import { isCollection } from "../../../core/value-types.js";
