@@ -13,8 +13,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { isCollection } from "../../../core/value-types.js";
 import type { Clock } from "../../../ports/clock.js";
-import type { Route, Router } from "../../cluster/router.js";
-import { ContendedKeys } from "../../latches/contended-keys.js";
+import type { Router } from "../../cluster/router.js";
 import { MIX_RULES, type MixRules } from "../../protocol/command-mix.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
@@ -29,7 +28,7 @@ export interface ScriptCompanyParts {
   readonly router: Pick<Router, "current">;
   readonly requests: Pick<Requests, "isServed" | "placesIn" | "replica">;
   readonly coordinator: {
-    readonly transactions: Pick<TransactionRunner, "contendedIn" | "commits">;
+    readonly transactions: Pick<TransactionRunner, "overrunIn" | "commits">;
   };
   readonly versions: Pick<LogVersions, "mayClientsUse">;
   readonly mixRules?: MixRules | undefined;
@@ -42,20 +41,16 @@ interface Step extends BundledCommand {
 /** Of the arguments, and of each value that is known here: a draft copies what it reads, and writes values whole. */
 const SIZE_BYTES_MAX = 32 * 1024;
 const KEYS_MAX = 16;
-/** A key that rounds have lost on stays out for so long at least, in all keyspaces. */
-const KEPT_OUT_MS = 10_000;
 const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream", "json"]);
 /** Of commands on several keys: `MSET`, `RENAME`, `LMOVE`. Those of sets make unions. */
 const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]);
 
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
-  readonly #keptOut: ContendedKeys;
   readonly #mixRules: MixRules;
 
   constructor(parts: ScriptCompanyParts) {
     this.#parts = parts;
-    this.#keptOut = new ContendedKeys(parts.clock, KEPT_OUT_MS);
     this.#mixRules = parts.mixRules ?? MIX_RULES;
   }
 
@@ -74,7 +69,7 @@ export class ScriptCompany {
   /** `beside`: another that it would go with. `needsSizes`: not if this node cannot tell how large its values are. */
   admits(command: PlacedCommand, beside: PlacedCommand | undefined, needsSizes = false): boolean {
     const { spec, args, kind, route: asked } = command;
-    const { requests, router, versions } = this.#parts;
+    const { requests, router, versions, coordinator } = this.#parts;
     const route = router.current(asked);
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
@@ -83,14 +78,15 @@ export class ScriptCompany {
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
     const steps = kind === "slots-write" ? [] : stepsOf(spec, args, keys);
     if (!steps.every(isSimple)) return false;
-    const contended = this.#contendedOf(keys, route);
+    const overrun = coordinator.transactions.overrunIn(route);
+    const contended = overrun.among(keys);
     if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
     return keys.every((key) => {
       const group = groupOfKey(key, route);
       if (needsSizes && requests.replica(group) === undefined) return false;
-      return (
-        (contended.includes(key) || !this.#isHeldByOthers(key, group)) && this.#isEasy(key, group, steps)
-      );
+      // Who waits for its turn in any case finds the key free then.
+      const isLocked = this.#isHeldByOthers(key, group) && !overrun.isInTurns && !contended.includes(key);
+      return !isLocked && this.#isEasy(key, group, steps);
     });
   }
 
@@ -103,13 +99,6 @@ export class ScriptCompany {
     const route = router.current(asked);
     const groups = namedKeys(spec, args).map((key) => groupOfKey(key, route));
     return groups.some((group) => written.has(group) && hasGivenUp(group));
-  }
-
-  /** A round is run again when others have written one of its keys. With a key that they write all the time, each would be. */
-  #contendedOf(keys: readonly Key[], route: Route): readonly Key[] {
-    const contended = this.#parts.coordinator.transactions.contendedIn(route);
-    if (contended.hasAny(keys)) this.#keptOut.add(keys.filter((key) => contended.hasAny([key])));
-    return this.#keptOut.hasAny(keys) ? keys.filter((key) => this.#keptOut.hasAny([key])) : [];
   }
 
   #isHeldByOthers(key: Key, group: GroupId): boolean {

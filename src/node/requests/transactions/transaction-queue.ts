@@ -17,6 +17,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import { YoungMap } from "../../../core/young-map.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
+import { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply } from "../../protocol/refusal.js";
 import type { Homes } from "../../replication/homes.js";
 import { lockedTimeoutMs } from "../request-clock.js";
@@ -84,7 +85,8 @@ const WAITED_TIMEOUTS = 4;
 
 export class TransactionQueue implements TurnWork {
   isAwake = false;
-  readonly contended: ContendedKeys;
+  readonly overrun: OverrunKeys;
+  readonly #contended: ContendedKeys;
   /** Keys that a transaction over partitions has had to lock lately. The next would lose on them as often. */
   readonly #overwritten: ContendedKeys;
   readonly #host: QueueHost & RoundHost;
@@ -98,7 +100,8 @@ export class TransactionQueue implements TurnWork {
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
-    this.contended = new ContendedKeys(host.clock);
+    this.overrun = new OverrunKeys(() => host.requests.nowMs());
+    this.#contended = new ContendedKeys(host.clock);
     this.#overwritten = new ContendedKeys(host.clock);
     this.#clients = new RoundGathering(host.clock, () => this.#wake());
   }
@@ -164,7 +167,7 @@ export class TransactionQueue implements TurnWork {
       // Who had the latch before has written what the replicas here may not have yet.
       if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
       else if (this.#waitsForCompany(chain, awaited)) continue;
-      else if (isAnyIn(this.contended, chain)) this.#awaitLatch(chain);
+      else if (isAnyIn(this.#contended, chain)) this.#awaitLatch(chain);
       else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
     }
@@ -261,7 +264,10 @@ export class TransactionQueue implements TurnWork {
     const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
     const giveBack = this.#take(chain);
     const onGranted = (latch: Latch): void => {
-      if (latch.hasWaited) this.contended.add(keys);
+      if (latch.hasWaited) {
+        this.#contended.add(keys);
+        this.overrun.onWaited();
+      }
       giveBack();
       this.#beginRounds({ to: first, latch });
     };
@@ -304,7 +310,10 @@ export class TransactionQueue implements TurnWork {
       this.#wake();
     };
     verdict.then(
-      (end) => this.#onEnd(members, end, release),
+      (end) => {
+        if (end === "conflict" && latch !== undefined) this.overrun.onLost(claimedOf(keysOfAll(members)));
+        this.#onEnd(members, end, release);
+      },
       (error: unknown) => this.#onError(members, asReply(error), release),
     );
   }
@@ -330,7 +339,7 @@ export class TransactionQueue implements TurnWork {
       if (runsLong(member) && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
-      if (member.conflicts >= LATCHED_FROM) this.contended.add(claimedOf(member.keys));
+      if (member.conflicts >= LATCHED_FROM) this.#contended.add(claimedOf(member.keys));
       if (member.conflicts >= LOCKED_FROM && spansPartitions(member))
         this.#overwritten.add(claimedOf(member.keys));
       // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.

@@ -14,8 +14,8 @@ import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import { numberOf } from "../../cluster/map/cluster-map.js";
 import type { Route } from "../../cluster/router.js";
-import type { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latches } from "../../latches/latches.js";
+import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import { LockedReads } from "../reads/locked-reads.js";
 import type { Entries } from "../reads/snapshot-reads.js";
@@ -145,8 +145,8 @@ export class TransactionRunner {
     return reads.read(keys, route, clock.monotonicMs() + lockedTimeoutMs(requestTimeoutMs));
   }
 
-  contendedIn(route: Route): Pick<ContendedKeys, "hasAny"> {
-    return this.#queueOf(route).contended;
+  overrunIn(route: Route): Pick<OverrunKeys, "among" | "isInTurns"> {
+    return this.#queueOf(route).overrun;
   }
 
   #queueOf({ keyspace }: Route): TransactionQueue {

@@ -233,7 +233,9 @@ test("a key that others write all the time is soon read by itself, and no longer
   };
   write();
   const pipeline = [add(A), ["GET", B], add(A)];
-  await send(pipeline);
+  // Each ten seconds of the cluster's time it is tried anew.
+  await pass(cluster, 10_200 - ((cluster.nodes[0].process?.clock.wallMs() ?? 0) % 10_000));
+  for (const endMs = cluster.world.nowMs + 1_500; cluster.world.nowMs < endMs; ) await send(pipeline);
   const scripted = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
   for (let i = 0; i < 10; i += 1) {
     await send(pipeline);
@@ -246,6 +248,27 @@ test("a key that others write all the time is soon read by itself, and no longer
     await pass(cluster, 800);
   }
   assert(scripted.callCount() > 0, "it shares commits again");
+});
+
+test("nodes with the same mix of scripts and popular keys take turns, and keep no key out", async (t) => {
+  const { cluster } = await connected();
+  const burst = listOf(10, (i) => [add(`limit ${i}`), ["GET", A], ["SET", B, `${i}`], ["INCR", C]]).flat();
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const all = cluster.nodes.map((sim) => connections.open(sim));
+  const keepSending = (durationMs: number) => {
+    const endMs = cluster.world.nowMs + durationMs;
+    const sending = all.map(async (connection) => {
+      while (cluster.world.nowMs < endMs) await Promise.all(burst.map((one) => connection.send(one, 60_000)));
+    });
+    return outcomeOf(cluster, "all are answered", Promise.all(sending));
+  };
+  await keepSending(1_000);
+  const shared = t.mock.method(CommandStarter.prototype, "startAsScript").mock;
+  const started = t.mock.method(CommandStarter.prototype, "start").mock;
+  await keepSending(3_000);
+  const alone = started.calls.filter(({ arguments: [{ kind }] }) => kind !== "script").length;
+  assert(alone < shared.callCount() / 10, `${alone} by themselves, ${shared.callCount()} in shared commits`);
 });
 
 for (const [name, round] of [
