@@ -235,4 +235,11 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a read showed later writes of its connection on a replica that had gone and come back (node/requests/partition-reader)",
   },
+  {
+    seed: 3_100_118,
+    scenario: "collections-scripts",
+    durationMs: 4_000,
+    about:
+      "a false alarm: a member that moves in a small sorted set counted as two writes (checks/state-safety)",
+  },
 ];

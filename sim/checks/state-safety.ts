@@ -8,7 +8,7 @@ import { crc32c } from "../../src/core/crc32c.js";
 import type { GroupId, NodeId } from "../../src/core/ids.js";
 import { isCollection } from "../../src/core/value-types.js";
 import { readRecord } from "../../src/node/partition/record.js";
-import type { GroupStore, StoredValue } from "../../src/ports/storage-engine.js";
+import type { GroupStore, StoredValue, TableName } from "../../src/ports/storage-engine.js";
 import type { Trace } from "../world/trace.js";
 import type { RefusedWrites } from "./refused-writes.js";
 import type { Report } from "./violation.js";
@@ -64,15 +64,21 @@ export class StateSafety {
     const reserve = store.reserve.bind(store);
     const remove = store.delete.bind(store);
     const clear = store.clear.bind(store);
-    store.reserve = (table, key, sizeBytes) => {
+    const splice = store.splice.bind(store);
+    const watch = (table: TableName, key: string, write: () => StoredValue): StoredValue => {
       this.lookBack();
       const before = table === "data" ? store.get(table, key) : undefined;
       const entry = before && readRecord(before);
       const [versionBefore, lastPageBefore] =
         entry === undefined ? [0, 0] : [entry.version, lastPageOf(entry)];
-      const room = reserve(table, key, sizeBytes);
+      const room = write();
       if (table === "data") this.#reserved = { node, group, key, room, versionBefore, lastPageBefore };
       return room;
+    };
+    store.reserve = (table, key, sizeBytes) => watch(table, key, () => reserve(table, key, sizeBytes));
+    store.splice = (table, key, change) => {
+      if (this.#isUnfinished(node, group, key)) this.#reserved = undefined;
+      return watch(table, key, () => splice(table, key, change));
     };
     store.delete = (table, key) => {
       this.lookBack();
@@ -84,6 +90,13 @@ export class StateSafety {
       this.#trace.note(CLEARED, group, table.length);
       clear(table);
     };
+  }
+
+  /** A command may change a record in place twice, and gives it its version at the end. */
+  #isUnfinished(node: NodeId, group: GroupId, key: string): boolean {
+    const last = this.#reserved;
+    const isSame = last?.node === node && last.group === group && last.key === key;
+    return isSame && readRecord(last.room).version === last.versionBefore;
   }
 
   #hashOf(key: string): number {

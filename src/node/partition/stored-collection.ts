@@ -1,6 +1,7 @@
 /** A collection that one command changes where the partition stores it (collections/in-place.ts). */
 import type { OpenCollection } from "../../collections/in-place.js";
 import type { NodeBytes } from "../../collections/node.js";
+import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import { headBytesOf, writeVersion } from "./record.js";
@@ -23,7 +24,8 @@ export class StoredCollection implements OpenCollection {
   readonly #headBytes: number;
   /** Pages beyond it were made by this command. */
   readonly #madeBefore: number;
-  #recordBytes = 0;
+  /** With its head, once it is changed. */
+  #changed: StoredValue | undefined;
 
   constructor(host: CollectionHost, key: Key, stored: StoredValue, newVersion: number) {
     this.#headBytes = headBytesOf(stored);
@@ -54,12 +56,14 @@ export class StoredCollection implements OpenCollection {
     const head = this.#headBytes;
     const change = { from: head + from, to: head + to, sizeBytes, newKey: this.#key };
     const stored = this.#host.store.splice("data", this.#key, change);
-    writeVersion(stored, this.#newVersion);
-    this.#recordBytes = stored.end - stored.start - head;
+    this.#changed = stored;
     return { bytes: stored.bytes, start: stored.start + head, end: stored.end };
   }
 
   finish(): void {
-    this.#host.onWritten(this.#key, this.#recordBytes);
+    const stored = this.#changed;
+    assert(stored !== undefined, "every change reaches the record");
+    writeVersion(stored, this.#newVersion);
+    this.#host.onWritten(this.#key, stored.end - stored.start - this.#headBytes);
   }
 }
