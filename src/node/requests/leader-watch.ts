@@ -47,6 +47,10 @@ export class LeaderWatch {
     return this.#new.isStarting(group) || this.#leaderless.isElecting(group);
   }
 
+  hearsMajority(group: GroupId): boolean {
+    return hearsMajority(this.#host, group);
+  }
+
   /** Its requests, or its entries, may be waiting in a full connection. */
   isCongested(group: GroupId): boolean {
     const { congestion } = this.#host;

@@ -4,7 +4,8 @@
  *
  * - The clock stands while the partition elects a leader (leaderless-groups.ts), or its first (cluster/new-partitions.ts).
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041), batches spend their budgets
- *   (docs/adr/0049), or a connection of the leader is congested (docs/adr/0051).
+ *   (docs/adr/0049), or a connection of the leader is congested (docs/adr/0051). Without a replica here, a write of many
+ *   arguments that is under way stands for the first.
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  *   A transaction keeps its locks while another of its partitions elects, so such an election is waited for, too (deadlines.ts).
@@ -29,7 +30,7 @@ export interface RequestClockHost {
 
 /** A server's 2.5 s become 30. */
 const SLOWDOWN = 12;
-/** After a batch has stopped, the next is expected to within this time. */
+/** After a sign that the partition is busy, the next is expected within this time. */
 const BUSY_MS = 500;
 /** For the commit that follows a slow transaction's locks. */
 const COMMIT_MS = 1_000;
@@ -73,8 +74,8 @@ export class RequestClock {
     return this.nowMs() + this.#host.requestTimeoutMs;
   }
 
-  /** A batch has spent its budget. */
-  noteStop(): void {
+  /** A batch has spent its budget, or a long write is under way. */
+  noteBusy(): void {
     this.nowMs();
     this.#busyUntilMs = this.#readMs + BUSY_MS;
   }

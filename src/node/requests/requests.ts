@@ -453,6 +453,10 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     return this.leaders.isElecting(group);
   }
 
+  hearsMajority(group: GroupId): boolean {
+    return this.leaders.hearsMajority(group);
+  }
+
   isCongested(group: GroupId): boolean {
     return this.leaders.isCongested(group);
   }

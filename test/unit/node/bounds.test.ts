@@ -25,6 +25,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
     isLost: () => false,
     isElecting: () => false,
     isCongested: () => false,
+    hearsMajority: () => true,
     hasReplica: () => false,
     laggingReplicas: { noteWrittenElsewhere: () => undefined },
     replica: () => undefined,

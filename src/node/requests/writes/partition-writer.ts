@@ -227,6 +227,7 @@ export class PartitionWriter {
     const nowMs = this.#requestClock.nowMs();
     // While the window is full nothing else cuts it, and what is not cut has no deadline.
     this.#cutBatch();
+    if (this.#isBusyUnseen) this.#requestClock.noteBusy();
     const isLost = this.#host.isLost(this.group);
     for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) {
       if (this.#requestClock.isOver(batch.deadlineMs) || (isLost && batch.uncertain === 0))
@@ -237,6 +238,13 @@ export class PartitionWriter {
     this.#resend();
     if (this.isIdle && !this.#isLeaving) this.#acknowledge();
     this.flush();
+  }
+
+  /** The partition may well be working off a long write, and no replica here shows that. */
+  get #isBusyUnseen(): boolean {
+    const oldest = this.#inFlight.find(({ commands, uncertain }) => commands.length > 0 && uncertain > 0);
+    if (oldest === undefined || oldest.first > this.#weights.lastLong) return false;
+    return !this.#host.hasReplica(this.group) && this.#host.hearsMajority(this.group);
   }
 
   #acknowledge(): void {
@@ -519,7 +527,7 @@ export class PartitionWriter {
   #slowDown(rest: Batch): void {
     rest.refusal = "overloaded";
     this.#window = 1;
-    this.#requestClock.noteStop();
+    this.#requestClock.noteBusy();
   }
 
   /**

@@ -22,6 +22,7 @@ export class WriteWeights {
   readonly #rewritten: RewrittenValues;
   /** The latest write that may make a large collection of others, or give a group a backlog. Until it is applied, the replica lacks that. */
   #lastHeavy = 0;
+  #lastLong = 0;
 
   /** `localView`: undefined when there is no replica here that can be read. */
   constructor(places: Pick<WritePlaces, "given" | "isSettled">, localView: () => WeighedView | undefined) {
@@ -30,8 +31,14 @@ export class WriteWeights {
     this.#rewritten = new RewrittenValues(places, localView);
   }
 
+  /** The latest write that is heavy by its arguments alone, whatever the data is. */
+  get lastLong(): number {
+    return this.#lastLong;
+  }
+
   /** Of the write that is given its place next. */
   weigh(opcode: number, asked: Args): number {
+    if (asked.count > BATCH_WEIGHT_MAX) this.#lastLong = this.#places.given + 1;
     if (opcode === RESTORE_PUT.opcode) return BATCH_WEIGHT_MAX;
     if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked);
     const { spec, args } = unwrapped(asked);

@@ -15,6 +15,8 @@ export interface WriterHost<Writer> extends RequestClockHost {
   sendBatch(group: GroupId, batch: Bytes): Sending;
   /** True while this node knows that the group has no leader, and for longer than a fail-over takes. */
   isLost(group: GroupId): boolean;
+  /** Whether a majority of the group's nodes is heard. */
+  hearsMajority(group: GroupId): boolean;
   /** Whether this node applies what the partition's log holds. */
   hasReplica(group: GroupId): boolean;
   /** That which requests are carried out by. */

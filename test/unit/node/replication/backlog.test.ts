@@ -30,8 +30,8 @@ const BUSY_SEED = 6;
 const members = (count: number, prefix = ""): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 
-async function busyCluster(stepMs: number): Promise<SimCluster> {
-  const cluster = await startedCluster({ seed: BUSY_SEED });
+async function busyCluster(stepMs: number, nodes = 3): Promise<SimCluster> {
+  const cluster = await startedCluster({ seed: BUSY_SEED, nodes, replicas: 3 });
   await pass(cluster, 5_000);
   for (const { process } of cluster.nodes) process!.turnGapMs = stepMs;
   return cluster;
@@ -101,6 +101,34 @@ test("beside a command of six seconds other partitions answer, and its own makes
   await pass(cluster, 1_000);
   const large = applied.calls.filter(({ arguments: [{ data }] }) => data.length > 20_000);
   assert.equal(large.length, 3, "it is not sent again");
+});
+
+/** Of five nodes: the index of one without a replica of `A`, and those with one. */
+async function withoutReplica() {
+  const cluster = await busyCluster(20, 5);
+  const placed = cluster.nodes[0].node?.clusterMap.keyspaces[0].placement[partitionOfKey(A, 3)] ?? [];
+  const asked = cluster.nodes.findIndex(({ id }) => !placed.includes(id));
+  return { cluster, asked, holders: placed.map((id) => cluster.nodeNamed(id)) };
+}
+
+test("so it does at a node without a replica that has sent the command", async () => {
+  const { cluster, asked } = await withoutReplica();
+  const startMs = cluster.world.nowMs;
+  const heavy = pipeline(cluster, asked, [["SADD", A, ...members(20_000)]]);
+  await pass(cluster, 500);
+  const other = pipeline(cluster, asked, [["SADD", A, "other"]]);
+  await until(cluster, "both are answered", () => heavy.length + other.length === 2);
+  assert.deepEqual([...heavy, ...other], [20_000, 1]);
+  assert(cluster.world.nowMs - startMs > 5_000);
+});
+
+test("but not once that partition has lost its majority", async () => {
+  const { cluster, asked, holders } = await withoutReplica();
+  const heavy = pipeline(cluster, asked, [["SADD", A, ...members(20_000)]]);
+  await pass(cluster, 500);
+  for (const sim of holders.slice(1)) cluster.crash(sim);
+  await until(cluster, "it is answered", () => heavy.length === 1, 10_000);
+  assert.match(String(heavy[0]), /may or may not be applied/);
 });
 
 test("a client waits for a busy partition for 30 s at most", async () => {

@@ -95,6 +95,10 @@ export class ScriptedHost implements WriterHost<PartitionWriter> {
     // As above.
   }
 
+  hearsMajority(): boolean {
+    return true;
+  }
+
   isCongested(): boolean {
     return false;
   }
