@@ -6,14 +6,12 @@ const GENERATION_MS = 1_000;
 
 export class ContendedKeys {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #generationMs: number;
   #recent = new Set<Key>();
   #earlier = new Set<Key>();
   #sinceMs = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">, generationMs = GENERATION_MS) {
+  constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
-    this.#generationMs = generationMs;
   }
 
   add(keys: Iterable<Key>): void {
@@ -31,8 +29,8 @@ export class ContendedKeys {
   #age(): void {
     const nowMs = this.#clock.monotonicMs();
     const ageMs = nowMs - this.#sinceMs;
-    if (ageMs < this.#generationMs) return;
-    this.#earlier = ageMs < 2 * this.#generationMs ? this.#recent : new Set();
+    if (ageMs < GENERATION_MS) return;
+    this.#earlier = ageMs < 2 * GENERATION_MS ? this.#recent : new Set();
     this.#recent = new Set();
     this.#sinceMs = nowMs;
   }

@@ -22,7 +22,7 @@ export interface Wait {
   /** Nothing was there when its turn had come: it waits on, in its old place. */
   again(): void;
   end(): void;
-  /** The nodes that lead the keys' partitions have said that they had nothing for it, and have not called it since. */
+  /** The nodes that lead the keys' partitions have said that they had nothing for it, and have had nothing since. */
   readonly isHeard: boolean;
 }
 

@@ -13,7 +13,8 @@
  *  └──────┴────────────┘                                                  │ 7 u8 │ number u48 │  it stands in line here
  *                                                                         └──────┴────────────┘
  * ```
- * With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most. With
+ * With `IS_DUE` in the number of a 7, there is an element for that client, which is held back. A node that does not know this
+ * finds no such client. With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most. With
  * `HAS_CONSUMER_GROUP`, the name of that follows, written like the key.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
@@ -29,6 +30,8 @@ const KINDS = ["wait", "again", "end", "digest", "turn", "elsewhere", "anew", "h
 const IS_NEW = 0x80;
 const HAS_CONSUMER_GROUP = 0x40;
 const HAS_COUNT = 0x20;
+/** Added to a number. */
+const IS_DUE = 2 ** 47;
 
 export interface WaitNews {
   readonly kind: "wait";
@@ -47,7 +50,7 @@ export interface WaitNews {
 
 export type WaitingNews =
   | WaitNews
-  | { readonly kind: "again" | "end" | "turn" | "elsewhere" | "heard"; readonly number: number }
+  | { readonly kind: "again" | "end" | "turn" | "elsewhere" | "heard" | "due"; readonly number: number }
   /** `number`: as `digestOf` gives it. */
   | { readonly kind: "digest"; readonly number: number }
   | { readonly kind: "anew" };
@@ -62,9 +65,9 @@ export function digestOf(numbers: Iterable<number>): number {
 }
 
 function encodeOne(writer: ByteWriter, news: WaitingNews): void {
-  writer.u8(KINDS.indexOf(news.kind));
+  writer.u8(KINDS.indexOf(news.kind === "due" ? "heard" : news.kind));
   if (news.kind === "anew") return;
-  writer.u48(news.number);
+  writer.u48(news.kind === "due" ? news.number + IS_DUE : news.number);
   if (news.kind !== "wait") return;
   writer.u32(news.group);
   const flags =
@@ -91,6 +94,7 @@ function decodeOne(reader: ByteReader): WaitingNews {
   if (kind === undefined) throw reader.error("an unknown kind");
   if (kind === "anew") return { kind };
   const number = reader.u48();
+  if (kind === "heard" && number >= IS_DUE) return { kind: "due", number: number - IS_DUE };
   if (kind !== "wait") return { kind, number };
   const group = groupId(reader.u32());
   const flagged = reader.u8();

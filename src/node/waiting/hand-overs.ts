@@ -9,7 +9,7 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { HandOver } from "./line.js";
 
 const PERIOD_MS = 10_000;
-/** Two in a row, at the end of a period, stay below the second from which on a client trusts its line at its timeout. */
+/** Enough for some hundred clients, and a small share of a busy queue's time. */
 const HELD_MS_MAX = 400;
 
 export class HandOvers {
@@ -25,17 +25,17 @@ export class HandOvers {
   /** `onSpent`: the line's time has run out while it holds somebody back. */
   forLine(name: string, onSpent: () => void): HandOver {
     let held: { readonly sinceMs: number; readonly cancel: CancelTimer } | undefined;
-    const spend = (): void => {
+    const spend = (leftMs: number): void => {
       held = undefined;
-      this.#charge(name, HELD_MS_MAX);
+      this.#charge(name, leftMs);
       onSpent();
     };
     return {
       tryHold: () => {
         if (held !== undefined) return true;
-        const leftMs = HELD_MS_MAX - this.#heldMsOf(name);
+        const leftMs = Math.ceil(HELD_MS_MAX - this.#heldMsOf(name));
         if (leftMs <= 0) return false;
-        held = { sinceMs: this.#clock.monotonicMs(), cancel: this.#clock.after(leftMs, spend) };
+        held = { sinceMs: this.#clock.monotonicMs(), cancel: this.#clock.after(leftMs, () => spend(leftMs)) };
         return true;
       },
       release: () => {

@@ -41,6 +41,10 @@ export class Line {
   readonly #missed = new Set<Waiter>();
   /** Elements for which somebody has been called, who is not late. */
   #promised = 0;
+  /** Elements that are there for those who are held back. */
+  #spare = 0;
+  /** Whom `newlyDue` has named. */
+  readonly #due = new WeakSet<Waiter>();
   readonly #handOver: HandOver;
   readonly #isSilent: (node: NodeId) => boolean;
 
@@ -118,9 +122,19 @@ export class Line {
       else this.#promised += waiter.count;
     }
     if (!isHeld) this.#handOver.release();
+    this.#spare = isHeld ? available - this.#promised : 0;
     const next = this.#waiting.splice(0, turns);
     for (const waiter of next) this.#called.set(waiter, nowMs);
     return next;
+  }
+
+  /** After `call`: who is held back although there may be an element for it. Each is named once. */
+  newlyDue(): readonly Waiter[] {
+    const end = Math.min(this.#spare, this.#waiting.length);
+    let from = end;
+    for (; from > 0 && !this.#due.has(this.#waiting[from - 1]); from -= 1)
+      this.#due.add(this.#waiting[from - 1]);
+    return this.#waiting.slice(from, end);
   }
 
   /** From time to time: waits no more for those who were called long ago. Returns them: the call may have been lost. */

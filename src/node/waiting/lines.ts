@@ -29,6 +29,8 @@ export interface LinesHost {
   call(waiter: Waiter): void;
   /** It has been in line for long enough to have had its turn, were there anything for it. */
   confirm(waiter: Waiter): void;
+  /** It is held back: should its time end meanwhile, there is something for it. */
+  tellDue(waiter: Waiter): void;
   /** The partition is here no more. */
   sendAway(waiter: Waiter): void;
   /** `callNext` has something to do. */
@@ -222,6 +224,7 @@ export class Lines {
   #callFor({ id, view, isGathering }: GroupLines, line: KeyLine): void {
     if ((isGathering && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
     for (const waiter of line.callDue(this.#host.clock.monotonicMs())) this.#host.call(waiter);
+    for (const waiter of line.newlyDue()) this.#host.tellDue(waiter);
   }
 
   /** All of the partition's data has been replaced. */

@@ -79,6 +79,8 @@ interface Place {
   isCalled: boolean;
   /** Whoever was told last has said that it stands in line. */
   isHeard: boolean;
+  /** A leader has had an element for it, and held it back. */
+  wasDue: boolean;
 }
 
 /** One whose keys somebody waits for. */
@@ -118,6 +120,7 @@ export class Waits implements WaitControl {
       isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
       confirm: ({ node, number }) => this.#tell(node, { kind: "heard", number }),
+      tellDue: ({ node, number }) => this.#tell(node, { kind: "due", number }),
       sendAway: ({ node, number }) => this.#tell(node, { kind: "elsewhere", number }),
       onWritten: () => this.#flushSoon(),
     });
@@ -149,6 +152,7 @@ export class Waits implements WaitControl {
         isNew: true,
         isCalled: false,
         isHeard: false,
+        wasDue: false,
       };
     });
     for (const place of places) {
@@ -167,7 +171,8 @@ export class Waits implements WaitControl {
       },
       get isHeard() {
         return places.every(
-          ({ group, isHeard, isCalled }) => isHeard && !isCalled && group?.toldTo !== undefined,
+          ({ group, isHeard, isCalled, wasDue }) =>
+            isHeard && !isCalled && !wasDue && group?.toldTo !== undefined,
         );
       },
     };
@@ -338,6 +343,9 @@ export class Waits implements WaitControl {
       case "heard":
         this.#onHeard(from, news.number);
         break;
+      case "due":
+        this.#onDue(news.number);
+        break;
       case "elsewhere":
         this.#onElsewhere(from, news.number);
         break;
@@ -356,6 +364,11 @@ export class Waits implements WaitControl {
   #onHeard(from: NodeId, number: number): void {
     const place = this.#places.get(number);
     if (place?.group?.toldTo === from) place.isHeard = true;
+  }
+
+  #onDue(number: number): void {
+    const place = this.#places.get(number);
+    if (place !== undefined) place.wasDue = true;
   }
 
   /** Asked again when it is known who leads; with the next round. */

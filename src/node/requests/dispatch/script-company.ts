@@ -84,7 +84,7 @@ export class ScriptCompany {
     return keys.every((key) => {
       const group = groupOfKey(key, route);
       if (needsSizes && requests.replica(group) === undefined) return false;
-      // Who waits for its turn in any case finds the key free then.
+      // Among nodes that take turns some key is always locked, for the moment of a commit.
       const isLocked = this.#isHeldByOthers(key, group) && !overrun.isInTurns && !contended.includes(key);
       return !isLocked && this.#isEasy(key, group, steps);
     });
@@ -170,7 +170,7 @@ function isSimple({ spec, args, keys }: Step): boolean {
 function isKnownToBeCheap(key: Key, entry: Entry, steps: readonly Step[]): boolean {
   if (isCollection(entry.type))
     return !hasPages(entry) || stepsAt(key, steps).every(({ spec }) => isFast(spec));
-  return !steps.some(({ spec }) => spec.group === "json" && spec.access === "write");
+  return !stepsAt(key, steps).some(({ spec }) => spec.group === "json" && spec.access === "write");
 }
 
 /** Not `DEL`, which is summed: most keys that are deleted are small. */

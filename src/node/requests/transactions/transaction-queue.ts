@@ -100,7 +100,7 @@ export class TransactionQueue implements TurnWork {
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
-    this.overrun = new OverrunKeys(() => host.requests.nowMs());
+    this.overrun = new OverrunKeys(host.clock, () => host.requests.nowMs());
     this.#contended = new ContendedKeys(host.clock);
     this.#overwritten = new ContendedKeys(host.clock);
     this.#clients = new RoundGathering(host.clock, () => this.#wake());
@@ -266,7 +266,7 @@ export class TransactionQueue implements TurnWork {
     const onGranted = (latch: Latch): void => {
       if (latch.hasWaited) {
         this.#contended.add(keys);
-        this.overrun.onWaited();
+        this.overrun.onWaited(keys);
       }
       giveBack();
       this.#beginRounds({ to: first, latch });

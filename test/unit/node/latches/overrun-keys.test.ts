@@ -4,7 +4,7 @@ import { OverrunKeys } from "../../../../src/node/latches/overrun-keys.js";
 
 function overrun() {
   let nowMs = 0;
-  const keys = new OverrunKeys(() => nowMs);
+  const keys = new OverrunKeys({ monotonicMs: () => nowMs }, () => nowMs);
   return (atMs: number): OverrunKeys => {
     nowMs = atMs;
     return keys;
@@ -34,12 +34,20 @@ test("nodes forget their keys at the same moment, whenever they noted them, and 
   }
 });
 
-test("while nodes take turns no key is noted, and those from before are forgotten", () => {
+test("losses that are far apart do not add up", () => {
   const at = overrun();
-  for (const atMs of [1_000, 1_500]) at(atMs).onLost(["a"]);
-  at(2_000).onWaited();
-  for (const atMs of [2_100, 2_999]) at(atMs).onLost(["b"]);
-  assert.deepEqual([at(2_999).isInTurns, at(2_999).among(ALL)], [true, []]);
-  for (const atMs of [3_000, 3_500]) at(atMs).onLost(["c"]);
-  assert.deepEqual([at(3_500).isInTurns, at(3_500).among(ALL)], [false, ["c"]]);
+  for (const atMs of [1_000, 2_001, 3_002]) at(atMs).onLost(["a"]);
+  assert.deepEqual(at(3_002).among(ALL), []);
+});
+
+test("a round that takes turns with other nodes notes no key, and one on other keys does", () => {
+  const at = overrun();
+  at(2_000).onWaited(["a"]);
+  for (const atMs of [2_100, 2_900]) {
+    at(atMs).onLost(["a", "b"]);
+    at(atMs).onLost(["c"]);
+  }
+  assert.deepEqual([at(2_999).isInTurns, at(2_999).among(ALL)], [true, ["c"]]);
+  for (const atMs of [5_000, 5_500]) at(atMs).onLost(["a", "b"]);
+  assert.deepEqual([at(5_500).isInTurns, at(5_500).among(ALL)], [false, ALL]);
 });

@@ -93,6 +93,18 @@ test("of one push the first element goes to the first client, wherever it is and
   );
 });
 
+test("a client whose time ends while it is held back gets its element", async () => {
+  const cluster = await startedCluster({ distanceMs: 10 });
+  const answers: unknown[] = [];
+  const elements = Array.from({ length: 30 }, (_, i) => `job ${i}`);
+  for (const i of elements.keys())
+    wait(cluster.nodes[i % 3], ["BLPOP", "jobs", "1"], (answer) => answers.push(answer));
+  await pass(cluster, 800);
+  await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs", ...elements]);
+  await until(cluster, "all are answered", () => answers.length === elements.length);
+  assert.equal(await ask(cluster, cluster.nodes[0], ["LLEN", "jobs"]), 0);
+});
+
 test("nobody is forgotten whose element is pushed to the old partition while new ones take over", async () => {
   const cluster = await startedCluster({ nodes: 3, partitions: 1, storage: "model" });
   const [first, second, far] = cluster.nodes;

@@ -171,3 +171,25 @@ test("readers take nothing from each other, and are called together", () => {
   const { line } = fullLines().open("stream");
   assert.equal(line.callAll(0).length, 999);
 });
+
+test("a hold that runs out in the next period takes no more of that than it has lasted", () => {
+  const { clock, open } = fullLines();
+  const { line } = open("jobs");
+  clock.advance(390);
+  line.call(1, clock.monotonicMs());
+  clock.advance(9_605);
+  const { called } = open("jobs");
+  clock.advance(399);
+  assert.equal(called.length, 1);
+});
+
+test("who is held back with an element there is named once", () => {
+  const line = new Line({ tryHold: () => true, release: () => undefined });
+  const all = [1, 2, 3, 4, 5].map((at) => waiter(at));
+  for (const one of all) line.add(one);
+  const dueWith = (available: number) => [line.call(available, 0), line.newlyDue()].map(numbers);
+  assert.deepEqual(dueWith(1), [[1], []]);
+  assert.deepEqual(dueWith(3), [[], [2, 3]]);
+  line.remove(all[0]);
+  assert.deepEqual(dueWith(3), [[2], [4]]);
+});

@@ -27,7 +27,7 @@ const SHORT =
   commandsIn(`ZRANGE board 0 9 WITHSCORES; ZRANGEBYSCORE board 500 +inf LIMIT 0 5; ZREMRANGEBYSCORE board 0 3
   ZMPOP 1 board MAX; ZRANGE board -2 -1; LRANGE list 0 9; LTRIM list 5 900; LSET list 1 new; LINDEX list 1; LREM list 1 new
   HGETALL session; SSCAN set 0; XREVRANGE log + - COUNT 3; XREAD COUNT 2 STREAMS log 7; XREADGROUP GROUP g c COUNT 2 STREAMS log >
-  XPENDING log g; XTRIM log MAXLEN 990; JSON.NUMINCRBY book $.price 2; QUERY book.price; QUERY book.none; QUERY list
+  XPENDING log g; XTRIM log MAXLEN 990; JSON.NUMINCRBY book $.price 2; QUERY book.price; QUERY book.none; QUERY none
   JSON.MGET book none $.price; DEL set`);
 
 const LONG =
@@ -79,4 +79,11 @@ test("what reads or writes much, or may wait, stays by itself", async (t) => {
     assert(!(answer instanceof Error), String(answer));
     assert.deepEqual(shared(), []);
   }
+});
+
+test("so does an edit that fails, perhaps after much work", async (t) => {
+  const send = await filled();
+  const shared = sharingNames(t);
+  const [, answer] = await send([SCRIPT, ["JSON.NUMINCRBY", "book", ".none", "1"], SCRIPT]);
+  assert.deepEqual([answer instanceof Error, shared()], [true, []]);
 });
