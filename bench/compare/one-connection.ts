@@ -10,7 +10,8 @@ import { type LoadFigures, RATE_LIMITER, VALUE_BYTES } from "./redis.js";
 const AT_ONCE = 200;
 const KEYS = 10_000;
 const KEYS_A_COMMAND = 3;
-const TTL_SECONDS = 3600;
+/** Seconds or milliseconds, as the client counts: no key expires during a run. */
+const LONG_TTL = 3_600_000;
 const SHORT_TTL_MS = 500;
 const MS_PER_SECOND = 1000;
 const VALUE = "v".repeat(VALUE_BYTES);
@@ -22,6 +23,14 @@ export type Request = () => Promise<unknown>;
 export interface KeyClient {
   get(key: string): Promise<unknown>;
   set(key: string, value: string): Promise<unknown>;
+}
+
+/** With commands of several keys, too. */
+interface FullClient extends KeyClient {
+  mget(keys: string[]): Promise<unknown>;
+  mset(entries: Record<string, string>): Promise<unknown>;
+  incr(key: string): Promise<unknown>;
+  expire(key: string, time: number): Promise<unknown>;
 }
 
 /** A connection, and how to end it. */
@@ -43,7 +52,7 @@ export async function openNodeRedis(port: number): Promise<Connection> {
   };
 }
 
-export function openLibrary(port: number): Connection {
+export function openLibrary(port: number): Connection<FullClient> {
   const client = connect([`127.0.0.1:${port}`]);
   return { client, close: () => client.close() };
 }
@@ -63,13 +72,13 @@ export function readsAndWrites(client: KeyClient, shareOfWrites: number): Reques
 }
 
 /** The same, with so large a share of other commands among them, half of which have several keys. */
-export function withOtherCommands(client: Redis, shareOfWrites: number, shareOfOthers: number): Request {
+export function withOtherCommands(client: FullClient, shareOfWrites: number, shareOfOthers: number): Request {
   const keys = (): string[] => Array.from({ length: KEYS_A_COMMAND }, anyKey);
   const others: readonly Request[] = [
     () => client.mget(keys()),
-    () => client.mset(keys().flatMap((key) => [key, VALUE])),
+    () => client.mset(Object.fromEntries(keys().map((key) => [key, VALUE]))),
     () => client.incr(`counter:${anyKey()}`),
-    () => client.expire(anyKey(), TTL_SECONDS),
+    () => client.expire(anyKey(), LONG_TTL),
   ];
   const usual = readsAndWrites(client, shareOfWrites);
   return () => {

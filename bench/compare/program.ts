@@ -131,6 +131,13 @@ async function openSides(cluster: Cluster, redis: RedisServer, bareHttpPort: num
       ratioMin: 1,
     },
     {
+      what: "this library, 20 % writes, and 5 % `MGET`, `MSET`, `INCR`, `EXPIRE`",
+      ours: withOtherCommands(library, WRITES, OTHER_COMMANDS),
+      theirs: withOtherCommands(ours, WRITES, OTHER_COMMANDS),
+      theirName: "ioredis on MinikeyDB",
+      ratioMin: 1,
+    },
+    {
       what: `HTTP, ${HTTP_CONNECTIONS} connections with keep-alive, 20 % writes`,
       ours: readsAndWrites(http, WRITES),
       theirs: readsAndWrites(bareHttp, WRITES),
