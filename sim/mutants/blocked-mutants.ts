@@ -50,7 +50,7 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     mistake: "All consumers of a group are called for one entry.",
     file: "src/node/waiting/key-line.ts",
     text: "stream.countAfter(group.lastId)",
-    replacement: "stream.countAfter(group.lastId) * 1_000",
+    replacement: "stream.countAfter(group.lastId) && Number.POSITIVE_INFINITY",
     attack: BLOCKED,
   },
   {

@@ -70,8 +70,8 @@ export async function checkOrder(load: SimLoad, key: AwaitedKey): Promise<void> 
     }, assert.fail);
     await world.run(isSpread ? GAP_MS.otherNode : GAP_MS.sameNode, () => false);
   }
-  await expectNoWrites(load, key);
   while (served.length < CLIENTS) {
+    await expectNoWrites(load, key);
     const count = Math.min(1 + random.below(2), CLIENTS - served.length);
     const wanted = served.length + count;
     assert(await push(load, key, count), `${key.name} takes no elements in quiet times`);

@@ -5,7 +5,7 @@
 
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
-import { BATCH_WEIGHT_MAX, goesByData, weightOn } from "../../../commands/weight.js";
+import { BATCH_WEIGHT_MAX, goesByData, guessWeight, isBundle, weightOn } from "../../../commands/weight.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
 import { RESTORE_PUT } from "../../partition/restore-command.js";
 import { RewrittenValues } from "./rewritten-values.js";
@@ -38,7 +38,6 @@ export class WriteWeights {
 
   /** Of the write that is given its place next. */
   weigh(opcode: number, asked: Args): number {
-    if (asked.count > BATCH_WEIGHT_MAX) this.#lastLong = this.#places.given + 1;
     if (opcode === RESTORE_PUT.opcode) return BATCH_WEIGHT_MAX;
     if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked);
     const { spec, args } = unwrapped(asked);
@@ -47,6 +46,7 @@ export class WriteWeights {
 
   #weighCommand(spec: CommandSpec | undefined, args: Args): number {
     if (spec === undefined) return args.count;
+    if (isLong(spec, args)) this.#lastLong = this.#places.given + 1;
     if (goesByData(spec)) return this.#weighOnData(spec, args);
     if (spec.group === "sorted-set") return SORTED_SET_TREES * args.count;
     return args.count + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
@@ -60,4 +60,10 @@ export class WriteWeights {
       this.#lastHeavy = this.#places.given + 1;
     return weight;
   }
+}
+
+/** A transaction has its commands in one argument, and no more of theirs than bytes. */
+function isLong(spec: CommandSpec, args: Args): boolean {
+  if (args.count > BATCH_WEIGHT_MAX) return true;
+  return isBundle(spec) && args.bytesUsed > BATCH_WEIGHT_MAX && guessWeight(spec, args) > BATCH_WEIGHT_MAX;
 }

@@ -11,6 +11,7 @@ import { PartitionMachine } from "../../../../src/node/partition/partition-machi
 import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
+import { replies as answersTo } from "../connections.js";
 import { commandEntry } from "../partition/partition-fixture.js";
 import {
   ask,
@@ -119,6 +120,14 @@ test("so it does at a node without a replica that has sent the command", async (
   const other = pipeline(cluster, asked, [["SADD", A, "other"]]);
   await until(cluster, "both are answered", () => heavy.length + other.length === 2);
   assert.deepEqual([...heavy, ...other], [20_000, 1]);
+  assert(cluster.world.nowMs - startMs > 5_000);
+});
+
+test("also inside a transaction", async () => {
+  const { cluster, asked } = await withoutReplica();
+  const startMs = cluster.world.nowMs;
+  const commands = [["MULTI"], ["SADD", A, ...members(20_000)], ["EXPIRE", A, "60"], ["EXEC"]];
+  assert.deepEqual((await answersTo(cluster, cluster.nodes[asked], commands)).at(-1), [20_000, 1]);
   assert(cluster.world.nowMs - startMs > 5_000);
 });
 
