@@ -102,7 +102,7 @@ test("a client whose time ends while it is held back gets its element", async ()
   await pass(cluster, 800);
   await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs", ...elements]);
   await until(cluster, "all are answered", () => answers.length === elements.length);
-  assert.deepEqual(answers.toSorted(), elements.map((element) => ["jobs", element]).toSorted());
+  assert.deepEqual(new Set(answers), new Set(elements.map((element) => ["jobs", element])));
 });
 
 test("nobody is forgotten whose element is pushed to the old partition while new ones take over", async () => {
