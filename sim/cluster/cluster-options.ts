@@ -19,6 +19,8 @@ export interface SimClusterOptions {
   /** As the node's own options. */
   readonly replaceAfterMs?: number | undefined;
   readonly batchBudgetBytes?: number | undefined;
+  /** Default: by the seed. */
+  readonly mixesEagerly?: boolean | undefined;
   readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;
   readonly weighing?: NodeOptions["weighing"];
   readonly homeRules?: NodeOptions["homeRules"];

@@ -404,7 +404,7 @@ export class SimCluster {
         turnMs: process.turnGapMs > 0 ? 0 : undefined,
         bulkRoundBytes: this.#options.seed % 5 === 3 ? 1 : undefined,
         writeWindow: this.#options.seed % 5 === 3 ? NARROW_WINDOW : undefined,
-        mixRules: this.#options.seed % 7 >= 5 ? EAGER_MIX : undefined,
+        mixRules: (this.#options.mixesEagerly ?? this.#options.seed % 7 >= 5) ? EAGER_MIX : undefined,
         // Each read of a collection with pages goes in steps.
         shortReadBytesMax: this.#options.seed % 3 === 1 ? undefined : 0,
         version: "test",

@@ -5,6 +5,7 @@ const QUEUES: Attack = { scenario: "scripts", seedsMax: 100 };
 /** Plain commands on keys that scripts have not declared. */
 const ORDER: Attack = { scenario: "scripts", options: { workloads: ["script-order"] }, seedsMax: 100 };
 const LISTINGS: Attack = { scenario: "listings", seedsMax: 200 };
+const NUMBERED: Attack = { scenario: "library-mixed", seedsMax: 200 };
 
 export const SCRIPT_MUTANTS: readonly Mutant[] = [
   {
@@ -88,5 +89,29 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     text: "order)) this.#starter.startAsScript(keepCommand(command));",
     replacement: 'order)) (order.change("script", kind), this.#starter.start(keepCommand(command)));',
     attack: ORDER,
+  },
+  {
+    name: "shared-write-not-remembered",
+    mistake: "A numbered write that shares a commit leaves no reply in its partition.",
+    file: "src/node/requests/transactions/transaction-parts.ts",
+    text: "for (const reply of replies.of(key))",
+    replacement: 'for (const reply of replies.of(""))',
+    attack: NUMBERED,
+  },
+  {
+    name: "shared-repeat-unchecked",
+    mistake: "A partition trusts the coordinator's replica to know the repeats among numbered writes.",
+    file: "src/node/partition/node-commands.ts",
+    text: 'return hasRepeat ? "CONFLICT" : undefined;',
+    replacement: 'return hasRepeat && checks.length === 0 ? "CONFLICT" : undefined;',
+    attack: NUMBERED,
+  },
+  {
+    name: "version-of-a-draft",
+    mistake: "KV.GET shares a commit for a client that reads the version, which a key has only afterwards.",
+    file: "src/node/requests/dispatch/script-company.ts",
+    text: "if (!tellsVersions && onlyTellsVersion",
+    replacement: "if (tellsVersions !== undefined && onlyTellsVersion",
+    attack: NUMBERED,
   },
 ];

@@ -38,6 +38,11 @@ const SPLIT_FAULTS = [
   "drain",
 ];
 const SPLITS: Partial<SimulationOptions> = { partitions: 2, durationMs: 6_000, faults: SPLIT_FAULTS };
+const LIBRARY_MIXED: Partial<SimulationOptions> = {
+  workloads: ["library"],
+  clients: "library",
+  mixesEagerly: true,
+};
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   any: { about: "everything is drawn from the seed", options: {} },
@@ -361,6 +366,14 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   library: {
     about: "the product's own client over connections that break",
     options: { workloads: ["library", "counters", "registers"], clients: "library" },
+  },
+  "library-mixed": {
+    about: "the same, while its numbered writes and its reads share the commits of transactions",
+    options: { ...LIBRARY_MIXED, partitions: 3, durationMs: 4_000 },
+  },
+  "library-mixed-splits": {
+    about: "the same while the keyspace gets more partitions",
+    options: { ...SPLITS, ...LIBRARY_MIXED, workloads: ["library", "splits"] },
   },
   eventual: {
     about: "an eventual keyspace, under all faults, also with every node cut off from every other",

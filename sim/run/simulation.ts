@@ -102,6 +102,7 @@ class Life {
       homeRules: plan.hasHomes ? RESTLESS_HOMES : undefined,
       eventual: plan.eventual,
       batchBudgetBytes: options.batchBudgetBytes,
+      mixesEagerly: options.mixesEagerly,
       isSupervised: true,
       ...(options.trace === undefined ? {} : { trace: options.trace }),
     });

@@ -140,7 +140,7 @@ export class Client {
    * collections and streams, which have commands of their own: `command("HGETALL", key)`.
    */
   async get(key: KeyInput, options: ReadOptions = {}): Promise<Json> {
-    return toEntry(await this.#readText(["KV.GET", key], options))?.value ?? null;
+    return toEntry(await this.#readText(["KV.GET", key], options, true))?.value ?? null;
   }
 
   /** The value with its type, version and expiry; null when there is no such key. */
@@ -359,12 +359,21 @@ export class Client {
     return requestOf(this.#channel, args, { readLevel: options.consistency, timeoutMs: options.timeoutMs });
   }
 
-  #readText(args: readonly Argument[], { consistency, timeoutMs }: ReadOptions): Promise<WireReply> {
-    return requestOf(this.#channel, args, { readLevel: consistency, timeoutMs, wantsText: true });
+  #readText(
+    args: readonly Argument[],
+    { consistency, timeoutMs }: ReadOptions,
+    ignoresVersion = false,
+  ): Promise<WireReply> {
+    return requestOf(this.#channel, args, {
+      readLevel: consistency,
+      timeoutMs,
+      wantsText: true,
+      ignoresVersion,
+    });
   }
 
-  #write(args: readonly Argument[], options: WriteOptions): Promise<WireReply> {
-    return requestOf(this.#channel, args, { writeLevel: options.consistency, timeoutMs: options.timeoutMs });
+  #write(args: readonly Argument[], { consistency, timeoutMs }: WriteOptions): Promise<WireReply> {
+    return requestOf(this.#channel, args, { writeLevel: consistency, timeoutMs, ignoresVersion: true });
   }
 }
 

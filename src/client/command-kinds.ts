@@ -54,6 +54,12 @@ export function mayTakeLong(args: readonly Argument[]): boolean {
   return spec.script !== undefined || (goesByData(spec) && !takesOneItem) || LONG_COMMANDS.has(spec.name);
 }
 
+/** Whether the reply to the command may have a version in it that `CLIENT NO-VERSIONS` is about. */
+export function mayTellVersion(args: readonly Argument[]): boolean {
+  const name = COMMANDS.byName(String(args[0]))?.name;
+  return name === "KV.GET" || name === "KV.PUT" || name === "ONCE";
+}
+
 /** The keyspace that a `SELECT` asks for; undefined for any other command. */
 export function selectedBy(args: readonly Argument[]): string | undefined {
   const [name] = args;

@@ -120,6 +120,7 @@ export class DirectChannel implements Channel {
     // The node reads the levels before `submit` returns.
     this.#context.readLevel = request.readLevel ?? "default";
     this.#context.writeLevel = request.writeLevel ?? "default";
+    this.#context.ignoresVersions = request.ignoresVersion === true;
     const spec = COMMANDS.lookup(args.bytes, args.start(0), args.end(0));
     const refusal = spec === undefined ? unsupportedCommand(args) : undefined;
     if (refusal !== undefined) this.#answer(request, refusal);

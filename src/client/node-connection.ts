@@ -11,6 +11,7 @@ import { type ErrorCode, MinikeyError } from "../core/errors.js";
 import { Queue } from "../core/queue.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
+import { mayTellVersion } from "./command-kinds.js";
 import type { ConnectionSettings } from "./connection-settings.js";
 import { askForPassword, explainRefusal, helloLogin } from "./login.js";
 import type { Outgoing } from "./outgoing.js";
@@ -18,7 +19,7 @@ import { ReplyParser } from "./reply-parser.js";
 import { RequestWriter } from "./request-writer.js";
 import { StallWatch } from "./stall-watch.js";
 import { type KeyspaceEntry, toKeyspaces } from "./values.js";
-import type { Argument, WireReply } from "./wire.js";
+import type { Argument, WireReply, WireRequest } from "./wire.js";
 import type { ClientWorld, Link } from "./world.js";
 
 /** Commands on their way to one node. */
@@ -92,6 +93,8 @@ export class NodeConnection {
   /** The size of replies seen lately. */
   #replyBytes = 0;
   readonly #levels = { read: new Level(), write: new Level() };
+  /** As the node has `CLIENT NO-VERSIONS`; undefined when it has refused that. */
+  #ignoresVersions: boolean | undefined = undefined;
   #lastProgressMs: number;
   #kind: KeyspaceKind = "strong";
   /** It is asked what a caller has selected: nothing is sent until that is known. */
@@ -158,6 +161,7 @@ export class NodeConnection {
   send(outgoing: Outgoing, levels: Pick<ConnectionSettings, "readLevel" | "writeLevel">): void {
     const { args, readLevel = levels.readLevel, writeLevel = levels.writeLevel } = outgoing.request;
     this.#setLevels(readLevel, writeLevel);
+    this.#setVersions(outgoing.request);
     outgoing.wasSent = true;
     this.#enqueue(
       outgoing,
@@ -233,6 +237,11 @@ export class NodeConnection {
     });
     // So the node says before it stops; some servers know no such thing.
     this.#control(["CLIENT", "SETINFO", "LIB-NAME", "minikeydb"], { onReply: () => undefined });
+    this.#control(["CLIENT", "NO-VERSIONS", "OFF"], {
+      onReply: (reply) => {
+        if (reply instanceof Status) this.#ignoresVersions = false;
+      },
+    });
     // A server that has no levels (a plain Redis) refuses this; then nobody can ask for one.
     this.#control(["CONSISTENCY", "READ"], {
       onReply: (reply) => {
@@ -364,6 +373,18 @@ export class NodeConnection {
     // An error ends the connection: what is behind it must not pass for done at that level.
     if (read.change(readLevel)) this.#control(["CONSISTENCY", "READ", read.current]);
     if (write.change(writeLevel)) this.#control(["CONSISTENCY", "WRITE", write.current]);
+  }
+
+  /** As a level, in front of the command that it matters to. */
+  #setVersions({ args, ignoresVersion = false }: WireRequest): void {
+    if (this.#ignoresVersions !== !ignoresVersion || !mayTellVersion(args)) return;
+    this.#ignoresVersions = ignoresVersion;
+    this.#control(["CLIENT", "NO-VERSIONS", ignoresVersion ? "ON" : "OFF"], {
+      // The user has lost the right to it. What is behind it may lack its version, and is asked for on a new connection.
+      onReply: (reply) => {
+        if (reply instanceof MinikeyError) this.#close(this.#lost(reply.message));
+      },
+    });
   }
 
   #close(reason: MinikeyError, refused = false): void {

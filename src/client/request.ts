@@ -14,7 +14,7 @@ import {
   type WriteLevel,
 } from "./wire.js";
 
-export interface RequestLevels extends Pick<WireRequest, "wantsText"> {
+export interface RequestLevels extends Pick<WireRequest, "wantsText" | "ignoresVersion"> {
   readonly readLevel?: ReadLevel | undefined;
   readonly writeLevel?: WriteLevel | undefined;
   readonly timeoutMs?: number | undefined;
@@ -58,6 +58,7 @@ class Request implements WireRequest {
   readonly writeLevel: WriteLevel | undefined;
   readonly timeoutMs: number | undefined;
   readonly wantsText: boolean | undefined;
+  readonly ignoresVersion: boolean | undefined;
   readonly onReply: WireRequest["onReply"];
 
   constructor(args: readonly Argument[], levels: RequestLevels, onReply: WireRequest["onReply"]) {
@@ -67,6 +68,7 @@ class Request implements WireRequest {
     this.writeLevel = levels.writeLevel;
     this.timeoutMs = levels.timeoutMs;
     this.wantsText = levels.wantsText;
+    this.ignoresVersion = levels.ignoresVersion;
     this.onReply = onReply;
   }
 }

@@ -61,6 +61,8 @@ export interface WireRequest {
   readonly timeoutMs?: number | undefined;
   /** All bytes of the reply will be read as UTF-8: a channel may give `VerbatimReply`s in their place. */
   readonly wantsText?: boolean | undefined;
+  /** Nobody will read the version in the reply to its `KV.GET` or `KV.PUT`. */
+  readonly ignoresVersion?: boolean | undefined;
   readonly onReply: (reply: WireReply) => void;
 }
 

@@ -148,6 +148,10 @@ function runKvDelete(view: KeyValueView, args: Args): Reply {
   return entry.version;
 }
 
+/** Whether its reply has a version, and nothing else of it depends on one. */
+export const onlyTellsVersion = ({ name }: CommandSpec, args: Args): boolean =>
+  name === "KV.GET" || (name === "KV.PUT" && !isWord(args, 3, "MATCH"));
+
 // --- Pages ---
 
 /** Of one partition. Behind the page, whether there is more; and where to go on, when it could not be filled in a turn. */

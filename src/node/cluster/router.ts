@@ -18,6 +18,8 @@ export interface Route {
   readonly partitionOf: (slot: number) => number;
   /** How many replicas are asked in an eventual keyspace; undefined in a strong one. */
   readonly eventual: EventualLevels | undefined;
+  /** False when its client reads no version in a reply. */
+  readonly tellsVersions: boolean;
 }
 
 type PartitionOf = (slot: number) => number;
@@ -29,6 +31,8 @@ interface RoutedKeyspace {
   readonly routes: Map<RequestContext["readLevel"], Map<RequestContext["writeLevel"], Route>>;
   /** That of nearly all commands, without the two searches. */
   byDefault: Route | undefined;
+  /** By the routes that tell versions, the same without. */
+  readonly withoutVersions: Map<Route, Route>;
 }
 
 export function groupIn(keyspace: Keyspace, partition: number): GroupId {
@@ -53,7 +57,13 @@ export class Router {
     for (const keyspace of map.keyspaces) {
       const partitionOf = this.#partitionOf.get(keyspace.partitions) ?? makePartitionOf(keyspace.partitions);
       this.#partitionOf.set(keyspace.partitions, partitionOf);
-      const routed: RoutedKeyspace = { keyspace, partitionOf, routes: new Map(), byDefault: undefined };
+      const routed: RoutedKeyspace = {
+        keyspace,
+        partitionOf,
+        routes: new Map(),
+        byDefault: undefined,
+        withoutVersions: new Map(),
+      };
       this.#byId[keyspace.id] = routed;
       if (!isPublic(keyspace)) continue;
       this.#byName.set(keyspace.name, routed);
@@ -99,10 +109,8 @@ export class Router {
   route(context: RequestContext): Route | undefined {
     const routed = this.#routed(context.keyspace);
     if (routed === undefined) return undefined;
-    if (context.readLevel === "default" && context.writeLevel === "default") {
-      return (routed.byDefault ??= makeRoute(routed, context));
-    }
-    return routed.routes.get(context.readLevel)?.get(context.writeLevel) ?? makeRoute(routed, context);
+    const route = routeAtLevels(routed, context);
+    return context.ignoresVersions === true ? routeWithoutVersions(routed, route) : route;
   }
 
   /** The same route in the keyspace's present partitions. */
@@ -128,6 +136,19 @@ function makePartitionOf(partitions: number): PartitionOf {
   return (slot) => table[slot];
 }
 
+function routeAtLevels(routed: RoutedKeyspace, context: RequestContext): Route {
+  if (context.readLevel === "default" && context.writeLevel === "default") {
+    return (routed.byDefault ??= makeRoute(routed, context));
+  }
+  return routed.routes.get(context.readLevel)?.get(context.writeLevel) ?? makeRoute(routed, context);
+}
+
+function routeWithoutVersions({ withoutVersions }: RoutedKeyspace, telling: Route): Route {
+  let route = withoutVersions.get(telling);
+  if (route === undefined) withoutVersions.set(telling, (route = { ...telling, tellsVersions: false }));
+  return route;
+}
+
 function makeRoute(routed: RoutedKeyspace, { readLevel, writeLevel }: RequestContext): Route {
   const route: Route = {
     keyspace: routed.keyspace,
@@ -135,6 +156,7 @@ function makeRoute(routed: RoutedKeyspace, { readLevel, writeLevel }: RequestCon
     level: writeLevel === "all" ? "all" : "majority",
     partitionOf: routed.partitionOf,
     eventual: routed.keyspace.consistency === "eventual" ? eventualLevels(readLevel, writeLevel) : undefined,
+    tellsVersions: true,
   };
   const byWriteLevel = routed.routes.get(readLevel) ?? new Map<RequestContext["writeLevel"], Route>();
   byWriteLevel.set(writeLevel, route);

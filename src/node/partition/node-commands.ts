@@ -9,7 +9,7 @@ import { checkPassedOn } from "../../commands/check.js";
 import { OK, type Reply, Slice } from "../../commands/reply.js";
 import { runCommand } from "../../commands/run.js";
 import { COMMANDS } from "../../commands/table.js";
-import { ANY_VERSION, type StagedWrite } from "../../commands/transactions/draft.js";
+import { ANY_VERSION } from "../../commands/transactions/draft.js";
 import {
   Args,
   type CommandSpec,
@@ -22,10 +22,11 @@ import { type Bytes, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { type WantedKey } from "../../ports/preloader.js";
+import { earlierReply, type NumberedWrite } from "./numbered-write.js";
 import { retainReply } from "./retain-reply.js";
 import { Sessions } from "./sessions.js";
 import type { Split } from "./split.js";
-import { EncodedWrites, encodeWrites } from "./staged-writes.js";
+import { EncodedWrites, encodeWrites, type PartWrite } from "./staged-writes.js";
 import { StoreView } from "./store-view.js";
 import type { TransactionId, Transactions } from "./transactions.js";
 
@@ -99,36 +100,16 @@ export const ONCE: NodeCommandSpec = {
     checkPassedOn(spec, inner);
   },
   apply(state, args, precomputed) {
-    const client = args.key(1);
-    const sequence = onceNumber(args);
-    const repeat = state.sessions.repeatOf(client, sequence);
-    if (repeat === "forgotten") {
-      return new MinikeyError(
-        "SESSION_FORGOTTEN",
-        `number ${sequence} of session ${client} is too old: its reply is forgotten, and it is not carried out again`,
-      );
-    }
-    if (repeat !== undefined) return repeat.reply;
-    const forgotten = state.sessions.forgottenWith(client);
-    if (forgotten !== undefined) {
-      return new MinikeyError(
-        "SESSION_FORGOTTEN",
-        `session ${client} is not known, and sessions opened up to second ${forgotten} were forgotten`,
-      );
-    }
-    if (state.sessions.isAhead(client, state.timeMs)) {
-      return new MinikeyError(
-        "BAD_REQUEST",
-        `session ${client} says that it is opened in more than a year from now: its first part is a time in seconds`,
-      );
-    }
+    const write = numberedWriteOf(args);
+    const earlier = earlierReply(state.sessions, write, state.timeMs);
+    if (earlier !== undefined) return earlier;
     const inner = innerArgs(args);
     const spec = COMMANDS.byName(inner.text(0));
     if (spec?.run === undefined) {
       return new MinikeyError("UNKNOWN_COMMAND", `unknown command '${inner.text(0)}'`);
     }
     const reply = retainReply(runCommand(spec, state.view, inner, precomputed));
-    state.sessions.remember(client, sequence, reply);
+    state.sessions.remember(write.session, write.sequence, reply);
     if (spec.needs !== undefined) state.sessions.boundLists(reply);
     return reply;
   },
@@ -139,6 +120,10 @@ function onceNumber(args: Args): number {
   const sequence = Number(args.key(2));
   if (Number.isSafeInteger(sequence) && sequence >= 0) return sequence;
   throw new MinikeyError("SYNTAX", "ONCE: the number is none");
+}
+
+export function numberedWriteOf(once: Args): NumberedWrite {
+  return { key: once.key(ONCE_PREFIX_ARGS + 1), session: once.key(1), sequence: onceNumber(once) };
 }
 
 /** The command inside a `ONCE`. */
@@ -167,7 +152,7 @@ export interface PreparePart {
   readonly participants: readonly GroupId[];
   /** Keys to hold, and the version that each must have (0: absent; −1: any). */
   readonly checks: readonly { readonly key: Key; readonly version: number }[];
-  readonly writes: readonly StagedWrite[];
+  readonly writes: readonly PartWrite[];
   /** The vote is to come with the keys' entries, as of now, for a read of one moment. */
   readonly wantsValues: boolean;
   /** A transaction that holds the keys for this one, which takes them over. Nodes before version 7 of the log do not know it. */
@@ -283,7 +268,7 @@ export const TXN_PREPARE: NodeCommandSpec = {
 
 function obstacleTo(
   { checks, writes, holder, guarded }: DecodedPart,
-  { transactions, view }: PartitionState,
+  { transactions, view, sessions, timeMs }: PartitionState,
 ): Vote | undefined {
   if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
   if (transactions.hasGuards && writes.hasKey((key) => (transactions.guardOf(key) ?? holder) !== holder))
@@ -292,7 +277,8 @@ function obstacleTo(
   for (const { key, version } of checks) {
     if (version !== ANY_VERSION && view.versionOf(key) !== version) return "CONFLICT";
   }
-  return undefined;
+  const hasRepeat = writes.numbered.some((write) => earlierReply(sessions, write, timeMs) !== undefined);
+  return hasRepeat ? "CONFLICT" : undefined;
 }
 
 /**
@@ -309,7 +295,7 @@ export const TXN_APPLY: NodeCommandSpec = {
     const part = decodePreparePart(args);
     const obstacle = obstacleTo(part, state);
     if (obstacle !== undefined) return obstacle;
-    part.writes.applyTo(state.view);
+    part.writes.applyTo(state);
     return state.view.revision;
   },
 };
@@ -329,7 +315,7 @@ export const TXN_COMMIT: NodeCommandSpec = {
   keys: NO_KEYS,
   ignoresLocks: true,
   apply(state, args) {
-    state.transactions.commit(args.key(1))?.applyTo(state.view);
+    state.transactions.commit(args.key(1))?.applyTo(state);
     return OK;
   },
 };

@@ -2,29 +2,56 @@
  * The writes of a transaction, as they lie in the log and in a partition's state.
  *
  * ```
- *  delete  ┌ 0 ┬ key ┐
- *  put     ┌ 1 + type's number ┬ key ┬ expires at f64 ┬ value ┐
- *  patch   ┌ 64 + type's number ┬ key ┬ expires at f64 ┬ record ┬ new pages ┬ dropped ┬ dropped trees ┐
+ *  delete    ┌ 0 ┬ key ┐
+ *  put       ┌ 1 + type's number ┬ key ┬ expires at f64 ┬ value ┐
+ *  patch     ┌ 64 + type's number ┬ key ┬ expires at f64 ┬ record ┬ new pages ┬ dropped ┬ dropped trees ┐
+ *  remember  ┌ 128 ┬ key ┬ client's session ┬ number ┬ reply ┐
  * ```
- * Lists begin with their length. Nodes before version 7 of the log know no patches, and no collections to patch.
+ * Lists begin with their length. Nodes before version 7 of the log know no patches, and no collections to patch. Those before
+ * version 11 remember no replies.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
 import type { PagePatch } from "../../collections/page-patch.js";
+import type { Reply } from "../../commands/reply.js";
+import { decodeReplyFrom, encodeReply } from "../../commands/reply-encoding.js";
 import type { StagedWrite } from "../../commands/transactions/draft.js";
 import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { isCollection, typeNumber, typeOfNumber, type ValueType } from "../../core/value-types.js";
 import { PREFETCH_KEYS_MAX } from "../../ports/storage-engine.js";
+import { type NumberedWrite, rememberCommitted } from "./numbered-write.js";
+import { retainReply } from "./retain-reply.js";
+import type { Sessions } from "./sessions.js";
 import type { StoreView } from "./store-view.js";
+
+/** To a numbered write that the transaction has carried out. */
+export interface StagedReply extends NumberedWrite {
+  readonly action: "remember";
+  readonly reply: Reply;
+}
+
+export type PartWrite = StagedWrite | StagedReply;
 
 const DELETE = 0;
 const PUT = 1;
 const PATCH = 64;
+const REMEMBER = 128;
 const EXPIRY_BYTES = 8;
 
-export function encodeWrites(writes: readonly StagedWrite[], writer: ByteWriter): void {
+export function encodeWrites(writes: readonly PartWrite[], writer: ByteWriter): void {
   writer.varint(writes.length);
-  for (const write of writes) encodeWrite(write, writer);
+  for (const write of writes) {
+    if (write.action === "remember") encodeStagedReply(write, writer);
+    else encodeWrite(write, writer);
+  }
+}
+
+function encodeStagedReply({ key, session, sequence, reply }: StagedReply, writer: ByteWriter): void {
+  writer.u8(REMEMBER);
+  writer.latin1(key);
+  writer.latin1(session);
+  writer.varint(sequence);
+  encodeReply(writer, reply);
 }
 
 function encodeWrite(write: StagedWrite, writer: ByteWriter): void {
@@ -49,11 +76,14 @@ function encodePatch({ record, pages, dropped, droppedTrees }: PagePatch, writer
 
 /** They stay bytes until they are made: a partition may hold hundreds of thousands while it waits for the commit. */
 export class EncodedWrites {
+  /** Those whose replies are among them. */
+  readonly numbered: readonly NumberedWrite[];
   readonly #bytes: Bytes;
   /** Of each key, its start and end in `#bytes`. */
   readonly #keySpans: readonly number[];
 
-  private constructor(bytes: Bytes, keySpans: readonly number[]) {
+  private constructor(bytes: Bytes, keySpans: readonly number[], numbered: readonly NumberedWrite[]) {
+    this.numbered = numbered;
     this.#bytes = bytes;
     this.#keySpans = keySpans;
   }
@@ -62,13 +92,15 @@ export class EncodedWrites {
   static read(reader: ByteReader): EncodedWrites {
     const start = reader.position;
     const keySpans: number[] = [];
+    const numbered: NumberedWrite[] = [];
     for (let left = reader.varint(); left > 0; left -= 1) {
       const action = reader.u8();
       const keyStart = reader.skip(reader.varint());
       keySpans.push(keyStart - start, reader.position - start);
-      skipBehindKey(action, reader);
+      if (action !== REMEMBER) skipBehindKey(action, reader);
+      else numbered.push(skipStagedReply(reader.bytes.latin1Slice(keyStart, reader.position), reader));
     }
-    return new EncodedWrites(reader.bytes.subarray(start, reader.position), keySpans);
+    return new EncodedWrites(reader.bytes.subarray(start, reader.position), keySpans, numbered);
   }
 
   get count(): number {
@@ -77,7 +109,7 @@ export class EncodedWrites {
 
   /** In memory of their own. */
   copy(): EncodedWrites {
-    return new EncodedWrites(copyBytes(this.#bytes), this.#keySpans);
+    return new EncodedWrites(copyBytes(this.#bytes), this.#keySpans, this.numbered);
   }
 
   encode(writer: ByteWriter): void {
@@ -92,18 +124,21 @@ export class EncodedWrites {
     return false;
   }
 
+  /** Those of the data. */
   decode(): StagedWrite[] {
-    return this.#reader.list(decodeWrite);
+    return this.#reader.list(decodeWrite).filter((write) => write.action !== "remember");
   }
 
-  applyTo(view: StoreView): void {
+  applyTo({ view, sessions }: { readonly view: StoreView; readonly sessions: Sessions }): void {
     const reader = this.#reader;
     const count = reader.varint();
     for (let i = 0; i < count; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) {
         view.prefetch(this.#bytes, this.#keySpans, i, Math.min(i + PREFETCH_KEYS_MAX, count));
       }
-      applyWrite(view, decodeWrite(reader));
+      const write = decodeWrite(reader);
+      if (write.action === "remember") rememberCommitted(sessions, write, retainReply(write.reply));
+      else applyWrite(view, write);
     }
   }
 
@@ -132,11 +167,18 @@ function skipBehindKey(action: number, reader: ByteReader): void {
   for (let trees = reader.varint(); trees > 0; trees -= 1) reader.varint();
 }
 
+/** All but the reply, which would lie in the reader's bytes. */
+function skipStagedReply(key: Key, reader: ByteReader): NumberedWrite {
+  const { session, sequence } = decodeStagedReply(key, reader);
+  return { key, session, sequence };
+}
+
 /** What it writes lies in the reader's bytes. */
-function decodeWrite(reader: ByteReader): StagedWrite {
+function decodeWrite(reader: ByteReader): PartWrite {
   const action = reader.u8();
   const key = reader.latin1();
   if (action === DELETE) return { action: "delete", key };
+  if (action === REMEMBER) return decodeStagedReply(key, reader);
   const type = typeOf(action, reader);
   const expiresAtMs = reader.f64();
   if (action >= PATCH && isCollection(type))
@@ -149,6 +191,12 @@ function decodeWrite(reader: ByteReader): StagedWrite {
     expiresAtMs,
     value: { bytes: reader.bytes, start, end: reader.position },
   };
+}
+
+function decodeStagedReply(key: Key, reader: ByteReader): StagedReply {
+  const session = reader.latin1();
+  const sequence = reader.varint();
+  return { action: "remember", key, session, sequence, reply: decodeReplyFrom(reader) };
 }
 
 function decodePatch(reader: ByteReader): PagePatch {

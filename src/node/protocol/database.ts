@@ -49,6 +49,8 @@ export interface RequestContext extends ReadOwner {
   /** `default`: none was chosen, and the keyspace's own holds (`DEFAULT_LEVELS`). */
   readLevel: ReadLevel | "default";
   writeLevel: WriteLevel | "default";
+  /** Its client reads no version in the replies to `KV.GET` and `KV.PUT`. They may then share a commit, and answer −1 for it. */
+  ignoresVersions?: boolean;
   /** Its client has closed the connection, or its own side of it. What it has sent is carried out all the same. */
   hasClientLeft?: boolean;
   /** The node's own: what of this context is under way. Left out by whoever makes the context. */

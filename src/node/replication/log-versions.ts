@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 10;
+export const LOG_VERSION = 11;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -36,6 +36,8 @@ export const SPLITS = 9;
 export const BUDGETS = 10;
 /** Checkpoints in several commits: an earlier node cannot open its data after a crash in one. */
 export const SLICED_CHECKPOINTS = 10;
+/** Transactions that carry the replies to numbered writes. */
+export const STAGED_REPLIES = 11;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -108,5 +108,6 @@ function freshContext(): RequestContext {
     unusedNumber: undefined,
     readLevel: "default",
     writeLevel: "default",
+    ignoresVersions: false,
   };
 }

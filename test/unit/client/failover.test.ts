@@ -401,6 +401,45 @@ test("a level other than the default is set for its calls alone", async () => {
   ]);
 });
 
+/** One that knows `CLIENT NO-VERSIONS`. */
+async function startVersionsNode(answerTo: (word: string) => string): Promise<ScriptedNode> {
+  const node = await startNode((command) => {
+    if (command.startsWith("CLIENT")) return answerTo(command.split(" ")[2]);
+    return command.startsWith("KV.GET") ? "_\r\n" : "+OK\r\n";
+  });
+  node.greetings = node.greetings.filter(([name]) => !name.includes("NO-VERSIONS"));
+  return node;
+}
+
+test("the node is told where nobody reads a version, in front of the calls that it matters to", async () => {
+  const node = await startVersionsNode(() => "+OK\r\n");
+  const client = open([node.address], { session: false });
+  await Promise.all([
+    client.get("a"),
+    client.command("HSET", "b", "f", "v"),
+    client.put("c", [1]),
+    client.getEntry("d"),
+    client.put("e", "v"),
+    client.command("kv.get", "f"),
+  ]);
+  assert.deepEqual(
+    node.received.map((command) => command.replace("CLIENT NO-VERSIONS ", "").split(" ")[0]),
+    ["OFF", "ON", "KV.GET", "HSET", "KV.PUT", "OFF", "KV.GET", "SET", "kv.get"],
+  );
+});
+
+test("a call that needs its version goes to a new connection when the user may no longer say so", async () => {
+  let isAllowed = true;
+  const node = await startVersionsNode(() => (isAllowed ? "+OK\r\n" : "-NOPERM no\r\n"));
+  const client = open([node.address]);
+  await client.get("a");
+  isAllowed = false;
+  assert.equal(await client.getEntry("b"), null);
+  await client.get("c");
+  assert.equal(node.connections, 2);
+  assert.deepEqual(node.received.slice(-3), ["CLIENT NO-VERSIONS OFF", "KV.GET b", "KV.GET c"]);
+});
+
 test("a level that the node refuses fails the call that asked for it", async () => {
   const node = await startNode((command) =>
     command.startsWith("CONSISTENCY") ? "-ERR no such level\r\n" : echoValue(command),

@@ -19,6 +19,7 @@ export type Answer = string | typeof HANG_UP | Promise<string>;
 const GREETINGS: readonly (readonly [string, string])[] = [
   ["HELLO", "%0\r\n"],
   ["CLIENT SETINFO LIB-NAME minikeydb", "+OK\r\n"],
+  ["CLIENT NO-VERSIONS OFF", "-ERR unknown subcommand\r\n"],
   ["CONSISTENCY READ", "$12\r\nlinearizable\r\n"],
   ["CONSISTENCY WRITE", "$6\r\nquorum\r\n"],
 ];
@@ -29,6 +30,8 @@ export class ScriptedNode {
   /** Commands of each chunk that arrived: what the client sent in one write. */
   readonly chunks: string[][] = [];
   connections = 0;
+  /** What is answered without the script, and not noted. */
+  greetings = GREETINGS;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #answer: (command: string, node: ScriptedNode) => Answer;
@@ -76,7 +79,7 @@ export class ScriptedNode {
     // A command is an array of bulk strings: a reply, to the parser.
     const parser = new ReplyParser((reply) => {
       const command = (reply as readonly Buffer[]).map(String).join(" ");
-      const greeting = GREETINGS.find(
+      const greeting = this.greetings.find(
         ([name]) => command.startsWith(name) && command.length <= name.length + 2,
       );
       if (greeting === undefined) {

@@ -47,6 +47,7 @@ import { type WindowSizes, WriteWindow } from "./write-window.js";
 
 export interface DispatchParts extends CommandGateParts, Pick<ScriptCompanyParts, "mixRules"> {
   readonly rules: Required<AdmissionRules>;
+  readonly versions: CommandGateParts["versions"] & ScriptCompanyParts["versions"];
   readonly clock: Clock;
   readonly transport: Transport;
   readonly preloader?: Preloader | undefined;

@@ -3,19 +3,22 @@ import type { Reply } from "../../../commands/reply.js";
 import { type Args, type CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Route } from "../../cluster/router.js";
+import { numberedWriteOf } from "../../partition/node-commands.js";
+import type { NumberedWrite } from "../../partition/numbered-write.js";
 import type { Claim, ContextOrder } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { asErrorOfRead } from "../../protocol/refusal.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import type { EarlierCommands } from "../earlier-commands.js";
 import type { AskedTransaction } from "../transactions/command-transaction.js";
-import type { PlacedCommand } from "./placed-command.js";
+import { type PlacedCommand, withoutNumber } from "./placed-command.js";
 
 export class OrderedTransaction implements AskedTransaction {
   readonly spec: CommandSpec;
   readonly args: Args;
   readonly route: Route;
   readonly place: TransactionPlace;
+  readonly numbered: NumberedWrite | undefined;
   readonly context: RequestContext;
   readonly #order: ContextOrder;
   readonly #earlier: EarlierCommands;
@@ -24,14 +27,12 @@ export class OrderedTransaction implements AskedTransaction {
   #isWaitedFor = true;
 
   /** The command's arguments stay as they are. `claim`: undefined for one that counts as a script. */
-  constructor(
-    { spec, args, route, context, sink }: PlacedCommand,
-    order: ContextOrder,
-    earlier: EarlierCommands,
-    claim?: Claim,
-  ) {
+  constructor(command: PlacedCommand, order: ContextOrder, earlier: EarlierCommands, claim?: Claim) {
+    const { route, context, sink } = command;
+    const { spec, args } = withoutNumber(command);
     this.spec = spec;
     this.args = args;
+    this.numbered = args === command.args ? undefined : numberedWriteOf(command.args);
     this.route = route;
     this.place = order.newTransactionPlace();
     this.context = context;

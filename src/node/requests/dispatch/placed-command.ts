@@ -1,7 +1,9 @@
 /** A client's command that has been admitted, and where it goes by the map of that moment. */
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
+import { assert } from "../../../core/assert.js";
 import { pooledCopy } from "../../../core/bytes.js";
 import type { Route } from "../../cluster/router.js";
+import { ONCE, unwrapped } from "../../partition/node-commands.js";
 import type { CommandKind } from "../../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 
@@ -30,4 +32,12 @@ export function keepCommand({
 }: PlacedCommand): PlacedCommand {
   // Not spread: that is slower, and gives it another shape.
   return { spec, args: copyArgs(args, pooledCopy), partition, kind, route, context, sink };
+}
+
+/** The write inside a `ONCE`; any other command itself. */
+export function withoutNumber(command: PlacedCommand): Pick<PlacedCommand, "spec" | "args"> {
+  if (command.spec.opcode !== ONCE.opcode) return command;
+  const { spec, args } = unwrapped(command.args);
+  assert(spec !== undefined, "what is inside a ONCE was admitted with it");
+  return { spec, args };
 }

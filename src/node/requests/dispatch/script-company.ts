@@ -8,19 +8,20 @@ import { COMMANDS } from "../../../commands/table.js";
 import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
 import { commandsInBundle, outsideTransactions } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, Entry } from "../../../commands/types.js";
+import { onlyTellsVersion } from "../../../commands/versioned.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { isCollection } from "../../../core/value-types.js";
 import type { Clock } from "../../../ports/clock.js";
-import type { Router } from "../../cluster/router.js";
+import type { Route, Router } from "../../cluster/router.js";
 import { MIX_RULES, type MixRules } from "../../protocol/command-mix.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
-import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
+import { type LogVersions, STAGED_REPLIES, TRANSACTIONS } from "../../replication/log-versions.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
 import type { TransactionRunner } from "../transactions/transaction-runner.js";
-import type { PlacedCommand } from "./placed-command.js";
+import { type PlacedCommand, withoutNumber } from "./placed-command.js";
 import { isShortRun } from "./trial-run.js";
 
 export interface ScriptCompanyParts {
@@ -30,7 +31,7 @@ export interface ScriptCompanyParts {
   readonly coordinator: {
     readonly transactions: Pick<TransactionRunner, "overrunIn" | "commits">;
   };
-  readonly versions: Pick<LogVersions, "mayClientsUse">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed">;
   readonly mixRules?: MixRules | undefined;
 }
 
@@ -68,22 +69,25 @@ export class ScriptCompany {
 
   /** `beside`: another that it would go with. `needsSizes`: not if this node cannot tell how large its values are. */
   admits(command: PlacedCommand, beside: PlacedCommand | undefined, needsSizes = false): boolean {
-    const { spec, args, kind, route: asked } = command;
+    const { spec, args } = withoutNumber(command);
     const { requests, router, versions, coordinator } = this.#parts;
-    const route = router.current(asked);
+    const route = router.current(command.route);
+    const isNumbered = args !== command.args;
+    if (isNumbered && !versions.haveAllConfirmed(STAGED_REPLIES)) return false;
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
     const keys = keysOf(spec, args);
     if (keys.length > KEYS_MAX) return false;
     // One over partitions is carried out on a draft in any case: what it does there is no reason to keep it out.
-    const steps = kind === "slots-write" ? [] : stepsOf(spec, args, keys);
-    if (!steps.every(isSimple)) return false;
+    const steps = command.kind === "slots-write" ? [] : stepsOf(spec, args, keys);
+    if (!steps.every((step) => isSimple(step, route))) return false;
     const overrun = coordinator.transactions.overrunIn(route);
     const contended = overrun.among(keys);
     if (contended.length > 0 && !awaitsTurnOn(contended, command, beside)) return false;
     return keys.every((key) => {
       const group = groupOfKey(key, route);
-      if (needsSizes && requests.replica(group) === undefined) return false;
+      // Only a replica knows a repeat.
+      if ((needsSizes || isNumbered) && requests.replica(group) === undefined) return false;
       // Among nodes that take turns some key is always locked, for the moment of a commit.
       const isLocked = this.#isHeldByOthers(key, group) && !overrun.isInTurns && !contended.includes(key);
       return !isLocked && this.#isEasy(key, group, steps);
@@ -155,9 +159,10 @@ function keysOf(spec: CommandSpec, args: Args): Key[] {
 const stepsAt = (key: Key, steps: readonly Step[]): Step[] => steps.filter(({ keys }) => keys.includes(key));
 
 /** About the keys that it names, and it writes little more than it brings or moves. */
-function isSimple({ spec, args, keys }: Step): boolean {
+function isSimple({ spec, args, keys }: Step, { tellsVersions }: Route): boolean {
   const { routing, access, group, keysInside, waits } = spec;
   if (routing === "sum" || routing === "gather") return true;
+  if (!tellsVersions && onlyTellsVersion(spec, args)) return true;
   if (keysInside !== undefined || outsideTransactions(spec) !== undefined) return false;
   if (waits !== undefined && waits.isAsked?.(args) !== false) return false;
   if (routing === "transaction") return keys.length === 1 || (access === "write" && MOVING_GROUPS.has(group));
@@ -177,6 +182,6 @@ function isKnownToBeCheap(key: Key, entry: Entry, steps: readonly Step[]): boole
 const mayGoThroughValue = ({ spec }: Step): boolean =>
   spec.routing !== "sum" && spec.access === "write" && spec.group !== "string" && !isFast(spec);
 
-/** Not `RENAMENX`, as Redis has it: on a draft it moves every page. */
-const isFast = ({ flags, routing }: CommandSpec): boolean =>
-  flags.includes("fast") && routing !== "transaction";
+/** Not `RENAMENX`, as Redis has it: on a draft it moves every page. Nor `KV.GET`, which answers all of a collection. */
+const isFast = ({ flags, routing, name }: CommandSpec): boolean =>
+  flags.includes("fast") && routing !== "transaction" && name !== "KV.GET";

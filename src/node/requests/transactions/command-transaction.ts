@@ -13,6 +13,7 @@ import type { Key } from "../../../core/bytes.js";
 import { ITEMS_A_QUEUED_STEP } from "../../../core/step-queue.js";
 import { countUpTo, type Work } from "../../../core/work.js";
 import type { Route } from "../../cluster/router.js";
+import type { NumberedWrite } from "../../partition/numbered-write.js";
 import type { RequestContext } from "../../protocol/database.js";
 import type { EventSink } from "../../protocol/event-sink.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
@@ -34,6 +35,8 @@ export interface AskedTransaction extends TransactionSink {
   readonly args: Args;
   readonly route: Route;
   readonly place: TransactionPlace;
+  /** When the command came inside a `ONCE`. */
+  readonly numbered?: NumberedWrite | undefined;
   readonly context?: Pick<RequestContext, "hasClientLeft">;
 }
 
@@ -45,6 +48,7 @@ export class CommandTransaction implements Transaction {
   readonly place: TransactionPlace;
   readonly isPlain: boolean;
   readonly isKnownToAll: boolean;
+  readonly numbered: NumberedWrite | undefined;
   readonly #host: CommandTransactionHost;
   readonly #asked: AskedTransaction;
   #gatheredKeys: readonly Key[] | undefined = undefined;
@@ -62,6 +66,7 @@ export class CommandTransaction implements Transaction {
     const hasManyKeys = !spec.isStaged && spec.slices !== undefined && asked.args.count > TURN_WEIGHT_MAX;
     this.isLong = spec.isLong || hasManyKeys;
     this.isKnownToAll = spec.needs !== undefined || host.versions.mayClientsUse(TRANSACTIONS);
+    this.numbered = asked.numbered;
     this.#host = host;
     this.#asked = asked;
     this.#log = host.notifications.isOn ? host.notifications.newLog() : undefined;
@@ -94,6 +99,10 @@ export class CommandTransaction implements Transaction {
       this.isLong ||= error instanceof SlowScript;
       throw error;
     }
+  }
+
+  onRepeat(): void {
+    this.#lastReply = undefined;
   }
 
   stepsOn(view: StagedView): Work<Reply> | undefined {

@@ -6,6 +6,7 @@ import type { KeyValueView, Slices } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
 import type { Work } from "../../../core/work.js";
 import type { Route } from "../../cluster/router.js";
+import type { NumberedWrite } from "../../partition/numbered-write.js";
 import { type ReplySink } from "../../protocol/database.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import type { Entries, KnownEntries } from "../reads/snapshot-reads.js";
@@ -33,6 +34,10 @@ export interface Transaction extends TransactionSink {
    * must come to the same end on the same entries. The last time counts.
    */
   run(view: KeyValueView): Reply;
+  /** Of a `ONCE`: its partition is to remember the reply. */
+  readonly numbered: NumberedWrite | undefined;
+  /** Such a one turns out to have been carried out before: no run of it counts. */
+  onRepeat(): void;
   /** In place of `run`, where that would take more than a turn on this data; else undefined. */
   stepsOn(view: StagedView): Work<Reply> | undefined;
   /** Too long for a turn: it was sent so, or `run` has thrown `SlowScript`. */

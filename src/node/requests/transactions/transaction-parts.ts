@@ -6,22 +6,36 @@ import type { GroupId } from "../../../core/ids.js";
 import { listOf } from "../../../core/lists.js";
 import { pause, type TimerClock } from "../../../core/pause.js";
 import { groupIn, type Route } from "../../cluster/router.js";
+import type { PartWrite } from "../../partition/staged-writes.js";
 import { groupOfKey } from "../reads/local-reads.js";
+import type { StagedReplies } from "./staged-replies.js";
 
 export interface Part {
   readonly group: GroupId;
   readonly checks: { key: Key; version: number }[];
-  readonly writes: StagedWrite[];
+  readonly writes: PartWrite[];
+}
+
+/** What a round has come to. */
+interface Staged {
+  readonly draft: Draft;
+  readonly replies: StagedReplies;
 }
 
 /**
- * What a draft has of these keys, each of which is named once. Those that are `held` for it are not compared: nobody has
+ * What is staged of these keys, each of which is named once. Those that are `held` for it are not compared: nobody has
  * changed them, nor seen them expire, and among many there is always one whose time comes meanwhile.
  */
-export function partsOf(keys: Iterable<Key>, draft: Draft, route: Route, held?: ReadonlySet<Key>): Part[] {
+export function partsOf(
+  keys: Iterable<Key>,
+  { draft, replies }: Staged,
+  route: Route,
+  held?: ReadonlySet<Key>,
+): Part[] {
   return cutUp(keys, route, (key, { checks, writes }) => {
     checks.push({ key, version: held?.has(key) === true ? ANY_VERSION : draft.versionOf(key) });
     for (const write of draft.writesOf(key)) writes.push(write);
+    for (const reply of replies.of(key)) writes.push(reply);
   });
 }
 

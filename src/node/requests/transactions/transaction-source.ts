@@ -104,6 +104,11 @@ export class TransactionSource implements DraftSource {
     return this.#served.has(group);
   }
 
+  /** That of the key's partition on this node, if there is one that can be read. */
+  machineWith(key: Key): PartitionMachine | undefined {
+    return this.#machineOf(groupOfKey(key, this.route));
+  }
+
   #machineOf(group: GroupId): PartitionMachine | undefined {
     return this.#host.replica(group)?.readable;
   }

@@ -12,6 +12,7 @@ import { pause } from "../../../core/pause.js";
 import { within } from "../../../core/within.js";
 import { atOnce, inOneStep, type Work } from "../../../core/work.js";
 import type { Clock } from "../../../ports/clock.js";
+import type { NumberedWrite } from "../../partition/numbered-write.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import type { Requests } from "../requests.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
@@ -20,13 +21,14 @@ import type { HeavyRunHost, HeavyRuns } from "./heavy-runs.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import { RunLimit } from "./run-limit.js";
+import { StagedReplies } from "./staged-replies.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
 
 /** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys"> &
-    Partial<Pick<Transaction, "stepsOn" | "mayWrite">> & {
+    Partial<Pick<Transaction, "stepsOn" | "mayWrite" | "numbered" | "onRepeat">> & {
       /** In place of `run`, when that has thrown `SlowScript`. */
       readonly slowSteps?: ((view: StagedView) => Work<Reply>) | undefined;
     };
@@ -69,6 +71,7 @@ const SPLIT_LOOK_MS = 20;
 export class TransactionStage {
   readonly source: TransactionSource;
   readonly draft: Draft;
+  readonly replies: StagedReplies;
   readonly listings: KeyListings;
   readonly #requests: Requests;
   readonly #clock: Clock;
@@ -93,6 +96,7 @@ export class TransactionStage {
     this.#heavyRuns = heavyRuns;
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
+    this.replies = new StagedReplies(this.source);
     this.listings = new KeyListings(new FetchedListings(lister, this.source), this.draft);
     this.#terms = { nowMs, valueBytesMax, scripts, listings: this.listings };
   }
@@ -151,7 +155,7 @@ export class TransactionStage {
   }
 
   partsOf(keys: readonly Key[]): Part[] {
-    return partsOf(keys, this.draft, this.source.route, this.#held);
+    return partsOf(keys, this, this.source.route, this.#held);
   }
 
   // --- With what is at hand ---
@@ -161,6 +165,8 @@ export class TransactionStage {
     const view = new StagedView(this.#terms, this.draft);
     const startMs = this.#clock.monotonicMs();
     try {
+      const { numbered } = step.transaction;
+      if (numbered !== undefined && this.#tryAsRepeat(step, numbered, view)) return view;
       const steps = step.transaction.stepsOn?.(view);
       if (steps !== undefined) return noteWanted(step, view, new NeedsTurns(view, steps));
       step.reply = view.run((own) => step.transaction.run(own));
@@ -173,6 +179,20 @@ export class TransactionStage {
     } finally {
       this.#workMs += this.#clock.monotonicMs() - startMs;
     }
+  }
+
+  /** False when it is new: its reply is then staged with its writes. */
+  #tryAsRepeat(step: Step, numbered: NumberedWrite, view: StagedView): boolean {
+    const reply = this.replies.earlierReply(numbered);
+    if (reply === undefined) {
+      view.whenApplied(() => this.replies.add(numbered, step.reply));
+      return false;
+    }
+    step.transaction.onRepeat?.();
+    step.reply = reply;
+    // The first may be in this round, and both then stand or fall together.
+    step.keys = [numbered.key];
+    return true;
   }
 
   #slowly({ transaction: { slowSteps } }: Step): NeedsTurns | undefined {

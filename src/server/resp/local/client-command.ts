@@ -1,4 +1,4 @@
-/** CLIENT. Source: Redis 7.0, `networking.c` (`clientCommand`); `SETINFO` and `NO-TOUCH` are of 7.2. */
+/** CLIENT. Source: Redis 7.0, `networking.c` (`clientCommand`); `SETINFO` and `NO-TOUCH` are of 7.2; `NO-VERSIONS` is MinikeyDB's. */
 import { syntaxError, unsupported } from "../../../commands/errors.js";
 import { MapReply, OK, SetReply, VerbatimReply } from "../../../commands/reply.js";
 import { integerArg, isWord } from "../../../commands/spec.js";
@@ -35,6 +35,11 @@ const noEvict: LocalHandler = (_services, { session }, args) => {
 
 const noTouch: LocalHandler = (_services, { session }, args) => {
   session.noTouch = isOn(args);
+  return OK;
+};
+
+const noVersions: LocalHandler = (_services, { session }, args) => {
+  session.context.ignoresVersions = isOn(args);
   return OK;
 };
 
@@ -159,6 +164,11 @@ export const clientCommand = container(
       run: noEvict,
     },
     "NO-TOUCH": { arity: 3, help: "ON|OFF -- Accepted; reads mark no keys as used.", run: noTouch },
+    "NO-VERSIONS": {
+      arity: 3,
+      help: "ON|OFF -- Let KV.GET and KV.PUT answer -1 for a version, and so share commits.",
+      run: noVersions,
+    },
     PAUSE: {
       arity: -3,
       countMax: 4,

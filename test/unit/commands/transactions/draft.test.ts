@@ -12,6 +12,7 @@ import { StagedView } from "../../../../src/commands/transactions/staged-view.js
 import type { KeyValueView } from "../../../../src/commands/types.js";
 import { copyBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { Sessions } from "../../../../src/node/partition/sessions.js";
 import { EncodedWrites, encodeWrites } from "../../../../src/node/partition/staged-writes.js";
 import { StoreView } from "../../../../src/node/partition/store-view.js";
 import { argsOf, plain } from "../../../support/commands.js";
@@ -76,7 +77,7 @@ function commit(view: StoreView, transactions: readonly (readonly Words[])[]) {
   const writes = [...keys].flatMap((key) => draft.writesOf(key));
   encodeWrites(writes, writer);
   cost.writtenBytes = writer.length;
-  EncodedWrites.read(new ByteReader(writer.toBytes(), "writes")).applyTo(view);
+  EncodedWrites.read(new ByteReader(writer.toBytes(), "writes")).applyTo({ view, sessions: new Sessions() });
   return { replies, cost, writes };
 }
 

@@ -185,6 +185,7 @@ function routeAt({ readLevel = "one", writeLevel = "one" }: ClientLevels): Route
       founders: {},
     },
     guarantee: "stale",
+    tellsVersions: true,
     level: "majority",
     partitionOf: (slot) => (slot === slotOfKey(ELSEWHERE) ? 0 : PARTITION),
     eventual: eventualLevels(readLevel, writeLevel),

@@ -9,6 +9,7 @@ import type { StagedWrite } from "../../../../src/commands/transactions/draft.js
 import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { groupId } from "../../../../src/core/ids.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
+import type { PartWrite } from "../../../../src/node/partition/staged-writes.js";
 import { recordsOf, type TestRecord } from "../../../support/records.js";
 import {
   apply,
@@ -24,7 +25,7 @@ const PARTICIPANTS = [groupId(7), groupId(8)];
 
 interface PartSpec {
   readonly checks: Readonly<Record<string, number>>;
-  readonly writes?: readonly StagedWrite[];
+  readonly writes?: readonly PartWrite[];
   readonly wantsValues?: boolean;
   readonly holder?: string;
   readonly guarded?: readonly string[];
@@ -111,6 +112,32 @@ test("a part is carried out when it is committed, and not before", async () => {
   partition.do("SET", "a", "newer");
   assert.equal(partition.do("TXN.COMMIT", "t"), OK.text);
   assert.equal(partition.get("a"), "newer", "what is told twice is done once");
+});
+
+const remembering = (session: string, sequence: number): PartSpec => ({
+  checks: { a: -1 },
+  writes: [put("a", "7"), { action: "remember", key: "a", session, sequence, reply: 7 }],
+});
+
+test("a numbered write of a transaction is remembered with its commit, also behind a checkpoint", async () => {
+  const partition = await Partition.with(["ONCE", "s", "1", "INCR", "a"]);
+  assert.equal(partition.prepare("repeat", remembering("s", 1)), "CONFLICT");
+  partition.prepare("undone", remembering("s", 2));
+  partition.do("TXN.ABORT", "undone");
+  assert.equal(partition.do("ONCE", "s", "2", "INCR", "a"), 2);
+  assert.equal(partition.prepare("t", remembering("s", 3)), "PREPARED");
+  partition.machine.restore(partition.machine.capture());
+  partition.do("TXN.COMMIT", "t");
+  assert.deepEqual([partition.do("ONCE", "s", "3", "INCR", "a"), partition.get("a")], [7, "7"]);
+});
+
+test("a session that is forgotten between a vote and its commit is not begun anew", async () => {
+  const partition = await Partition.with(["ONCE", "1_s", "1", "INCR", "b"]);
+  partition.prepare("t", remembering("1_s", 2));
+  for (let i = 0; i < 16_384; i += 1) partition.machine.sessions.remember(`2_${i}`, 1, OK);
+  partition.do("TXN.COMMIT", "t");
+  assert.match(String(partition.do("ONCE", "1_s", "1", "INCR", "b")), /is not known/);
+  assert.deepEqual([partition.get("a"), partition.get("b")], ["7", "1"]);
 });
 
 test("what a transaction holds blocks others, their reads too, until it ends", async () => {

@@ -44,6 +44,7 @@ const ROUTE: Route = {
     founders: {},
   },
   guarantee: "linearizable",
+  tellsVersions: true,
   level: "majority",
   partitionOf: (slot) => table[slot],
   eventual: undefined,

@@ -1,0 +1,58 @@
+/** A write that its client has numbered (`ONCE`), so that it may be sent again: what a partition's sessions say of it. */
+import type { Reply } from "../../commands/reply.js";
+import type { Key } from "../../core/bytes.js";
+import { MinikeyError } from "../../core/errors.js";
+import type { Sessions } from "./sessions.js";
+
+export interface NumberedWrite {
+  /** The one that it names. Its partition remembers the reply. */
+  readonly key: Key;
+  readonly session: string;
+  readonly sequence: number;
+}
+
+/**
+ * The reply that it has had, or why it must not be carried out; undefined when it is new. `timeMs`: the partition's.
+ *
+ * A replica that lags may take a repeat for new. Nothing that it knows to be a repeat, or forgotten, becomes new again.
+ */
+export function earlierReply(
+  sessions: Sessions,
+  { session, sequence }: NumberedWrite,
+  timeMs: number,
+): Reply | undefined {
+  const repeat = sessions.repeatOf(session, sequence);
+  if (repeat === "forgotten") {
+    return new MinikeyError(
+      "SESSION_FORGOTTEN",
+      `number ${sequence} of session ${session} is too old: its reply is forgotten, and it is not carried out again`,
+    );
+  }
+  if (repeat !== undefined) return repeat.reply;
+  const forgotten = sessions.forgottenWith(session);
+  if (forgotten !== undefined) {
+    return new MinikeyError(
+      "SESSION_FORGOTTEN",
+      `session ${session} is not known, and sessions opened up to second ${forgotten} were forgotten`,
+    );
+  }
+  if (!sessions.isAhead(session, timeMs)) return undefined;
+  return new MinikeyError(
+    "BAD_REQUEST",
+    `session ${session} says that it is opened in more than a year from now: its first part is a time in seconds`,
+  );
+}
+
+/**
+ * Of one that a transaction has carried out. Its session may have been forgotten since the vote, and then stays so: begun anew,
+ * it would take all its earlier numbers for new. `reply`: with memory of its own.
+ */
+export function rememberCommitted(
+  sessions: Sessions,
+  { session, sequence }: NumberedWrite,
+  reply: Reply,
+): void {
+  if ((sessions.repeatOf(session, sequence) ?? sessions.forgottenWith(session)) !== undefined) return;
+  sessions.remember(session, sequence, reply);
+  sessions.boundLists(reply);
+}
