@@ -13,6 +13,7 @@ import { History } from "../checks/linearizability.js";
 import { isKnown, isRefused } from "../cluster/client.js";
 import type { Program } from "../library/library.js";
 import { REGISTER, type RegisterCall } from "./registers.js";
+import { spreadKeys } from "./spread-keys.js";
 import { ANOTHER_VERSION, NOTHING, SWAP, type SwapCall } from "./swaps.js";
 import { repeat, type SimLoad, type SimWorkload } from "./workload.js";
 
@@ -20,7 +21,7 @@ const REGISTERS = ["library-r0", "library-r1"];
 const SWAPS = ["library-s0", "library-s1"];
 const COUNTERS = ["library-n0", "library-n1", "library-n2"];
 /** Opposites, in two partitions where there are two. */
-const PAIR = ["library-left", "library-right"] as const;
+const PAIR = spreadKeys("library-pair", 2);
 
 /** Success of a write: the library does not tell the version. */
 const VERSION_UNTOLD = "?";
@@ -155,15 +156,19 @@ export class LibraryMethods implements SimWorkload {
 
   // --- Counters ---
 
-  /** Several at once, and sometimes more than a session has numbers for. */
+  /** Several at once, and sometimes more than a session has numbers for. Between transactions they share commits. */
   #count(load: SimLoad, program: Program, next: () => void): void {
     const { random } = load.world;
     let left = random.chance(0.02) ? LARGE_BURST : 1 + random.below(BURST_MAX);
+    const pairShare = random.pick([0, 0.2]);
     const onDone = () => {
       left -= 1;
       if (left === 0) next();
     };
-    for (let i = left; i > 0; i -= 1) this.#increment(load, program, random.pick(COUNTERS), onDone);
+    for (let i = left; i > 0; i -= 1) {
+      if (random.chance(pairShare)) this.#usePair(load, program, onDone);
+      else this.#increment(load, program, random.pick(COUNTERS), onDone);
+    }
   }
 
   #increment(load: SimLoad, program: Program, key: string, onDone: () => void): void {
