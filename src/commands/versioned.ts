@@ -14,6 +14,7 @@
  * collections/record.ts has them (collections/whole.ts tells them in parts, and writes them); a document is compact JSON text in which each object has a name once. Expiry
  * times and versions are decimal; 0 stands for none. `+1500` in place of an expiry time is a time to live in
  * milliseconds, which counts from the cluster's time; it is carried out, and logged, as the moment that it ends.
+ * After `CLIENT NO-VERSIONS ON`, `KV.GET` and `KV.PUT` may answer −1 for a version (docs/adr/0057).
  */
 import { JsonTextScanner } from "../codec/json-text.js";
 import { MinikeyError } from "../core/errors.js";

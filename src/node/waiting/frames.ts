@@ -14,8 +14,8 @@
  *                                                                         └──────┴────────────┘
  * ```
  * With `IS_DUE` in the number of a 7, there is an element for that client, which is held back. A node that does not know this
- * finds no such client. With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at most. With
- * `HAS_CONSUMER_GROUP`, the name of that follows, written like the key.
+ * finds no such client. With `HAS_COUNT` in its type, a wait has a varint behind its key: how many elements the client takes at
+ * most. With `HAS_CONSUMER_GROUP`, the name of that follows, written like the key.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
