@@ -7,7 +7,7 @@ import type { Argument } from "../../../src/client/wire.js";
 import { type LinkEvents, systemWorld } from "../../../src/client/world.js";
 import { HandClock } from "../../support/hand-clock.js";
 
-const GREETING = "%0\r\n+OK\r\n+linearizable\r\n+quorum\r\n";
+const GREETING = "%0\r\n+OK\r\n+OK\r\n+linearizable\r\n+quorum\r\n";
 const SCRIPT = ["EVAL", "slow()", 0];
 
 /** A call to a node that greets its first connection and is silent there. While it runs, it answers on any other. */
