@@ -372,7 +372,7 @@ export interface Database {
   /** Undefined for a node that runs none. */
   readonly scripts: Scripts | undefined;
   /** Has all nodes know a script, and forgets those of which this node has heard. Absent where there are no others. */
-  readonly loadedScripts?: { passOn(name: string, source: Bytes): void; forget(): void };
+  readonly loadedScripts?: { passOn(name: string, source: Bytes): Promise<void>; forget(): void };
   /** Whether all replicas of a strong keyspace have on disk, in a request's time, what was answered so far. */
   awaitAllReplicas?(keyspace: KeyspaceId): Promise<boolean>;
   /** For commands that repeat what has found nothing. */

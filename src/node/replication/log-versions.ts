@@ -38,6 +38,8 @@ export const BUDGETS = 10;
 export const SLICED_CHECKPOINTS = 10;
 /** Transactions that carry the replies to numbered writes. */
 export const STAGED_REPLIES = 11;
+/** Questions whether a loaded script has arrived. */
+export const SCRIPT_RECEIPTS = 11;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

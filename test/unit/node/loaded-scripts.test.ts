@@ -5,8 +5,10 @@ import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../sim/cluster/node-scripts.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { nodeId } from "../../../src/core/ids.js";
+import { listOf } from "../../../src/core/lists.js";
 import { LoadedScripts } from "../../../src/node/loaded-scripts.js";
-import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
+import { LOG_VERSION, SCRIPT_RECEIPTS } from "../../../src/node/replication/log-versions.js";
+import { HandClock } from "../../support/hand-clock.js";
 import { replies } from "./connections.js";
 import { pass, startedCluster, until } from "./scenario.js";
 
@@ -27,6 +29,35 @@ test("a script that one node has loaded runs on the others, also when that one i
   const name = await load(cluster, first, "return 42");
   cluster.crash(first);
   for (const other of others) assert.equal(await run(cluster, other, name), 42);
+});
+
+test("SCRIPT LOAD is answered when the other nodes have the script", async () => {
+  const cluster = await startedCluster({ distanceMs: 30 });
+  await pass(cluster, 1_000);
+  const [name] = await replies(cluster, cluster.nodes[0], [["SCRIPT", "LOAD", "return 47"]]);
+  for (const { node } of cluster.nodes) assert.equal(node?.scripts?.has(String(name)), true);
+});
+
+test("a node that hangs holds up one SCRIPT LOAD, and is waited for again when it is back", async () => {
+  const cluster = await startedCluster({ distanceMs: 5 });
+  const { world, nodes } = cluster;
+  await pass(cluster, 1_000);
+  const timeOfLoads = async (count: number) => {
+    const startMs = world.nowMs;
+    await replies(
+      cluster,
+      nodes[0],
+      listOf(count, (i) => ["SCRIPT", "LOAD", `return ${i}`]),
+    );
+    return world.nowMs - startMs;
+  };
+  for (let time = 0; time < 2; time += 1) {
+    nodes[2].process?.pause();
+    const tookMs = await timeOfLoads(10);
+    assert.ok(tookMs >= 500 && tookMs < 1_000, `${tookMs} ms`);
+    nodes[2].process?.resume();
+    await pass(cluster, 1_000);
+  }
 });
 
 test("it outlasts a restart of all nodes, one after the other", async () => {
@@ -77,25 +108,33 @@ function withPeer() {
   const sent: number[] = [];
   const link = { isUp: true };
   const send = (_peer: unknown, parts: readonly Uint8Array[]) => link.isUp && sent.push(parts[1].length) > 0;
-  return { scripts: new LoadedScripts({ transport: { send } }), peer: nodeId("n2"), sent, link };
+  const scripts = new LoadedScripts({ clock: new HandClock(), transport: { send } });
+  return { scripts, peer: nodeId("n2"), sent, link };
 }
 
-test("a node of version 0.1.0 is sent none, and another each of them once", () => {
+test("a node of version 0.1.0 is sent none, and another each of them once", async () => {
   const { scripts, peer, sent } = withPeer();
   scripts.onReport(peer, undefined);
-  scripts.passOn("a", latin1ToBytes("return 1"));
+  await scripts.passOn("a", latin1ToBytes("return 1"));
   assert.equal(sent.length, 0);
   for (let i = 0; i < 2; i += 1) scripts.onReport(peer, LOG_VERSION);
   assert.equal(sent.length, 1);
 });
 
-test("a peer that could not be sent one gets the latest 8 MiB after its next report", () => {
+test("a node that knows no receipts is sent the script alone, and is not waited for", async () => {
+  const { scripts, peer, sent } = withPeer();
+  scripts.onReport(peer, SCRIPT_RECEIPTS - 1);
+  await scripts.passOn("a", latin1ToBytes("return 1"));
+  assert.equal(sent.length, 1);
+});
+
+test("a peer that could not be sent one gets the latest 8 MiB after its next report", async () => {
   const { scripts, peer, sent, link } = withPeer();
   scripts.onReport(peer, LOG_VERSION);
   link.isUp = false;
   for (let i = 0; i < 20; i += 1) {
-    scripts.passOn("again", latin1ToBytes("return 1"));
-    scripts.passOn(`${i}`, latin1ToBytes("-".repeat(1_000_000)));
+    await scripts.passOn("again", latin1ToBytes("return 1"));
+    await scripts.passOn(`${i}`, latin1ToBytes("-".repeat(1_000_000)));
   }
   link.isUp = true;
   scripts.onReport(peer, LOG_VERSION);

@@ -39,7 +39,7 @@ export function scriptsOf({ database: { scripts } }: LocalServices): Scripts {
 }
 
 const withScripts =
-  (run: (scripts: Scripts, args: Args, database: Database) => Reply): LocalHandler =>
+  (run: (scripts: Scripts, args: Args, database: Database) => Reply | Promise<Reply>): LocalHandler =>
   (services, _client, args) => {
     const scripts = scriptsOf(services);
     if (scripts.isReady) return run(scripts, args, services.database);
@@ -58,8 +58,7 @@ const SCRIPT_SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     run: withScripts((scripts, args, { loadedScripts }) => {
       const source = bytesAt(args, 2);
       const name = scripts.load(source);
-      loadedScripts?.passOn(name, source);
-      return name;
+      return loadedScripts?.passOn(name, source).then(() => name) ?? name;
     }),
   },
   EXISTS: {
