@@ -44,7 +44,7 @@ const SESSIONS: readonly Mutant[] = [
     name: "once-remembers-nothing",
     mistake: "A client's reply is remembered for repeats on the connection's node, not in the partition.",
     file: "src/node/partition/node-commands.ts",
-    text: "    state.sessions.remember(client, sequence, reply);\n",
+    text: "    state.sessions.remember(write.session, write.sequence, reply);\n",
     replacement: "",
     attack: ANY,
   },

@@ -102,8 +102,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "shared-repeat-unchecked",
     mistake: "A partition trusts the coordinator's replica to know the repeats among numbered writes.",
     file: "src/node/partition/node-commands.ts",
-    text: 'return hasRepeat ? "CONFLICT" : undefined;',
-    replacement: 'return hasRepeat && checks.length === 0 ? "CONFLICT" : undefined;',
+    text: "if (repeats !== undefined) return repeats;",
+    replacement: "if (repeats !== undefined && checks.length === 0) return repeats;",
     attack: NUMBERED,
   },
   {

@@ -377,12 +377,13 @@ export class NodeConnection {
 
   /** As a level, in front of the command that it matters to. */
   #setVersions({ args, ignoresVersion = false }: WireRequest): void {
-    if (this.#ignoresVersions !== !ignoresVersion || !mayTellVersion(args)) return;
+    if (this.#ignoresVersions === undefined || this.#ignoresVersions === ignoresVersion) return;
+    if (!mayTellVersion(args)) return;
     this.#ignoresVersions = ignoresVersion;
     this.#control(["CLIENT", "NO-VERSIONS", ignoresVersion ? "ON" : "OFF"], {
       // The user has lost the right to it. What is behind it may lack its version, and is asked for on a new connection.
       onReply: (reply) => {
-        if (reply instanceof MinikeyError) this.#close(this.#lost(reply.message));
+        if (reply instanceof MinikeyError && !ignoresVersion) this.#close(this.#lost(reply.message));
       },
     });
   }

@@ -32,7 +32,7 @@ export function requestOf(
 ): Promise<WireReply> {
   return new Promise((resolve, reject) => {
     checkArguments(args);
-    checkHasReply(args);
+    checkLeavesConnection(args);
     checkLevel(levels.readLevel, READ_LEVELS);
     checkLevel(levels.writeLevel, WRITE_LEVELS);
     const onReply = (reply: WireReply): void =>
@@ -73,13 +73,16 @@ class Request implements WireRequest {
   }
 }
 
-/** Replies are matched to commands by their order. */
-function checkHasReply(args: readonly Argument[]): void {
+/** All calls share the connection, and replies are matched to commands by their order. */
+function checkLeavesConnection(args: readonly Argument[]): void {
   const name = String(args[0]);
   if (isSubscribing(name)) throw noMessages(name);
   if (name.length !== "client".length || !/^client$/i.test(name)) return;
   if (/^reply$/i.test(textOf(args[1] ?? "")) && !/^on$/i.test(textOf(args[2] ?? ""))) {
     throw new MinikeyError("UNSUPPORTED", "CLIENT REPLY is not supported here: every call has its reply");
+  }
+  if (/^no-versions$/i.test(textOf(args[1] ?? ""))) {
+    throw new MinikeyError("UNSUPPORTED", "CLIENT NO-VERSIONS is not supported here: each call sets it");
   }
 }
 

@@ -161,7 +161,14 @@ describe("the commands of redis-server", { skip: skipWithoutRedis() }, () => {
     assert.ok(common.length > 120);
     for (const name of common) assert.deepEqual(own.get(name), theirs.get(name), name);
     const more = [...own.keys()].filter((name) => !theirs.has(name));
-    const added = ["acl|revoke", "acl|token", "acl|tokens", "cluster|partitions", "cluster|secret"];
+    const added = [
+      "acl|revoke",
+      "acl|token",
+      "acl|tokens",
+      "client|no-versions",
+      "cluster|partitions",
+      "cluster|secret",
+    ];
     const later = isRedis72() ? [] : ["client|no-touch", "client|setinfo", "cluster|myshardid"];
     assert.deepEqual(more.toSorted(), [...added, ...later].toSorted());
   });

@@ -22,7 +22,7 @@ import { type Bytes, type Key, writeKey } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId } from "../../core/ids.js";
 import { type WantedKey } from "../../ports/preloader.js";
-import { earlierReply, type NumberedWrite } from "./numbered-write.js";
+import { earlierReply, type NumberedWrite, voteOnRepeats } from "./numbered-write.js";
 import { retainReply } from "./retain-reply.js";
 import { Sessions } from "./sessions.js";
 import type { Split } from "./split.js";
@@ -237,7 +237,7 @@ export type Vote =
   | "COMMITTED"
   | "FORGOTTEN";
 
-/** `TXN.PREPARE id part`: locks and keeps, or says why not; `FENCED` comes with the generation up to which. */
+/** `TXN.PREPARE id part`: locks and keeps, or says why not; `FENCED` comes with the generation up to which, `CONFLICT` perhaps with repeats. */
 export const TXN_PREPARE: NodeCommandSpec = {
   name: "TXN.PREPARE",
   opcode: 202,
@@ -269,16 +269,17 @@ export const TXN_PREPARE: NodeCommandSpec = {
 function obstacleTo(
   { checks, writes, holder, guarded }: DecodedPart,
   { transactions, view, sessions, timeMs }: PartitionState,
-): Vote | undefined {
+): Reply | undefined {
   if (checks.some(({ key }) => (transactions.holderOf(key) ?? holder) !== holder)) return "LOCKED";
   if (transactions.hasGuards && writes.hasKey((key) => (transactions.guardOf(key) ?? holder) !== holder))
     return "LOCKED";
   if (guarded?.some((prefix) => !transactions.mayGuard(prefix, holder)) === true) return "LOCKED";
+  const repeats = voteOnRepeats(sessions, writes.numbered, timeMs);
+  if (repeats !== undefined) return repeats;
   for (const { key, version } of checks) {
     if (version !== ANY_VERSION && view.versionOf(key) !== version) return "CONFLICT";
   }
-  const hasRepeat = writes.numbered.some((write) => earlierReply(sessions, write, timeMs) !== undefined);
-  return hasRepeat ? "CONFLICT" : undefined;
+  return undefined;
 }
 
 /**

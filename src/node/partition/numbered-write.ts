@@ -43,6 +43,28 @@ export function earlierReply(
   );
 }
 
+/** Its position among the numbered writes of a transaction's part, and the reply that it has had. */
+type Repeat = readonly [position: number, reply: Reply];
+
+/** Undefined when all are new. Else `CONFLICT` and the repeats: the coordinator's replica may not know them for long. */
+export function voteOnRepeats(
+  sessions: Sessions,
+  writes: readonly NumberedWrite[],
+  timeMs: number,
+): Reply | undefined {
+  const repeats: Repeat[] = [];
+  for (const [position, write] of writes.entries()) {
+    const reply = earlierReply(sessions, write, timeMs);
+    if (reply !== undefined) repeats.push([position, reply]);
+  }
+  return repeats.length === 0 ? undefined : ["CONFLICT", ...repeats];
+}
+
+/** None in any other answer. */
+export function repeatsInVote(answer: Reply): readonly Repeat[] {
+  return Array.isArray(answer) && answer[0] === "CONFLICT" ? (answer.slice(1) as Repeat[]) : [];
+}
+
 /**
  * Of one that a transaction has carried out. Its session may have been forgotten since the vote, and then stays so: begun anew,
  * it would take all its earlier numbers for new. `reply`: with memory of its own.

@@ -132,14 +132,18 @@ export class EncodedWrites {
   applyTo({ view, sessions }: { readonly view: StoreView; readonly sessions: Sessions }): void {
     const reader = this.#reader;
     const count = reader.varint();
+    const replies: StagedReply[] = [];
     for (let i = 0; i < count; i += 1) {
       if (i % PREFETCH_KEYS_MAX === 0) {
         view.prefetch(this.#bytes, this.#keySpans, i, Math.min(i + PREFETCH_KEYS_MAX, count));
       }
       const write = decodeWrite(reader);
-      if (write.action === "remember") rememberCommitted(sessions, write, retainReply(write.reply));
+      if (write.action === "remember") replies.push(write);
       else applyWrite(view, write);
     }
+    // They come key by key, and a session forgets first what it was told first.
+    for (const staged of replies.sort((a, b) => a.sequence - b.sequence))
+      rememberCommitted(sessions, staged, retainReply(staged.reply));
   }
 
   get #reader(): ByteReader {

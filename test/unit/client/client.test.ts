@@ -41,7 +41,7 @@ for (const [name, options] of [
   });
 }
 
-test("MULTI and CLIENT REPLY are refused by the client: other calls share its connection", async (t) => {
+test("MULTI, CLIENT REPLY and NO-VERSIONS are refused by the client: other calls share its connection", async (t) => {
   const server = await startMemoryServer();
   const client = connect(server.address);
   t.after(async () => {
@@ -50,6 +50,7 @@ test("MULTI and CLIENT REPLY are refused by the client: other calls share its co
   });
   await assert.rejects(client.command("multi"), { code: "UNSUPPORTED" });
   await assert.rejects(client.command("client", "reply", "skip"), { code: "UNSUPPORTED" });
+  await assert.rejects(client.command("client", "no-versions", "on"), { code: "UNSUPPORTED" });
   assert.equal(await client.command("client", "reply", "on"), "OK");
   assert.equal(await client.put("k", "v"), true);
 });

@@ -1,4 +1,4 @@
-/** Simulated nodes that the others take for version 0.1.0. */
+/** Simulated nodes that the others take for version 0.1.0, or another earlier one. */
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { concatBytes } from "../../../src/core/bytes.js";
 import type { NodeId } from "../../../src/core/ids.js";
@@ -8,11 +8,23 @@ import { decodeFrame, encodeNoteFrame } from "../../../src/node/protocol/peer-fr
 /** Whose reports say as much as those of version 0.1.0, until they are upgraded. */
 export function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set<NodeId> {
   const old = new Set(nodes.map(({ id }) => id));
-  cluster.world.network.tamper = (from, _to, frame) => {
-    const decoded = old.has(from) ? decodeFrame(frame) : undefined;
-    if (decoded?.type !== "note" || !decoded.text.includes('"report"')) return frame;
-    const { logVersion: _, logVersionKnown: _known, ...report } = JSON.parse(decoded.text) as Report;
-    return concatBytes(encodeNoteFrame(JSON.stringify(report)));
-  };
+  changeReports(cluster, old, ({ logVersion: _, logVersionKnown: _known, ...report }) => report);
   return old;
+}
+
+/** Its reports say that it knows no later version of the log. */
+export function runLogVersion(cluster: SimCluster, { id }: SimNode, logVersion: number): void {
+  changeReports(cluster, new Set([id]), (report) => ({ ...report, logVersion, logVersionKnown: logVersion }));
+}
+
+function changeReports(
+  cluster: SimCluster,
+  of: ReadonlySet<NodeId>,
+  change: (report: Report) => Report,
+): void {
+  cluster.world.network.tamper = (from, _to, frame) => {
+    const decoded = of.has(from) ? decodeFrame(frame) : undefined;
+    if (decoded?.type !== "note" || !decoded.text.includes('"report"')) return frame;
+    return concatBytes(encodeNoteFrame(JSON.stringify(change(JSON.parse(decoded.text) as Report))));
+  };
 }

@@ -11,7 +11,7 @@ import { asErrorOfRead } from "../../protocol/refusal.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import type { EarlierCommands } from "../earlier-commands.js";
 import type { AskedTransaction } from "../transactions/command-transaction.js";
-import { type PlacedCommand, withoutNumber } from "./placed-command.js";
+import { isNumbered, type PlacedCommand, withoutNumber } from "./placed-command.js";
 
 export class OrderedTransaction implements AskedTransaction {
   readonly spec: CommandSpec;
@@ -32,7 +32,7 @@ export class OrderedTransaction implements AskedTransaction {
     const { spec, args } = withoutNumber(command);
     this.spec = spec;
     this.args = args;
-    this.numbered = args === command.args ? undefined : numberedWriteOf(command.args);
+    this.numbered = isNumbered(command) ? numberedWriteOf(command.args) : undefined;
     this.route = route;
     this.place = order.newTransactionPlace();
     this.context = context;

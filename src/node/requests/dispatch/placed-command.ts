@@ -34,9 +34,11 @@ export function keepCommand({
   return { spec, args: copyArgs(args, pooledCopy), partition, kind, route, context, sink };
 }
 
+export const isNumbered = ({ spec }: PlacedCommand): boolean => spec.opcode === ONCE.opcode;
+
 /** The write inside a `ONCE`; any other command itself. */
 export function withoutNumber(command: PlacedCommand): Pick<PlacedCommand, "spec" | "args"> {
-  if (command.spec.opcode !== ONCE.opcode) return command;
+  if (!isNumbered(command)) return command;
   const { spec, args } = unwrapped(command.args);
   assert(spec !== undefined, "what is inside a ONCE was admitted with it");
   return { spec, args };

@@ -21,7 +21,7 @@ import { type LogVersions, STAGED_REPLIES, TRANSACTIONS } from "../../replicatio
 import { groupOfKey } from "../reads/local-reads.js";
 import type { Requests } from "../requests.js";
 import type { TransactionRunner } from "../transactions/transaction-runner.js";
-import { type PlacedCommand, withoutNumber } from "./placed-command.js";
+import { isNumbered, type PlacedCommand, withoutNumber } from "./placed-command.js";
 import { isShortRun } from "./trial-run.js";
 
 export interface ScriptCompanyParts {
@@ -72,8 +72,8 @@ export class ScriptCompany {
     const { spec, args } = withoutNumber(command);
     const { requests, router, versions, coordinator } = this.#parts;
     const route = router.current(command.route);
-    const isNumbered = args !== command.args;
-    if (isNumbered && !versions.haveAllConfirmed(STAGED_REPLIES)) return false;
+    const hasNumber = isNumbered(command);
+    if (hasNumber && !versions.haveAllConfirmed(STAGED_REPLIES)) return false;
     const isUsual = route.eventual === undefined && route.guarantee !== "stale" && route.level !== "all";
     if (!isUsual || args.bytesUsed > SIZE_BYTES_MAX || !versions.mayClientsUse(TRANSACTIONS)) return false;
     const keys = keysOf(spec, args);
@@ -87,10 +87,10 @@ export class ScriptCompany {
     return keys.every((key) => {
       const group = groupOfKey(key, route);
       // Only a replica knows a repeat.
-      if ((needsSizes || isNumbered) && requests.replica(group) === undefined) return false;
+      if ((needsSizes || hasNumber) && requests.replica(group) === undefined) return false;
       // Among nodes that take turns some key is always locked, for the moment of a commit.
       const isLocked = this.#isHeldByOthers(key, group) && !overrun.isInTurns && !contended.includes(key);
-      return !isLocked && this.#isEasy(key, group, steps);
+      return !isLocked && this.#isEasy(key, group, steps, hasNumber);
     });
   }
 
@@ -112,7 +112,7 @@ export class ScriptCompany {
   }
 
   /** As far as this node knows. `steps`: what would else be carried out in the key's partition. */
-  #isEasy(key: Key, group: GroupId, steps: readonly Step[]): boolean {
+  #isEasy(key: Key, group: GroupId, steps: readonly Step[], hasNumber: boolean): boolean {
     const { requests } = this.#parts;
     if (!requests.isServed(group)) return false;
     const replica = requests.replica(group);
@@ -120,7 +120,9 @@ export class ScriptCompany {
     const entry = replica.machine.view.borrow(key);
     if (entry === undefined) return true;
     if (!isCollection(entry.type) && entry.end - entry.start > SIZE_BYTES_MAX) return false;
-    if (isKnownToBeCheap(key, entry, steps)) return true;
+    // The reply to a numbered write goes into the log, and a pop may take megabytes.
+    const mayAnswerPages = hasNumber && isCollection(entry.type) && hasPages(entry);
+    if (!mayAnswerPages && isKnownToBeCheap(key, entry, steps)) return true;
     const { readable } = replica;
     return readable !== undefined && isShortRun(readable, stepsAt(key, steps), SIZE_BYTES_MAX);
   }

@@ -6,11 +6,11 @@ import type { KeyValueView, Slices } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
 import type { Work } from "../../../core/work.js";
 import type { Route } from "../../cluster/router.js";
-import type { NumberedWrite } from "../../partition/numbered-write.js";
 import { type ReplySink } from "../../protocol/database.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import type { Entries, KnownEntries } from "../reads/snapshot-reads.js";
 import type { Prefixes } from "./guards.js";
+import type { AskedWrite } from "./staged-replies.js";
 
 /** Who has asked for a transaction. */
 export interface TransactionSink extends ReplySink {
@@ -35,7 +35,7 @@ export interface Transaction extends TransactionSink {
    */
   run(view: KeyValueView): Reply;
   /** Of a `ONCE`: its partition is to remember the reply. */
-  readonly numbered: NumberedWrite | undefined;
+  readonly numbered: AskedWrite | undefined;
   /** Such a one turns out to have been carried out before: no run of it counts. */
   onRepeat(): void;
   /** In place of `run`, where that would take more than a turn on this data; else undefined. */

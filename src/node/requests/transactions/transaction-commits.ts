@@ -38,6 +38,7 @@ import type { Entries } from "../reads/snapshot-reads.js";
 import type { Requests } from "../requests.js";
 import { ConfirmedCommits } from "./confirmed-commits.js";
 import type { Prefixes } from "./guards.js";
+import { noteRepeats } from "./staged-replies.js";
 import { groupsOf, inAllPartitions, keysOf, lockingParts, type Part } from "./transaction-parts.js";
 
 /** One try to commit. */
@@ -250,6 +251,7 @@ export class TransactionCommits {
       onShown();
       if (answer instanceof MinikeyError) throw answer;
       if (!isNo(voteOf(answer))) throw malformedAnswer();
+      noteRepeats(writes, answer);
       return "not committed";
     }
     this.#afterRevision(group, answer, onOver, onShown);
@@ -293,6 +295,7 @@ export class TransactionCommits {
       // order of what this node writes to the partition, so that part cannot come later.
       this.#send(TXN_ABORT, id, parts);
       if (refusal !== undefined) throw refusal;
+      for (const [i, { writes }] of parts.entries()) noteRepeats(writes, answers[i]);
       return "not committed";
     }
     return await this.#settle(attempt);

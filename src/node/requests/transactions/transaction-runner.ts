@@ -99,7 +99,8 @@ export class TransactionRunner {
   }
 
   #begin(transaction: Transaction): void {
-    const mayBeBlind = transaction.isPlain && !transaction.place.isAmongScripts;
+    const mayBeBlind =
+      transaction.isPlain && !transaction.place.isAmongScripts && transaction.numbered === undefined;
     const { valueBytesMax } = this.#requests;
     const writes = mayBeBlind
       ? blindWritesOf(transaction, { nowMs: this.#requests.nowMs(), valueBytesMax })

@@ -12,7 +12,6 @@ import { pause } from "../../../core/pause.js";
 import { within } from "../../../core/within.js";
 import { atOnce, inOneStep, type Work } from "../../../core/work.js";
 import type { Clock } from "../../../ports/clock.js";
-import type { NumberedWrite } from "../../partition/numbered-write.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import type { Requests } from "../requests.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
@@ -21,7 +20,7 @@ import type { HeavyRunHost, HeavyRuns } from "./heavy-runs.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import { RunLimit } from "./run-limit.js";
-import { StagedReplies } from "./staged-replies.js";
+import { type AskedWrite, StagedReplies } from "./staged-replies.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
 
@@ -166,7 +165,10 @@ export class TransactionStage {
     const startMs = this.#clock.monotonicMs();
     try {
       const { numbered } = step.transaction;
-      if (numbered !== undefined && this.#tryAsRepeat(step, numbered, view)) return view;
+      if (numbered !== undefined) {
+        if (this.#tryAsRepeat(step, numbered)) return view;
+        view.whenApplied(() => this.replies.add(numbered, step.reply));
+      }
       const steps = step.transaction.stepsOn?.(view);
       if (steps !== undefined) return noteWanted(step, view, new NeedsTurns(view, steps));
       step.reply = view.run((own) => step.transaction.run(own));
@@ -181,13 +183,10 @@ export class TransactionStage {
     }
   }
 
-  /** False when it is new: its reply is then staged with its writes. */
-  #tryAsRepeat(step: Step, numbered: NumberedWrite, view: StagedView): boolean {
+  /** False when it is new. */
+  #tryAsRepeat(step: Step, numbered: AskedWrite): boolean {
     const reply = this.replies.earlierReply(numbered);
-    if (reply === undefined) {
-      view.whenApplied(() => this.replies.add(numbered, step.reply));
-      return false;
-    }
+    if (reply === undefined) return false;
     step.transaction.onRepeat?.();
     step.reply = reply;
     // The first may be in this round, and both then stand or fall together.

@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plain } from "../../../../sim/cluster/client.js";
 import { spanOf } from "../../../../src/collections/node.js";
-import { OK } from "../../../../src/commands/reply.js";
+import { OK, type Reply, Slice } from "../../../../src/commands/reply.js";
 import type { StagedWrite } from "../../../../src/commands/transactions/draft.js";
 import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { groupId } from "../../../../src/core/ids.js";
+import { listOf } from "../../../../src/core/lists.js";
 import type { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import type { PartWrite } from "../../../../src/node/partition/staged-writes.js";
 import { recordsOf, type TestRecord } from "../../../support/records.js";
@@ -121,7 +122,7 @@ const remembering = (session: string, sequence: number): PartSpec => ({
 
 test("a numbered write of a transaction is remembered with its commit, also behind a checkpoint", async () => {
   const partition = await Partition.with(["ONCE", "s", "1", "INCR", "a"]);
-  assert.equal(partition.prepare("repeat", remembering("s", 1)), "CONFLICT");
+  assert.deepEqual(partition.prepare("repeat", remembering("s", 1)), ["CONFLICT", [0, 1]]);
   partition.prepare("undone", remembering("s", 2));
   partition.do("TXN.ABORT", "undone");
   assert.equal(partition.do("ONCE", "s", "2", "INCR", "a"), 2);
@@ -129,6 +130,36 @@ test("a numbered write of a transaction is remembered with its commit, also behi
   partition.machine.restore(partition.machine.capture());
   partition.do("TXN.COMMIT", "t");
   assert.deepEqual([partition.do("ONCE", "s", "3", "INCR", "a"), partition.get("a")], [7, "7"]);
+});
+
+function applyReplies(partition: Partition, replies: readonly (readonly [number, Reply])[]): void {
+  const writes = replies.map(
+    ([sequence, reply]): PartWrite => ({ action: "remember", key: "a", session: "s", sequence, reply }),
+  );
+  partition.do("TXN.APPLY", "", partOf({ checks: { a: -1 }, writes }));
+}
+
+test("of the numbers of one commit the lowest are forgotten first, in whatever order they come", async () => {
+  const partition = await Partition.with();
+  applyReplies(
+    partition,
+    listOf(300, (i) => [300 - i, 300 - i]),
+  );
+  const repeat = (sequence: number) => partition.do("ONCE", "s", `${sequence}`, "INCR", "a");
+  assert.deepEqual([repeat(45), repeat(300)], [45, 300]);
+  assert.match(String(repeat(44)), /too old/);
+});
+
+test("remembered replies have memory of their own, and their lists a bound", async () => {
+  const partition = await Partition.with();
+  const value = new Slice(latin1ToBytes("x".repeat(1024 * 1024)), 0, 1024 * 1024);
+  applyReplies(partition, [
+    [1, new Slice(value.bytes, 0, 3)],
+    ...listOf(17, (i) => [i + 2, [value]] as const),
+  ]);
+  const { reply } = partition.machine.sessions.repeatOf("s", 1) as { reply: Slice };
+  assert.equal(reply.bytes.length, 3);
+  assert.match(String(partition.do("ONCE", "s", "2", "INCR", "a")), /its reply is forgotten/);
 });
 
 test("a session that is forgotten between a vote and its commit is not begun anew", async () => {

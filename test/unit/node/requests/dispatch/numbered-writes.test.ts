@@ -1,13 +1,17 @@
 /** What the library sends shares commits with transactions, and each of its numbers is still applied once (docs/adr/0057). */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { before, type TestContext, test } from "node:test";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
+import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { STAGED_REPLIES } from "../../../../../src/node/replication/log-versions.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
 import { listen, replies, send } from "../../connections.js";
-import { runFirstRelease } from "../../first-release.js";
+import { runLogVersion } from "../../first-release.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
+
+before(loadLua);
 
 type Words = readonly string[];
 
@@ -74,6 +78,30 @@ test("a repeat that the replica here does not know yet is voted down, and neithe
   assert.deepEqual(new Set(heard), new Set([A, B].map((key) => `__keyevent@0__:set ${key}`)));
 });
 
+test("a replica here that goes on lagging holds no round up: the votes bring the first replies", async (t) => {
+  const cluster = await started();
+  const [node] = cluster.nodes;
+  const writes = [once(1, "SET", C, "1"), once(2, "SET", C, "2", "GET"), once(3, "LPUSH", C, "x")];
+  const first = await replies(cluster, node, writes);
+  t.mock.method(TransactionSource.prototype, "machineWith", () => undefined);
+  const startMs = cluster.world.nowMs;
+  const shared = await between(t, cluster, [once(4, "INCR", C), ...writes, ["GET", C]]);
+  assert.deepEqual(shared, { answers: [3, ...first, "3"], alone: [] });
+  const script = ["EVAL", "return redis.call('GET', KEYS[1])", "1", C];
+  await replies(cluster, node, [script]);
+  const inOnePartition = await replies(cluster, node, [script, once(4, "INCR", C), script]);
+  assert.deepEqual(inOnePartition, ["3", 3, "3"]);
+  assert.ok(cluster.world.nowMs - startMs < 1_000);
+});
+
+test("a pop that would put much of a list into the log stays by itself", async (t) => {
+  const cluster = await started();
+  await replies(cluster, cluster.nodes[0], [["RPUSH", C, ...listOf(500, () => "x".repeat(200))]]);
+  await pass(cluster, 100);
+  assert.deepEqual((await between(t, cluster, [once(1, "LPOP", C, "2")])).alone, []);
+  assert.deepEqual((await between(t, cluster, [once(2, "LPOP", C, "400")])).alone, ["ONCE"]);
+});
+
 test("a write that goes through two nodes at once counts once", async () => {
   const cluster = await started();
   const commands = [MSET, MSET, ...listOf(20, (i) => once(i + 1, "INCR", C)), MSET];
@@ -83,12 +111,12 @@ test("a write that goes through two nodes at once counts once", async () => {
   assert.equal(await ask(cluster, cluster.nodes[2], ["GET", C]), "20");
 });
 
-test("they stay by themselves without a replica here, and while a node runs the first release", async (t) => {
+test("they stay by themselves without a replica here, and while a node knows no staged replies", async (t) => {
   const apart = await started(1);
   const elsewhere = [A, B, C].map((key, i) => once(i + 1, "APPEND", `{${key}}text`, "x"));
   assert.ok((await between(t, apart, elsewhere)).alone.length >= 2);
   const cluster = await started();
-  runFirstRelease(cluster, cluster.nodes[2]);
+  runLogVersion(cluster, cluster.nodes[2], STAGED_REPLIES - 1);
   await until(
     cluster,
     "it is known to be old",
