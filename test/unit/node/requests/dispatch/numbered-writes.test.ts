@@ -6,6 +6,7 @@ import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { STAGED_REPLIES } from "../../../../../src/node/replication/log-versions.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
+import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
 import { listen, replies, send } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
@@ -89,8 +90,9 @@ test("a replica here that goes on lagging holds no round up: the votes bring the
   assert.deepEqual(shared, { answers: [3, ...first, "3"], alone: [] });
   const script = ["EVAL", "return redis.call('GET', KEYS[1])", "1", C];
   await replies(cluster, node, [script]);
-  const inOnePartition = await replies(cluster, node, [script, once(4, "INCR", C), script]);
-  assert.deepEqual(inOnePartition, ["3", 3, "3"]);
+  const tries = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
+  const inOnePartition = await replies(cluster, node, [script, script, once(4, "INCR", C), script]);
+  assert.deepEqual([inOnePartition, tries.callCount()], [["3", "3", 3, "3"], 1]);
   assert.ok(cluster.world.nowMs - startMs < 1_000);
 });
 
