@@ -6,6 +6,12 @@ const QUEUES: Attack = { scenario: "scripts", seedsMax: 100 };
 const ORDER: Attack = { scenario: "scripts", options: { workloads: ["script-order"] }, seedsMax: 100 };
 const LISTINGS: Attack = { scenario: "listings", seedsMax: 200 };
 const NUMBERED: Attack = { scenario: "library-mixed", seedsMax: 200 };
+/** A repeat comes to a node whose replicas lag. */
+const LAGGING: Attack = {
+  scenario: "library-mixed",
+  options: { nodes: 3, replicas: 3, faults: ["one-way", "delay", "slow-disk"] },
+  seedsMax: 600,
+};
 
 export const SCRIPT_MUTANTS: readonly Mutant[] = [
   {
@@ -104,7 +110,7 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     file: "src/node/partition/node-commands.ts",
     text: "if (repeats !== undefined) return repeats;",
     replacement: "if (repeats !== undefined && checks.length === 0) return repeats;",
-    attack: NUMBERED,
+    attack: LAGGING,
   },
   {
     name: "version-of-a-draft",
