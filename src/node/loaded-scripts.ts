@@ -45,7 +45,7 @@ export class LoadedScripts {
     sizeBytesMax: PASSED_BYTES_MAX,
     sizeOf: ({ length }) => length + ENTRY_BYTES,
   });
-  /** Peers that were sent all of them, on the connection that there is now, and their versions of the log. */
+  /** Peers that were sent all of them, on the connection that there is now, and the latest version of the log that each knows. */
   readonly #told = new Map<NodeId, number>();
   readonly #receipts: Receipts;
 
@@ -64,7 +64,7 @@ export class LoadedScripts {
     this.#bodies.add(name, body);
     this.#sendToAll(body, undefined);
     const peers = [...this.#told].filter(([, version]) => version >= SCRIPT_RECEIPTS).map(([peer]) => peer);
-    await this.#receipts.ask(peers, (peer, number) => this.#send(peer, numbered(QUESTION, number)));
+    await this.#receipts.ask(peers, (peer, number) => this.#send(peer, encodeNotice(QUESTION, number)));
   }
 
   /** This node's alone: another may have loaded them anew meanwhile. */
@@ -77,7 +77,7 @@ export class LoadedScripts {
     const reader = new ByteReader(body, "script of a peer");
     const name = reader.latin1();
     if (name !== "") this.#onScript(from, name, reader.blob(), body);
-    else if (reader.u8() === QUESTION) this.#send(from, numbered(RECEIPT, reader.varint()));
+    else if (reader.u8() === QUESTION) this.#send(from, encodeNotice(RECEIPT, reader.varint()));
     else this.#receipts.onReceipt(from, reader.varint());
   }
 
@@ -94,10 +94,10 @@ export class LoadedScripts {
     this.#receipts.onDown(peer);
   }
 
-  /** The peer is a member that runs. `logVersion`: as its report has it; those that know scripts know these frames. */
-  onReport(peer: NodeId, logVersion = 1): void {
+  /** The peer is a member that runs. The versions: as its report has them; those that know scripts know these frames. */
+  onReport(peer: NodeId, logVersion = 1, logVersionKnown = logVersion): void {
     if (logVersion < TRANSACTIONS || this.#told.has(peer)) return;
-    if (this.#bodies.values().every((body) => this.#send(peer, body))) this.#told.set(peer, logVersion);
+    if (this.#bodies.values().every((body) => this.#send(peer, body))) this.#told.set(peer, logVersionKnown);
   }
 
   #sendToAll(body: Bytes, except: NodeId | undefined): void {
@@ -110,7 +110,7 @@ export class LoadedScripts {
   }
 }
 
-function numbered(kind: typeof QUESTION | typeof RECEIPT, number: number): Bytes {
+function encodeNotice(kind: typeof QUESTION | typeof RECEIPT, number: number): Bytes {
   const writer = new ByteWriter(16);
   writer.latin1("");
   writer.u8(kind);

@@ -171,7 +171,7 @@ export class PeerMessages implements TransportEvents {
     else if (!isRemoved(reconciler.map, from)) {
       reports.onReport(from, note);
       this.#parts.pubsub.onReport(from, note.knowsPubSub === true);
-      this.#parts.loadedScripts.onReport(from, note.logVersion);
+      this.#parts.loadedScripts.onReport(from, note.logVersion, note.logVersionKnown);
     }
   }
 }

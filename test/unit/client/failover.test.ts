@@ -440,6 +440,15 @@ test("a call that needs its version goes to a new connection when the user may n
   assert.deepEqual(node.received.slice(-3), ["CLIENT NO-VERSIONS OFF", "KV.GET b", "KV.GET c"]);
 });
 
+test("a call that needs no version keeps its connection when the user may no longer say so", async () => {
+  let isAllowed = true;
+  const node = await startVersionsNode(() => (isAllowed ? "+OK\r\n" : "-NOPERM no\r\n"));
+  const client = open([node.address]);
+  await client.getEntry("a");
+  isAllowed = false;
+  assert.deepEqual([await client.get("b"), node.connections], [null, 1]);
+});
+
 test("a level that the node refuses fails the call that asked for it", async () => {
   const node = await startNode((command) =>
     command.startsWith("CONSISTENCY") ? "-ERR no such level\r\n" : echoValue(command),

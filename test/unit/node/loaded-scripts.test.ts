@@ -38,17 +38,31 @@ test("SCRIPT LOAD is answered when the other nodes have the script", async () =>
   for (const { node } of cluster.nodes) assert.equal(node?.scripts?.has(String(name)), true);
 });
 
+test("pipelined loads wait for the other nodes together, and one inside MULTI is answered with its name", async () => {
+  const cluster = await startedCluster({ distanceMs: 30 });
+  await pass(cluster, 1_000);
+  const [first] = cluster.nodes;
+  const command = ["SCRIPT", "LOAD", "return 48"];
+  const name = await load(cluster, first, command[2]);
+  const startMs = cluster.world.nowMs;
+  const names = await replies(
+    cluster,
+    first,
+    listOf(50, () => command),
+  );
+  assert.deepEqual(new Set(names), new Set([name]));
+  assert.ok(cluster.world.nowMs - startMs < 300);
+  const answers = await replies(cluster, first, [["MULTI"], command, ["EVALSHA", name, "0"], ["EXEC"]]);
+  assert.deepEqual(answers.at(-1), [name, 48]);
+});
+
 test("a node that hangs holds up one SCRIPT LOAD, and is waited for again when it is back", async () => {
   const cluster = await startedCluster({ distanceMs: 5 });
   const { world, nodes } = cluster;
   await pass(cluster, 1_000);
   const timeOfLoads = async (count: number) => {
     const startMs = world.nowMs;
-    await replies(
-      cluster,
-      nodes[0],
-      listOf(count, (i) => ["SCRIPT", "LOAD", `return ${i}`]),
-    );
+    for (let i = 0; i < count; i += 1) await replies(cluster, nodes[0], [["SCRIPT", "LOAD", `return ${i}`]]);
     return world.nowMs - startMs;
   };
   for (let time = 0; time < 2; time += 1) {
@@ -126,6 +140,15 @@ test("a node that knows no receipts is sent the script alone, and is not waited 
   scripts.onReport(peer, SCRIPT_RECEIPTS - 1);
   await scripts.passOn("a", latin1ToBytes("return 1"));
   assert.equal(sent.length, 1);
+});
+
+test("a node that is held at an earlier version is asked all the same, and waited for until it is gone", async () => {
+  const { scripts, peer, sent } = withPeer();
+  scripts.onReport(peer, SCRIPT_RECEIPTS - 1, SCRIPT_RECEIPTS);
+  const passed = scripts.passOn("a", latin1ToBytes("return 1"));
+  assert.equal(sent.length, 2);
+  scripts.onDown(peer);
+  await passed;
 });
 
 test("a peer that could not be sent one gets the latest 8 MiB after its next report", async () => {

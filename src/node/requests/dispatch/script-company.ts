@@ -45,6 +45,10 @@ const KEYS_MAX = 16;
 const SIMPLE_GROUPS: ReadonlySet<string> = new Set(["string", "list", "sorted-set", "stream", "json"]);
 /** Of commands on several keys: `MSET`, `RENAME`, `LMOVE`. Those of sets make unions. */
 const MOVING_GROUPS: ReadonlySet<string> = new Set(["string", "generic", "list"]);
+/** Simple writes of one key that answer with items of a collection. */
+const TAKING_ITEMS: ReadonlySet<string> = new Set(
+  "LPOP RPOP LMPOP SPOP ZPOPMIN ZPOPMAX ZMPOP XCLAIM XAUTOCLAIM XREADGROUP".split(" "),
+);
 
 export class ScriptCompany {
   readonly #parts: ScriptCompanyParts;
@@ -119,10 +123,10 @@ export class ScriptCompany {
     if (replica === undefined) return !stepsAt(key, steps).some(mayGoThroughValue);
     const entry = replica.machine.view.borrow(key);
     if (entry === undefined) return true;
-    if (!isCollection(entry.type) && entry.end - entry.start > SIZE_BYTES_MAX) return false;
     // The reply to a numbered write goes into the log, and a pop may take megabytes.
-    const mayAnswerPages = hasNumber && isCollection(entry.type) && hasPages(entry);
-    if (!mayAnswerPages && isKnownToBeCheap(key, entry, steps)) return true;
+    const logsItems = hasNumber && steps.some(({ spec }) => TAKING_ITEMS.has(spec.name));
+    if ((logsItems || !isCollection(entry.type)) && entry.end - entry.start > SIZE_BYTES_MAX) return false;
+    if (!logsItems && isKnownToBeCheap(key, entry, steps)) return true;
     const { readable } = replica;
     return readable !== undefined && isShortRun(readable, stepsAt(key, steps), SIZE_BYTES_MAX);
   }

@@ -54,10 +54,10 @@ export class StagedReplies {
   }
 }
 
-/** Of a partition's answer to these writes, when the round is not committed. */
+/** Of a partition's answer to these writes, when the round is not committed. All replies among them are of `StagedReplies`. */
 export function noteRepeats(writes: readonly PartWrite[], answer: Reply): void {
   const repeats = repeatsInVote(answer);
   if (repeats.length === 0) return;
-  const staged = writes.filter((write): write is Staged => "asked" in write);
+  const staged = writes.filter((write): write is Staged => write.action === "remember");
   for (const [position, reply] of repeats) staged[position].asked.firstReply = reply;
 }

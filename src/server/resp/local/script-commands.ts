@@ -10,6 +10,7 @@ import { type Bytes, copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Database } from "../../../node/protocol/database.js";
 import { goesByItself } from "../leaving.js";
+import { InTurn } from "../replies/in-turn.js";
 import { askThis } from "./ask.js";
 import { Evaluation, LibraryEvaluation } from "./evaluation.js";
 import { type LocalHandler, type LocalServices } from "./services.js";
@@ -39,13 +40,29 @@ export function scriptsOf({ database: { scripts } }: LocalServices): Scripts {
 }
 
 const withScripts =
-  (run: (scripts: Scripts, args: Args, database: Database) => Reply | Promise<Reply>): LocalHandler =>
+  (run: (scripts: Scripts, args: Args, database: Database) => Reply): LocalHandler =>
   (services, _client, args) => {
     const scripts = scriptsOf(services);
     if (scripts.isReady) return run(scripts, args, services.database);
     const own = copyArgs(args);
     return scripts.prepare().then(() => run(scripts, own, services.database));
   };
+
+/** Its reply waits for the other nodes, and later commands do not. */
+const loadScript: LocalHandler = (services, _client, args) => {
+  const scripts = scriptsOf(services);
+  const source = bytesAt(args, 2);
+  const passOn = (name: string) => services.database.loadedScripts?.passOn(name, source);
+  if (scripts.isReady) {
+    const name = scripts.load(source);
+    return new InTurn(() => name, passOn(name));
+  }
+  return scripts.prepare().then(async () => {
+    const name = scripts.load(source);
+    await passOn(name);
+    return name;
+  });
+};
 
 const NO_SCRIPT_RUNS = new MinikeyError("NOT_BUSY", "No scripts in execution right now.");
 
@@ -55,11 +72,7 @@ const SCRIPT_SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     countMax: 3,
     help: "<script> -- Load a script into the scripts cache without executing it.",
     flags: ["noscript", "stale"],
-    run: withScripts((scripts, args, { loadedScripts }) => {
-      const source = bytesAt(args, 2);
-      const name = scripts.load(source);
-      return loadedScripts?.passOn(name, source).then(() => name) ?? name;
-    }),
+    run: loadScript,
   },
   EXISTS: {
     arity: -3,

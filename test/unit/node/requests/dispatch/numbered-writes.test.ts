@@ -102,6 +102,12 @@ test("a pop that would put much of a list into the log stays by itself", async (
   await pass(cluster, 100);
   assert.deepEqual((await between(t, cluster, [once(1, "LPOP", C, "2")])).alone, []);
   assert.deepEqual((await between(t, cluster, [once(2, "LPOP", C, "400")])).alone, ["ONCE"]);
+  await replies(cluster, cluster.nodes[0], [
+    ["DEL", C],
+    ["RPUSH", C, "x".repeat(100_000)],
+  ]);
+  await pass(cluster, 100);
+  assert.deepEqual((await between(t, cluster, [once(3, "LPOP", C)])).alone, ["ONCE"]);
 });
 
 test("a write that goes through two nodes at once counts once", async () => {
