@@ -100,7 +100,7 @@ export const ONCE: NodeCommandSpec = {
     checkPassedOn(spec, inner);
   },
   apply(state, args, precomputed) {
-    const write = numberedWriteOf(args);
+    const write = { session: args.key(1), sequence: onceNumber(args) };
     const earlier = earlierReply(state.sessions, write, state.timeMs);
     if (earlier !== undefined) return earlier;
     const inner = innerArgs(args);
@@ -122,6 +122,7 @@ function onceNumber(args: Args): number {
   throw new MinikeyError("SYNTAX", "ONCE: the number is none");
 }
 
+/** Of one that was admitted: in a log it may lack its key. */
 export function numberedWriteOf(once: Args): NumberedWrite {
   return { key: once.key(ONCE_PREFIX_ARGS + 1), session: once.key(1), sequence: onceNumber(once) };
 }

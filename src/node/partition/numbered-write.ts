@@ -18,7 +18,7 @@ export interface NumberedWrite {
  */
 export function earlierReply(
   sessions: Sessions,
-  { session, sequence }: NumberedWrite,
+  { session, sequence }: Omit<NumberedWrite, "key">,
   timeMs: number,
 ): Reply | undefined {
   const repeat = sessions.repeatOf(session, sequence);

@@ -8,7 +8,10 @@ import { decodeFrame, encodeNoteFrame } from "../../../src/node/protocol/peer-fr
 /** Whose reports say as much as those of version 0.1.0, until they are upgraded. */
 export function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set<NodeId> {
   const old = new Set(nodes.map(({ id }) => id));
-  changeReports(cluster, old, ({ logVersion: _, logVersionKnown: _known, ...report }) => report);
+  changeReports(cluster, old, (report) => {
+    const { logVersion: _, logVersionKnown: _known, ...rest } = report;
+    return rest;
+  });
   return old;
 }
 
