@@ -205,7 +205,7 @@ const OTHERS: readonly Mutant[] = [
 const PIPELINES: Attack = {
   scenario: "any",
   options: { workloads: ["pipelines", "registers"], partitions: 2 },
-  seedsMax: 200,
+  seedsMax: 1_000,
 };
 
 const PLACES: readonly Mutant[] = [

@@ -7,7 +7,7 @@ const LAGGING: Attack = {
   options: { nodes: 3, replicas: 3, storage: "model", faults: ["one-way", "reset", "slow-disk", "crash"] },
   seedsMax: 200,
 };
-const MOVING: Attack = { scenario: "own-writes-moves", options: { storage: "model" }, seedsMax: 200 };
+const MOVING: Attack = { scenario: "own-writes-moves", options: { storage: "model" }, seedsMax: 1_000 };
 
 export const STALE_READ_MUTANTS: readonly Mutant[] = [
   {

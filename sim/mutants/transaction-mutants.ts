@@ -23,7 +23,7 @@ const BLACKOUT: Attack = { scenario: "blackout", seedsMax: 200 };
 const SHORT: Attack = {
   scenario: "any",
   options: { partitions: 4, workloads: ["queries"], durationMs: 3_000 },
-  seedsMax: 400,
+  seedsMax: 2_000,
 };
 
 /** One connection writes data and then says that it is there; others read, far from each other. */
