@@ -309,6 +309,14 @@ export class GroupReplica {
     return this.#committed.hasBacklog && !this.#isClosed;
   }
 
+  /** Of the entries that are committed and not applied. */
+  get unappliedBytes(): number {
+    const { core, machine } = this;
+    return core.commit > machine.appliedIndex
+      ? core.logBytesAfter(machine.appliedIndex) - core.logBytesAfter(core.commit)
+      : 0;
+  }
+
   /** It has a backlog, and that does not wait for the disk. */
   get canApply(): boolean {
     return this.hasBacklog && !this.#committed.awaitsDisk;

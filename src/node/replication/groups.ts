@@ -71,6 +71,8 @@ export interface GroupsParts {
 const HELD_BYTES_MAX = 128 * 1024;
 /** Of what the other follower keeps of a group's log: should it come to lead, the reserve must need no snapshot. */
 const HELD_SHARE = 1 / 4;
+/** Of a turn's commits, in all groups together: applying so much takes longer than a message about it. */
+const TOLD_AT_ONCE_BYTES = 8 * 1024;
 
 export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
@@ -100,6 +102,7 @@ export class Groups implements GroupHost {
   /** They go on once in each round of the event loop, which may have several of the node's turns. */
   #backlogTurn: "none" | "awaited" | "due" = "none";
   readonly #backlogShare: TurnShare;
+  #isMuchCommitted = false;
   #ticks = 0;
 
   constructor(parts: GroupsParts, time: ClusterTime, events: GroupEvents) {
@@ -216,12 +219,19 @@ export class Groups implements GroupHost {
     if (this.#behind.size > 0 && this.#backlogTurn === "none") this.#awaitBacklogTurn();
   }
 
-  /** The disk and the other nodes work while this one applies. */
+  /**
+   * The disk and the other nodes work while this one applies. Followers that heard of a large commit only with the next
+   * entries would apply it before they answer those.
+   */
   #sendAhead(endMs: number): void {
+    let committedBytes = 0;
+    for (const group of this.#awake) if (group.isLeader) committedBytes += group.unappliedBytes;
+    this.#isMuchCommitted = committedBytes >= TOLD_AT_ONCE_BYTES;
     for (const group of this.#awake) {
       if (this.#groups.get(group.id) === group) group.sendAhead();
       if (this.#clock.monotonicMs() >= endMs) break;
     }
+    this.#isMuchCommitted = false;
     this.log.flush();
     this.#transport.flush();
   }
@@ -279,7 +289,7 @@ export class Groups implements GroupHost {
     const node = this.#events.nodeOfMember(memberNumberOf(message.to));
     if (node === undefined || this.#bulk.take(node, group.id, message)) return;
     // Whoever has changed the map may ask any node next.
-    const mayWait = isCommitNews(message) && group.id !== META_GROUP;
+    const mayWait = isCommitNews(message) && group.id !== META_GROUP && !this.#isMuchCommitted;
     this.#transport.send(node, encodeRaftFrame(group.id, message), mayWait);
   }
 
