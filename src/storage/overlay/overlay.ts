@@ -214,8 +214,7 @@ export class Overlay {
     if (Math.max(newBytes, room) > IN_PLACE_BYTES_MAX) return undefined;
     if (newKey !== key && !this.#tryRename(key, position, newKey)) return undefined;
     if (newBytes <= room) {
-      if (newBytes !== end - start && start + to < end)
-        bytes.copyWithin(start + from + sizeBytes, start + to, end);
+      if (newBytes !== end - start) records.move(position, start + from + sizeBytes, start + to, end);
       return records.reserve(position, newBytes);
     }
     const newRoom = Math.max(

@@ -69,6 +69,8 @@ export class Records {
   #bytes: Bytes[] = [];
   /** The same memory as 32-bit words. */
   #words: Int32Array[] = [];
+  /** And for words at any offset. */
+  #views: DataView[] = [];
   #lengths: number[] = [];
   #nextBlockBytes = FIRST_BLOCK_BYTES;
   /** Positions of free records, by their size in steps. */
@@ -171,6 +173,21 @@ export class Records {
     return { bytes: this.#bytes[block], start, end: start + words[word + 2] };
   }
 
+  /** `copyWithin` of the record's block, in a third of the time: V8 moves shared memory byte by byte. */
+  move(position: number, target: number, start: number, end: number): void {
+    const view = this.#views[position >>> OFFSET_BITS];
+    const shift = target - start;
+    if (shift > 0) {
+      let at = end;
+      for (; at - 4 >= start; at -= 4) view.setInt32(at - 4 + shift, view.getInt32(at - 4, true), true);
+      for (; at > start; at -= 1) view.setUint8(at - 1 + shift, view.getUint8(at - 1));
+    } else {
+      let at = start;
+      for (; at + 4 <= end; at += 4) view.setInt32(at + shift, view.getInt32(at, true), true);
+      for (; at < end; at += 1) view.setUint8(at + shift, view.getUint8(at));
+    }
+  }
+
   key(position: number): Key {
     const block = position >>> OFFSET_BITS;
     const word = (position & OFFSET_MASK) << 1;
@@ -205,6 +222,7 @@ export class Records {
     this.#pool.give(this.#bytes.filter((bytes) => bytes.length <= BLOCK_BYTES_MAX));
     this.#bytes = [];
     this.#words = [];
+    this.#views = [];
     this.#lengths = [];
     this.#nextBlockBytes = FIRST_BLOCK_BYTES;
     this.#free = [];
@@ -226,6 +244,7 @@ export class Records {
   #setBlock(block: number, bytes: Bytes): void {
     this.#bytes[block] = bytes;
     this.#words[block] = new Int32Array(bytes.buffer, 0, bytes.length >>> 2);
+    this.#views[block] = new DataView(bytes.buffer);
     this.#lengths[block] = 0;
     this.sizeBytes += bytes.length;
   }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { concatBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
-import { KeyHash } from "../../../../src/storage/overlay/key-hash.js";
+import { KeyHash, TABULATED_BYTES_MAX } from "../../../../src/storage/overlay/key-hash.js";
 
 const u32 = (value: number): number => value >>> 0;
 const rotl = (value: number, bits: number): number => u32((value << bits) | (value >>> (32 - bits)));
@@ -51,18 +51,29 @@ test("the reference agrees with the authors' test vectors", () => {
   }
 });
 
-test("hashes any key as HalfSipHash-1-3 does", () => {
+/** A short key is looked up byte by byte, in a table that HalfSipHash has filled. */
+function expectedHash(key: Uint8Array, key0: number, key1: number): number {
+  if (key.length > TABULATED_BYTES_MAX) return reference(key, key0, key1, 1, 3);
+  return u32(
+    key.reduce((hash, byte, i) => hash ^ reference(Uint8Array.of(byte, i, 0, 0), key0, key1, 1, 3), 0),
+  );
+}
+
+test("hashes any key by HalfSipHash-1-3, as text and as bytes", () => {
   const word = fc.integer({ min: 0, max: 2 ** 32 - 1 });
-  const key = fc.uint8Array({ maxLength: 70 }).map((bytes) => latin1ToBytes(String.fromCharCode(...bytes)));
+  const key = fc
+    .uint8Array({ maxLength: 70, size: "max" })
+    .map((bytes) => latin1ToBytes(String.fromCharCode(...bytes)));
   fc.assert(
     fc.property(key, word, word, (bytes, key0, key1) => {
       const hash = new KeyHash(key0, key1);
-      const expected = reference(bytes, key0, key1, 1, 3);
+      const expected = expectedHash(bytes, key0, key1);
       assert.equal(u32(hash.of(bytes.latin1Slice())), expected);
       assert.equal(
         u32(hash.ofBytes(concatBytes([latin1ToBytes("ab"), bytes]), 2, 2 + bytes.length)),
         expected,
       );
     }),
+    { numRuns: 500 },
   );
 });
