@@ -13,7 +13,7 @@ import { processorTimeUs } from "./process-use.js";
 const SMALL = 1000;
 const LARGE = 1_000_000;
 const TIMES_SMALL_MAX = 2;
-const REQUESTS = 2000;
+const REQUESTS = 30_000;
 const ROUNDS = 5;
 const ELEMENTS_A_COMMAND = 500;
 /** Pages are freed after DEL has been answered, so PING goes on for this long. */

@@ -16,6 +16,7 @@ import {
   UNCHECKPOINTED_BYTES_MAX,
   WRITTEN_BYTES_MAX,
 } from "./checkpoint-bounds.js";
+import { CheckpointSpacing } from "./checkpoint-spacing.js";
 import type { GroupReplica } from "./group-replica.js";
 import { type LogVersions, SLICED_CHECKPOINTS } from "./log-versions.js";
 import { MemorySchedule, type MemoryScheduleParts } from "./memory-schedule.js";
@@ -43,8 +44,8 @@ const ADVANCED_SHARE = 0.25;
 const CAUGHT_UP_SHARE = 0.75;
 /** A checkpoint is spread over this share of the time in which its writes came, as by PostgreSQL's `checkpoint_completion_target`. */
 const SPREAD_SHARE = 0.5;
-/** It hurries when so much has come for the next. */
-const HURRIED_FROM_BYTES = 0.75 * UNCHECKPOINTED_BYTES_MAX;
+/** It hurries when so large a share of the next one's data has come. */
+const HURRIED_SHARE = 0.75;
 
 function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
   if (unsavedBytes <= bytesMax) return "none";
@@ -55,6 +56,7 @@ export class Checkpoints {
   readonly #parts: CheckpointParts;
   readonly #unsavedBytesMax: number;
   readonly #memorySchedule: MemorySchedule;
+  readonly #spacing: CheckpointSpacing;
   /** When the last checkpoint of the disk engine began. */
   #lastMs: number;
   /** The log's size after it: what it could not shorten asks for no other. */
@@ -72,6 +74,7 @@ export class Checkpoints {
     this.#parts = parts;
     this.#unsavedBytesMax = unsavedBytesMax;
     this.#memorySchedule = new MemorySchedule(parts, memoryBytesMax);
+    this.#spacing = new CheckpointSpacing(unsavedBytesMax);
     this.#lastMs = parts.clock.monotonicMs();
   }
 
@@ -83,20 +86,19 @@ export class Checkpoints {
   /** Looks at how much there is to save, and starts a checkpoint when one is due. */
   run(): void {
     this.#look();
-    const { diskEngine, versions, clock, onFailure } = this.#parts;
+    const { diskEngine, versions, onFailure } = this.#parts;
     const maySlice =
       diskEngine.slices !== undefined && versions.isSettled && versions.canAllApply(SLICED_CHECKPOINTS);
     diskEngine.slices?.allow(maySlice);
     const due = this.#due();
     if (this.#running !== undefined) {
       // A long log stays due until it is shortened: a restart would have to read all that comes during the rests.
-      if (due !== undefined || diskEngine.uncheckpointedBytes() > HURRIED_FROM_BYTES)
+      const hurriedFromBytes = HURRIED_SHARE * this.#fillsAllowed * UNCHECKPOINTED_BYTES_MAX;
+      if (due !== undefined || diskEngine.uncheckpointedBytes() > hurriedFromBytes)
         diskEngine.slices?.hurry();
       return;
     }
-    const overMs = maySlice
-      ? SPREAD_SHARE * Math.min(clock.monotonicMs() - this.#lastMs, CHECKPOINT_PERIOD_MS)
-      : 0;
+    const overMs = maySlice ? SPREAD_SHARE * Math.min(this.#sinceMs, CHECKPOINT_PERIOD_MS) : 0;
     if (due === "large memory") this.#saveLargeMemory(overMs).catch(onFailure);
     else if (due !== undefined) this.#runNext(due, overMs).catch(onFailure);
   }
@@ -110,18 +112,36 @@ export class Checkpoints {
   }
 
   #isDue(engines: Engines): boolean {
-    const { diskEngine, memoryEngine, groups, clock } = this.#parts;
-    const isOfBoth = engines === "both";
-    const dirtyBytes = diskEngine.uncheckpointedBytes() + (isOfBoth ? memoryEngine.uncheckpointedBytes() : 0);
-    const logBytesLeft = isOfBoth ? Math.min(this.#logBytesLeft, LOG_BYTES_MAX) : this.#logBytesLeft;
+    const logBytesLeft =
+      engines === "both" ? Math.min(this.#logBytesLeft, LOG_BYTES_MAX) : this.#logBytesLeft;
     return (
-      dirtyBytes > UNCHECKPOINTED_BYTES_MAX ||
+      this.#fills(engines) > this.#fillsAllowed ||
       this.#lag !== "none" ||
       // Entries that change nothing make the log longer, too.
-      groups.log.neededBytes() > logBytesLeft + LOG_BYTES_MAX ||
-      this.#writtenBytes() > WRITTEN_BYTES_MAX ||
-      (dirtyBytes > 0 && clock.monotonicMs() - this.#lastMs > CHECKPOINT_PERIOD_MS)
+      this.#parts.groups.log.neededBytes() > logBytesLeft + LOG_BYTES_MAX ||
+      (this.#dirtyBytes(engines) > 0 && this.#sinceMs > CHECKPOINT_PERIOD_MS)
     );
+  }
+
+  get #sinceMs(): number {
+    return this.#parts.clock.monotonicMs() - this.#lastMs;
+  }
+
+  get #fillsAllowed(): number {
+    return this.#spacing.fillsAllowed(this.#sinceMs);
+  }
+
+  /** What has gathered, as `CheckpointSpacing` counts it. */
+  #fills(engines: Engines): number {
+    return Math.max(
+      this.#dirtyBytes(engines) / UNCHECKPOINTED_BYTES_MAX,
+      this.#writtenBytes() / WRITTEN_BYTES_MAX,
+    );
+  }
+
+  #dirtyBytes(engines: Engines): number {
+    const { diskEngine, memoryEngine } = this.#parts;
+    return diskEngine.uncheckpointedBytes() + (engines === "both" ? memoryEngine.uncheckpointedBytes() : 0);
   }
 
   #writtenBytes(): number {
@@ -149,6 +169,7 @@ export class Checkpoints {
   async #checkpoint(engines: Engines, overMs: number): Promise<void> {
     const { diskEngine, groups, clock, onFailure } = this.#parts;
     const beganMs = clock.monotonicMs();
+    this.#spacing.onBegun(this.#fills(engines), this.#sinceMs);
     this.#lastMs = beganMs;
     for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {

@@ -9,7 +9,7 @@
 import { allocSharedBytes, type Bytes } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 
-/** Four times what is written between two checkpoints when the disk keeps up. */
+/** More than a busy node writes between two checkpoints when the disk keeps up. */
 const FREE_BYTES_MAX = 128 * 1024 * 1024;
 
 export class BlockPool {

@@ -1,4 +1,4 @@
-/** The memory engine writes each changed group anew: the more it has, the less often it is asked. */
+/** When checkpoints come: less often on a node that stays busy, and for a memory engine the more it has. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -34,6 +34,8 @@ interface Load {
   readonly stepMs?: number;
   readonly replay?: number;
   readonly limit?: number;
+  /** Unsaved writes at which writes wait. */
+  readonly unsaved?: number;
   /** Of the group that `written` and `replay` are of. */
   readonly storage?: "disk" | "memory";
   /** No checkpoint of the memory engine ends. */
@@ -52,6 +54,7 @@ async function countCheckpoints(
     stepMs = 1,
     replay = 0,
     limit = 100_000,
+    unsaved = 128,
     storage = "memory",
     isStalled,
   }: Load,
@@ -73,7 +76,7 @@ async function countCheckpoints(
     clock: { monotonicMs: () => nowMs },
     onFailure: assert.ifError,
   };
-  const checkpoints = new Checkpoints(parts as unknown as CheckpointParts, 128 * MIB, limit * MIB);
+  const checkpoints = new Checkpoints(parts as unknown as CheckpointParts, unsaved * MIB, limit * MIB);
   for (let step = 0; step < 12; step += 1) {
     diskEngine.dirtyMib += disk;
     memoryEngine.dirtyMib += memory;
@@ -106,6 +109,10 @@ for (const [what, load, counts] of [
   ["a large one has a minute for each 256 MiB", { held: 1_024, replay: 0.001, stepMs: 61_000 }, [3, 3]],
   ["unless nothing was asked of it", { held: 1_024, stepMs: 61_000 }, [0, 0]],
   ["the disk engine does not wait for it", { held: 200, disk: 33, memory: 100, isStalled: true }, [12, 1]],
+  ["after four in a rush, three times as much may gather", { held: 1, disk: 33, unsaved: 512 }, [6, 6]],
+  ["also of what commands write", { held: 1, written: 257, unsaved: 512 }, [6, 6]],
+  ["or less, as the memory allows", { held: 1, disk: 33, unsaved: 256 }, [8, 8]],
+  ["but for no longer than ten seconds", { held: 1, disk: 33, stepMs: 6_000, unsaved: 512 }, [8, 8]],
 ] as const) {
   test(what, async (t) => assert.deepEqual(await countCheckpoints(t, load), counts));
 }
