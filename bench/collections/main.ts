@@ -37,15 +37,8 @@ async function main(): Promise<void> {
   const parts = readParts(values.only, ["rates", "sizes", "memory", "workers"]);
   const scale = readPositive("scale", values.scale);
   const isLoaded = parts.has("rates") || parts.has("memory");
-  const programs = isLoaded
-    ? ["redis-server", "redis-benchmark"]
-    : parts.has("workers")
-      ? ["redis-server"]
-      : [];
-  for (const program of programs) {
-    if ((await versionOf(program, ["--version"])) === undefined) {
-      throw new Error(`${program} is needed, except with --only sizes`);
-    }
+  for (const program of isLoaded ? ["redis-server", "redis-benchmark"] : ["redis-server"]) {
+    if ((await versionOf(program, ["--version"])) === undefined) throw new Error(`${program} is needed`);
   }
   console.log(await describeMachine());
   if (parts.has("rates")) {

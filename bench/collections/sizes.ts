@@ -1,11 +1,12 @@
 /**
  * What a command costs on a large collection over what it costs on one of 1,000 elements, in processor time of the three
- * nodes together. Both collections are in one partition, and are measured in turns. A command that would change their
+ * nodes together, beside the same ratio of redis-server. Both collections are in one partition, and are measured in turns. A command that would change their
  * size is measured with the one that takes it back. Last, the large collections are deleted while clients send PING.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import type { RespClient } from "../../test/support/resp-client.js";
+import { RedisServer } from "../compare/redis.js";
 import { median, type Row, whole } from "../compare/report.js";
 import { connectTo, sendAll, times } from "./fill.js";
 import { processorTimeUs } from "./process-use.js";
@@ -13,6 +14,7 @@ import { processorTimeUs } from "./process-use.js";
 const SMALL = 1000;
 const LARGE = 1_000_000;
 const TIMES_SMALL_MAX = 2;
+/** Enough for checkpoints to count. */
 const REQUESTS = 30_000;
 const ROUNDS = 5;
 const ELEMENTS_A_COMMAND = 500;
@@ -91,41 +93,49 @@ function fill(client: RespClient, type: CollectionType, size: number): Promise<v
   return sendAll(client, Math.ceil(size / ELEMENTS_A_COMMAND), commandsOf, 8);
 }
 
+interface System {
+  readonly client: RespClient;
+  readonly pids: readonly (number | undefined)[];
+}
+
+/** Medians. */
+interface Costs {
+  readonly smallUs: number;
+  readonly largeUs: number;
+  readonly ratio: number;
+}
+
 class SizeRun {
   readonly #cluster: Cluster;
-  readonly #client: RespClient;
+  readonly #ours: System;
+  readonly #redis: System;
   readonly #large: number;
   readonly #requests: number;
 
-  constructor(cluster: Cluster, client: RespClient, scale: number) {
+  constructor(cluster: Cluster, client: RespClient, redis: System, scale: number) {
     this.#cluster = cluster;
-    this.#client = client;
+    this.#ours = { client, pids: cluster.nodes.map(({ pid }) => pid) };
+    this.#redis = redis;
     this.#large = Math.max(2 * SMALL, Math.round(LARGE * scale));
     this.#requests = Math.max(100, Math.round(REQUESTS * scale));
   }
 
   async measure(type: CollectionType): Promise<Row[]> {
     console.error(`sizes: ${type.name}`);
-    for (const size of [SMALL, this.#large]) await fill(this.#client, type, size);
+    for (const { client } of [this.#redis, this.#ours])
+      for (const size of [SMALL, this.#large]) await fill(client, type, size);
     const rows: Row[] = [];
     for (const operation of type.operations) rows.push(await this.#compare(type, operation));
     return [...rows, await this.#delete(type)];
   }
 
   async #compare(type: CollectionType, operation: Operation): Promise<Row> {
-    const round = async (): Promise<readonly [small: number, large: number]> => [
-      await this.#costUs(type, operation, SMALL),
-      await this.#costUs(type, operation, this.#large),
-    ];
-    // The first is for V8 to compile.
-    await round();
-    const rounds = [];
-    for (let i = 0; i < ROUNDS; i += 1) rounds.push(await round());
-    const ratio = median(rounds.map(([small, large]) => large / small));
+    const { smallUs, largeUs, ratio } = await this.#costs(this.#ours, type, operation);
+    const inRedis = await this.#costs(this.#redis, type, operation);
     return {
-      what: `${operation.what}, processor time`,
-      ours: `${median(rounds.map(([, large]) => large)).toFixed(1)} µs at ${whole.format(this.#large)}`,
-      theirs: `${median(rounds.map(([small]) => small)).toFixed(1)} µs at ${whole.format(SMALL)}`,
+      what: `${operation.what}, processor time (redis-server's ratio: ${inRedis.ratio.toFixed(2)})`,
+      ours: `${largeUs.toFixed(1)} µs at ${whole.format(this.#large)}`,
+      theirs: `${smallUs.toFixed(1)} µs at ${whole.format(SMALL)}`,
       ratio,
       bound: `≤ ${TIMES_SMALL_MAX}`,
       kept: ratio <= TIMES_SMALL_MAX,
@@ -133,17 +143,39 @@ class SizeRun {
     };
   }
 
-  async #costUs(type: CollectionType, { commands }: Operation, size: number): Promise<number> {
-    const usedUs = (): number => this.#cluster.nodes.reduce((sum, { pid }) => sum + processorTimeUs(pid), 0);
+  async #costs(system: System, type: CollectionType, operation: Operation): Promise<Costs> {
+    const round = async (): Promise<readonly [small: number, large: number]> => [
+      await this.#costUs(system, type, operation, SMALL),
+      await this.#costUs(system, type, operation, this.#large),
+    ];
+    // The first is for V8 to compile.
+    await round();
+    const rounds = [];
+    for (let i = 0; i < ROUNDS; i += 1) rounds.push(await round());
+    return {
+      smallUs: median(rounds.map(([small]) => small)),
+      largeUs: median(rounds.map(([, large]) => large)),
+      ratio: median(rounds.map(([small, large]) => large / small)),
+    };
+  }
+
+  async #costUs(
+    { client, pids }: System,
+    type: CollectionType,
+    { commands }: Operation,
+    size: number,
+  ): Promise<number> {
+    const usedUs = (): number => pids.reduce((sum: number, pid) => sum + processorTimeUs(pid), 0);
     const startUs = usedUs();
-    await sendAll(this.#client, this.#requests, () => commands(keyOf(type, size), random(size - 10), size));
+    await sendAll(client, this.#requests, () => commands(keyOf(type, size), random(size - 10), size));
     return (usedUs() - startUs) / this.#requests;
   }
 
   async #delete(type: CollectionType): Promise<Row> {
     const pingDuringDelete = (size: number): Promise<number> =>
       this.#longestPingMs(async () => {
-        if ((await this.#client.call("DEL", keyOf(type, size))) !== 1) throw new Error("DEL found nothing");
+        if ((await this.#ours.client.call("DEL", keyOf(type, size))) !== 1)
+          throw new Error("DEL found nothing");
         await sleep(AFTER_DEL_MS);
       });
     const [smallMs, largeMs] = [await pingDuringDelete(SMALL), await pingDuringDelete(this.#large)];
@@ -175,11 +207,11 @@ class SizeRun {
   }
 }
 
-export async function compareSizes(scale: number): Promise<Row[]> {
+async function measureBeside(redis: System, scale: number): Promise<Row[]> {
   const rows: Row[] = [];
   await withCluster({}, async (cluster) => {
     const client = await connectTo(cluster.node("n1").respPort);
-    const run = new SizeRun(cluster, client, scale);
+    const run = new SizeRun(cluster, client, redis, scale);
     try {
       for (const type of TYPES) rows.push(...(await run.measure(type)));
     } finally {
@@ -187,4 +219,14 @@ export async function compareSizes(scale: number): Promise<Row[]> {
     }
   });
   return rows;
+}
+
+export async function compareSizes(scale: number): Promise<Row[]> {
+  const redis = await RedisServer.start(["--save", ""]);
+  try {
+    const client = await connectTo(redis.port);
+    return await measureBeside({ client, pids: [redis.pid] }, scale).finally(() => client.close());
+  } finally {
+    await redis.stop("SIGKILL");
+  }
 }

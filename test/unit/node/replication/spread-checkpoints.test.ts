@@ -7,7 +7,7 @@ import { StorageMeasures } from "../../../../src/server/metrics/storage-measures
 const MIB = 1024 * 1024;
 
 /** A checkpoint of its disk engine ends when it is hurried. */
-function modelNode() {
+function modelNode(unsavedMibMax = 128) {
   const state = {
     nowMs: 0,
     diskMib: 0,
@@ -60,7 +60,7 @@ function modelNode() {
     onCheckpoint: measures.onCheckpoint,
     onFailure: assert.ifError,
   };
-  const checkpoints = new Checkpoints(parts as unknown as CheckpointParts, 128 * MIB);
+  const checkpoints = new Checkpoints(parts as unknown as CheckpointParts, unsavedMibMax * MIB);
   const tick = async (change: Partial<typeof state>) => {
     versions.isSettled = Object.assign(state, change).isSettled;
     checkpoints.run();
@@ -83,6 +83,13 @@ for (const next of [{ diskMib: 25 }, { memoryMib: 33 }, { logMib: 200 }]) {
     assert.deepEqual((await tick({ nowMs: 12_300, ...next })).latenciesMs, [300]);
   });
 }
+
+test("on a node that stays busy it hurries only when as much more has come", async () => {
+  const { tick } = modelNode(512);
+  await tick({ nowMs: 8_000, diskMib: 130 });
+  assert.deepEqual((await tick({ diskMib: 70 })).latenciesMs, []);
+  assert.deepEqual((await tick({ nowMs: 12_300, diskMib: 73 })).latenciesMs, [300]);
+});
 
 test("a node that stops hurries it, and does not spread the last", async () => {
   const { checkpoints, tick } = modelNode();
