@@ -147,8 +147,7 @@ export const ADD: Forms = { check: checkAdd, ...adding(parseAddOptions) };
 
 /** `ZINCRBY key increment member` */
 export const INCREMENT_BY: Forms = {
-  check(args) {
-    scoreArg(args, 2);
-  },
+  // Redis reads the arguments as those of ZADD, so an option in the increment's place is a syntax error.
+  check: checkAdd,
   ...adding(() => INCREMENT),
 };
