@@ -7,6 +7,12 @@ import { type LuaStack, TYPES } from "./state.js";
 /** The arguments of many calls lie in one block, which is never written over: what a command writes refers to them. */
 const BLOCK_BYTES = 16 * 1024;
 
+/** Empty for NaN, which Lua makes a string of: JavaScript does not see its sign. */
+function digitsOf(value: number): string {
+  // Adding 0 makes 0 of -0, which no command takes for an integer.
+  return Number.isNaN(value) ? "" : formatDouble(value + 0);
+}
+
 export class CallArguments {
   readonly #stack: LuaStack;
   /** Where the strings lie in Lua's memory. Of a number only the length says anything. */
@@ -44,8 +50,7 @@ export class CallArguments {
     for (let i = 0; i < count; i += 1) {
       const type = stack.typeAt(i + 1);
       if (type !== TYPES.string && type !== TYPES.number) return false;
-      // Adding 0 makes 0 of -0, which no command takes for an integer.
-      const digits = type === TYPES.number ? formatDouble(stack.numberAt(i + 1) + 0) : "";
+      const digits = type === TYPES.number ? digitsOf(stack.numberAt(i + 1)) : "";
       this.#digits[i] = digits;
       if (digits === "") {
         const { start, end } = stack.stringAt(i + 1);

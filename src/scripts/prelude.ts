@@ -101,6 +101,8 @@ function tonumber(...)
   local number, text, base = raw_tonumber(...), ...
   -- This C library takes the prefix alone for a number.
   if number == 0 and text ~= "0" and type(text) == "string" and find(text, "[xX]%s*$") then return nil end
+  -- It also drops the sign of NaN.
+  if number ~= number and type(text) == "string" and find(text, "^%s*%-") then return -number end
   if base == nil or number == nil or raw_tonumber(base) == 10 then return number end
   return host.in_base(text, base)
 end

@@ -61,6 +61,19 @@ describe("Lua", () => {
     );
   });
 
+  it("hands NaN to a command with the sign that tostring shows", () => {
+    const source = "local n = tonumber('nan') return redis.call('x', n, 'between', -n, 1.5)";
+    assert.equal(
+      run(source, (args) => [1, 2, 3, 4].map((i) => args.key(i)).join()),
+      "nan,between,-nan,1.5",
+    );
+  });
+
+  it("reads the sign of NaN in tonumber", () => {
+    assert.equal(run("return tonumber(' -NaN') .. ',' .. tonumber('+nan')"), "-nan,nan");
+    assert.equal(run("return tostring(tonumber(-tonumber('nan')))"), "-nan");
+  });
+
   it("refuses a width of three digits in a format, whatever the number", () => {
     for (const number of ["1", "-1", "2^40"]) {
       assert.match(errorOf(`return string.format('%100d', ${number})`), /width or precision too long/);
