@@ -45,6 +45,8 @@ export class Line {
   #spare = 0;
   /** Whom `newlyDue` has named. */
   readonly #due = new WeakSet<Waiter>();
+  /** So many at the front of `#waiting` are among them. */
+  #dueInFront = 0;
   readonly #handOver: HandOver;
   readonly #isSilent: (node: NodeId) => boolean;
 
@@ -67,6 +69,7 @@ export class Line {
     let at = this.#waiting.length;
     while (at > 0 && isBefore(waiter, this.#waiting[at - 1])) at -= 1;
     this.#waiting.splice(at, 0, waiter);
+    this.#dueInFront = Math.min(this.#dueInFront, at);
   }
 
   /** One who was called has found nothing. Returns whether `callAll` has been called since. */
@@ -79,8 +82,13 @@ export class Line {
     this.#missed.delete(waiter);
     if (this.#endCall(waiter)) return;
     const at = this.#placeOf(waiter);
-    if (this.#waiting[at] === waiter) this.#waiting.splice(at, 1);
+    if (this.#waiting[at] === waiter) this.#takeOut(at, 1);
     if (this.#waiting.length === 0) this.#handOver.release();
+  }
+
+  #takeOut(at: number, count: number): Waiter[] {
+    if (at < this.#dueInFront) this.#dueInFront = Math.max(at, this.#dueInFront - count);
+    return this.#waiting.splice(at, count);
   }
 
   /** False when it had not been called. */
@@ -123,7 +131,7 @@ export class Line {
     }
     if (!isHeld) this.#handOver.release();
     this.#spare = isHeld ? available - this.#promised : 0;
-    const next = this.#waiting.splice(0, turns);
+    const next = this.#takeOut(0, turns);
     for (const waiter of next) this.#called.set(waiter, nowMs);
     return next;
   }
@@ -131,10 +139,10 @@ export class Line {
   /** After `call`: who is held back although there may be an element for it. Each is named once. */
   newlyDue(): readonly Waiter[] {
     const end = Math.min(this.#spare, this.#waiting.length);
-    let from = end;
-    for (; from > 0 && !this.#due.has(this.#waiting[from - 1]); from -= 1)
-      this.#due.add(this.#waiting[from - 1]);
-    return this.#waiting.slice(from, end);
+    const named = this.#waiting.slice(this.#dueInFront, end).filter((waiter) => !this.#due.has(waiter));
+    for (const waiter of named) this.#due.add(waiter);
+    this.#dueInFront = Math.max(this.#dueInFront, end);
+    return named;
   }
 
   /** From time to time: waits no more for those who were called long ago. Returns them: the call may have been lost. */

@@ -193,3 +193,12 @@ test("who is held back with an element there is named once", () => {
   line.remove(all[0]);
   assert.deepEqual(dueWith(3), [[2], [4]]);
 });
+
+test("so is one whose node tells of it late, ahead of those who were named", () => {
+  const line = new Line({ tryHold: () => true, release: () => undefined });
+  for (const at of [1, 3, 4]) line.add(waiter(at));
+  const dueWith = (available: number) => [line.call(available, 0), line.newlyDue()].map(numbers);
+  assert.deepEqual(dueWith(4), [[1], [3, 4]]);
+  line.add(waiter(2));
+  assert.deepEqual(dueWith(4), [[], [2]]);
+});
