@@ -297,8 +297,7 @@ const ONE_MOMENT: readonly Mutant[] = [
     name: "deletes-not-noted",
     mistake: "A key that is not there is taken for one that never was: nobody notes when it was deleted.",
     file: "src/node/partition/store-view.ts",
-    text: `    this.#deletedAt[deleteSetOf(key)] = this.#revision;
-    this.#deletedLast = this.#revision;`,
+    text: "    this.#absent.onDeleted(key, this.#revision);",
     replacement: "",
     attack: SHORT,
   },

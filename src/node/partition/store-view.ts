@@ -3,10 +3,6 @@
  *
  * Versions count every write of the partition, so that a key never gets one twice. The `expiry` table lists
  * keys by due time; it holds an entry for every key with an expiry, and nothing else.
- *
- * For reads of one moment it can tell since when a key has not been there. Of deletes it keeps, in memory, the
- * latest revision of each of a few hundred sets of keys: an upper bound for every key in the set, which is safe.
- * So is the revision that a replica opens with, of everything before.
  */
 import { applyEdits } from "../../collections/edits.js";
 import type { OpenCollection } from "../../collections/in-place.js";
@@ -17,6 +13,7 @@ import type { Collections, Entry, EventRecorder, KeyRange, KeyValueView } from "
 import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
+import { AbsentKeys } from "./absent-keys.js";
 import type { BeforeImages } from "./before-images.js";
 import type { CopiedEdits } from "./copied-edits.js";
 import { lacksTreeParts, type TreePart, withSecondTreeAnew, withTreePart } from "./copied-trees.js";
@@ -43,9 +40,6 @@ export interface CopiedValue extends NodeBytes {
   /** Of a further part: how many items come before it. */
   readonly after?: number;
 }
-
-/** Sets of keys by hash; a power of two. With more, fewer deletes look like those of another key. */
-const DELETE_SETS = 256;
 
 /** Somebody waits for something to come to some of the partition's keys. */
 export interface AwaitedKeys {
@@ -80,10 +74,7 @@ export class StoreView implements KeyValueView {
   readonly #store: GroupStore;
   readonly #liveKeys: LiveKeys;
   readonly #collectionHost: CollectionHost;
-  /** By set of keys, the revision of the latest delete. */
-  readonly #deletedAt = new Float64Array(DELETE_SETS);
-  /** The largest of these. */
-  #deletedLast = 0;
+  readonly #absent = new AbsentKeys();
 
   constructor(store: GroupStore, valueBytesMax: number, pageRoom?: InnerPageRoom) {
     this.#store = store;
@@ -109,21 +100,22 @@ export class StoreView implements KeyValueView {
     this.before?.lose();
     this.#revision = revision;
     this.#liveKeys.onExpiriesChanged();
-    this.#noteAllDeleted();
+    this.#absent.onAllDeleted(this.#revision);
   }
 
   /** Of a key that does not exist: it has not since this revision at the latest. One that is due goes with a later one. */
   absentSince(key: Key): number {
-    return this.isOverdue(key) ? this.#revision + 1 : this.#deletedAt[deleteSetOf(key)];
+    return this.isOverdue(key) ? this.#revision + 1 : this.#absent.since(key);
   }
 
   /** Whether a key that is not stored has not been since `revision` at the latest: no wrong yes, but perhaps a wrong no. */
   isAbsentSince(key: Key, revision: number): boolean {
-    return this.#deletedLast <= revision || this.absentSince(key) <= revision;
+    return this.#absent.deletedLast <= revision || this.absentSince(key) <= revision;
   }
 
   absenceOf(key: Key): readonly [since: number, now: number] {
-    return [this.absentSince(key), this.#revision];
+    const since = this.#absent.follow(key);
+    return [this.isOverdue(key) ? this.#revision + 1 : since, this.#revision];
   }
 
   get(key: Key): Entry | undefined {
@@ -354,8 +346,7 @@ export class StoreView implements KeyValueView {
     this.#moveExpiry(key, 0);
     this.#store.delete("data", key);
     this.#revision += 1;
-    this.#deletedAt[deleteSetOf(key)] = this.#revision;
-    this.#deletedLast = this.#revision;
+    this.#absent.onDeleted(key, this.#revision);
     this.#noteChange(key);
   }
 
@@ -386,7 +377,7 @@ export class StoreView implements KeyValueView {
     this.#store.clear("expiry");
     this.pages.clear();
     this.#revision += 1;
-    this.#noteAllDeleted();
+    this.#absent.onAllDeleted(this.#revision);
     this.changes?.noteCleared(this.#revision);
     this.awaited?.noteAllWritten();
   }
@@ -397,11 +388,6 @@ export class StoreView implements KeyValueView {
 
   keys(range: KeyRange): IterableIterator<Key> {
     return this.#liveKeys.at(this.nowMs, range);
-  }
-
-  #noteAllDeleted(): void {
-    this.#deletedAt.fill(this.#revision);
-    this.#deletedLast = this.#revision;
   }
 
   /** Of what is stored; 0 for never, and for nothing. */
@@ -417,11 +403,4 @@ export class StoreView implements KeyValueView {
     moveExpiry(this.#store, key, formerMs, dueMs);
     this.#liveKeys.onExpiriesChanged();
   }
-}
-
-/** FNV-1a, cut to the number of sets. */
-function deleteSetOf(key: Key): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < key.length; i += 1) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return (hash ^ (hash >>> 16)) & (DELETE_SETS - 1);
 }
