@@ -2,6 +2,9 @@
  * Tells a peer whose connection is full from one that has failed (docs/adr/0051). Heartbeats and answers wait behind a large frame,
  * or behind many. A connection is *congested* while it is found delivering at one look after another. Its receiver sees that, and tells all members.
  *
+ * A node that has stood still itself, as a paused virtual machine does, takes all its connections for congested: the answers that
+ * it waits for lie there unread.
+ *
  * It only ever makes time-outs longer: no promise to a client rests on it.
  */
 import type { NodeId } from "../../core/ids.js";
@@ -17,6 +20,8 @@ const BYTES_A_MS_MIN = 500;
 /** After it was last seen. TCP stands still for 200 ms when it has lost much. */
 const LASTS_MS = 400;
 const GRACE_MS = 12_000;
+/** Between two looks, from which on the node has stood still. It has as long to read what has come meanwhile. */
+const STANDSTILL_MS = 1_000;
 
 export interface CongestionParts {
   readonly self: NodeId;
@@ -29,7 +34,8 @@ export interface CongestionParts {
 
 export class Congestion {
   readonly #parts: CongestionParts;
-  #lookedMs = 0;
+  #lookedMs: number | undefined;
+  #wokeMs = Number.NEGATIVE_INFINITY;
   /** At the last look, of the peers that were in the middle of a frame. */
   readonly #arrivedBytes = new Map<NodeId, number>();
   /** When each node was last at an end of a congested connection. */
@@ -48,16 +54,23 @@ export class Congestion {
     return this.#seenMs.has(node);
   }
 
+  /** Also before the next look has found it. */
+  get hasJustStoodStill(): boolean {
+    const nowMs = this.#parts.clock.monotonicMs();
+    return nowMs - (this.#lookedMs ?? nowMs) > STANDSTILL_MS || nowMs - this.#wokeMs < STANDSTILL_MS;
+  }
+
   /** How much longer than usual is waited for what passes through the node. */
   graceMs(node = this.#parts.self): number {
-    return this.isAt(node) ? GRACE_MS : 0;
+    return this.isAt(node) || this.hasJustStoodStill ? GRACE_MS : 0;
   }
 
   tick(): void {
     const { self, clock, transport } = this.#parts;
     const nowMs = clock.monotonicMs();
-    const passedMs = nowMs - this.#lookedMs;
+    const passedMs = nowMs - (this.#lookedMs ?? 0);
     if (passedMs < LOOK_MS) return;
+    if (passedMs > STANDSTILL_MS && this.#lookedMs !== undefined) this.#wokeMs = nowMs;
     this.#lookedMs = nowMs;
     for (const [node, seenMs] of this.#seenMs) if (nowMs - seenMs > LASTS_MS) this.#seenMs.delete(node);
     const members = this.#parts.members();

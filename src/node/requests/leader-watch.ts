@@ -54,6 +54,7 @@ export class LeaderWatch {
   /** Its requests, or its entries, may be waiting in a full connection. */
   isCongested(group: GroupId): boolean {
     const { congestion } = this.#host;
+    if (congestion.hasJustStoodStill) return true;
     const leader = congestion.isAnywhere ? this.#host.leaderOf(group) : undefined;
     return leader !== undefined && congestion.isAt(leader) && hearsMajority(this.#host, group);
   }

@@ -21,7 +21,7 @@ export interface RequestsHost
     Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
-  readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs">;
+  readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs" | "hasJustStoodStill">;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;
