@@ -14,7 +14,7 @@ import { processorTimeUs } from "./process-use.js";
 const SMALL = 1000;
 const LARGE = 1_000_000;
 const TIMES_SMALL_MAX = 2;
-/** Enough for checkpoints to count. */
+/** Enough to bring checkpoints about. These count only in part: one may run on into the other size's turn. */
 const REQUESTS = 30_000;
 const ROUNDS = 5;
 const ELEMENTS_A_COMMAND = 500;

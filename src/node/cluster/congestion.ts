@@ -2,8 +2,8 @@
  * Tells a peer whose connection is full from one that has failed (docs/adr/0051). Heartbeats and answers wait behind a large frame,
  * or behind many. A connection is *congested* while it is found delivering at one look after another. Its receiver sees that, and tells all members.
  *
- * A node that has stood still itself, as a paused virtual machine does, takes all its connections for congested: the answers that
- * it waits for lie there unread.
+ * A node that has stood still, as a paused virtual machine does, gives its requests the time that congestion gives: their answers
+ * lie unread in its connections.
  *
  * It only ever makes time-outs longer: no promise to a client rests on it.
  */
@@ -20,8 +20,10 @@ const BYTES_A_MS_MIN = 500;
 /** After it was last seen. TCP stands still for 200 ms when it has lost much. */
 const LASTS_MS = 400;
 const GRACE_MS = 12_000;
-/** Between two looks, from which on the node has stood still. It has as long to read what has come meanwhile. */
+/** A longer gap between two looks means that the node has stood still. */
 const STANDSTILL_MS = 1_000;
+/** After that, to read what has come meanwhile. */
+const WAKING_MS = 1_000;
 
 export interface CongestionParts {
   readonly self: NodeId;
@@ -57,7 +59,7 @@ export class Congestion {
   /** Also before the next look has found it. */
   get hasJustStoodStill(): boolean {
     const nowMs = this.#parts.clock.monotonicMs();
-    return nowMs - (this.#lookedMs ?? nowMs) > STANDSTILL_MS || nowMs - this.#wokeMs < STANDSTILL_MS;
+    return nowMs - (this.#lookedMs ?? nowMs) > STANDSTILL_MS || nowMs - this.#wokeMs < WAKING_MS;
   }
 
   /** How much longer than usual is waited for what passes through the node. */

@@ -1,6 +1,5 @@
 /**
- * Since when the keys of a partition that are not there have not been: for reads of one moment, and for `WATCH`. In memory, and
- * each replica's own.
+ * When a partition's missing keys were deleted last, for reads of one moment and for `WATCH`. Each replica keeps that in memory.
  *
  * Invariant: no answer is before the key's latest delete. It may be that of another key in the same one of a few hundred sets, or
  * the revision that the replica has opened with. A key that is followed is told apart from the others of its set from then on:
@@ -19,8 +18,12 @@ export class AbsentKeys {
   /** The same by hash, in two generations: when the younger is full, the older goes. */
   #followed = new Map<number, number>();
   #followedBefore = new Map<number, number>();
-  /** Of any key. */
-  deletedLast = 0;
+  #deletedLast = 0;
+
+  /** The revision of the latest delete of any key. */
+  get deletedLast(): number {
+    return this.#deletedLast;
+  }
 
   /** The revision since which the key has not been there, at the latest. */
   since(key: Key): number {
@@ -46,7 +49,7 @@ export class AbsentKeys {
   onDeleted(key: Key, revision: number): void {
     const hash = hashOf(key);
     this.#deletedAt[hash % SETS] = revision;
-    this.deletedLast = revision;
+    this.#deletedLast = revision;
     if (this.#followed.has(hash)) this.#followed.set(hash, revision);
     else if (this.#followedBefore.has(hash)) this.#followedBefore.set(hash, revision);
   }
@@ -54,7 +57,7 @@ export class AbsentKeys {
   /** Any key may have been there before that revision. */
   onAllDeleted(revision: number): void {
     this.#deletedAt.fill(revision);
-    this.deletedLast = revision;
+    this.#deletedLast = revision;
     this.#followed.clear();
     this.#followedBefore.clear();
   }

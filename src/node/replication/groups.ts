@@ -71,7 +71,7 @@ export interface GroupsParts {
 const HELD_BYTES_MAX = 128 * 1024;
 /** Of what the other follower keeps of a group's log: should it come to lead, the reserve must need no snapshot. */
 const HELD_SHARE = 1 / 4;
-/** Of a turn's commits, in all groups together: applying so much takes longer than a message about it. */
+/** Of what is committed and not applied, in all groups of a turn together: applying so much takes longer than a message about it. */
 const TOLD_AT_ONCE_BYTES = 8 * 1024;
 
 export class Groups implements GroupHost {

@@ -50,14 +50,31 @@ export class Deadlines {
   after(keyspace: KeyspaceId, timeMs: number, run: () => void, spentMs = 0): CancelTimer {
     const limitMs = timeMs + STEPS_GRACE_MS;
     let deadlineMs: number | undefined;
-    const onTime = (): void => {
+    const leftMs = (): number => {
       deadlineMs ??= this.#clock.monotonicMs() - Math.max(0, spentMs - limitMs);
-      const leftMs = this.leftMs(keyspace, deadlineMs, limitMs);
-      if (leftMs > 0) cancel = this.#clock.after(Math.ceil(leftMs), onTime);
+      return this.leftMs(keyspace, deadlineMs, limitMs);
+    };
+    return this.#whenNoneIsLeft(Math.max(0, limitMs - spentMs), leftMs, run);
+  }
+
+  #whenNoneIsLeft(firstMs: number, leftMs: () => number, run: () => void): CancelTimer {
+    const onTime = (): void => {
+      const delayMs = leftMs();
+      if (delayMs > 0) cancel = this.#clock.after(Math.ceil(delayMs), onTime);
       else run();
     };
-    let cancel = this.#clock.after(Math.max(0, limitMs - spentMs), onTime);
+    let cancel = this.#clock.after(firstMs, onTime);
     return () => cancel();
+  }
+
+  /** What `work` gives, or undefined when the deadline `isOver` first. */
+  until<T>(keyspace: KeyspaceId, deadlineMs: number, work: Promise<T>): Promise<T | undefined> {
+    const leftMs = (): number => this.leftMs(keyspace, deadlineMs, this.#requestTimeoutMs);
+    return within(
+      { after: (firstMs, run) => this.#whenNoneIsLeft(firstMs, leftMs, run) },
+      Math.max(0, leftMs()),
+      work,
+    );
   }
 
   /** What `work` gives, or undefined when its time is over first. */

@@ -51,7 +51,7 @@ export class LeaderWatch {
     return hearsMajority(this.#host, group);
   }
 
-  /** Its requests, or its entries, may be waiting in a full connection. */
+  /** Its requests, or its entries, may be waiting in a full connection; or its answers, for this node that has stood still. */
   isCongested(group: GroupId): boolean {
     const { congestion } = this.#host;
     if (congestion.hasJustStoodStill) return true;

@@ -69,7 +69,7 @@ export class Line {
     let at = this.#waiting.length;
     while (at > 0 && isBefore(waiter, this.#waiting[at - 1])) at -= 1;
     this.#waiting.splice(at, 0, waiter);
-    this.#dueInFront = Math.min(this.#dueInFront, at);
+    if (at < this.#dueInFront) this.#dueInFront = this.#due.has(waiter) ? this.#dueInFront + 1 : at;
   }
 
   /** One who was called has found nothing. Returns whether `callAll` has been called since. */

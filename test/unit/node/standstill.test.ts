@@ -44,6 +44,13 @@ for (const [what, commands, levels, isEventual, answer] of [
   ["writes", ofEachKey("INCR"), {}, false, 1],
   ["reads", ofEachKey("EXISTS"), {}, false, 0],
   ["an MSET over partitions", [["MSET", ...KEYS.flatMap((key) => [key, "v"])]], {}, false, "OK"],
+  [
+    "an MSET at level all",
+    [["MSET", ...KEYS.flatMap((key) => [key, "v"])]],
+    { writeLevel: "all" },
+    false,
+    "OK",
+  ],
   ["an MSETNX over partitions", [["MSETNX", ...KEYS.flatMap((key) => [key, "v"])]], {}, false, 1],
   ["eventual writes at quorum", ofEachKey("SET", "v"), { writeLevel: "quorum" }, true, "OK"],
   ["eventual reads at quorum", ofEachKey("EXISTS"), { readLevel: "quorum" }, true, 0],

@@ -11,7 +11,7 @@ import { OK, type Reply, Slice } from "../../../commands/reply.js";
 import { type Args, type Entry, makeArgs, type ValueType } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
-import type { GroupId, NodeId } from "../../../core/ids.js";
+import { type GroupId, keyspaceOf, type NodeId } from "../../../core/ids.js";
 import { within } from "../../../core/within.js";
 import type { CancelTimer, Clock } from "../../../ports/clock.js";
 import type { Random } from "../../../ports/random.js";
@@ -320,8 +320,7 @@ export class TransactionCommits {
     onCommitted();
     // Whoever reads from now on sees it, or meets its locks, which are about to go.
     if (level !== "all") return "committed";
-    const limitMs = Math.max(0, deadlineMs - this.#clock.monotonicMs());
-    const isTold = await within(this.#clock, limitMs, telling);
+    const isTold = await this.#requests.deadlines.until(keyspaceOf(groups[0]), deadlineMs, telling);
     if (isTold !== true) throw notEverywhere();
     return "committed";
   }

@@ -25,7 +25,7 @@ async function lagMsAfterWrite(t: TestContext, valueBytes: number): Promise<numb
   return applied[1].atMs - applied[0].atMs;
 }
 
-test("news of a small commit wait for another message", async (t) => {
+test("news of a small commit waits for another message", async (t) => {
   const lagMs = await lagMsAfterWrite(t, 100);
   assert(lagMs >= WAITS_MS_MAX, `${lagMs} ms`);
 });

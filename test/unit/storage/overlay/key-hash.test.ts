@@ -59,7 +59,7 @@ function expectedHash(key: Uint8Array, key0: number, key1: number): number {
   );
 }
 
-test("hashes any key by HalfSipHash-1-3, as text and as bytes", () => {
+test("hashes long keys by HalfSipHash-1-3 and short ones by its table, as text and as bytes", () => {
   const word = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const key = fc
     .uint8Array({ maxLength: 70, size: "max" })
