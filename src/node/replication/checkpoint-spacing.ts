@@ -1,14 +1,26 @@
 /**
- * Lets more gather between the checkpoints of a node that stays busy: its clients write the same pages again and again, and each
- * checkpoint writes them all (docs/adr/0058). A short burst, such as a load, is saved at the usual bounds, so a restart stays short.
+ * Lets more gather between the checkpoints of a node whose clients keep writing the same pages, as those of large collections: each
+ * checkpoint writes them all (docs/adr/0058). A short burst, or writes to ever other keys, are saved at the usual bounds.
  *
  * Amounts are in *fills*: 1 is what makes a checkpoint due on a quiet node (checkpoint-bounds.ts).
  */
-import { UNCHECKPOINTED_BYTES_MAX } from "./checkpoint-bounds.js";
+import { UNCHECKPOINTED_BYTES_MAX, WRITTEN_BYTES_MAX } from "./checkpoint-bounds.js";
+
+/** Since the last checkpoint began. */
+export interface Gathered {
+  /** What the next one has to save. */
+  readonly dirtyBytes: number;
+  /** Also what was replaced since. */
+  readonly writtenBytes: number;
+}
+
+export const fillsOf = ({ dirtyBytes, writtenBytes }: Gathered): number =>
+  Math.max(dirtyBytes / UNCHECKPOINTED_BYTES_MAX, writtenBytes / WRITTEN_BYTES_MAX);
 
 /** A node is busy while a fill takes less. Its checkpoints are then so far apart, as far as its memory allows. */
 const SPACING_MS = 10_000;
-/** More than a million small keys. */
+/** … and while what it saves was written so many times. */
+const REWRITES_MIN = 2;
 const BURST_FILLS = 4;
 /** Within what the pool of blocks keeps (storage/overlay/block-pool.ts). */
 const FILLS_MAX = 3;
@@ -32,7 +44,9 @@ export class CheckpointSpacing {
   }
 
   /** A checkpoint begins with what has gathered in that time. */
-  onBegun(fills: number, sinceMs: number): void {
-    this.#busyFills = sinceMs < fills * SPACING_MS ? this.#busyFills + fills : 0;
+  onBegun(gathered: Gathered, sinceMs: number): void {
+    const fills = fillsOf(gathered);
+    const isRewritten = gathered.writtenBytes >= REWRITES_MIN * gathered.dirtyBytes;
+    this.#busyFills = isRewritten && sinceMs < fills * SPACING_MS ? this.#busyFills + fills : 0;
   }
 }

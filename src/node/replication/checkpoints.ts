@@ -10,13 +10,8 @@
 
 import type { Logger } from "../../ports/logger.js";
 import type { StorageEngine } from "../../ports/storage-engine.js";
-import {
-  CHECKPOINT_PERIOD_MS,
-  LOG_BYTES_MAX,
-  UNCHECKPOINTED_BYTES_MAX,
-  WRITTEN_BYTES_MAX,
-} from "./checkpoint-bounds.js";
-import { CheckpointSpacing } from "./checkpoint-spacing.js";
+import { CHECKPOINT_PERIOD_MS, LOG_BYTES_MAX, UNCHECKPOINTED_BYTES_MAX } from "./checkpoint-bounds.js";
+import { CheckpointSpacing, fillsOf, type Gathered } from "./checkpoint-spacing.js";
 import type { GroupReplica } from "./group-replica.js";
 import { type LogVersions, SLICED_CHECKPOINTS } from "./log-versions.js";
 import { MemorySchedule, type MemoryScheduleParts } from "./memory-schedule.js";
@@ -112,14 +107,15 @@ export class Checkpoints {
   }
 
   #isDue(engines: Engines): boolean {
+    const gathered = this.#gathered(engines);
     const logBytesLeft =
       engines === "both" ? Math.min(this.#logBytesLeft, LOG_BYTES_MAX) : this.#logBytesLeft;
     return (
-      this.#fills(engines) > this.#fillsAllowed ||
+      fillsOf(gathered) > this.#fillsAllowed ||
       this.#lag !== "none" ||
       // Entries that change nothing make the log longer, too.
       this.#parts.groups.log.neededBytes() > logBytesLeft + LOG_BYTES_MAX ||
-      (this.#dirtyBytes(engines) > 0 && this.#sinceMs > CHECKPOINT_PERIOD_MS)
+      (gathered.dirtyBytes > 0 && this.#sinceMs > CHECKPOINT_PERIOD_MS)
     );
   }
 
@@ -131,17 +127,13 @@ export class Checkpoints {
     return this.#spacing.fillsAllowed(this.#sinceMs);
   }
 
-  /** What has gathered, as `CheckpointSpacing` counts it. */
-  #fills(engines: Engines): number {
-    return Math.max(
-      this.#dirtyBytes(engines) / UNCHECKPOINTED_BYTES_MAX,
-      this.#writtenBytes() / WRITTEN_BYTES_MAX,
-    );
-  }
-
-  #dirtyBytes(engines: Engines): number {
+  #gathered(engines: Engines): Gathered {
     const { diskEngine, memoryEngine } = this.#parts;
-    return diskEngine.uncheckpointedBytes() + (engines === "both" ? memoryEngine.uncheckpointedBytes() : 0);
+    const inMemoryBytes = engines === "both" ? memoryEngine.uncheckpointedBytes() : 0;
+    return {
+      dirtyBytes: diskEngine.uncheckpointedBytes() + inMemoryBytes,
+      writtenBytes: this.#writtenBytes(),
+    };
   }
 
   #writtenBytes(): number {
@@ -169,7 +161,7 @@ export class Checkpoints {
   async #checkpoint(engines: Engines, overMs: number): Promise<void> {
     const { diskEngine, groups, clock, onFailure } = this.#parts;
     const beganMs = clock.monotonicMs();
-    this.#spacing.onBegun(this.#fills(engines), this.#sinceMs);
+    this.#spacing.onBegun(this.#gathered(engines), this.#sinceMs);
     this.#lastMs = beganMs;
     for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {

@@ -109,10 +109,19 @@ for (const [what, load, counts] of [
   ["a large one has a minute for each 256 MiB", { held: 1_024, replay: 0.001, stepMs: 61_000 }, [3, 3]],
   ["unless nothing was asked of it", { held: 1_024, stepMs: 61_000 }, [0, 0]],
   ["the disk engine does not wait for it", { held: 200, disk: 33, memory: 100, isStalled: true }, [12, 1]],
-  ["after four in a rush, three times as much may gather", { held: 1, disk: 33, unsaved: 512 }, [6, 6]],
-  ["also of what commands write", { held: 1, written: 257, unsaved: 512 }, [6, 6]],
-  ["or less, as the memory allows", { held: 1, disk: 33, unsaved: 256 }, [8, 8]],
-  ["but for no longer than ten seconds", { held: 1, disk: 33, stepMs: 6_000, unsaved: 512 }, [8, 8]],
+  [
+    "after four in a rush, three times as much may gather",
+    { held: 1, disk: 33, written: 66, unsaved: 512 },
+    [6, 6],
+  ],
+  ["not where little is written twice", { held: 1, disk: 33, written: 65, unsaved: 512 }, [12, 12]],
+  ["and three times as much may be written", { held: 1, written: 257, unsaved: 512 }, [6, 6]],
+  ["less may gather where there is less memory", { held: 1, disk: 33, written: 66, unsaved: 256 }, [8, 8]],
+  [
+    "but for no longer than ten seconds",
+    { held: 1, disk: 33, written: 66, stepMs: 6_000, unsaved: 512 },
+    [8, 8],
+  ],
 ] as const) {
   test(what, async (t) => assert.deepEqual(await countCheckpoints(t, load), counts));
 }

@@ -41,6 +41,7 @@ function modelNode(unsavedMibMax = 128) {
   const measures = new StorageMeasures("data");
   measures.tell((_, ms) => seen.latenciesMs.push(ms));
   const versions = { isSettled: true, canAllApply: () => state.areAllNew };
+  const group = { machine: { writtenBytes: 0 }, onCheckpointed: () => undefined };
   const parts = {
     diskEngine: {
       slices,
@@ -52,7 +53,8 @@ function modelNode(unsavedMibMax = 128) {
       memoryBytes: () => 0,
       checkpoint: () => undefined,
     },
-    groups: { all: () => [], log: { neededBytes: () => state.logMib * MIB, flush: () => undefined } },
+    groups: { all: () => [group], log: { neededBytes: () => state.logMib * MIB, flush: () => undefined } },
+    router: { keyspaceById: () => undefined },
     eventual: { all: () => [], onCheckpointed: () => undefined },
     clock: { monotonicMs: () => state.nowMs },
     versions,
@@ -67,7 +69,7 @@ function modelNode(unsavedMibMax = 128) {
     await nextTurn();
     return seen;
   };
-  return { checkpoints, tick };
+  return { checkpoints, tick, machine: group.machine };
 }
 
 test("a checkpoint is spread over half the time since the last began, and 30 s at most", async () => {
@@ -85,7 +87,8 @@ for (const next of [{ diskMib: 25 }, { memoryMib: 33 }, { logMib: 200 }]) {
 }
 
 test("on a node that stays busy it hurries only when as much more has come", async () => {
-  const { tick } = modelNode(512);
+  const { tick, machine } = modelNode(512);
+  machine.writtenBytes = 300 * MIB;
   await tick({ nowMs: 8_000, diskMib: 130 });
   assert.deepEqual((await tick({ diskMib: 70 })).latenciesMs, []);
   assert.deepEqual((await tick({ nowMs: 12_300, diskMib: 73 })).latenciesMs, [300]);
