@@ -73,9 +73,9 @@ export const SPLIT_MUTANTS: readonly Mutant[] = [
     name: "split-forgets-changes",
     mistake: "What is deleted after it was copied stays in the new partitions.",
     file: "src/node/partition/store-view.ts",
-    text: `    this.#deletedLast = this.#revision;
+    text: `    this.#absent.onDeleted(key, this.#revision);
     this.#noteChange(key);`,
-    replacement: `    this.#deletedLast = this.#revision;
+    replacement: `    this.#absent.onDeleted(key, this.#revision);
     this.awaited?.noteWrite(key);`,
     attack: attack("registers", "sums"),
   },

@@ -12,10 +12,10 @@ async function lagMsAfterWrite(t: TestContext, valueBytes: number): Promise<numb
   const cluster = await startedCluster({ partitions: 1 });
   await pass(cluster, 1_000);
   const applied: { readonly isLeader: boolean; readonly atMs: number }[] = [];
-  const { applyUntil } = GroupReplica.prototype;
+  const original = Object.getOwnPropertyDescriptors(GroupReplica.prototype).applyUntil.value;
   t.mock.method(GroupReplica.prototype, "applyUntil", function (this: GroupReplica, endMs: number) {
     if (this.id !== META_GROUP) applied.push({ isLeader: this.isLeader, atMs: cluster.world.nowMs });
-    applyUntil.call(this, endMs);
+    original?.call(this, endMs);
   });
   const leader = cluster.nodes.find(({ id, node }) => node?.status().partitions[0].leader === id);
   assert(leader !== undefined);
