@@ -6,7 +6,7 @@
  * lives: workloads ask for none.
  */
 import type { Reply } from "../../src/commands/reply.js";
-import type { Publication, ScriptRun, Scripts } from "../../src/commands/script-runner.js";
+import type { PortableRun, Publication, ScriptRun, Scripts } from "../../src/commands/script-runner.js";
 import type { Args, KeyValueView } from "../../src/commands/types.js";
 import type { Bytes } from "../../src/core/bytes.js";
 import { MinikeyError } from "../../src/core/errors.js";
@@ -76,6 +76,16 @@ export class NodeScripts implements Scripts {
 
   steps(run: number, view: KeyValueView, args: Args): Work<Reply> {
     return LUA.steps(this.#runs.get(run) ?? NO_RUN, view, args);
+  }
+
+  /** With a seed that does not depend on earlier lives: it is sent. */
+  describe(run: number): PortableRun | undefined {
+    const described = LUA.describe(this.#runs.get(run) ?? NO_RUN);
+    return described && { ...described, seed: run };
+  }
+
+  adopt(run: number, publications: readonly Publication[]): void {
+    LUA.adopt(this.#runs.get(run) ?? NO_RUN, publications);
   }
 
   /** Those of all nodes. */

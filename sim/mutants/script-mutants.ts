@@ -4,6 +4,7 @@ import type { Attack, Mutant } from "./mutant.js";
 const QUEUES: Attack = { scenario: "scripts", seedsMax: 100 };
 /** Plain commands on keys that scripts have not declared. */
 const ORDER: Attack = { scenario: "scripts", options: { workloads: ["script-order"] }, seedsMax: 100 };
+const SHIPMENTS: Attack = { scenario: "shipments", seedsMax: 300 };
 const LISTINGS: Attack = { scenario: "listings", seedsMax: 200 };
 const NUMBERED: Attack = { scenario: "library-mixed", seedsMax: 200 };
 /** A repeat comes to a node whose replicas lag. */
@@ -119,5 +120,30 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     text: "if (!tellsVersions && onlyTellsVersion",
     replacement: "if (tellsVersions !== undefined && onlyTellsVersion",
     attack: NUMBERED,
+  },
+  {
+    name: "shipment-not-withdrawn",
+    mistake: "A shipment that has no answer is taken not to have been carried out.",
+    file: "src/node/requests/shipping/shipper.ts",
+    text: "await withdraw(this.#parts, session, shipment, sentMs)",
+    replacement:
+      'await (shipment.keys.length > 0 ? "returned" : withdraw(this.#parts, session, shipment, sentMs))',
+    attack: SHIPMENTS,
+  },
+  {
+    name: "withdrawal-passes-lock",
+    mistake: "A shipment is withdrawn although its partitions have voted for it.",
+    file: "src/node/partition/withdraw-command.ts",
+    text: "if (isPrepared || transactions.isClosed)",
+    replacement: "if (isPrepared && transactions.isClosed)",
+    attack: SHIPMENTS,
+  },
+  {
+    name: "shipment-overtaken",
+    mistake: "Later transactions of a connection do not wait for its shipment.",
+    file: "src/node/requests/transactions/transaction-queue.ts",
+    text: "new Set(chain.map(({ sender }) => sender))",
+    replacement: "new Set(chain.slice(1, 1).map(({ sender }) => sender))",
+    attack: SHIPMENTS,
   },
 ];

@@ -178,6 +178,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "the same while the keyspace gets more partitions",
     options: { ...SPLITS, workloads: ["scripts", "splits"] },
   },
+  shipments: {
+    about: "quick scripts, which nodes ship to one of them, while that dies or their connections to it fail",
+    options: {
+      partitions: 4,
+      durationMs: 4_000,
+      pauseMs: 5,
+      workloads: ["quick-scripts"],
+      faults: ["crash", "stop", "pause", "one-way", "flap", "reset", "delay"],
+    },
+  },
   listings: {
     about: "scripts and transactions that list keys, while others make and delete these, under all faults",
     options: { partitions: 4, durationMs: 4_000, workloads: ["listings"], clients: "nodes" },

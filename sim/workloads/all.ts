@@ -36,7 +36,7 @@ import { Registers } from "./registers.js";
 import { Repeats } from "./repeats.js";
 import { ReplicaCounts } from "./replica-counts.js";
 import { EventualScans, Scans } from "./scans.js";
-import { WorkQueues } from "./scripts/work-queues.js";
+import { type QueueHabits, WorkQueues } from "./scripts/work-queues.js";
 import { Splits } from "./splits.js";
 import { Sums } from "./sums.js";
 import { Swaps } from "./swaps.js";
@@ -64,6 +64,11 @@ const collections = (settings: CollectionsSettings): WorkloadKind => ({
   name: settings.name,
   isSpecial: true,
   make: () => new Collections(settings),
+});
+const workQueues = (name: string, habits: QueueHabits): WorkloadKind => ({
+  name,
+  isSpecial: true,
+  make: () => new WorkQueues(name, habits),
 });
 const types = Object.values(RULES);
 /** Keyspaces of fewer replicas than that may be lost with a disk. */
@@ -96,8 +101,9 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   { name: "crossings", isSpecial: true, make: () => new Crossings() },
   { name: "own-writes", isSpecial: true, make: () => new OwnWrites("own-writes") },
   { name: "messages", isSpecial: true, make: () => new Messages() },
-  { name: "scripts", isSpecial: true, make: () => new WorkQueues("scripts", "on declared keys") },
-  { name: "script-order", isSpecial: true, make: () => new WorkQueues("script-order", "on all keys") },
+  workQueues("scripts", { plain: "on declared keys", hasSlowScripts: true }),
+  workQueues("script-order", { plain: "on all keys", hasSlowScripts: true }),
+  workQueues("quick-scripts", { plain: "on all keys", hasSlowScripts: false }),
   ...Object.entries(RULES).map(([name, rules]) => collections({ name, types: [rules] })),
   collections({ name: "collection-backups", types, typesMax: 2, takesBackups: true }),
   collections({ name: "huge-collections", types, typesMax: 1, isHuge: true, takesBackups: true }),

@@ -29,6 +29,7 @@ export function frameText(frame: Bytes): string {
     case "pubsub":
     case "waiting":
     case "latch":
+    case "shipment":
     case "script":
       return `${decoded.type}, ${decoded.body.length} bytes`;
     case "lull":

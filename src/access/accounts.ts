@@ -166,6 +166,12 @@ export class Accounts {
     return this.#problemOf(account, spec, args, selected);
   }
 
+  /** Whether all commands, keys and channels are allowed. */
+  isUnrestricted(principal: Principal | undefined): boolean {
+    const account = accountOf(principal ?? this.#anonymous);
+    return account?.isUnlimited === true && account.hasAllChannels;
+  }
+
   /** Whether a client may go on listening. */
   mayListen(principal: Principal | undefined, topics: Iterable<ChannelUse>): boolean {
     const account = accountOf(principal ?? this.#anonymous);

@@ -29,6 +29,10 @@ export interface ScriptRun {
     readonly spec: CommandSpec;
     readonly args: Args;
   }) => MinikeyError | undefined;
+  /** Its user may do everything. */
+  readonly isUnrestricted?: boolean;
+  /** Of its random numbers, when another node has chosen it. */
+  readonly seed?: number;
   /** It stands in a `MULTI`, which a lack of memory refuses as a whole. */
   readonly isQueued?: boolean;
   /** The script runs from its start, for the first time or again. */
@@ -39,6 +43,12 @@ export interface ScriptRun {
   readonly hasSelected: (number: string) => boolean;
   /** How many clients listen now. */
   readonly receiverCount: (kind: Publication["kind"], channel: Key) => number;
+}
+
+/** All that another node needs to carry a run out as this one would. */
+export interface PortableRun extends Pick<ScriptRun, "name" | "isReadOnly" | "emptyKeys"> {
+  readonly source: Bytes;
+  readonly seed: number;
 }
 
 /** Thrown through all commands by a script that takes too long to run at once: it is to begin again, in steps. */
@@ -63,6 +73,10 @@ export interface Scripts {
   carryOut(run: number, view: KeyValueView, args: Args): Reply;
   /** The same, however long it takes. Steps that have begun are given up by the run's next try, and by its end. */
   steps(run: number, view: KeyValueView, args: Args): Work<Reply>;
+  /** Undefined for a run that has to stay here: it is slow or has ended, or something may be refused to it. */
+  describe(run: number): PortableRun | undefined;
+  /** Its last try was on another node, and has published these. */
+  adopt(run: number, publications: readonly Publication[]): void;
   /** Stops the slow runs that have not come to their end. False when there are none. */
   kill(): boolean;
   /** The node is stopping: from now on a slow run is stopped after its next step, also one that begins later. */

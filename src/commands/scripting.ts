@@ -8,7 +8,6 @@ import { countedKeys } from "./collections/count-args.js";
 import { refusedEventually } from "./eventual.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
-import type { Scripts } from "./script-runner.js";
 import { command, numberArg } from "./spec.js";
 import type { Args, CommandSpec, KeyValueView } from "./types.js";
 
@@ -40,7 +39,7 @@ export const SCRIPT_RUN: CommandSpec = command({
 export const scriptSteps = (view: KeyValueView, args: Args): Work<Reply> =>
   scriptsOf(view).steps(numberArg(args, 1), view, args);
 
-function scriptsOf({ scripts }: KeyValueView): Scripts {
+function scriptsOf({ scripts }: KeyValueView): NonNullable<KeyValueView["scripts"]> {
   if (scripts === undefined) throw new MinikeyError("UNSUPPORTED", "this node runs no scripts");
   return scripts;
 }

@@ -67,7 +67,7 @@ export interface KeyValueView {
    */
   openInPlace?(key: Key, type: CollectionType): OpenCollection | undefined;
   /** For what a script asks for; absent where none can be run. */
-  readonly scripts?: Scripts | undefined;
+  readonly scripts?: Pick<Scripts, "carryOut" | "steps"> | undefined;
   /** What these may take at once, where that is not as usual. */
   readonly scriptsMs?: number | undefined;
   /**

@@ -24,6 +24,9 @@ import { Coordinator } from "./requests/coordinator.js";
 import { admissionRules } from "./requests/dispatch/admission.js";
 import { CommandDispatch } from "./requests/dispatch/command-dispatch.js";
 import { Expiry } from "./requests/expiry.js";
+import { ShipmentCalls } from "./requests/shipping/shipment-calls.js";
+import { ShipmentServer } from "./requests/shipping/shipment-server.js";
+import { Shipper } from "./requests/shipping/shipper.js";
 import { AbandonedTransactions } from "./requests/transactions/abandoned-transactions.js";
 import { groupForWaiting } from "./waiting/group-for-waiting.js";
 import { Waits } from "./waiting/waits.js";
@@ -80,6 +83,8 @@ export class ClientServices {
   readonly loadedScripts: LoadedScripts;
   readonly latches: Latches;
   readonly coordinator: Coordinator;
+  readonly shipmentCalls: ShipmentCalls;
+  readonly shipments: ShipmentServer;
   readonly dispatch: CommandDispatch;
   readonly abandoned: AbandonedTransactions;
   readonly backups: Backups;
@@ -90,10 +95,23 @@ export class ClientServices {
     const { eventual, router, versions } = context;
     this.loadedScripts = new LoadedScripts(context);
     this.latches = new Latches({ ...context, keeper: () => context.leaderOf(META_GROUP) });
+    const calls = new ShipmentCalls(context);
+    this.shipmentCalls = calls;
+    const shipper = new Shipper({ ...context, calls });
     this.coordinator = new Coordinator({
       ...context,
+      shipper,
       homes,
       latches: this.latches,
+      notifications: context.publisher,
+    });
+    const { coordinator } = this;
+    this.shipments = new ShipmentServer({
+      ...context,
+      coordinator,
+      calls,
+      homes,
+      isStopping,
       notifications: context.publisher,
     });
     this.dispatch = new CommandDispatch({
@@ -123,7 +141,7 @@ export class ClientServices {
 export function peerMessagesFor(
   context: NodeContext,
   { membership, reports }: ClusterServices,
-  { latches, waits, backups, abandoned, loadedScripts }: ClientServices,
+  { latches, shipments, waits, backups, abandoned, loadedScripts }: ClientServices,
   isStopped: () => boolean,
 ): PeerMessages {
   const { reconciler, view, transport, logger } = context;
@@ -132,6 +150,7 @@ export function peerMessagesFor(
     membership,
     reports,
     latches,
+    shipments,
     waits,
     backups,
     abandoned,

@@ -142,7 +142,7 @@ export class MinikeyNode implements Database {
   async #shutDown(): Promise<void> {
     const { bootstrap, groups, requests, eventual, reconciler, checkpoints, background } = this.#core;
     const { reports, lastHandOver, membership } = this.#cluster;
-    const { coordinator, dispatch, backups } = this.#clients;
+    const { coordinator, dispatch, backups, shipmentCalls } = this.#clients;
     const { clock, logger, transport, log, diskEngine, memoryEngine } = this.#parts;
     this.#state = "stopping";
     reports.stop();
@@ -157,6 +157,7 @@ export class MinikeyNode implements Database {
     dispatch.close();
     backups.close();
     requests.close();
+    shipmentCalls.close();
     eventual.stop();
     // Nothing that they ask for is taken any more: they end with their next step.
     await pauseUntil(clock, () => coordinator.isIdle && eventual.isIdle, 1, HAND_OVER_MS);

@@ -24,6 +24,7 @@ import { Checkpoints } from "./replication/checkpoints.js";
 import { Groups } from "./replication/groups.js";
 import { Reports } from "./reports.js";
 import { Requests } from "./requests/requests.js";
+import type { ShipmentServer } from "./requests/shipping/shipment-server.js";
 import type { AbandonedTransactions } from "./requests/transactions/abandoned-transactions.js";
 import type { Waits } from "./waiting/waits.js";
 
@@ -41,6 +42,7 @@ export interface PeerMessagesParts {
   readonly pubsub: Pick<PubSub, "onFrame" | "onReport" | "onUp" | "onDown">;
   readonly waits: Pick<Waits, "onFrame" | "runSoon" | "onDown">;
   readonly latches: Pick<Latches, "onFrame" | "onDown">;
+  readonly shipments: Pick<ShipmentServer, "onFrame" | "onDown">;
   readonly loadedScripts: Pick<LoadedScripts, "onFrame" | "onReport" | "onDown">;
   readonly reports: Reports;
   readonly congestion: Pick<Congestion, "onTold">;
@@ -73,6 +75,7 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "pubsub") this.#parts.pubsub.onFrame(from, frame.body);
       else if (frame.type === "waiting") this.#parts.waits.onFrame(from, frame.body);
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
+      else if (frame.type === "shipment") this.#parts.shipments.onFrame(from, frame.body);
       else if (frame.type === "script") this.#parts.loadedScripts.onFrame(from, frame.body);
       else requests.onFrame(from, frame);
       if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
@@ -104,6 +107,7 @@ export class PeerMessages implements TransportEvents {
     this.#parts.pubsub.onDown(peer);
     this.#parts.waits.onDown(peer);
     this.#parts.latches.onDown(peer);
+    this.#parts.shipments.onDown(peer);
     this.#parts.loadedScripts.onDown(peer);
   }
 

@@ -28,6 +28,12 @@ export class HeldPublications {
     return true;
   }
 
+  /** With those of a script that has taken effect: they need no room, as they leave in this turn. */
+  replace(publications: readonly Publication[]): void {
+    this.take();
+    if (publications.length > 0) this.#held = [...publications];
+  }
+
   /** All of them, which are held no longer. */
   take(): readonly Publication[] {
     const held = this.#held ?? NONE;

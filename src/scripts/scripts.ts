@@ -1,7 +1,13 @@
 /** The scripts of a node, and their runs that are under way. Source: Redis 7.2, `eval.c`. */
 
 import type { Reply } from "../commands/reply.js";
-import { type Publication, type ScriptRun, type Scripts, SlowScript } from "../commands/script-runner.js";
+import {
+  type PortableRun,
+  type Publication,
+  type ScriptRun,
+  type Scripts,
+  SlowScript,
+} from "../commands/script-runner.js";
 import { StagedView } from "../commands/transactions/staged-view.js";
 import type { Args, KeyValueView } from "../commands/types.js";
 import { type Bytes, copyBytes } from "../core/bytes.js";
@@ -146,7 +152,7 @@ export class LuaScripts implements Scripts {
       source,
       isReadOnly: asked.isReadOnly || flags?.mayWrite === false,
       flags,
-      seed: this.#seed,
+      seed: asked.seed ?? this.#seed,
       publications: new HeldPublications(this.#published),
       log: this.#log,
       isSlow: false,
@@ -164,6 +170,18 @@ export class LuaScripts implements Scripts {
     if (run === undefined) return [];
     this.#giveUpSteps(run);
     return run.publications.take();
+  }
+
+  describe(number: number): PortableRun | undefined {
+    const run = this.#runs.get(number);
+    if (run === undefined || run.isSlow) return undefined;
+    const { asked, source, seed } = run;
+    if (asked.isUnrestricted !== true || asked.memoryRefusal?.() !== undefined) return undefined;
+    return { name: asked.name, isReadOnly: asked.isReadOnly, emptyKeys: asked.emptyKeys, source, seed };
+  }
+
+  adopt(number: number, publications: readonly Publication[]): void {
+    this.#runs.get(number)?.publications.replace(publications);
   }
 
   kill(): boolean {

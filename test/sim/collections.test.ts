@@ -5,6 +5,7 @@ import { replayCommand } from "../../sim/command/shrink.js";
 import type { SimulationOptions } from "../../sim/run/plan.js";
 import { SCENARIOS } from "../../sim/run/scenarios.js";
 import { simulate } from "../../sim/run/simulation.js";
+import { ShipmentCalls } from "../../src/node/requests/shipping/shipment-calls.js";
 import { assertKept } from "./kept.js";
 
 const optionsOf = (scenario: string, seed: number): SimulationOptions => ({
@@ -37,6 +38,15 @@ test("a life with scripts runs the same way twice, though all lives share one Lu
   const options = optionsOf("scripts", 2);
   const report = await simulate(options);
   assertKept(report, replayCommand(options));
+  assert.equal((await simulate(options)).digest, report.digest, replayCommand(options));
+});
+
+test("so does one whose nodes ship their scripts", async (t) => {
+  const asked = t.mock.method(ShipmentCalls.prototype, "ask").mock;
+  const options = { ...optionsOf("shipments", 7), pauseMs: 5, durationMs: 2_000, faults: ["reset"] };
+  const report = await simulate(options);
+  assertKept(report, replayCommand(options));
+  assert(asked.callCount() > 10, `${replayCommand(options)} has ${asked.callCount()} shipments`);
   assert.equal((await simulate(options)).digest, report.digest, replayCommand(options));
 });
 

@@ -22,18 +22,22 @@ const PIPELINE_LENGTHS = [1, 1, 2, 4, 8];
 /** Of the scripts that write: they stand between `MULTI` and `EXEC`. */
 const MULTI_SHARE = 0.1;
 
-/** Whether plain commands use a connection's journal also when its scripts do not declare it. */
-export type PlainCommands = "on declared keys" | "on all keys";
+export interface QueueHabits {
+  /** Whether plain commands use a connection's journal also when its scripts do not declare it. */
+  readonly plain: "on declared keys" | "on all keys";
+  /** Some scripts take steps. Their keys are then not shipped for a while. */
+  readonly hasSlowScripts: boolean;
+}
 
 export class WorkQueues implements SimWorkload {
   readonly name: string;
   readonly property = "scripts are atomic, and in order";
-  readonly #plain: PlainCommands;
+  readonly #habits: QueueHabits;
   #queues: readonly Queue[] = [];
 
-  constructor(name: string, plain: PlainCommands) {
+  constructor(name: string, habits: QueueHabits) {
     this.name = name;
-    this.#plain = plain;
+    this.#habits = habits;
   }
 
   start(load: SimLoad): void {
@@ -42,7 +46,7 @@ export class WorkQueues implements SimWorkload {
     for (const queue of [spread, spread, spread, tagged, tagged]) {
       let worker: Worker | undefined;
       repeatConnected(load, async (connection) => {
-        if (worker?.connection !== connection) worker = new Worker(load, connection, queue, this.#plain);
+        if (worker?.connection !== connection) worker = new Worker(load, connection, queue, this.#habits);
         await worker.work();
       });
     }
@@ -64,8 +68,9 @@ class Worker {
   readonly #journal: Journal;
   readonly #declared: readonly string[];
   readonly #sendsPlain: boolean;
+  readonly #hasSlowScripts: boolean;
 
-  constructor(load: SimLoad, connection: RedisConnection, queue: Queue, plain: PlainCommands) {
+  constructor(load: SimLoad, connection: RedisConnection, queue: Queue, habits: QueueHabits) {
     const { random } = load.world;
     this.connection = connection;
     this.#load = load;
@@ -73,7 +78,8 @@ class Worker {
     this.#journal = queue.newJournal();
     const { key } = this.#journal;
     this.#declared = random.pick([[], [`${queue.prefix}list`], [key], [key, `${queue.prefix}active`]]);
-    this.#sendsPlain = plain === "on all keys" || this.#declared.includes(key);
+    this.#hasSlowScripts = habits.hasSlowScripts;
+    this.#sendsPlain = habits.plain === "on all keys" || this.#declared.includes(key);
   }
 
   async work(): Promise<void> {
@@ -111,6 +117,10 @@ class Worker {
     return this.#expectNoFailure(Array.isArray(answer) ? answer[0] : answer);
   }
 
+  #paced(script: string, number: number): string {
+    return this.#hasSlowScripts ? slowedAtTimes(script, number) : script;
+  }
+
   #write(wanted: Action): Sent {
     const { random } = this.#load.world;
     const job = wanted === "finish" ? this.#queue.taken.shift() : undefined;
@@ -118,7 +128,7 @@ class Worker {
     const token = this.#journal.newToken();
     const number = this.#journal.sent;
     const own = [this.#journal.key, token, ...(job ?? [random.pick(["a", "b"])])];
-    const script = slowedAtTimes(WRITING_SCRIPTS[action], number);
+    const script = this.#paced(WRITING_SCRIPTS[action], number);
     const words = ["EVAL", ...this.#queue.argumentsOf(script, this.#declared, own)];
     return {
       answer: random.chance(MULTI_SHARE) ? this.#sendInMulti(words) : this.#send(words),
@@ -153,7 +163,7 @@ class Worker {
   #audit(): Sent {
     const { random } = this.#load.world;
     const { prefix, countsMin } = this.#queue;
-    const script = slowedAtTimes(random.pick([COUNT, COUNT, AUDIT]), this.#journal.sent);
+    const script = this.#paced(random.pick([COUNT, COUNT, AUDIT]), this.#journal.sent);
     const words = this.#queue.argumentsOf(script, this.#declared);
     return {
       answer: this.#send([random.pick(["EVAL", "EVAL_RO"]), ...words]),

@@ -9,6 +9,8 @@ export interface NumberedWrite {
   readonly key: Key;
   readonly session: string;
   readonly sequence: number;
+  /** Its session has one write under way at a time, so that the replies to earlier ones can go. */
+  readonly isAlone?: boolean | undefined;
 }
 
 /**
@@ -71,10 +73,11 @@ export function repeatsInVote(answer: Reply): readonly Repeat[] {
  */
 export function rememberCommitted(
   sessions: Sessions,
-  { session, sequence }: NumberedWrite,
+  { session, sequence, isAlone }: Omit<NumberedWrite, "key">,
   reply: Reply,
 ): void {
   if ((sessions.repeatOf(session, sequence) ?? sessions.forgottenWith(session)) !== undefined) return;
+  if (isAlone === true) sessions.forgetRepliesBefore(session, sequence);
   sessions.remember(session, sequence, reply);
   sessions.boundLists(reply);
 }

@@ -185,6 +185,13 @@ export class Sessions {
       this.#forgetClients(client);
   }
 
+  /** Repeats of those numbers are refused from now on. */
+  forgetRepliesBefore(client: string, sequence: number): void {
+    const session = this.#clients.get(client);
+    if (session === undefined) return;
+    for (const entry of session.replies) if (entry[0] < sequence) this.#forgetReply(session, entry);
+  }
+
   /**
    * Forgets half of the lists when there is no room for them, and keeps their numbers. Only behind a command that version 0.1.0
    * does not know: it never forgets lists, and a repeat's size counts towards a batch's limit, so replicas would disagree.
@@ -218,8 +225,9 @@ export class Sessions {
     }
   }
 
-  #forgetReply(session: ClientSession): void {
-    const [[sequence, reply]] = session.replies;
+  /** The oldest, unless another is given. */
+  #forgetReply(session: ClientSession, given?: readonly [number, Reply]): void {
+    const [[sequence, reply]] = given === undefined ? session.replies : [given];
     session.replies.delete(sequence);
     session.forgottenUpTo = Math.max(session.forgottenUpTo, sequence);
     this.#count(session, reply, -1);

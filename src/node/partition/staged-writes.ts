@@ -5,10 +5,10 @@
  *  delete    ┌ 0 ┬ key ┐
  *  put       ┌ 1 + type's number ┬ key ┬ expires at f64 ┬ value ┐
  *  patch     ┌ 64 + type's number ┬ key ┬ expires at f64 ┬ record ┬ new pages ┬ dropped ┬ dropped trees ┐
- *  remember  ┌ 128 ┬ key ┬ client's session ┬ number ┬ reply ┐
+ *  remember  ┌ 128, or 129 in place of the session's earlier replies ┬ key ┬ client's session ┬ number ┬ reply ┐
  * ```
  * Lists begin with their length. Nodes before version 7 of the log know no patches, and no collections to patch. Those before
- * version 11 remember no replies.
+ * version 11 remember no replies, and those before 12 none in place of others.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import type { ByteWriter } from "../../codec/byte-writer.js";
@@ -36,6 +36,7 @@ const DELETE = 0;
 const PUT = 1;
 const PATCH = 64;
 const REMEMBER = 128;
+const REMEMBER_ALONE = 129;
 const EXPIRY_BYTES = 8;
 
 export function encodeWrites(writes: readonly PartWrite[], writer: ByteWriter): void {
@@ -46,8 +47,11 @@ export function encodeWrites(writes: readonly PartWrite[], writer: ByteWriter): 
   }
 }
 
-function encodeStagedReply({ key, session, sequence, reply }: StagedReply, writer: ByteWriter): void {
-  writer.u8(REMEMBER);
+function encodeStagedReply(
+  { key, session, sequence, isAlone, reply }: StagedReply,
+  writer: ByteWriter,
+): void {
+  writer.u8(isAlone === true ? REMEMBER_ALONE : REMEMBER);
   writer.latin1(key);
   writer.latin1(session);
   writer.varint(sequence);
@@ -97,8 +101,9 @@ export class EncodedWrites {
       const action = reader.u8();
       const keyStart = reader.skip(reader.varint());
       keySpans.push(keyStart - start, reader.position - start);
-      if (action !== REMEMBER) skipBehindKey(action, reader);
-      else numbered.push(skipStagedReply(reader.bytes.latin1Slice(keyStart, reader.position), reader));
+      if (!isReply(action)) skipBehindKey(action, reader);
+      else
+        numbered.push(skipStagedReply(action, reader.bytes.latin1Slice(keyStart, reader.position), reader));
     }
     return new EncodedWrites(reader.bytes.subarray(start, reader.position), keySpans, numbered);
   }
@@ -151,6 +156,8 @@ export class EncodedWrites {
   }
 }
 
+const isReply = (action: number): boolean => action === REMEMBER || action === REMEMBER_ALONE;
+
 function typeOf(action: number, reader: ByteReader): ValueType {
   const number = action - (action < PATCH ? PUT : PATCH);
   const type = typeOfNumber(number);
@@ -172,8 +179,8 @@ function skipBehindKey(action: number, reader: ByteReader): void {
 }
 
 /** All but the reply, which would lie in the reader's bytes. */
-function skipStagedReply(key: Key, reader: ByteReader): NumberedWrite {
-  const { session, sequence } = decodeStagedReply(key, reader);
+function skipStagedReply(action: number, key: Key, reader: ByteReader): NumberedWrite {
+  const { session, sequence } = decodeStagedReply(action, key, reader);
   return { key, session, sequence };
 }
 
@@ -182,7 +189,7 @@ function decodeWrite(reader: ByteReader): PartWrite {
   const action = reader.u8();
   const key = reader.latin1();
   if (action === DELETE) return { action: "delete", key };
-  if (action === REMEMBER) return decodeStagedReply(key, reader);
+  if (isReply(action)) return decodeStagedReply(action, key, reader);
   const type = typeOf(action, reader);
   const expiresAtMs = reader.f64();
   if (action >= PATCH && isCollection(type))
@@ -197,10 +204,11 @@ function decodeWrite(reader: ByteReader): PartWrite {
   };
 }
 
-function decodeStagedReply(key: Key, reader: ByteReader): StagedReply {
+function decodeStagedReply(action: number, key: Key, reader: ByteReader): StagedReply {
   const session = reader.latin1();
   const sequence = reader.varint();
-  return { action: "remember", key, session, sequence, reply: decodeReplyFrom(reader) };
+  const isAlone = action === REMEMBER_ALONE;
+  return { action: "remember", key, session, sequence, isAlone, reply: decodeReplyFrom(reader) };
 }
 
 function decodePatch(reader: ByteReader): PagePatch {

@@ -20,6 +20,7 @@
  *  13 latch         nodes that take turns on keys (node/latches/latches.ts; group 0)
  *  14 script        one that a client has loaded (node/loaded-scripts.ts; group 0)
  *  15 lull          keyspace varint, milliseconds varint (node/requests/lulls.ts; group 0)
+ *  16 shipment      transactions that one node carries out for another (node/requests/shipping/frames.ts; group 0)
  * ```
  */
 
@@ -51,6 +52,7 @@ const WAITING = 12;
 const LATCH = 13;
 const SCRIPT = 14;
 const LULL = 15;
+const SHIPMENT = 16;
 const HEADER_BYTES = 5;
 
 /**
@@ -104,6 +106,7 @@ export type PeerFrame =
   | { readonly type: "waiting"; readonly body: Bytes }
   | { readonly type: "latch"; readonly body: Bytes }
   | { readonly type: "script"; readonly body: Bytes }
+  | { readonly type: "shipment"; readonly body: Bytes }
   | { readonly type: "lull"; readonly keyspace: KeyspaceId; readonly lengthMs: number };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
@@ -201,6 +204,10 @@ export const encodeScriptFrame = (body: Uint8Array): readonly Uint8Array[] => [
   body,
 ];
 
+const SHIPMENT_HEADER: Uint8Array = header(SHIPMENT, groupId(0));
+
+export const encodeShipmentFrame = (body: Uint8Array): readonly Uint8Array[] => [SHIPMENT_HEADER, body];
+
 export function encodeLullFrame(keyspace: KeyspaceId, lengthMs: number): readonly Uint8Array[] {
   const writer = begin(LULL, groupId(0));
   writer.varint(keyspace);
@@ -263,6 +270,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "latch", body: frame.subarray(HEADER_BYTES) };
     case SCRIPT:
       return { type: "script", body: frame.subarray(HEADER_BYTES) };
+    case SHIPMENT:
+      return { type: "shipment", body: frame.subarray(HEADER_BYTES) };
     case LULL:
       return { type: "lull", keyspace: keyspaceId(reader.varint()), lengthMs: reader.varint() };
     case WAITING:

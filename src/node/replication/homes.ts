@@ -117,7 +117,11 @@ export class Homes {
     this.#countedMs = nowMs;
     const rules = this.#rules;
     if (rules === undefined) return;
-    for (const id of new Set([...this.#own.asked.keys(), ...this.#standings.keys()])) {
+    for (const id of new Set([
+      ...this.#own.asked.keys(),
+      ...this.#own.inTurns.keys(),
+      ...this.#standings.keys(),
+    ])) {
       const keyspace = keyspaceId(id);
       const standing = this.#standings.get(keyspace) ?? { isHome: false, seconds: 0, idleSeconds: 0 };
       advance(standing, this.#demandOf(keyspace, standing), rules);

@@ -59,6 +59,13 @@ export class EarlierCommands {
     else goOn();
   }
 
+  /** Of such a read, when it may begin. It asks a majority where it could miss a transaction that was shipped. */
+  routeBehindTransactions(order: ContextOrder | undefined, route: Route): Route {
+    const mayMiss =
+      route.guarantee === "stale" && this.#parts.endingKeys.hasShippedUpTo(order?.lastCommit ?? 0);
+    return mayMiss ? { ...route, guarantee: "linearizable" } : route;
+  }
+
   /** Calls `run` once everybody sees what has become of all writes of the context, and its reads are answered. */
   afterCommands(order: ContextOrder, run: () => void): void {
     if (order.hasOpenReads) this.#parts.rounds.hurry();

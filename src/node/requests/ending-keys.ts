@@ -13,6 +13,8 @@ interface Ending {
   /** From 1 on, in the order in which they began. */
   readonly sequence: number;
   readonly keys: readonly Key[];
+  /** Another node has committed it: its end may be learnt seconds later. */
+  readonly isShipped: boolean;
   readonly waiting: (() => void)[];
 }
 
@@ -34,9 +36,9 @@ export class EndingKeys {
   }
 
   /** Returns what to call, once or more, when the transaction's partitions have confirmed its end, or never will. */
-  begin(keys: readonly Key[]): () => void {
+  begin(keys: readonly Key[], isShipped = false): () => void {
     this.lastSequence += 1;
-    const ending: Ending = { sequence: this.lastSequence, keys, waiting: [] };
+    const ending: Ending = { sequence: this.lastSequence, keys, isShipped, waiting: [] };
     this.#all.add(ending);
     this.#unlisted.add(ending);
     return () => {
@@ -75,11 +77,23 @@ export class EndingKeys {
     }
   }
 
-  /** Calls `run` when all up to that sequence number have ended. */
+  /** Calls `run` when all up to that sequence number have ended, but for those that were shipped. */
   afterAllUpTo(sequence: number, run: () => void): void {
-    const [oldest] = this.#all;
-    if (this.isEmpty || oldest.sequence > sequence) run();
+    const oldest = this.#oldestUpTo(sequence, false);
+    if (oldest === undefined) run();
     else oldest.waiting.push(() => this.afterAllUpTo(sequence, run));
+  }
+
+  hasShippedUpTo(sequence: number): boolean {
+    return this.#oldestUpTo(sequence, true) !== undefined;
+  }
+
+  #oldestUpTo(sequence: number, isShipped: boolean): Ending | undefined {
+    for (const ending of this.#all) {
+      if (ending.sequence > sequence) break;
+      if (ending.isShipped === isShipped) return ending;
+    }
+    return undefined;
   }
 
   #find(key: Key): Ending | undefined {

@@ -237,6 +237,10 @@ export class ClusterAccess implements AccessControl {
     return this.#accounts.refusal(principal, spec, args, selected);
   }
 
+  isUnrestricted(principal: Principal | undefined): boolean {
+    return this.#accounts.isUnrestricted(principal);
+  }
+
   denialOf(...asked: Parameters<Accounts["denialOf"]>): ReturnType<Accounts["denialOf"]> {
     return this.#accounts.denialOf(...asked);
   }

@@ -203,7 +203,15 @@ const JSON_PATHS = [
   "$[?(@.a||@>0)]",
   `$${"[0]".repeat(127)}`,
 ];
-const NODE_COMMANDS = ["PURGE", "TXN.PREPARE", "TXN.COMMIT", "TXN.ABORT", "TXN.VOTE", "TXN.FORGET"];
+const NODE_COMMANDS = [
+  "PURGE",
+  "TXN.PREPARE",
+  "TXN.COMMIT",
+  "TXN.ABORT",
+  "TXN.VOTE",
+  "TXN.FORGET",
+  "TXN.WITHDRAW",
+];
 const WRITES = COMMANDS.specs.filter(
   ({ access, run, name }) => access === "write" && (run !== undefined || name === "ONCE"),
 );
@@ -325,6 +333,7 @@ class EdgeCommands {
     if (name === "PURGE") return [name, this.#key()];
     const id = random.pick(IDS);
     if (name === "TXN.FORGET" && random.chance(0.5)) return [name, id, "FENCE"];
+    if (name === "TXN.WITHDRAW") return [name, id, random.pick(["0", "1", "-1", "x", "9".repeat(16)])];
     if (name !== "TXN.PREPARE") return [name, id];
     const keys = [...new Set(Array.from({ length: random.below(3) }, () => this.#key()))];
     const part = encodePreparePart({

@@ -8,6 +8,7 @@ import type { SimClusterOptions } from "../../../sim/cluster/cluster-options.js"
 import { NOTHING_WATCHED, transactionWords } from "../../../sim/workloads/transfers.js";
 import { keyspaceId, type NodeId, partitionId } from "../../../src/core/ids.js";
 import { HOME_RULES } from "../../../src/node/replication/homes.js";
+import { Shipper } from "../../../src/node/requests/shipping/shipper.js";
 import { topologyOf } from "../../../src/server/resp/topology.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
 import { slotRangeOf } from "../../../src/sharding/partitions.js";
@@ -138,7 +139,8 @@ test("a node that is told to lead its share only is no home", async () => {
   await stays(cluster, "2 2 2", 10);
 });
 
-test("leaders gather on one of the nodes that take turns on keys, and are spread when that ends", async () => {
+test("leaders gather on one of the nodes that take turns on keys, and are spread when that ends", async (t) => {
+  t.mock.method(Shipper.prototype, "ship", () => undefined);
   const cluster = await evenCluster();
   const [first, ...others] = cluster.nodes;
   const clients = takingTurns(cluster, others);
@@ -146,6 +148,17 @@ test("leaders gather on one of the nodes that take turns on keys, and are spread
   await until(cluster, "the second leads all", () => leaders(cluster) === "0 6 0", 10_000);
   clients.push(...takingTurns(cluster, [first]));
   await stays(cluster, "0 6 0", 8);
+  for (const one of clients) one.stop();
+  for (const node of cluster.nodes) client(cluster, node);
+  await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2", 10_000);
+});
+
+test("where they ship, leaders gather on the receiver", async () => {
+  const cluster = await evenCluster();
+  const [receiver] = leaderOfEach(cluster);
+  const clients = takingTurns(cluster, cluster.nodes);
+  await until(cluster, "it leads all", () => leaderOfEach(cluster).every((one) => one === receiver), 10_000);
+  await stays(cluster, leaders(cluster), 8);
   for (const one of clients) one.stop();
   for (const node of cluster.nodes) client(cluster, node);
   await until(cluster, "leaders are spread", () => leaders(cluster) === "2 2 2", 10_000);

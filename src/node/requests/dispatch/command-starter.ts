@@ -148,7 +148,13 @@ export class CommandStarter implements ReadStarter {
       answer(sink, context, kind, reply);
     };
     const run = (isSeen: boolean) => {
-      if (isSeen) this.#coordinator.run(spec, kept, route, onReply);
+      if (isSeen)
+        this.#coordinator.run(
+          spec,
+          kept,
+          this.#requests.earlier.routeBehindTransactions(order, route),
+          onReply,
+        );
       else onReply(refusalError("unreachable"));
     };
     if (spec.access === "write" || order === undefined) run(true);

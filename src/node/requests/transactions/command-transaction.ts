@@ -3,7 +3,7 @@ import { keyIndexes } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runInSteps } from "../../../commands/run.js";
 import { SlowScript } from "../../../commands/script-runner.js";
-import { possibleKeys } from "../../../commands/transactions/bundle.js";
+import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
 import { runInTransaction } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../../commands/types.js";
@@ -19,7 +19,7 @@ import type { EventSink } from "../../protocol/event-sink.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
 import type { Entries, KnownEntries, SnapshotReads } from "../reads/snapshot-reads.js";
-import { distinct, type Transaction, type TransactionSink } from "./queued-transaction.js";
+import { distinct, type Origin, type Transaction, type TransactionSink } from "./queued-transaction.js";
 
 export interface CommandTransactionHost {
   readonly notifications: EventSink;
@@ -37,6 +37,7 @@ export interface AskedTransaction extends TransactionSink {
   readonly place: TransactionPlace;
   /** When the command came inside a `ONCE`. */
   readonly numbered?: NumberedWrite | undefined;
+  readonly origin?: Origin;
   readonly context?: Pick<RequestContext, "hasClientLeft">;
 }
 
@@ -74,6 +75,14 @@ export class CommandTransaction implements Transaction {
 
   get hasClientLeft(): boolean {
     return this.#asked.context?.hasClientLeft === true;
+  }
+
+  get portable(): BundledCommand | undefined {
+    return this.numbered === undefined && this.#log === undefined && !this.isLong ? this.#asked : undefined;
+  }
+
+  get origin(): Origin | undefined {
+    return this.#asked.origin;
   }
 
   namedKeys(): readonly Key[] {

@@ -1,9 +1,11 @@
 /** A transaction from when it is asked for until it is answered: what its queue and its rounds know of it. */
 
 import type { Reply } from "../../../commands/reply.js";
+import type { BundledCommand } from "../../../commands/transactions/bundle.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
 import type { KeyValueView, Slices } from "../../../commands/types.js";
 import type { Key } from "../../../core/bytes.js";
+import type { NodeId } from "../../../core/ids.js";
 import type { Work } from "../../../core/work.js";
 import type { Route } from "../../cluster/router.js";
 import { type ReplySink } from "../../protocol/database.js";
@@ -16,6 +18,12 @@ import type { AskedWrite } from "./staged-replies.js";
 export interface TransactionSink extends ReplySink {
   /** All partitions have voted yes: whoever acts from now on, acts after the transaction. */
   onCommitted(): void;
+}
+
+export interface Origin {
+  readonly node: NodeId;
+  /** Whose commands are in the shipment. */
+  readonly connections: number;
 }
 
 /** What is carried out as one by the node that was asked. It is told its reply, or why there is none. */
@@ -36,6 +44,10 @@ export interface Transaction extends TransactionSink {
   run(view: KeyValueView): Reply;
   /** Of a `ONCE`: its partition is to remember the reply. */
   readonly numbered: AskedWrite | undefined;
+  /** The command, where another node could carry it out in this one's place. */
+  readonly portable: BundledCommand | undefined;
+  /** Of one that another node has shipped here. */
+  readonly origin: Origin | undefined;
   /** Such a one turns out to have been carried out before: no run of it counts. */
   onRepeat(): void;
   /** In place of `run`, where that would take more than a turn on this data; else undefined. */

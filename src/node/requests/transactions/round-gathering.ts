@@ -55,6 +55,10 @@ const isMixed = ({ transaction }: QueuedTransaction): boolean => transaction.pla
 
 function sendersOf(members: Members): number {
   const senders = new Set<Sender>();
-  for (const { sender } of members) senders.add(sender);
-  return senders.size;
+  let shipped = 0;
+  for (const { sender, transaction } of members) {
+    if (transaction.origin === undefined) senders.add(sender);
+    else shipped += transaction.origin.connections;
+  }
+  return senders.size + shipped;
 }

@@ -8,21 +8,25 @@
  * - Beyond that it waits for a moment at most. For those that wait for it: else pipelines over shared keys fall apart into many
  *   small rounds, each behind the other. And once for busy clients that are about to ask again (round-gathering.ts).
  * - The longer a round takes, the more go into the next one.
- * - When others were faster it keeps its place, and is tried with surer means: it reads first, then takes turns with other nodes
+ * - When others were faster it keeps its place, and is tried with surer means. It reads first, then takes turns with other nodes
  *   (latches.ts), and at last locks its keys, against those who write without reading. The next on these keys begin with these means.
+ * - Once a node has had to wait for its turn, it sends the next to the node that the others send theirs to (shipping.ts).
  */
 
 import type { Reply } from "../../../commands/reply.js";
+import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import type { NodeId } from "../../../core/ids.js";
 import { YoungMap } from "../../../core/young-map.js";
-import { ContendedKeys } from "../../latches/contended-keys.js";
 import type { Latch, Latches } from "../../latches/latches.js";
-import { OverrunKeys } from "../../latches/overrun-keys.js";
+import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply } from "../../protocol/refusal.js";
 import type { Homes } from "../../replication/homes.js";
+import { groupOfKey } from "../reads/local-reads.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { TurnWork } from "../turn-work.js";
 import { connected, groupedBy } from "./connected.js";
+import { Contention, LOCKED_FROM } from "./contention.js";
 import { NO_PREFIXES } from "./guards.js";
 import {
   addClaims,
@@ -36,12 +40,13 @@ import {
   type Transaction,
 } from "./queued-transaction.js";
 import { RoundGathering } from "./round-gathering.js";
-import { lockingParts } from "./transaction-parts.js";
+import type { Delivered, Shipping } from "./shipping.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 
 export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
   readonly latches: Pick<Latches, "acquire">;
   readonly homes: Pick<Homes, "countInTurn">;
+  readonly shipper: Shipping;
 }
 
 interface Queued extends QueuedTransaction {
@@ -73,9 +78,6 @@ const STARTED_MAX = 1024;
 const SHORT_CHAIN_MAX = 16;
 /** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
 const GATHERING_MS = 50;
-/** After so many conflicts. The first may have come of a replica that lags. */
-const LATCHED_FROM = 2;
-const LOCKED_FROM = 3;
 /** A chain that has waited for a lock in vain falls into so many: each try takes a request's time. */
 const PARTS_AFTER_LOCK = 16;
 /** The keys that all of a chain want are among the first. */
@@ -85,10 +87,7 @@ const WAITED_TIMEOUTS = 4;
 
 export class TransactionQueue implements TurnWork {
   isAwake = false;
-  readonly overrun: OverrunKeys;
-  readonly #contended: ContendedKeys;
-  /** Keys that a transaction over partitions has had to lock lately. The next would lose on them as often. */
-  readonly #overwritten: ContendedKeys;
+  readonly #contention: Contention;
   readonly #host: QueueHost & RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
@@ -100,10 +99,17 @@ export class TransactionQueue implements TurnWork {
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
-    this.overrun = new OverrunKeys(host.clock, () => host.requests.nowMs());
-    this.#contended = new ContendedKeys(host.clock);
-    this.#overwritten = new ContendedKeys(host.clock);
+    this.#contention = new Contention(host.clock, () => host.requests.nowMs());
     this.#clients = new RoundGathering(host.clock, () => this.#wake());
+  }
+
+  get overrun(): OverrunKeys {
+    return this.#contention.overrun;
+  }
+
+  /** As `Contention` has it. */
+  onShipment(keys: readonly Key[], origin: NodeId): boolean {
+    return this.#contention.onShipment(keys, origin, this.#queued);
   }
 
   run(transaction: Transaction): void {
@@ -163,11 +169,10 @@ export class TransactionQueue implements TurnWork {
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
     for (const chain of chains) {
-      const mode = !chain.some(runsLong) && isAnyIn(this.#overwritten, chain) ? "locked" : modeOf(chain);
-      // Who had the latch before has written what the replicas here may not have yet.
-      if (chain === latched) this.#runChain(chain, mode === "local" ? "read" : mode, grant?.latch);
+      const mode = !chain.some(runsLong) && this.#contention.needsLocks(chain) ? "locked" : modeOf(chain);
+      if (chain === latched) this.#runChain(chain, this.#modeInTurn(chain, mode), grant?.latch);
       else if (this.#waitsForCompany(chain, awaited)) continue;
-      else if (isAnyIn(this.#contended, chain)) this.#awaitLatch(chain);
+      else if (this.#contention.needsTurn(chain)) this.#runContended(chain);
       else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
     }
@@ -176,6 +181,14 @@ export class TransactionQueue implements TurnWork {
       for (const bundle of bundles) this.#follow(bundle, undefined);
       if (members.some(({ isRunning }) => !isRunning)) this.#wake();
     }
+  }
+
+  /** Who had the latch before has written what a replica here may not have yet, unless it leads. */
+  #modeInTurn(chain: readonly Queued[], mode: ReadMode): ReadMode {
+    const { requests } = this.#host;
+    const route = requests.currentRoute(chain[0].transaction.route);
+    const isLedHere = (key: Key) => requests.replica(groupOfKey(key, route))?.isLeader === true;
+    return mode !== "local" || claimedOf(keysOfAll(chain)).every(isLedHere) ? mode : "read";
   }
 
   /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
@@ -258,16 +271,42 @@ export class TransactionQueue implements TurnWork {
     return false;
   }
 
+  #runContended(chain: readonly Queued[]): void {
+    const delivery = this.#contention.isShared(chain) ? this.#host.shipper.ship(chain) : undefined;
+    if (delivery === undefined) {
+      this.#awaitLatch(chain);
+      return;
+    }
+    // The receiver puts those on the same keys in order.
+    const giveBack = this.#take(chain, new Set(chain.map(({ sender }) => sender)));
+    const release = (): void => {
+      giveBack();
+      this.#wake();
+    };
+    delivery.then(
+      (end) => {
+        if (end !== "not carried out") this.#onDelivered(chain, end);
+        release();
+      },
+      (error: unknown) => this.#onError(chain, asReply(error), release),
+    );
+  }
+
+  #onDelivered(chain: readonly Queued[], { replies, isShared }: Delivered): void {
+    if (isShared) this.#contention.onShared(keysOfAll(chain));
+    for (const [i, member] of chain.entries()) {
+      addClaims(this.#moved, member);
+      this.#answer(member, replies[i]);
+    }
+  }
+
   /** Whoever has come meanwhile goes into the same round. */
   #awaitLatch(chain: readonly Queued[]): void {
     const [first] = chain;
     const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
     const giveBack = this.#take(chain);
     const onGranted = (latch: Latch): void => {
-      if (latch.hasWaited) {
-        this.#contended.add(keys);
-        this.overrun.onWaited(keys);
-      }
+      if (latch.hasWaited) this.#contention.onShared(keys);
       giveBack();
       this.#beginRounds({ to: first, latch });
     };
@@ -285,9 +324,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   /** Nobody else has their claims until the function is called that it returns. */
-  #take(members: readonly Queued[]): () => void {
-    const claims = new Set<Claim>();
-    for (const member of members) addClaims(claims, member);
+  #take(members: readonly Queued[], claims = claimsOfAll(members)): () => void {
     const count = (change: 1 | -1): void => {
       for (const member of members) member.isRunning = change === 1;
       for (const claim of claims) {
@@ -339,9 +376,7 @@ export class TransactionQueue implements TurnWork {
       if (runsLong(member) && member.conflicts === 1) member.sinceMs = this.#host.clock.monotonicMs();
       const needsLocks = member.isDear || member.conflicts >= LOCKED_FROM;
       member.mode = needsLocks && member.transaction.isKnownToAll ? "locked" : "read";
-      if (member.conflicts >= LATCHED_FROM) this.#contended.add(claimedOf(member.keys));
-      if (member.conflicts >= LOCKED_FROM && spansPartitions(member))
-        this.#overwritten.add(claimedOf(member.keys));
+      this.#contention.onConflict(member, member.conflicts);
       // An `MSETNX` has stopped at the first key that it found. It would fetch the others one by one.
       const { transaction } = member;
       if (transaction.isPlain && transaction.isLong) member.keys = transaction.namedKeys();
@@ -373,19 +408,17 @@ export class TransactionQueue implements TurnWork {
   }
 }
 
+function claimsOfAll(members: readonly Queued[]): ReadonlySet<Claim> {
+  const claims = new Set<Claim>();
+  for (const member of members) addClaims(claims, member);
+  return claims;
+}
+
 const isShort = (chain: readonly Queued[]): boolean =>
   chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
 
 /** Under locks it would have less time, and keep others out meanwhile. */
 const runsLong = ({ isHeavy, transaction }: Queued): boolean => isHeavy || transaction.isLong;
-
-/** Then locks cost little more than its commit does anyway. In one partition they make three entries of one. */
-const spansPartitions = ({ keys, transaction }: Queued): boolean =>
-  lockingParts(keys, transaction.route).length > 1;
-
-/** Older nodes know neither latches nor locks for a round. */
-const isAnyIn = (known: ContendedKeys, chain: readonly Queued[]): boolean =>
-  chain.some(({ transaction, keys }) => transaction.isKnownToAll && known.hasAny(keys));
 
 /** The same for those that can be in one round. */
 const kindOf = ({ transaction: { route } }: Queued): number =>

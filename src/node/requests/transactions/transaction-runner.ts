@@ -37,6 +37,7 @@ export interface TransactionRunnerParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly requests: Requests;
+  readonly shipper: QueueHost["shipper"];
   readonly latches: Latches;
   readonly homes: QueueHost["homes"];
   /** As `NodeOptions` has it. */
@@ -64,14 +65,14 @@ export class TransactionRunner {
   readonly #lockedReads = new Map<KeyspaceId, LockedReads>();
 
   constructor(parts: TransactionRunnerParts, lister: KeyLister) {
-    const { requests, clock, random, logger, self, latches, homes, turnMs } = parts;
+    const { requests, clock, random, logger, self, latches, homes, shipper, turnMs } = parts;
     const commits = new TransactionCommits(requests, clock, random, self);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
     this.#steps = new StepQueue(clock);
     const heavyRuns = new HeavyRuns(clock, turnMs);
-    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, heavyRuns };
+    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, heavyRuns };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
@@ -148,6 +149,11 @@ export class TransactionRunner {
 
   overrunIn(route: Route): Pick<OverrunKeys, "among" | "isInTurns"> {
     return this.#queueOf(route).overrun;
+  }
+
+  /** As the queue has it. */
+  onShipment(keys: readonly Key[], origin: NodeId, route: Route): boolean {
+    return this.#queueOf(route).onShipment(keys, origin);
   }
 
   #queueOf({ keyspace }: Route): TransactionQueue {

@@ -69,6 +69,10 @@ export class Evaluation extends Forwarded implements ScriptRun {
     return this.#services.access.refusal(this.#principal, spec, args, this.#selected);
   }
 
+  get isUnrestricted(): boolean {
+    return this.#services.access.isUnrestricted(this.#principal);
+  }
+
   memoryRefusal(command?: BundledCommand): MinikeyError | undefined {
     return this.#services.database.memoryRefusal?.(this.#selected.keyspace, command);
   }

@@ -24,6 +24,7 @@ import {
 } from "../../../../src/node/partition/node-commands.js";
 import { type OpcodeLookup, PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { SPLIT_COMMANDS } from "../../../../src/node/partition/split-commands.js";
+import { TXN_WITHDRAW } from "../../../../src/node/partition/withdraw-command.js";
 import type { GroupStore } from "../../../../src/ports/storage-engine.js";
 
 export const GROUP = groupId(7);
@@ -32,7 +33,7 @@ export const VALUE_BYTES_MAX = 1 << 20;
 export const CONFIGURATION: Configuration = { voters: [replicaId(1)], votersOutgoing: [], learners: [] };
 
 const nodeCommands = new Map(
-  [...NODE_COMMANDS, ...SPLIT_COMMANDS, MAP_CHANGE].map((spec) => [spec.opcode, spec]),
+  [...NODE_COMMANDS, ...SPLIT_COMMANDS, TXN_WITHDRAW, MAP_CHANGE].map((spec) => [spec.opcode, spec]),
 );
 
 export const lookup: OpcodeLookup = (opcode) => nodeCommands.get(opcode) ?? COMMANDS.byOpcode(opcode);

@@ -139,6 +139,37 @@ function applyReplies(partition: Partition, replies: readonly (readonly [number,
   partition.do("TXN.APPLY", "", partOf({ checks: { a: -1 }, writes }));
 }
 
+/** A shipment of session `s`. */
+const shipped = (sequence: number, key = "a"): PartSpec => ({
+  checks: { [key]: -1 },
+  writes: [{ action: "remember", key, session: "s", sequence, isAlone: true, reply: `receipt ${sequence}` }],
+});
+
+test("a withdrawal waits for its own transaction alone, finds its reply, or keeps it out for good", async () => {
+  const partition = await Partition.with();
+  const withdraw = (sequence: number) => partition.do("TXN.WITHDRAW", "s", `${sequence}`);
+  partition.prepare("first", shipped(1));
+  partition.machine.restore(partition.machine.capture());
+  assert.equal(withdraw(1), "UNDECIDED");
+  partition.do("TXN.COMMIT", "first");
+  assert.equal(withdraw(1), "receipt 1");
+  partition.prepare("of another", { checks: { a: -1 } });
+  assert.deepEqual([withdraw(2), withdraw(2)], [null, null]);
+  partition.do("TXN.ABORT", "of another");
+  assert.deepEqual(partition.prepare("late", shipped(2)), ["CONFLICT", [0, null]]);
+  assert.match(String(withdraw(1)), /too old/);
+  partition.machine.transactions.isClosed = true;
+  assert.equal(withdraw(3), "UNDECIDED");
+});
+
+test("a commit that comes late leaves the receipt of a later number", async () => {
+  const partition = await Partition.with();
+  partition.prepare("abandoned", shipped(5));
+  partition.do("TXN.APPLY", "", partOf(shipped(6, "b")));
+  partition.do("TXN.COMMIT", "abandoned");
+  assert.equal(partition.do("TXN.WITHDRAW", "s", "6"), "receipt 6");
+});
+
 test("of the numbers of one commit the lowest are forgotten first, in whatever order they come", async () => {
   const partition = await Partition.with();
   applyReplies(

@@ -9,6 +9,8 @@ import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/
 import { TURN_WEIGHT_MAX } from "../../../../../src/commands/weight.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { TransactionRound } from "../../../../../src/node/requests/transactions/transaction-round.js";
+import { replies } from "../../connections.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
 
 const WRITERS = 60;
@@ -89,6 +91,27 @@ test("a script within one partition tries without locks first, also where the on
     assert.equal(holds.callCount(), 1);
   }
 });
+
+for (const leads of [true, false]) {
+  test(`in its turn a node that ${leads ? "leads the keys runs at once" : "follows reads its keys first"}`, async (t) => {
+    await loadLua();
+    const cluster = await startedCluster({ partitions: 1 });
+    await pass(cluster, 2_000);
+    const leader = cluster.nodes[0].node?.status().partitions[0].leader;
+    const sim = cluster.nodes.find(({ id }) => (id === leader) === leads) ?? assert.fail();
+    const commits = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
+    for (const call of [0, 1]) commits.mockImplementationOnce(async () => "not committed" as const, call);
+    const rounds = t.mock.method(TransactionRound.prototype, "runChain").mock;
+    const script = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", "hot"];
+    assert.deepEqual(await replies(cluster, sim, [script]), [1]);
+    rounds.resetCalls();
+    assert.deepEqual(await replies(cluster, sim, [script]), [2]);
+    assert.deepEqual(
+      rounds.calls.map(({ arguments: [mode] }) => mode),
+      [leads ? "local" : "read"],
+    );
+  });
+}
 
 test("a long transaction does not lock its keys because that consumer has to", async (t) => {
   const { cluster, taken } = await busyQueue();

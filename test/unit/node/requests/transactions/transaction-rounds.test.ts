@@ -11,6 +11,7 @@ import { Bundle } from "../../../../../src/commands/transactions/bundle.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../../src/core/ids.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
+import { Shipper } from "../../../../../src/node/requests/shipping/shipper.js";
 import { TransactionRound } from "../../../../../src/node/requests/transactions/transaction-round.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../../scenario.js";
@@ -165,7 +166,8 @@ test("a node without a replica changes a large collection by a few pages, and re
   assert.deepEqual(await ask(cluster, holder, ["LRANGE", C, "0", "-1"]), items.slice(1));
 });
 
-test("nodes that all want the same keys take turns, and hardly try in vain", async () => {
+test("nodes that all want the same keys take turns, and hardly try in vain", async (t) => {
+  t.mock.method(Shipper.prototype, "ship", () => undefined);
   const cluster = await startedCluster({ partitions: 12, distanceMs: 5 });
   const keys = keysApart(12, 12);
   const words = multi(...keys.map((key) => ["INCR", key]));
