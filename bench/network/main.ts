@@ -2,15 +2,17 @@
  * `npm run bench -- network`: what others notice of a load, and of a node that catches up, where each of three nodes takes
  * 100 Mbit/s from its peers. `--program FILE` measures another build's `minikey`. Needs Linux, and `tc` of iproute2.
  */
-import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Redis } from "ioredis";
 import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { withIoredis } from "../compare/one-connection.js";
 import { runBenchmark } from "../compare/redis.js";
+import { withNarrowLines } from "./narrow-lines.js";
 import { inOwnNetwork } from "./own-network.js";
 
+const MEGABITS = 100;
 const STRONG = 1;
 const EVENTUAL = 2;
 const PROBE_VALUE = "v".repeat(4_000);
@@ -22,29 +24,13 @@ const { values: flags } = parseArgs({ options: { program: { type: "string" } } }
 /** Prepares a cluster, and returns what is watched. That tells how many of its writes have failed. */
 type Case = (cluster: Cluster) => Promise<() => Promise<number>>;
 
-const tc = (words: string): unknown => execFileSync("tc", words.split(" "));
-
-async function withNarrowLines<Result>({ nodes }: Cluster, run: () => Promise<Result>): Promise<Result> {
-  tc("qdisc add dev lo root handle 1: htb");
-  try {
-    for (const [i, { peerPort }] of nodes.entries()) {
-      tc(`class add dev lo parent 1: classid 1:${i + 1} htb rate 100mbit burst 128k quantum 60000`);
-      tc(`qdisc add dev lo parent 1:${i + 1} bfifo limit 256k`);
-      tc(`filter add dev lo parent 1: protocol ip u32 match ip dport ${peerPort} 0xffff flowid 1:${i + 1}`);
-    }
-    return await run();
-  } finally {
-    tc("qdisc del dev lo root");
-  }
-}
-
 async function countFailed(writes: readonly Promise<unknown>[]): Promise<number> {
   return (await Promise.allSettled(writes)).filter(({ status }) => status === "rejected").length;
 }
 
-/** So many keys through each of these nodes. */
+/** So many keys through each of these nodes, with values that no compression makes shorter. */
 function load(keys: number, valueBytes: number, prefix = "key", nodes = ["n1"]): Case {
-  const value = Buffer.alloc(valueBytes);
+  const value = randomBytes(valueBytes);
   const write = (client: Redis) =>
     countFailed(Array.from({ length: keys }, (_, i) => client.set(`${prefix}${i}`, value)));
   return (cluster) =>
@@ -102,7 +88,7 @@ async function measure(cluster: Cluster, client: Redis, prepare: Case): Promise<
   const over = new AbortController();
   const probed = probe(client, over.signal);
   const beganMs = performance.now();
-  const failed = await withNarrowLines(cluster, watched).finally(() => over.abort());
+  const failed = await withNarrowLines(cluster, MEGABITS, watched).finally(() => over.abort());
   const tookMs = performance.now() - beganMs;
   const others = await probed;
   return [tookMs / 1_000, failed + others.failed, others.longestMs].map(Math.round);

@@ -19,6 +19,7 @@ export interface SimClusterOptions {
   /** As the node's own options. */
   readonly replaceAfterMs?: number | undefined;
   readonly batchBudgetBytes?: number | undefined;
+  readonly compressing?: Pick<NodeOptions, "compression" | "compressionRules"> | undefined;
   /** Default: by the seed. */
   readonly mixesEagerly?: boolean | undefined;
   readonly silences?: Pick<NodeOptions, "suspectAfterMs" | "inactiveAfterMs">;

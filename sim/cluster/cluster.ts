@@ -45,6 +45,7 @@ import { Departures } from "./departures.js";
 import { EventualKeyspace } from "./eventual-keyspace.js";
 import { NodeScripts } from "./node-scripts.js";
 import { isDamage, isDiskFailure, type NodeDisk, openStorage, type StorageKind } from "./node-storage.js";
+import { RunLengths } from "./run-lengths.js";
 import { WallClocks } from "./wall-clocks.js";
 
 export interface SimNode extends NodeDisk {
@@ -388,6 +389,7 @@ export class SimCluster {
         readMode: this.#options.readMode ?? "quorum",
         requestTimeoutMs: this.requestTimeoutMs,
         batchBudgetBytes: this.#options.batchBudgetBytes,
+        ...this.#options.compressing,
         replaceAfterMs: this.#options.replaceAfterMs,
         homeRules: this.#options.homeRules,
         ...this.#options.silences,
@@ -413,6 +415,7 @@ export class SimCluster {
         clock: process.clock,
         random,
         disk: storage.disk,
+        compressor: new RunLengths(process.clock),
         logger,
         transport: world.network.transportFor(sim.id, process, greetingOf(identity, address)),
         log: observedLog(storage.log, sim.id, (group) => this.#observerOf(group), world.trace),

@@ -50,6 +50,7 @@ const FIELDS: Readonly<Record<Exclude<keyof SimulationOptions, "trace">, Kind>> 
   reads: oneOf(READ_MODES),
   hintsMax: whole(1, Number.MAX_SAFE_INTEGER),
   batchBudgetBytes: whole(1, 2 ** 30),
+  compressesAll: FLAG,
   mixesEagerly: FLAG,
   workloads: listOf(oneOf(WORKLOAD_NAMES)),
   clients: oneOf(CLIENTS),

@@ -17,6 +17,7 @@ const LEVELS: Attack = {
 };
 
 const BUDGETS: Attack = { scenario: "budgets", seedsMax: 300 };
+const COMPRESSED: Attack = { scenario: "compressed", seedsMax: 300 };
 
 const SESSIONS: readonly Mutant[] = [
   {
@@ -53,8 +54,7 @@ const SESSIONS: readonly Mutant[] = [
     mistake: "A node that stops answers what waits, and forgets to take it out of the line.",
     file: "src/node/requests/writes/partition-writer.ts",
     text: `    // A flush may be due yet: what was refused must not be sent by it.
-    this.#cut = [];
-    this.#cutBytes = 0;
+    this.#cut.takeAll();
 `,
     replacement: "",
     attack: STOPS,
@@ -101,6 +101,23 @@ const WRITES: readonly Mutant[] = [
     text: "header.budgetBytes !== undefined) forgetReplies(session, acked);",
     replacement: "header.budgetBytes !== undefined) forgetReplies(session, sequence);",
     attack: { ...BUDGETS, options: { nodes: 5, replicas: 3 } },
+  },
+  {
+    name: "compressed-batch-overtaken",
+    mistake: "A batch that is ready leaves before an earlier one that is still being compressed.",
+    file: "src/node/requests/writes/waiting-batches.ts",
+    text: "    const batch = this.#batches.at(0);\n",
+    replacement:
+      "    this.#batches.sort((a, b) => Number(a.isCompressing) - Number(b.isCompressing));\n    const batch = this.#batches.at(0);\n",
+    attack: COMPRESSED,
+  },
+  {
+    name: "refused-batch-sent-compressed",
+    mistake: "A batch whose commands were refused is still sent with them, in their compressed form.",
+    file: "src/node/requests/writes/write-batch.ts",
+    text: "  batch.compressedBody = undefined;\n",
+    replacement: "",
+    attack: COMPRESSED,
   },
   {
     name: "reply-points-into-store",

@@ -139,6 +139,14 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     attack: SHIPMENTS,
   },
   {
+    name: "withdrawal-takes-no-number",
+    mistake: "A shipment counts as withdrawn, and can still be committed.",
+    file: "src/node/partition/withdraw-command.ts",
+    text: "    rememberCommitted(sessions, write, null);",
+    replacement: "    if (write.sequence < 0) rememberCommitted(sessions, write, null);",
+    attack: SHIPMENTS,
+  },
+  {
     name: "shipment-overtaken",
     mistake: "Later transactions of a connection do not wait for its shipment.",
     file: "src/node/requests/transactions/transaction-queue.ts",

@@ -27,6 +27,8 @@ export interface SimulationOptions {
   readonly hintsMax?: number;
   /** As `NodeOptions` has it: with few bytes, batches of small values stop, too. */
   readonly batchBudgetBytes?: number;
+  /** Each batch is compressed, however small it is; else none. */
+  readonly compressesAll?: boolean;
   /** One transaction among its plain commands makes a connection share whole rounds; else so in two lives of seven. */
   readonly mixesEagerly?: boolean;
   /** Names; of those that the cluster allows. */

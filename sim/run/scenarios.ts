@@ -285,6 +285,24 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     about: "the same with collections, while the keyspace gets more partitions",
     options: { ...SPLITS, batchBudgetBytes: 8, pauseMs: 60, workloads: ["pipelines", ...TYPES, "splits"] },
   },
+  compressed: {
+    about: "small batches are compressed as large ones are, and wait for that, under all faults",
+    options: {
+      compressesAll: true,
+      durationMs: 4_000,
+      workloads: ["pipelines", "crossings", "repeats", "counters", ...TYPES],
+    },
+  },
+  "compressed-splits": {
+    about: "the same while they stop after a few commands, and the keyspace gets more partitions",
+    options: {
+      ...SPLITS,
+      compressesAll: true,
+      batchBudgetBytes: 8,
+      pauseMs: 60,
+      workloads: ["pipelines", "splits"],
+    },
+  },
   crossings: {
     about:
       "connections that write their own keys and read each other's, around commands over several partitions",

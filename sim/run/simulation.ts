@@ -26,6 +26,10 @@ import { describePlan, type Plan, planLife, type SimulationOptions } from "./pla
 
 /** Clients ask all nodes alike: homes come and go by chance, and two nodes may both say that they are one. */
 const RESTLESS_HOMES = { askedMin: 1, shareToBegin: 0.3, shareToStay: 0.3 };
+const COMPRESSING_ALL = {
+  compression: "always",
+  compressionRules: { sizeBytesMin: 0, shareMax: Number.POSITIVE_INFINITY },
+} as const;
 
 export interface SimulationReport {
   /** Equal for two runs of a seed: of every event. */
@@ -102,6 +106,7 @@ class Life {
       homeRules: plan.hasHomes ? RESTLESS_HOMES : undefined,
       eventual: plan.eventual,
       batchBudgetBytes: options.batchBudgetBytes,
+      compressing: options.compressesAll === true ? COMPRESSING_ALL : undefined,
       mixesEagerly: options.mixesEagerly,
       isSupervised: true,
       ...(options.trace === undefined ? {} : { trace: options.trace }),

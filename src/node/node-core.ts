@@ -36,6 +36,7 @@ import { type GroupEvents, Groups } from "./replication/groups.js";
 import { LogTrimming } from "./replication/log-trimming.js";
 import { LogVersions } from "./replication/log-versions.js";
 import { Requests } from "./requests/requests.js";
+import { BatchCompression } from "./requests/writes/batch-compression.js";
 
 /** What the core tells the rest of its node, and asks of it. */
 export type CoreEvents = Pick<
@@ -205,6 +206,8 @@ export class NodeCore {
       versions: this.versions,
       view: this.view,
       congestion: this.congestion,
+      compression: new BatchCompression(this.context),
+      expander: this.#parts.compressor,
       map: this.map,
       leaderOf: this.leaderOf,
       nodeOf: this.nodeOf,

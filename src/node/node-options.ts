@@ -2,6 +2,7 @@
 
 import type { Scripts } from "../commands/script-runner.js";
 import type { Clock } from "../ports/clock.js";
+import type { Compressor } from "../ports/compressor.js";
 import type { Disk } from "../ports/disk.js";
 import type { Logger } from "../ports/logger.js";
 import type { PeerTrust } from "../ports/peer-trust.js";
@@ -18,6 +19,7 @@ import type { MixRules } from "./protocol/command-mix.js";
 import type { GroupReplica } from "./replication/group-replica.js";
 import type { HomeRules } from "./replication/homes.js";
 import type { WindowSizes } from "./requests/dispatch/write-window.js";
+import type { CompressionMode, CompressionRules } from "./requests/writes/batch-compression.js";
 
 export interface NodeOptions extends Silences {
   /** The members before this node has read the map, itself included. */
@@ -61,6 +63,10 @@ export interface NodeOptions extends Silences {
   readonly mixRules?: MixRules | undefined;
   /** What one entry of a log may answer and write before it stops (docs/adr/0049); left out: 4 MiB. */
   readonly batchBudgetBytes?: number | undefined;
+  /** When this node compresses large batches (docs/adr/0017); left out: never. */
+  readonly compression?: CompressionMode | undefined;
+  /** Left out: from 8 KiB on, if an eighth is saved. */
+  readonly compressionRules?: CompressionRules | undefined;
   /** Of a collection's pages: a read of more goes in steps (docs/adr/0055); left out: 2 MiB. */
   readonly shortReadBytesMax?: number | undefined;
   readonly version: string;
@@ -70,6 +76,7 @@ export interface NodeParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
+  readonly compressor: Compressor;
   readonly logger: Logger;
   readonly transport: Transport;
   /** What `transport` proves to the others; left out where nodes have no secret. */

@@ -242,6 +242,10 @@ export class MinikeyNode implements Database {
     return requests.pending + this.#clients.dispatch.pending + eventual.commands.pending;
   }
 
+  get compressionSavedBytes(): number {
+    return this.#core.requests.compression.savedBytes;
+  }
+
   get expiredKeys(): number {
     return this.#core.requests.expiredKeys;
   }

@@ -170,7 +170,7 @@ export class PeerMessages implements TransportEvents {
       if (peers.isReturning(from)) readmission.onRejoin(from, note);
     } else if (!peers.isOwn(from)) return;
     else if (note.kind === "replaced") reconciler.onReplaced(note.incarnation);
-    else if (note.kind === "congested") this.#parts.congestion.onTold(from, note.senders);
+    else if (note.kind === "congested") this.#parts.congestion.onTold(from, note);
     // Members that were given up may come back together, and lead what others lead now.
     else if (!isRemoved(reconciler.map, from)) {
       reports.onReport(from, note);

@@ -11,9 +11,10 @@ import { meetCluster } from "../node/cluster/formation/peer-check.js";
 import { type Identity, readIdentity } from "../node/cluster/identity.js";
 import type { KnownMembers } from "../node/cluster/known-members.js";
 import { MinikeyNode } from "../node/node.js";
-import type { NodeParts } from "../node/node-options.js";
+import type { NodeOptions, NodeParts } from "../node/node-options.js";
 import { HOME_RULES } from "../node/replication/homes.js";
 import { systemClock } from "../platform/clock.js";
+import { DeflateCompressor } from "../platform/deflate.js";
 import { type DirectoryLock, lockDirectory } from "../platform/directory-lock.js";
 import { openDisk } from "../platform/disk.js";
 import { openLmdbEngine } from "../platform/lmdb/engine.js";
@@ -73,6 +74,7 @@ export interface NodeSettings {
   /** Of keyspaces in memory; left out: by the memory there is. */
   readonly memoryBytesMax?: number | undefined;
   readonly leaders?: "follow" | "even";
+  readonly compression?: NodeOptions["compression"];
   readonly version: string;
   /** Throw away what is here, once the cluster can do without it, and fetch it again from the other replicas. */
   readonly rebuild: boolean;
@@ -225,6 +227,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       inactiveAfterMs: settings.inactiveAfterMs,
       replaceAfterMs: settings.replaceAfterMs,
       homeRules: settings.leaders === "follow" ? HOME_RULES : undefined,
+      compression: settings.compression,
       logBytesKept: LOG_BYTES_KEPT,
       missedBytesMax: unsavedBytesMax() / 2,
       unsavedBytesMax: unsavedBytesMax(),
@@ -235,6 +238,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       clock,
       random,
       disk,
+      compressor: new DeflateCompressor(),
       logger,
       transport,
       trust: security,

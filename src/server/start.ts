@@ -97,6 +97,7 @@ export async function startServer(
     inactiveAfterMs: 1_000 * config.inactiveAfter,
     replaceAfterMs: 1_000 * config.replaceAfter,
     leaders: config.leaders,
+    compression: config.compression,
     version: VERSION,
     rebuild: config.rebuild,
     secrets,

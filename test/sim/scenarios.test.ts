@@ -30,7 +30,16 @@ test("what nodes have begun before all of them die is finished over bad lines, t
   assert.equal(again.digest, report.digest, `${replay} runs another way the second time`);
 });
 
-for (const name of ["catching-up", "clocks-ahead", "congestion", "messages", "budgets", "budgets-splits"]) {
+for (const name of [
+  "catching-up",
+  "clocks-ahead",
+  "congestion",
+  "messages",
+  "budgets",
+  "budgets-splits",
+  "compressed",
+  "compressed-splits",
+]) {
   test(`a life of the scenario ${name} keeps its promises`, async () => {
     const options: SimulationOptions = { ...SCENARIOS[name].options, seed: 2 };
     assertKept(await simulate(options), replayCommand(options));

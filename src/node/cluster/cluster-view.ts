@@ -257,7 +257,7 @@ export class ClusterView {
 export type Note =
   | Report
   /** The connections of these nodes to the one that says so (congestion.ts). */
-  | { readonly kind: "congested"; readonly senders: readonly NodeId[] }
+  | { readonly kind: "congested"; readonly senders: readonly NodeId[]; readonly isNarrow?: boolean }
   /** `rebuild`: the node still has its data, and throws it away only when the rest can do without. */
   | { readonly kind: "rejoin"; readonly disk: string; readonly rebuild?: boolean }
   /** The answer, for the disk that was asked for: the node may have lost another one meanwhile. */

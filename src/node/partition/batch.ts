@@ -16,7 +16,8 @@
  * when the session was opened, in seconds by the origin's clock: a partition opens none that it may have forgotten
  * (sessions.ts). Integers are little-endian.
  *
- * Format 3 is a batch with a *budget* of 2ⁿ bytes (batch-limits.ts); n is in the upper seven bits of `level`.
+ * Format 3 is a batch with a *budget* of 2ⁿ bytes (batch-limits.ts); n is in the upper seven bits of `level`. With 128 added to
+ * either format, the commands are compressed (compressed-batch.ts).
  *
  * A *correction* of the partition's time is an entry of its own: such a header of format 2, with nothing but the time.
  * Nodes of version 0.1.0 know neither format, and end where they are to apply one (`LogVersions`).
@@ -31,6 +32,7 @@ export const BATCH_HEADER_BYTES = 22;
 const FORMAT = 1;
 const CORRECTION_FORMAT = 2;
 const BUDGET_FORMAT = 3;
+export const COMPRESSED_FLAG = 0x80;
 
 /** `majority`: answered once committed. `all`: answered once every replica has it on disk. */
 export type BatchLevel = "majority" | "all";
@@ -88,8 +90,12 @@ export function timeCorrectionIn(data: Bytes): number | undefined {
 
 export const levelOf = (batch: Bytes): BatchLevel => ((batch[1] & 1) === 1 ? "all" : "majority");
 
+/** Then its header and its first opcode can be read, and nothing else. */
+export const isCompressed = (batch: Bytes): boolean => (batch[0] & COMPRESSED_FLAG) !== 0;
+
 export function readBatchHeader(batch: Bytes): BatchHeader {
-  if (batch.length < BATCH_HEADER_BYTES || (batch[0] !== FORMAT && batch[0] !== BUDGET_FORMAT)) {
+  const format = batch[0] & ~COMPRESSED_FLAG;
+  if (batch.length < BATCH_HEADER_BYTES || (format !== FORMAT && format !== BUDGET_FORMAT)) {
     throw new MinikeyError(
       "PROTOCOL",
       `malformed batch: ${batch.length} bytes, format ${batch.length === 0 ? "none" : batch[0]}`,
@@ -101,7 +107,7 @@ export function readBatchHeader(batch: Bytes): BatchHeader {
     session: readU48(batch, 8),
     sequence: batch.readUInt32LE(14),
     acked: batch.readUInt32LE(18),
-    budgetBytes: batch[0] === BUDGET_FORMAT ? (1 << (batch[1] >> 1)) >>> 0 : undefined,
+    budgetBytes: format === BUDGET_FORMAT ? (1 << (batch[1] >> 1)) >>> 0 : undefined,
   };
 }
 

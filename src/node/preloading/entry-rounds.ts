@@ -8,7 +8,7 @@ import { EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Preloader, WantedKey } from "../../ports/preloader.js";
-import { BATCH_HEADER_BYTES, commandsOf } from "../partition/batch.js";
+import { BATCH_HEADER_BYTES, commandsOf, isCompressed } from "../partition/batch.js";
 import { checkedKeysOf, type NodeCommandSpec, TXN_APPLY, TXN_PREPARE } from "../partition/node-commands.js";
 import type { PartitionMachine } from "../partition/partition-machine.js";
 import { type AnyCommand, pagesOfCommands } from "./command-pages.js";
@@ -20,9 +20,9 @@ interface Replica {
   readonly readable: PartitionMachine | undefined;
 }
 
-/** The keys, and then the pages of their collections. */
+/** The keys, and then the pages of their collections. None of a compressed one: it is asked for again when it is expanded. */
 export function* roundsOfEntry({ kind, data, index }: Entry, replica: Replica, preloader: Preloader): Rounds {
-  if (kind !== "command" || data.length <= BATCH_HEADER_BYTES) return;
+  if (kind !== "command" || data.length <= BATCH_HEADER_BYTES || isCompressed(data)) return;
   const { id: group, machine } = replica;
   const commands: AnyCommand[] = [];
   for (const reader = commandsOf(data); reader.remaining > 0; ) {

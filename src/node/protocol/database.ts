@@ -325,6 +325,8 @@ export interface Database {
   readonly pendingRequests: number;
   /** Keys of strong keyspaces that this node has had removed because their time had come. */
   readonly expiredKeys: number;
+  /** By which this node has made its writes shorter. Each copy in a log, and each way between nodes, saves as much. */
+  readonly compressionSavedBytes: number;
   /** The cluster's time, in milliseconds since 1970: what expiry goes by. */
   nowMs(): number;
   status(): ClusterStatus;

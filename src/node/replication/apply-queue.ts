@@ -1,16 +1,23 @@
 /**
  * The entries of a group that are committed and not applied yet. They are applied in order for as long as the turn has time,
  * and a heavy one is precomputed over as many turns as that takes (docs/adr/0041). One whose keys are not in memory
- * waits for them (docs/adr/0053). Consensus goes on meanwhile.
+ * waits for them (docs/adr/0053). Consensus goes on meanwhile. A compressed one is expanded in a step of its own, when it is the first.
  */
 
 import type { Entry } from "../../codec/raft-types.js";
 import type { Run } from "../../commands/types.js";
+import {
+  type Expander,
+  expandedBatch,
+  expandedBytesOf,
+  isCompressedEntry,
+} from "../partition/compressed-batch.js";
 import type { Precomputation } from "../partition/precomputation.js";
 import { type PreloadWindow } from "../preloading/preload-window.js";
 
 export interface ApplyHost {
   readonly preloads?: Pick<PreloadWindow<Entry>, "mustWait"> | undefined;
+  readonly expander: Expander;
   monotonicMs(): number;
   precompute(entry: Entry): Precomputation | undefined;
   apply(entry: Entry, precomputed: Run | undefined): void;
@@ -30,6 +37,7 @@ export class ApplyQueue {
   /** Those before `#head` are applied. */
   #entries: (Entry | undefined)[] = [];
   #head = 0;
+  /** As if all were expanded. */
   #sizeBytes = 0;
   /** Of the first entry. */
   #precomputation: Precomputation | undefined;
@@ -65,7 +73,7 @@ export class ApplyQueue {
   add(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#entries.push(entry);
-      this.#sizeBytes += entry.data.length;
+      this.#sizeBytes += expandedBytesOf(entry);
     }
   }
 
@@ -73,7 +81,8 @@ export class ApplyQueue {
   work(endMs: number): void {
     let next = this.#entries.at(this.#head);
     while (next !== undefined && !(Number.isFinite(endMs) && this.awaitsDisk)) {
-      this.#step(next);
+      if (isCompressedEntry(next)) this.#expand(next);
+      else this.#step(next);
       next = this.#entries.at(this.#head);
       if (next !== undefined && this.#mayPause && this.#host.monotonicMs() >= endMs) break;
     }
@@ -86,7 +95,13 @@ export class ApplyQueue {
   }
 
   get #mayPause(): boolean {
-    return this.#sizeBytes - (this.#entries[this.#head]?.data.length ?? 0) <= WAITING_BYTES_MAX;
+    const first = this.#entries.at(this.#head);
+    return this.#sizeBytes - (first === undefined ? 0 : expandedBytesOf(first)) <= WAITING_BYTES_MAX;
+  }
+
+  #expand(entry: Entry): void {
+    const data = expandedBatch(entry.data, this.#host.expander, "DATA_CORRUPT");
+    this.#entries[this.#head] = { ...entry, data };
   }
 
   #step(entry: Entry): void {

@@ -30,6 +30,7 @@ import type { AppliedState, GroupStore } from "../../ports/storage-engine.js";
 import type { Append, Output, ProposeResult, RaftCore, Ready } from "../../raft/types.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import { levelOf, makeTimeCorrection, stampBatch } from "../partition/batch.js";
+import type { Expander } from "../partition/compressed-batch.js";
 import type { AppliedBatch, BatchPlaces, PartitionMachine } from "../partition/partition-machine.js";
 import { roundsOfEntry } from "../preloading/entry-rounds.js";
 import { PreloadWindow } from "../preloading/preload-window.js";
@@ -44,6 +45,7 @@ import { SnapshotSender } from "./snapshot-sender.js";
 export interface GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
+  readonly expander: Expander;
   readonly preloads?: RoundRunner | undefined;
   /** Absent where nothing is ever notified. */
   readonly notifications?: EventSink | undefined;
@@ -154,6 +156,7 @@ export class GroupReplica {
     this.#receiver = new SnapshotReceiver(snapshotGroup);
     this.#committed = new ApplyQueue({
       preloads: host.preloads && this.#newPreloadWindow(host.preloads),
+      expander: host.expander,
       monotonicMs: () => host.monotonicMs(),
       precompute: (entry) => machine.precompute(entry, this.#eventLogFor(entry)),
       apply: (entry, precomputed) => this.#apply(entry, precomputed),

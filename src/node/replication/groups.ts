@@ -20,6 +20,7 @@ import type { Transport } from "../../ports/transport.js";
 import type { WriteAheadLog } from "../../storage/log/types.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
 import { TURN_MS, type TurnShare } from "../pacing/turn-share.js";
+import type { Expander } from "../partition/compressed-batch.js";
 import type { AppliedBatch, BatchPlaces } from "../partition/partition-machine.js";
 import { RoundRunner } from "../preloading/round-runner.js";
 import type { EventSink } from "../protocol/event-sink.js";
@@ -58,6 +59,7 @@ export interface GroupsParts {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly transport: Transport;
+  readonly compressor: Expander;
   readonly notifications: EventSink;
   readonly background: BackgroundWork;
   readonly preloader?: Preloader | undefined;
@@ -78,6 +80,7 @@ export class Groups implements GroupHost {
   readonly log: WriteAheadLog;
   readonly logger: Logger;
   readonly notifications: EventSink;
+  readonly expander: Expander;
   readonly preloads: RoundRunner | undefined;
   readonly heartbeats: SharedHeartbeats;
   readonly reserve: Reserve;
@@ -109,6 +112,7 @@ export class Groups implements GroupHost {
     const { log, logger, clock, transport } = parts;
     this.notifications = parts.notifications;
     this.preloads = parts.preloader && new RoundRunner(parts.preloader, clock);
+    this.expander = parts.compressor;
     this.log = log;
     this.logger = logger;
     this.#clock = clock;

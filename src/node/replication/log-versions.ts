@@ -42,6 +42,8 @@ export const STAGED_REPLIES = 11;
 export const SCRIPT_RECEIPTS = 11;
 /** Transactions that one node carries out for another. */
 export const SHIPMENTS = 12;
+/** Batches whose commands are compressed. */
+export const COMPRESSED_BATCHES = 12;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

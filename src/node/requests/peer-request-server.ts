@@ -11,6 +11,7 @@ import type { Bytes } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import type { Transport } from "../../ports/transport.js";
 import { readBatchHeader } from "../partition/batch.js";
+import { type Expander, expandedBatch } from "../partition/compressed-batch.js";
 import type { AppliedBatch } from "../partition/partition-machine.js";
 import { newReadRetainer } from "../partition/retain-reply.js";
 import type { ReadOwner, ReplySink } from "../protocol/database.js";
@@ -32,6 +33,7 @@ const ORIGINS_MAX = 4096;
 
 export interface PeerRequestServerHost {
   readonly transport: Transport;
+  readonly expander: Expander;
   readonly proposals: Proposals;
   readonly versions: Pick<LogVersions, "unawareOf">;
   readonly writeSpecOf: ProposalsHost["writeSpecOf"];
@@ -56,7 +58,7 @@ export class PeerRequestServer {
   /** Throws `MinikeyError` for a batch that no state machine can carry out. */
   onWrite(from: NodeId, group: GroupId, batch: Bytes): void {
     const { session, sequence } = readBatchHeader(batch);
-    checkPeerBatch(batch, this.#host.writeSpecOf);
+    checkPeerBatch(expandedBatch(batch, this.#host.expander, "PROTOCOL"), this.#host.writeSpecOf);
     this.#originOfSession.delete(session);
     this.#originOfSession.set(session, from);
     if (this.#originOfSession.size > ORIGINS_MAX) {

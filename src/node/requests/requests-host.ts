@@ -10,9 +10,11 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { Congestion } from "../cluster/congestion.js";
 import type { NewPartitionsHost } from "../cluster/new-partitions.js";
 import type { Route } from "../cluster/router.js";
+import type { Expander } from "../partition/compressed-batch.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import type { LogVersions } from "../replication/log-versions.js";
 import type { SteppedReadsHost } from "./reads/stepped-reads.js";
+import type { BatchCompression } from "./writes/batch-compression.js";
 import type { ProposalsHost } from "./writes/proposals.js";
 
 export interface RequestsHost
@@ -22,6 +24,8 @@ export interface RequestsHost
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
   readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
   readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs" | "hasJustStoodStill">;
+  readonly compression: BatchCompression;
+  readonly expander: Expander;
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;

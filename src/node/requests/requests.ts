@@ -43,6 +43,7 @@ import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
 import { UnappliedCommits } from "./unapplied-commits.js";
 import { AllReplicaAcks } from "./writes/all-replica-acks.js";
+import type { BatchCompression } from "./writes/batch-compression.js";
 import type { PartitionWriter } from "./writes/partition-writer.js";
 import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
@@ -70,6 +71,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   );
   /** Keys that were removed at this node's wish, as their time had come. */
   expiredKeys = 0;
+  readonly compression: BatchCompression;
   readonly replyBudget: ReplyBudget;
   readonly steppedReads: SteppedReads;
   /** Of partitions from which others have taken over. */
@@ -92,6 +94,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
 
   constructor(host: RequestsHost) {
     this.#host = host;
+    this.compression = host.compression;
     this.replyBudget = new ReplyBudget(host.clock);
     this.steppedReads = new SteppedReads(host, this.replyBudget);
     this.requestTimeoutMs = host.requestTimeoutMs;
@@ -117,6 +120,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.#served = new PeerRequestServer({
       transport: host.transport,
       versions: host.versions,
+      expander: host.expander,
       proposals: this.#proposals,
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),

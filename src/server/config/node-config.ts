@@ -57,6 +57,8 @@ export interface NodeConfig {
   readonly replaceAfter: number;
   /** Whether leaders come to this node when nearly all commands do. */
   readonly leaders: "follow" | "even";
+  /** When large writes are compressed. */
+  readonly compression: "auto" | "always" | "never";
   /** Bytes. */
   readonly maxValueSize: number;
   /** Bytes of all keyspaces in memory on this node; undefined: by the memory there is. */
@@ -275,6 +277,12 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     placeholder: "<where>",
     default: "follow",
     help: "follow: this node leads a keyspace when nearly all its commands come here; even: its share only",
+  },
+  compression: {
+    kind: { type: "choice", choices: ["auto", "always", "never"] },
+    placeholder: "<when>",
+    default: "auto",
+    help: "of large writes, in the log and between nodes; auto: while the network is the limit",
   },
   maxValueSize: {
     kind: { type: "size", min: 1024, max: 64 * MIB },

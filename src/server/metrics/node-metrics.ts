@@ -161,6 +161,12 @@ const CLUSTER_METRICS: readonly Metric[] = [
     help: "Keys that this node has had removed because their time had come.",
     read: single(({ database }) => database.expiredKeys),
   },
+  {
+    name: "compression_saved_bytes_total",
+    type: "counter",
+    help: "Bytes by which this node has made large writes shorter. Each replica's log and connection saves as many.",
+    read: single(({ database }) => database.compressionSavedBytes),
+  },
 ];
 
 const replication = (valueOf: (info: ReplicationInfo) => number): ByKeyspace =>

@@ -18,6 +18,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
   return {
     requestTimeoutMs: TIMEOUT_MS,
     batchBudgetBytes: undefined,
+    compression: { begin: () => undefined },
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,
     newSession: () => (sessions += 1),

@@ -17,7 +17,7 @@ import { assert } from "../../../core/assert.js";
 import { copyBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
-import { type BatchLevel, budgetBatch, readBatchHeader, tagBatch } from "../../partition/batch.js";
+import { type BatchLevel, budgetBatch, tagBatch } from "../../partition/batch.js";
 import { type AppliedBatch, isCutShort } from "../../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
@@ -29,7 +29,16 @@ import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
-import { type Batch, Command, emptyBatch, movedWrites, requirePossible, restOf } from "./write-batch.js";
+import { WaitingBatches } from "./waiting-batches.js";
+import {
+  type Batch,
+  bytesToSend,
+  Command,
+  dropCommands,
+  movedWrites,
+  requirePossible,
+  restOf,
+} from "./write-batch.js";
 import { WritePlaces } from "./write-places.js";
 import { WriteWeights } from "./write-weights.js";
 import { type WriterHost } from "./writer-host.js";
@@ -75,8 +84,7 @@ export class PartitionWriter {
   readonly #unacknowledged = new UnacknowledgedReplies();
   readonly #closed: ClosedSessions;
   /** Cut, waiting for a place in the window. */
-  #cut: Batch[] = [];
-  #cutBytes = 0;
+  readonly #cut = new WaitingBatches();
   /** Under way, in order of their numbers. */
   #inFlight: Batch[] = [];
   #inFlightBytes = 0;
@@ -101,6 +109,7 @@ export class PartitionWriter {
   /** Until then overdue writes keep up the handover, as any write under way may. */
   #leaveByMs = 0;
   #pending = 0;
+  readonly #wake = (): void => this.#host.wakeWriter(this);
 
   /** `places` and `clock`: of the reads that are carried out among these writes, if there are any such. */
   constructor(
@@ -125,7 +134,7 @@ export class PartitionWriter {
 
   /** Nothing is under way, not even what was given up. */
   get isIdle(): boolean {
-    return this.#inFlight.length === 0 && this.#cut.length === 0 && this.#building.isEmpty;
+    return this.#inFlight.length === 0 && this.#cut.isEmpty && this.#building.isEmpty;
   }
 
   submit(
@@ -168,7 +177,7 @@ export class PartitionWriter {
 
   #refusalOfMore(): MinikeyError | undefined {
     if (this.#isLeaving) return MOVED;
-    if (this.#cutBytes + this.#inFlightBytes + this.#building.sizeBytes <= WAITING_BYTES_MAX)
+    if (this.#cut.sizeBytes + this.#inFlightBytes + this.#building.sizeBytes <= WAITING_BYTES_MAX)
       return undefined;
     return new MinikeyError("OVERLOADED", "too many writes are waiting for this partition");
   }
@@ -194,18 +203,15 @@ export class PartitionWriter {
     if (this.#lockPause.lastsAt(nowMs)) return;
     // A session that is used up ends before the next begins.
     if (this.#lastSequence >= SEQUENCE_MAX && this.#inFlight.length > 0) return;
-    let count = 0;
-    while (count < this.#cut.length && this.#inFlight.length < this.#window) {
-      const batch = this.#cut[count];
-      count += 1;
-      this.#cutBytes -= batch.data.length;
+    while (this.#inFlight.length < this.#window) {
+      const batch = this.#cut.takeNext();
+      if (batch === undefined) return;
       this.#number(batch, nowMs);
       this.#inFlight.push(batch);
       batch.windowBytes = batch.data.length;
       this.#inFlightBytes += batch.windowBytes;
       this.#send(batch);
     }
-    if (count > 0) this.#cut.splice(0, count);
   }
 
   /** A leader, a new one, or a lost one again can be reached: what is under way goes to it, in order. */
@@ -217,8 +223,8 @@ export class PartitionWriter {
 
   /** The replica here has come further: what waits for a lock goes on as soon as that is seen to be gone. */
   onApplied(): void {
-    if (!this.#lockPause.isBlocked || this.#cut.length === 0) return;
-    const isHeld = this.#host.isHeld(this.group, this.#cut[0].data);
+    if (!this.#lockPause.isBlocked || this.#cut.isEmpty) return;
+    const isHeld = this.#host.isHeld(this.group, this.#cut.all[0].data);
     if (this.#lockPause.endsWith(isHeld)) this.#host.wakeWriter(this);
   }
 
@@ -229,7 +235,7 @@ export class PartitionWriter {
     this.#cutBatch();
     if (this.#isBusyUnseen) this.#requestClock.noteBusy();
     const isLost = this.#host.isLost(this.group);
-    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) {
+    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut.all]) {
       if (this.#requestClock.isOver(batch.deadlineMs) || (isLost && batch.uncertain === 0))
         this.#expire(batch, refusalError(this.#refusalOf(batch)));
     }
@@ -313,7 +319,7 @@ export class PartitionWriter {
     for (let i = 0; i < answered; i += 1)
       answer(commands[i].sink, commands[i].context, "write", result.replies[i]);
     if (batch.overdue.length > 0) answerOverdue(batch, refusalError(refusal), result.replies);
-    if (this.#cut.length > 0 || !this.#building.isEmpty) this.#host.wakeWriter(this);
+    if (!this.#cut.isEmpty || !this.#building.isEmpty) this.#host.wakeWriter(this);
   }
 
   // --- When other partitions have taken over from this one (docs/adr/0024) ---
@@ -335,27 +341,25 @@ export class PartitionWriter {
 
   /** The first write that was certainly not carried out; those before it may have been. */
   get firstLeft(): number {
-    return this.#cut.find(({ commands }) => commands.length > 0)?.first ?? this.#places.given + 1;
+    return this.#cut.all.find(({ commands }) => commands.length > 0)?.first ?? this.#places.given + 1;
   }
 
   /** What was certainly not carried out: it is this writer's no more. */
   takeRest(): MovedCommand[] {
-    const rest = this.#cut.flatMap(movedWrites);
+    const rest = this.#cut.takeAll().flatMap(movedWrites);
     this.#pending -= rest.length;
-    this.#cut = [];
-    this.#cutBytes = 0;
     return rest;
   }
 
   /** Everything unanswered is answered: by `refusal` what was certainly not applied. */
   close(refusal: MinikeyError): void {
     this.#cutBatch();
-    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut]) this.#giveUp(batch, refusal);
+    for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut.all])
+      this.#giveUp(batch, refusal);
     if (this.#session !== 0) this.#host.sessionClosed(this.#session);
     for (const { session } of this.#lingering) this.#host.sessionClosed(session);
     // A flush may be due yet: what was refused must not be sent by it.
-    this.#cut = [];
-    this.#cutBytes = 0;
+    this.#cut.takeAll();
     this.#inFlight = [];
     this.#inFlightBytes = 0;
     this.#lingering = [];
@@ -376,8 +380,8 @@ export class PartitionWriter {
 
   #keepCut(): void {
     const batch = this.#building.cut(this.#places.given);
-    this.#cutBytes += batch.data.length;
-    this.#cut.push(batch);
+    this.#cut.add(batch);
+    this.#host.compression.begin(batch, this.#wake);
   }
 
   #number(batch: Batch, nowMs: number): void {
@@ -442,9 +446,7 @@ export class PartitionWriter {
   #send(batch: Batch): void {
     batch.sentMs = this.#requestClock.nowMs();
     batch.sentEpoch = this.#epoch;
-    // The bytes of an earlier sending may still lie in a log or a queue: a leader stamps its own copy.
-    if (batch.uncertain > 0) batch.data = copyBytes(batch.data);
-    const sending = this.#host.sendBatch(this.group, batch.data);
+    const sending = this.#host.sendBatch(this.group, bytesToSend(batch));
     if (sending === "sent") batch.uncertain += 1;
     else this.#onNotSent(batch, sending);
   }
@@ -471,10 +473,7 @@ export class PartitionWriter {
       if (nowMs >= batch.deadlineMs + LINGER_MS_MAX) answerOverdue(batch, unconfirmed());
     if (this.#lingering.length > 0)
       this.#keepLingering(({ commands, overdue }) => commands.length + overdue.length > 0);
-    const waiting = this.#cut.filter((batch) => batch.commands.length > 0);
-    if (waiting.length === this.#cut.length) return;
-    this.#cut = waiting;
-    this.#cutBytes = waiting.reduce((sum, batch) => sum + batch.data.length, 0);
+    this.#cut.dropAnswered();
   }
 
   #keepLingering(isKept: (batch: Batch) => boolean): void {
@@ -563,9 +562,8 @@ export class PartitionWriter {
       again.session = 0;
       again.sequence = 0;
       again.uncertain = 0;
-      this.#cutBytes += again.data.length;
     }
-    this.#cut = [...batches, ...this.#cut];
+    this.#cut.putBack(batches);
   }
 
   /** One without a number waits for the lock that others met, or for those before it. */
@@ -582,7 +580,7 @@ export class PartitionWriter {
     this.#places.onGivenUp(batch.first, batch.count);
     const reply = batch.uncertain > 0 ? unconfirmed() : refusal;
     // A number that is given must be used; without one, the batch is dropped.
-    if (batch.uncertain === 0 && batch.sequence !== 0) batch.data = emptyBatch(readBatchHeader(batch.data));
+    if (batch.uncertain === 0 && batch.sequence !== 0) dropCommands(batch);
     this.#pending -= commands.length;
     if (batch.uncertain > 0) markOverdue(batch, commands, reply);
     else for (const { sink, context } of commands) answer(sink, context, "write", reply);

@@ -2,15 +2,17 @@
 import { ByteReader } from "../../../codec/byte-reader.js";
 import { decodeCommandFrom } from "../../../commands/encoding.js";
 import { Args } from "../../../commands/types.js";
-import { type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import { type Bytes, copyBytes, EMPTY_BYTES } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
   type BatchLevel,
   makeBatch,
+  readBatchHeader,
   tagBatch,
 } from "../../partition/batch.js";
+import { compressedBatch } from "../../partition/compressed-batch.js";
 import { type AppliedBatch, isCutShort } from "../../partition/partition-machine.js";
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import type { Refusal } from "../../protocol/refusal.js";
@@ -45,6 +47,10 @@ export interface Batch {
   session: number;
   sequence: number;
   data: Bytes;
+  /** It has no number, and gets none, while that is so. */
+  isCompressing: boolean;
+  /** What is sent in place of the commands in `data`. */
+  compressedBody: Bytes | undefined;
   readonly level: BatchLevel;
   /** Empty when they have been answered already, or are overdue. */
   commands: readonly Command[];
@@ -77,6 +83,8 @@ export function newBatch(
     session: 0,
     sequence: 0,
     data,
+    isCompressing: false,
+    compressedBody: undefined,
     level,
     commands,
     overdue: NONE_OVERDUE,
@@ -88,6 +96,20 @@ export function newBatch(
     sentMs: 0,
     isDone: false,
   };
+}
+
+/** For a leader to stamp. */
+export function bytesToSend(batch: Batch): Bytes {
+  if (batch.compressedBody !== undefined) return compressedBatch(batch.data, batch.compressedBody);
+  // The bytes of an earlier sending may still lie in a log or a queue.
+  if (batch.uncertain > 0) batch.data = copyBytes(batch.data);
+  return batch.data;
+}
+
+/** Of one that has a number, and that no leader can have proposed: from now on only the number is sent. */
+export function dropCommands(batch: Batch): void {
+  batch.data = emptyBatch(readBatchHeader(batch.data));
+  batch.compressedBody = undefined;
 }
 
 /** The bytes of one without commands. */

@@ -4,9 +4,11 @@ import type { GroupId } from "../../../core/ids.js";
 import type { Sending } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
 import type { RequestClockHost } from "../request-clock.js";
+import type { BatchCompression } from "./batch-compression.js";
 
 export interface WriterHost<Writer> extends RequestClockHost {
   readonly laggingReplicas: { noteWrittenElsewhere(group: GroupId): void };
+  readonly compression: Pick<BatchCompression, "begin">;
   /** Undefined while some node may not know batches with a budget. */
   readonly batchBudgetBytes: number | undefined;
   wallMs(): number;

@@ -5,12 +5,13 @@ import { differences } from "../../../../sim/checks/replicas.js";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
 import { EditableTree } from "../../../../src/collections/editable-tree.js";
-import { allocOwnBytes } from "../../../../src/core/bytes.js";
+import { allocBytes } from "../../../../src/core/bytes.js";
 import { BackgroundWork } from "../../../../src/node/pacing/background-work.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
+import { DeflateCompressor } from "../../../../src/platform/deflate.js";
 import { replies as answersTo } from "../connections.js";
 import { commandEntry } from "../partition/partition-fixture.js";
 import {
@@ -242,11 +243,12 @@ test("backlogs get a quarter of the time that the foreground owes them, from 5 t
 test("no more than 64 MiB of entries wait behind the one that is next", () => {
   const applied: number[] = [];
   const queue = new ApplyQueue({
+    expander: new DeflateCompressor(),
     monotonicMs: () => 1,
     precompute: () => undefined,
     apply: ({ index }) => applied.push(index),
   });
-  const data = allocOwnBytes(16 * 1024 * 1024);
+  const data = allocBytes(16 * 1024 * 1024);
   queue.add(Array.from({ length: 8 }, (_, i) => commandEntry(i + 1, data)));
   queue.work(0);
   assert.deepEqual(applied, [1, 2, 3]);
@@ -257,12 +259,13 @@ test("no more than 64 MiB of entries wait behind the one that is next", () => {
 test("nor do more wait for the disk, and none when all are to be applied", () => {
   let applied = 0;
   const queue = new ApplyQueue({
+    expander: new DeflateCompressor(),
     preloads: { mustWait: () => true },
     monotonicMs: () => 1,
     precompute: () => undefined,
     apply: () => (applied += 1),
   });
-  const data = allocOwnBytes(16 * 1024 * 1024);
+  const data = allocBytes(16 * 1024 * 1024);
   queue.add(Array.from({ length: 8 }, (_, i) => commandEntry(i + 1, data)));
   queue.work(100);
   assert.equal(applied, 3);

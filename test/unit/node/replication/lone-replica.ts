@@ -9,6 +9,7 @@ import { restore } from "../../../../src/node/cluster/group-manager.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
 import { type GroupHost, GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { encodeFirstChunk } from "../../../../src/node/replication/snapshot-sender.js";
+import { DeflateCompressor } from "../../../../src/platform/deflate.js";
 import { Raft } from "../../../../src/raft/raft.js";
 import type { RaftOptions } from "../../../../src/raft/types.js";
 import {
@@ -77,6 +78,7 @@ export class LoneReplica {
     const store = await this.#engine.openGroup(GROUP);
     const log = new SimLog(this.durable, process, this.world);
     const host: GroupHost = {
+      expander: new DeflateCompressor(),
       log,
       logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
       nowMs: () => 0,

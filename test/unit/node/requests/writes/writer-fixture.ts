@@ -51,6 +51,7 @@ export class ScriptedHost implements WriterHost<PartitionWriter> {
   readonly writer: PartitionWriter;
   readonly sent: Sent[] = [];
   readonly openSessions = new Set<number>();
+  compression: WriterHost<PartitionWriter>["compression"] = { begin: () => undefined };
   batchBudgetBytes: number | undefined;
   nowMs = 0;
   canSend = true;
