@@ -127,7 +127,7 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     file: "src/node/requests/shipping/shipper.ts",
     text: "await withdraw(this.#parts, session, shipment, sentMs)",
     replacement:
-      'await (shipment.keys.length > 0 ? "returned" : withdraw(this.#parts, session, shipment, sentMs))',
+      'await (shipment.keys.length > 0 ? "declined" : withdraw(this.#parts, session, shipment, sentMs))',
     attack: SHIPMENTS,
   },
   {

@@ -1,5 +1,6 @@
 /** What becomes of a command that a node has answered with an error: its caller is told, or it is sent again in a moment. */
 import type { MinikeyError } from "../core/errors.js";
+import { forgottenSecondIn } from "../node/partition/numbered-write.js";
 import type { Outgoing } from "./outgoing.js";
 import type { Sessions } from "./session.js";
 import type { ClientWorld } from "./world.js";
@@ -62,8 +63,7 @@ export class Retries {
 
   /** It goes on in a new session, unless an attempt in the old one may have been carried out. */
   #onForgotten(outgoing: Outgoing, reply: MinikeyError): void {
-    const second = Number(/up to second ([0-9]+)/.exec(reply.message)?.[1] ?? 0);
-    this.#host.sessions.retire(outgoing.sessionId, second);
+    this.#host.sessions.retire(outgoing.sessionId, forgottenSecondIn(reply));
     if (outgoing.isUncertain) {
       outgoing.fail(reply.message);
     } else {

@@ -4,7 +4,7 @@
  */
 import { MinikeyError } from "../core/errors.js";
 import type { Work } from "../core/work.js";
-import { countedKeys } from "./collections/count-args.js";
+import { countArg, countedKeys } from "./collections/count-args.js";
 import { refusedEventually } from "./eventual.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
@@ -28,6 +28,10 @@ export const SCRIPT_RUN: CommandSpec = command({
   group: "scripting",
   summary: "Carry a script out",
   internal: true,
+  check(args) {
+    if (countArg(args, 2) > args.count - 3)
+      throw new MinikeyError("SYNTAX", "it has fewer keys than it says");
+  },
   run: (view, args) => scriptsOf(view).carryOut(numberArg(args, 1), view, args),
   *slices(args) {
     const run = (view: KeyValueView) => runCommand(SCRIPT_RUN, view, args);

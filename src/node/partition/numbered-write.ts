@@ -10,7 +10,7 @@ export interface NumberedWrite {
   readonly session: string;
   readonly sequence: number;
   /** Its session has one write under way at a time, so that the replies to earlier ones can go. */
-  readonly isAlone?: boolean | undefined;
+  readonly replacesEarlier?: boolean | undefined;
 }
 
 /**
@@ -45,6 +45,10 @@ export function earlierReply(
   );
 }
 
+/** Of such a refusal: the second that a new session must be later than; 0 when it names none. */
+export const forgottenSecondIn = ({ message }: MinikeyError): number =>
+  Number(/up to second ([0-9]+)/.exec(message)?.[1] ?? 0);
+
 /** Its position among the numbered writes of a transaction's part, and the reply that it has had. */
 type Repeat = readonly [position: number, reply: Reply];
 
@@ -73,11 +77,11 @@ export function repeatsInVote(answer: Reply): readonly Repeat[] {
  */
 export function rememberCommitted(
   sessions: Sessions,
-  { session, sequence, isAlone }: Omit<NumberedWrite, "key">,
+  { session, sequence, replacesEarlier }: Omit<NumberedWrite, "key">,
   reply: Reply,
 ): void {
   if ((sessions.repeatOf(session, sequence) ?? sessions.forgottenWith(session)) !== undefined) return;
-  if (isAlone === true) sessions.forgetRepliesBefore(session, sequence);
+  if (replacesEarlier === true) sessions.forgetRepliesBefore(session, sequence);
   sessions.remember(session, sequence, reply);
   sessions.boundLists(reply);
 }

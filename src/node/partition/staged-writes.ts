@@ -36,7 +36,7 @@ const DELETE = 0;
 const PUT = 1;
 const PATCH = 64;
 const REMEMBER = 128;
-const REMEMBER_ALONE = 129;
+const REMEMBER_REPLACING = 129;
 const EXPIRY_BYTES = 8;
 
 export function encodeWrites(writes: readonly PartWrite[], writer: ByteWriter): void {
@@ -48,10 +48,10 @@ export function encodeWrites(writes: readonly PartWrite[], writer: ByteWriter): 
 }
 
 function encodeStagedReply(
-  { key, session, sequence, isAlone, reply }: StagedReply,
+  { key, session, sequence, replacesEarlier, reply }: StagedReply,
   writer: ByteWriter,
 ): void {
-  writer.u8(isAlone === true ? REMEMBER_ALONE : REMEMBER);
+  writer.u8(replacesEarlier === true ? REMEMBER_REPLACING : REMEMBER);
   writer.latin1(key);
   writer.latin1(session);
   writer.varint(sequence);
@@ -156,7 +156,7 @@ export class EncodedWrites {
   }
 }
 
-const isReply = (action: number): boolean => action === REMEMBER || action === REMEMBER_ALONE;
+const isReply = (action: number): boolean => action === REMEMBER || action === REMEMBER_REPLACING;
 
 function typeOf(action: number, reader: ByteReader): ValueType {
   const number = action - (action < PATCH ? PUT : PATCH);
@@ -207,8 +207,8 @@ function decodeWrite(reader: ByteReader): PartWrite {
 function decodeStagedReply(action: number, key: Key, reader: ByteReader): StagedReply {
   const session = reader.latin1();
   const sequence = reader.varint();
-  const isAlone = action === REMEMBER_ALONE;
-  return { action: "remember", key, session, sequence, isAlone, reply: decodeReplyFrom(reader) };
+  const replacesEarlier = action === REMEMBER_REPLACING;
+  return { action: "remember", key, session, sequence, replacesEarlier, reply: decodeReplyFrom(reader) };
 }
 
 function decodePatch(reader: ByteReader): PagePatch {

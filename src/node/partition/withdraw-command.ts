@@ -23,7 +23,7 @@ export const TXN_WITHDRAW: NodeCommandSpec = {
   ignoresLocks: true,
   apply({ transactions, sessions, timeMs }, args): Reply {
     if (!/^[0-9]{1,15}$/.test(args.key(2))) throw new MinikeyError("SYNTAX", "the number is none");
-    const write = { session: args.key(1), sequence: Number(args.key(2)), isAlone: true };
+    const write = { session: args.key(1), sequence: Number(args.key(2)), replacesEarlier: true };
     const earlier = earlierReply(sessions, write, timeMs);
     if (earlier !== undefined) return earlier;
     const isPrepared = transactions

@@ -3,7 +3,7 @@
  *
  * ```
  *   request   1 · session latin1 · sequence, keyspace, commands, connections: varints · scripts (name · source) · command
- *   answer    2 · session latin1 · sequence varint · is shared u8 · reply
+ *   answer    2 · session latin1 · sequence varint · has a rival u8 · reply
  *
  *   command   as commands/encoding.ts draws it: cargo · the key of the receipt · other keys that it is known to want
  *   cargo     limit for values varint · latest time f64 · runs · commands (name latin1 · command)
@@ -66,7 +66,7 @@ export interface Answer {
   readonly session: string;
   readonly sequence: number;
   /** Another node wanted one of its keys at the same time. */
-  readonly isShared: boolean;
+  readonly hasRival: boolean;
   readonly reply: Reply;
 }
 
@@ -93,12 +93,12 @@ export function encodeRequest(request: Request): Bytes {
   return written(writer);
 }
 
-export function encodeAnswer({ session, sequence, isShared, reply }: Answer): Bytes {
+export function encodeAnswer({ session, sequence, hasRival, reply }: Answer): Bytes {
   const writer = newWriter();
   writer.u8(ANSWER);
   writer.latin1(session);
   writer.varint(sequence);
-  writer.u8(isShared ? 1 : 0);
+  writer.u8(hasRival ? 1 : 0);
   encodeReply(writer, reply);
   return written(writer);
 }
@@ -109,7 +109,7 @@ export function decodeShipmentFrame(body: Bytes): ShipmentFrame {
   const type = reader.u8();
   const [session, sequence] = [reader.latin1(), reader.varint()];
   if (type === ANSWER) {
-    return { type: "answer", session, sequence, isShared: reader.u8() === 1, reply: decodeReplyFrom(reader) };
+    return { type: "answer", session, sequence, hasRival: reader.u8() === 1, reply: decodeReplyFrom(reader) };
   }
   if (type !== REQUEST) throw reader.error(`type ${type}`);
   const [keyspace, commandCount, connections] = [reader.varint(), reader.varint(), reader.varint()];

@@ -21,7 +21,7 @@ export interface Session {
   sequence: number;
 }
 
-type Outcome = Pick<Answer, "reply" | "isShared">;
+type Outcome = Pick<Answer, "reply" | "hasRival">;
 
 interface Call {
   readonly to: NodeId;
@@ -65,7 +65,7 @@ export class ShipmentCalls {
       const cancel = clock.after(ANSWER_MS_MAX, () => end(undefined));
       this.#calls.set(name, { to, sequence, end });
       if (!transport.send(to, this.#frameOf(to, session, shipment)))
-        end({ reply: refusalError("overloaded"), isShared: false });
+        end({ reply: refusalError("overloaded"), hasRival: false });
     });
   }
 

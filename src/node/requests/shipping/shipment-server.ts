@@ -1,4 +1,7 @@
-/** Carries out what other nodes ship here (docs/adr/0059): each shipment as one numbered transaction, among this node's own. */
+/**
+ * Takes what other nodes say about shipments (docs/adr/0059). Each that they send here is carried out as one numbered transaction,
+ * among this node's own. Answers to those that this node has sent go to their calls.
+ */
 import { checkPassedOn } from "../../../commands/check.js";
 import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
@@ -71,17 +74,17 @@ export class ShipmentServer {
       this.#answer(from, request, false, declined());
       return;
     }
-    const isShared = coordinator.transactions.onShipment(keys, from, route);
-    if (isShared) homes.countInTurn(route.keyspace.id, request.commandCount);
+    const hasRival = coordinator.transactions.findRivalOf(keys, from, route);
+    if (hasRival) homes.countInTurn(route.keyspace.id, request.commandCount);
     coordinator.transact({
       spec: this.#spec,
       args,
       route,
       place: new TransactionPlace(undefined, true),
-      numbered: { key: keys[0], session, sequence, isAlone: true },
+      numbered: { key: keys[0], session, sequence, replacesEarlier: true },
       origin: { node: from, connections: request.connections },
       onCommitted: () => {},
-      onReply: (reply) => this.#answer(from, request, isShared, reply),
+      onReply: (reply) => this.#answer(from, request, hasRival, reply),
     });
   }
 
@@ -100,8 +103,8 @@ export class ShipmentServer {
   }
 
   /** An answer that is lost has the sender withdraw its shipment. */
-  #answer(to: NodeId, { session, sequence }: Request, isShared: boolean, reply: Reply): void {
-    const body = encodeAnswer({ session, sequence, isShared, reply });
+  #answer(to: NodeId, { session, sequence }: Request, hasRival: boolean, reply: Reply): void {
+    const body = encodeAnswer({ session, sequence, hasRival, reply });
     this.#parts.transport.send(to, encodeShipmentFrame(body));
   }
 }

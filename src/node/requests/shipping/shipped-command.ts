@@ -8,7 +8,7 @@ import { refusedEventually } from "../../../commands/eventual.js";
 import type { Reply } from "../../../commands/reply.js";
 import { replyBytesOf } from "../../../commands/reply-encoding.js";
 import { type ScriptRun, type Scripts, SlowScript } from "../../../commands/script-runner.js";
-import { command } from "../../../commands/spec.js";
+import { command, numberArg } from "../../../commands/spec.js";
 import type { BundledCommand } from "../../../commands/transactions/bundle.js";
 import { StagedView, type StagingTerms } from "../../../commands/transactions/staged-view.js";
 import { runInTransaction } from "../../../commands/transactions/transact.js";
@@ -42,6 +42,9 @@ class Decline extends Error {}
 function decline(): never {
   throw new Decline();
 }
+
+const areAscendingBelow = (numbers: readonly number[], end: number): boolean =>
+  numbers.every((number, i) => number < (numbers.at(i + 1) ?? end));
 
 /** `SHIPPED cargo key [key …]`; in no table, so no client can send it. */
 export const shippedCommand = (parts: ShippedCommandParts): CommandSpec =>
@@ -126,6 +129,7 @@ class ShipmentTry {
     const { scripts } = this.#parts;
     const run = this.#cargo.runs.get(number);
     if (run === undefined || scripts?.isReady !== true || !scripts.has(run.name) || this.#isLate) decline();
+    if (!areAscendingBelow(run.emptyKeys, numberArg(args, 2) + run.emptyKeys.length)) decline();
     const own = scripts.begin({
       ...run,
       refusal: () => undefined,

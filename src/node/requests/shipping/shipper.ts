@@ -14,6 +14,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Random } from "../../../ports/random.js";
 import { groupIn, type Route } from "../../cluster/router.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
+import { forgottenSecondIn } from "../../partition/numbered-write.js";
 import { type LogVersions, SHIPMENTS } from "../../replication/log-versions.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import type { QueuedTransaction } from "../transactions/queued-transaction.js";
@@ -38,8 +39,8 @@ export interface ShipperParts extends WithdrawalParts {
 export class Shipper implements Shipping {
   readonly #parts: ShipperParts;
   readonly #shippedKeys: ShippedKeys;
-  /** Of shipments that were not carried out lately: the next would fare no better. */
-  readonly #returnedKeys: ContendedKeys;
+  /** Of shipments that were declined lately: the next would fare no better. */
+  readonly #declinedKeys: ContendedKeys;
   /** Their last shipment is settled. */
   readonly #idle: Session[] = [];
   #secondMin = 0;
@@ -47,7 +48,7 @@ export class Shipper implements Shipping {
   constructor(parts: ShipperParts) {
     this.#parts = parts;
     this.#shippedKeys = new ShippedKeys(parts.clock, parts.requests);
-    this.#returnedKeys = new ContendedKeys(parts.clock);
+    this.#declinedKeys = new ContendedKeys(parts.clock);
   }
 
   ship(chain: readonly QueuedTransaction[]): Promise<Delivery> | undefined {
@@ -56,7 +57,7 @@ export class Shipper implements Shipping {
     const to = this.#receiverFor(route);
     if (to === undefined) return undefined;
     const shipment = packChain(chain, route, requests, scripts);
-    if (shipment === undefined || this.#returnedKeys.hasAny(shipment.keys)) return undefined;
+    if (shipment === undefined || this.#declinedKeys.hasAny(shipment.keys)) return undefined;
     // Else it could not be withdrawn, and its outcome would be unknown.
     return requests.isServed(groupOfKey(shipment.keys[0], route)) ? this.#deliver(to, shipment) : undefined;
   }
@@ -79,15 +80,14 @@ export class Shipper implements Shipping {
     if (fate === "unknown") return inDoubt(shipment);
     if (isSessionForgotten(answer?.reply)) this.#onForgotten(answer.reply);
     else this.#idle.push(session);
-    if (fate !== "returned") return this.#accept(fate, shipment, answer?.isShared === true);
-    this.#returnedKeys.add(shipment.keys);
-    return "not carried out";
+    if (fate !== "declined") return this.#accept(fate, shipment, answer?.hasRival === true);
+    this.#declinedKeys.add(shipment.keys);
+    return "declined";
   }
 
   /** The other sessions are about as old. The partition names the second that a new one must be later than. */
-  #onForgotten({ message }: MinikeyError): void {
-    const forgotten = Number(/up to second ([0-9]+)/.exec(message)?.[1] ?? 0);
-    this.#secondMin = Math.max(this.#secondMin, forgotten + 1);
+  #onForgotten(refusal: MinikeyError): void {
+    this.#secondMin = Math.max(this.#secondMin, forgottenSecondIn(refusal) + 1);
     this.#idle.length = 0;
   }
 
@@ -97,7 +97,7 @@ export class Shipper implements Shipping {
     return { name: `${second}_${self}_${random.id48().toString(36)}`, sequence: 0 };
   }
 
-  #accept(encoded: Slice, shipment: Shipment, isShared: boolean): Delivery {
+  #accept(encoded: Slice, shipment: Shipment, hasRival: boolean): Delivery {
     const receipt = decodeReceipt(encoded);
     if (receipt?.replies.length !== shipment.commands.length) return inDoubt(shipment);
     for (const number of shipment.runs.keys()) {
@@ -105,13 +105,13 @@ export class Shipper implements Shipping {
       this.#parts.scripts?.adopt(number, own);
     }
     this.#shippedKeys.add(receipt.keys, shipment.route);
-    return { replies: receipt.replies, isShared };
+    return { replies: receipt.replies, hasRival };
   }
 }
 
 const inDoubt = ({ commands }: Shipment): Delivery => ({
   replies: commands.map(unknownOutcome),
-  isShared: false,
+  hasRival: false,
 });
 
 const isSessionForgotten = (reply: Reply | undefined): reply is MinikeyError =>
@@ -122,5 +122,5 @@ function fateBy(reply: Reply): Fate {
   if (reply instanceof Slice) return reply;
   const isInDoubt =
     reply instanceof MinikeyError && reply.outcome === "unknown" && !isSessionForgotten(reply);
-  return isInDoubt ? "unknown" : "returned";
+  return isInDoubt ? "unknown" : "declined";
 }

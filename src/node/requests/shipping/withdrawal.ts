@@ -16,8 +16,8 @@ export interface WithdrawalParts {
   readonly requests: Requests;
 }
 
-/** Of a shipment: its receipt when it is committed; `returned` when it never will be. */
-export type Fate = Slice | "returned" | "unknown";
+/** Of a shipment: its receipt when it is committed; `declined` when it never will be. */
+export type Fate = Slice | "declined" | "unknown";
 
 const RETRY_MS = 20;
 const RETRY_AFTER_ERROR_MS = 250;
@@ -37,7 +37,7 @@ export async function withdraw(
       const sink = { onReply: (answer: Reply) => resolve(retainReply(answer)) };
       requests.writeOwn(groupOfKey(key, now), TXN_WITHDRAW, args, "majority", sink);
     });
-    if (reply === null) return "returned";
+    if (reply === null) return "declined";
     if (reply instanceof Slice) return reply;
     const isSplit = requests.currentRoute(route).keyspace.id !== now.keyspace.id;
     const isUndecided = reply === UNDECIDED || isSplit;

@@ -19,7 +19,7 @@ export class Contention {
   readonly overrun: OverrunKeys;
   readonly #contended: ContendedKeys;
   /** Of those, the keys that transactions of other nodes have wanted too, and not only plain writes. */
-  readonly #shared: ContendedKeys;
+  readonly #rivalled: ContendedKeys;
   /** Keys that a transaction over partitions has had to lock. The next would lose on them as often. */
   readonly #overwritten: ContendedKeys;
 
@@ -27,7 +27,7 @@ export class Contention {
   constructor(clock: Pick<Clock, "monotonicMs">, nowMs: () => number) {
     this.overrun = new OverrunKeys(clock, nowMs);
     this.#contended = new ContendedKeys(clock);
-    this.#shared = new ContendedKeys(clock);
+    this.#rivalled = new ContendedKeys(clock);
     this.#overwritten = new ContendedKeys(clock);
   }
 
@@ -35,8 +35,8 @@ export class Contention {
     return isAnyIn(this.#contended, chain);
   }
 
-  isShared(chain: Chain): boolean {
-    return isAnyIn(this.#shared, chain);
+  hasRival(chain: Chain): boolean {
+    return isAnyIn(this.#rivalled, chain);
   }
 
   needsLocks(chain: Chain): boolean {
@@ -50,20 +50,20 @@ export class Contention {
   }
 
   /** The latch of one of these had to be waited for, or another node wanted one at the receiver of a shipment. */
-  onShared(keys: readonly Key[]): void {
+  onRival(keys: readonly Key[]): void {
     this.#contended.add(keys);
-    this.#shared.add(keys);
+    this.#rivalled.add(keys);
     this.overrun.onWaited(keys);
   }
 
   /** Returns whether one that is queued, and not of its node, wants one of its keys: these then count as taking turns. */
-  onShipment(keys: readonly Key[], origin: NodeId, queued: Chain): boolean {
+  findRivalOf(keys: readonly Key[], origin: NodeId, queued: Chain): boolean {
     const wanted = new Set(keys);
     const isRival = (one: QueuedTransaction) =>
       one.transaction.origin?.node !== origin && hasClaimIn(wanted, one);
-    const isShared = queued.slice(-COMPARED_MAX).some(isRival);
-    if (isShared) this.overrun.onWaited(keys);
-    return isShared;
+    const hasRival = queued.slice(-COMPARED_MAX).some(isRival);
+    if (hasRival) this.overrun.onWaited(keys);
+    return hasRival;
   }
 }
 

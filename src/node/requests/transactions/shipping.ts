@@ -6,10 +6,10 @@ export interface Delivered {
   /** Of each transaction. */
   readonly replies: readonly Reply[];
   /** Another node wanted one of their keys at the same time. */
-  readonly isShared: boolean;
+  readonly hasRival: boolean;
 }
 
-export type Delivery = Delivered | "not carried out";
+export type Delivery = Delivered | "declined";
 
 export interface Shipping {
   /**

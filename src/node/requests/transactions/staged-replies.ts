@@ -42,8 +42,8 @@ export class StagedReplies {
   }
 
   add(asked: AskedWrite, reply: Reply): void {
-    const { key, session, sequence, isAlone } = asked;
-    const staged: Staged = { action: "remember", key, session, sequence, isAlone, reply, asked };
+    const { key, session, sequence, replacesEarlier } = asked;
+    const staged: Staged = { action: "remember", key, session, sequence, replacesEarlier, reply, asked };
     const ofKey = this.#byKey.get(key);
     if (ofKey === undefined) this.#byKey.set(key, [staged]);
     else ofKey.push(staged);

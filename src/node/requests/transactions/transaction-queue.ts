@@ -107,9 +107,9 @@ export class TransactionQueue implements TurnWork {
     return this.#contention.overrun;
   }
 
-  /** As `Contention` has it. */
-  onShipment(keys: readonly Key[], origin: NodeId): boolean {
-    return this.#contention.onShipment(keys, origin, this.#queued);
+  /** Whether one that is queued here, and has not come from `origin`, wants one of a shipment's keys. */
+  findRivalOf(keys: readonly Key[], origin: NodeId): boolean {
+    return this.#contention.findRivalOf(keys, origin, this.#queued);
   }
 
   run(transaction: Transaction): void {
@@ -272,7 +272,7 @@ export class TransactionQueue implements TurnWork {
   }
 
   #runContended(chain: readonly Queued[]): void {
-    const delivery = this.#contention.isShared(chain) ? this.#host.shipper.ship(chain) : undefined;
+    const delivery = this.#contention.hasRival(chain) ? this.#host.shipper.ship(chain) : undefined;
     if (delivery === undefined) {
       this.#awaitLatch(chain);
       return;
@@ -285,15 +285,15 @@ export class TransactionQueue implements TurnWork {
     };
     delivery.then(
       (end) => {
-        if (end !== "not carried out") this.#onDelivered(chain, end);
+        if (end !== "declined") this.#onDelivered(chain, end);
         release();
       },
       (error: unknown) => this.#onError(chain, asReply(error), release),
     );
   }
 
-  #onDelivered(chain: readonly Queued[], { replies, isShared }: Delivered): void {
-    if (isShared) this.#contention.onShared(keysOfAll(chain));
+  #onDelivered(chain: readonly Queued[], { replies, hasRival }: Delivered): void {
+    if (hasRival) this.#contention.onRival(keysOfAll(chain));
     for (const [i, member] of chain.entries()) {
       addClaims(this.#moved, member);
       this.#answer(member, replies[i]);
@@ -306,7 +306,7 @@ export class TransactionQueue implements TurnWork {
     const keys = keysOfAll(chain).slice(0, LATCHED_KEYS_MAX);
     const giveBack = this.#take(chain);
     const onGranted = (latch: Latch): void => {
-      if (latch.hasWaited) this.#contention.onShared(keys);
+      if (latch.hasWaited) this.#contention.onRival(keys);
       giveBack();
       this.#beginRounds({ to: first, latch });
     };

@@ -151,9 +151,9 @@ export class TransactionRunner {
     return this.#queueOf(route).overrun;
   }
 
-  /** As the queue has it. */
-  onShipment(keys: readonly Key[], origin: NodeId, route: Route): boolean {
-    return this.#queueOf(route).onShipment(keys, origin);
+  /** Whether a transaction that has not come from `origin` wants one of a shipment's keys. */
+  findRivalOf(keys: readonly Key[], origin: NodeId, route: Route): boolean {
+    return this.#queueOf(route).findRivalOf(keys, origin);
   }
 
   #queueOf({ keyspace }: Route): TransactionQueue {

@@ -142,7 +142,9 @@ function applyReplies(partition: Partition, replies: readonly (readonly [number,
 /** A shipment of session `s`. */
 const shipped = (sequence: number, key = "a"): PartSpec => ({
   checks: { [key]: -1 },
-  writes: [{ action: "remember", key, session: "s", sequence, isAlone: true, reply: `receipt ${sequence}` }],
+  writes: [
+    { action: "remember", key, session: "s", sequence, replacesEarlier: true, reply: `receipt ${sequence}` },
+  ],
 });
 
 test("a withdrawal waits for its own transaction alone, finds its reply, or keeps it out for good", async () => {

@@ -65,6 +65,7 @@ export class Crowd {
   }
 
   async start(): Promise<void> {
+    this.#isOver = false;
     for (const sim of this.senders) listOf(CLIENTS_A_NODE, () => void this.#count(this.connect(sim)));
     await pass(this.cluster, 1_000);
   }

@@ -4,18 +4,23 @@ import { test } from "node:test";
 import type { SimNode } from "../../../../../sim/cluster/cluster.js";
 import { slowed } from "../../../../../sim/workloads/scripts/slowed.js";
 import { Slice } from "../../../../../src/commands/reply.js";
+import { makeArgs } from "../../../../../src/commands/types.js";
+import { concatBytes } from "../../../../../src/core/bytes.js";
+import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { Latches } from "../../../../../src/node/latches/latches.js";
 import { OverrunKeys } from "../../../../../src/node/latches/overrun-keys.js";
 import { Sessions } from "../../../../../src/node/partition/sessions.js";
+import { encodeShipmentFrame } from "../../../../../src/node/protocol/peer-frames.js";
 import { HOME_RULES } from "../../../../../src/node/replication/homes.js";
 import { SHIPMENTS } from "../../../../../src/node/replication/log-versions.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
+import { encodeRequest, packCargo, unpackCargo } from "../../../../../src/node/requests/shipping/frames.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { listen } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
 import { ask, outcomeOf, pass, until } from "../../scenario.js";
-import { A, B, beside, C, type Crowd, newCrowd, PATIENCE_MS, shippingCrowd } from "./crowd.js";
+import { A, B, beside, C, type Crowd, newCrowd, PATIENCE_MS, shipmentIn, shippingCrowd } from "./crowd.js";
 
 /** The answers to these, sent together on one connection. */
 async function pipelined(
@@ -219,6 +224,39 @@ for (const [what, setUp] of [
     for (const words of setUp) assert.equal(await crowd.send(words, connection), "OK");
     assert.equal(await crowd.send(beside(`return redis.call('INCR', '${C}')`, "local"), connection), 1);
     assert.equal(crowd.hasShipped("local"), false);
+    await crowd.expectExactCounts();
+  });
+}
+
+test("so does one in a keyspace that is full, where what adds data is refused to it", async (t) => {
+  const crowd = await shippingCrowd();
+  await crowd.stop();
+  const full = new MinikeyError("OUT_OF_MEMORY", "it is full");
+  t.mock.method(crowd.senders[0].node ?? assert.fail(), "memoryRefusal", () => full);
+  assert.match(String(await crowd.send(beside(`return redis.call('INCR', '${C}')`, "local"))), /it is full/);
+  assert.equal(crowd.hasShipped("local"), false);
+});
+
+for (const [what, keyCount, emptyKeys] of [
+  ["says that it has billions of keys", "2000000000", []],
+  ["has an empty key behind all others", "2", [7]],
+] as const) {
+  test(`a receiver declines a script that ${what}`, async () => {
+    const crowd = await shippingCrowd();
+    crowd.cluster.world.network.tamper = (_from, _to, bytes) => {
+      const frame = shipmentIn(bytes);
+      if (frame?.type !== "request" || !frame.args.key(1).includes("spoilt")) return bytes;
+      const cargo = unpackCargo(frame.args);
+      const runs = new Map([...cargo.runs].map(([number, run]) => [number, { ...run, emptyKeys }]));
+      const commands = cargo.commands.map(({ spec, args }) => ({
+        spec,
+        args: makeArgs(["", args.key(1), keyCount, A, B]),
+      }));
+      const args = packCargo({ ...cargo, runs, commands }, [A, B]);
+      return concatBytes(encodeShipmentFrame(encodeRequest({ ...frame, args })));
+    };
+    assert.equal(await crowd.send(beside(`return redis.call('INCR', '${C}')`, "spoilt")), 1);
+    assert.deepEqual(answersTo(crowd, "spoilt"), ["declined"]);
     await crowd.expectExactCounts();
   });
 }

@@ -21,7 +21,7 @@ const COUNT_ON_C = beside(`return redis.call('INCR', '${C}')`, "marked");
 const frameOf = (answer: Answer): Bytes => concatBytes(encodeShipmentFrame(encodeAnswer(answer)));
 
 /** Stands for a frame that is lost. */
-const UNASKED = frameOf({ session: "nobody's", sequence: 1, isShared: false, reply: null });
+const UNASKED = frameOf({ session: "nobody's", sequence: 1, hasRival: false, reply: null });
 
 async function untilSent(crowd: Crowd, type: ShipmentFrame["type"]): Promise<void> {
   const { length } = crowd.frames;
@@ -39,15 +39,17 @@ function changeAnswers({ cluster }: Crowd, reply?: Slice): void {
   };
 }
 
-for (const [moment, type, laterMs] of [
-  ["as a shipment is on its way", "request", 0],
-  ["while it has their keys locked", "request", 6],
-  ["as it answers", "answer", 0],
+const untilLocked = ({ cluster }: Crowd): Promise<void> =>
+  until(cluster, "a partition has voted for a receipt", () => openTransactions(cluster).length > 0);
+
+for (const [moment, untilThen] of [
+  ["as a shipment is on its way", (crowd: Crowd) => untilSent(crowd, "request")],
+  ["while it has their keys locked", untilLocked],
+  ["as it answers", (crowd: Crowd) => untilSent(crowd, "answer")],
 ] as const) {
   test(`a receiver that dies ${moment} holds its senders up for less than a second`, async () => {
     const crowd = await shippingCrowd();
-    await untilSent(crowd, type);
-    await pass(crowd.cluster, laterMs);
+    await untilThen(crowd);
     crowd.cluster.crash(crowd.receiver);
     const before = crowd.counts.length;
     await until(crowd.cluster, "the clients go on", () => crowd.counts.length > before + 20, 1_000);
@@ -55,7 +57,7 @@ for (const [moment, type, laterMs] of [
   });
 }
 
-test("a receiver that has stood still does not carry out what was withdrawn meanwhile", async () => {
+test("senders go on while their receiver stands still, and it carries out nothing of theirs when it wakes", async () => {
   const crowd = await shippingCrowd();
   await untilSent(crowd, "answer");
   crowd.receiver.process?.pause();
@@ -125,14 +127,17 @@ test("a sender whose sessions the partitions have forgotten goes on in later one
   const crowd = await shippingCrowd();
   const secondOf = (session: string): number => Number(session.split("_")[0]);
   const forgotten = secondOf(crowd.frames[0].session) + 3_600;
+  // All replicas must forget at the same place in their logs.
+  await crowd.stop();
+  await pass(crowd.cluster, 200);
   t.mock.method(Sessions.prototype, "forgottenWith", (session: string) =>
     secondOf(session) > forgotten ? undefined : forgotten,
   );
+  await crowd.start();
   const isLater = (frame: ShipmentFrame) =>
     frame.type === "answer" && frame.reply instanceof Slice && secondOf(frame.session) > forgotten;
   await until(crowd.cluster, "it ships in a later one", () => crowd.frames.some(isLater));
-  await crowd.stop();
-  assert(crowd.counts.every((count) => typeof count === "number"));
+  await crowd.expectExactCounts();
 });
 
 test("shipments whose answers are lost while the keyspace is split count once", async () => {
