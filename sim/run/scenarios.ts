@@ -294,14 +294,18 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     },
   },
   "compressed-splits": {
-    about: "the same while they stop after a few commands, and the keyspace gets more partitions",
+    about: "the same while they stop after a few commands, beside backups, restores and splits",
     options: {
       ...SPLITS,
       compressesAll: true,
       batchBudgetBytes: 8,
       pauseMs: 60,
-      workloads: ["pipelines", "splits"],
+      workloads: ["pipelines", "collection-backups", "splits"],
     },
+  },
+  "compressed-moves": {
+    about: "compressed batches of scripts, on five nodes with three replicas, while partitions move",
+    options: { ...MOVES, compressesAll: true, partitions: 4, durationMs: 6_000, workloads: ["scripts"] },
   },
   crossings: {
     about:

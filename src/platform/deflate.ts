@@ -6,8 +6,6 @@ import type { Compressor } from "../ports/compressor.js";
 
 /** Half a millisecond's work. Batches that come back from threads one by one would each have a round of their own. */
 const AT_ONCE_BYTES_MAX = 64 * 1024;
-/** Of the four threads that Node.js has by default. The log's writes need one of the others at once. */
-const THREADS_MAX = 2;
 /** What zlib says of bytes that are no Deflate, that end early, and that stand for too much. */
 const MALFORMED = new Set(["Z_DATA_ERROR", "Z_BUF_ERROR", "ERR_BUFFER_TOO_LARGE"]);
 
@@ -16,21 +14,16 @@ const deflate = promisify(deflateRaw);
 const chunkSizeFor = (sizeBytes: number): number => sizeBytes + constants.Z_MIN_CHUNK;
 
 export class DeflateCompressor implements Compressor {
-  #running = 0;
-  readonly #waiting: (() => void)[] = [];
+  /** One at a time: Node.js has four threads by default, passwords take two, and the log's writes need one at once. */
+  #last: Promise<unknown> = Promise.resolve();
 
   async compress(bytes: Bytes): Promise<Bytes> {
     const options = { level: constants.Z_BEST_SPEED, chunkSize: chunkSizeFor(bytes.length) };
     if (bytes.length <= AT_ONCE_BYTES_MAX) return asBytes(deflateRawSync(bytes, options));
-    if (this.#running < THREADS_MAX) this.#running += 1;
-    else await new Promise<void>((resolve) => void this.#waiting.push(resolve));
-    try {
-      return asBytes(await deflate(bytes, options));
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running -= 1;
-      else next();
-    }
+    const compressing = this.#last.then(() => deflate(bytes, options));
+    // Without the result, which it would keep alive.
+    this.#last = Promise.allSettled([compressing]).then(() => undefined);
+    return asBytes(await compressing);
   }
 
   expand(compressed: Bytes, sizeBytes: number): Bytes | undefined {

@@ -14,6 +14,7 @@ import type { Entry, SnapshotMeta } from "../codec/raft-types.js";
 import { assert } from "../core/assert.js";
 import { allocOwnBytes } from "../core/bytes.js";
 import { type LogIndex, logIndex, type Term, term } from "../core/ids.js";
+import type { EntrySize } from "./types.js";
 
 const NO_TERM: Term = term(0);
 const NO_ENTRIES: readonly Entry[] = [];
@@ -29,9 +30,11 @@ export class RaftLog {
   /** A running sum of the entries' data: at the start, and behind each entry. */
   readonly #byteSums = [0];
   #packedTo = 0;
+  readonly sizeOf: EntrySize;
 
   /** A log that starts after `start.index`, with these consecutive entries. */
-  constructor(start: SnapshotMeta, entries: readonly Entry[]) {
+  constructor(start: SnapshotMeta, entries: readonly Entry[], sizeOf: EntrySize = ({ data }) => data.length) {
+    this.sizeOf = sizeOf;
     this.#startIndex = start.index;
     this.#startTerm = start.term;
     for (const entry of entries) this.append(entry);
@@ -72,7 +75,7 @@ export class RaftLog {
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entry % does not follow %", entry.index, this.lastIndex);
     assert(entry.term >= this.lastTerm, "term % at % is below %", entry.term, entry.index, this.lastTerm);
-    this.#byteSums.push(this.#byteSums[this.#entries.length] + entry.data.length);
+    this.#byteSums.push(this.#byteSums[this.#entries.length] + this.sizeOf(entry));
     this.#entries.push(entry);
   }
 
@@ -95,7 +98,7 @@ export class RaftLog {
     let to: LogIndex = from;
     let bytes = 0;
     while (to <= this.lastIndex) {
-      bytes += this.at(to).data.length;
+      bytes += this.sizeOf(this.at(to));
       if (bytes > bytesMax && to > from) break;
       to = logIndex(to + 1);
     }

@@ -136,7 +136,8 @@ export class Raft implements RaftCore {
     if (role !== "leader") return { ok: false, reason: "not-leader" };
     if (transferTo !== NOBODY) return { ok: false, reason: "transferring" };
     // One proposal always fits: else one larger than the bound could never be made.
-    if (uncommittedBytes > 0 && uncommittedBytes + data.length > options.uncommittedBytesMax) {
+    const sizeBytes = replica.log.sizeOf({ kind: "command", data });
+    if (uncommittedBytes > 0 && uncommittedBytes + sizeBytes > options.uncommittedBytesMax) {
       return { ok: false, reason: "overloaded" };
     }
     return { ok: true, index: appendOwn(replica, "command", data), term };

@@ -98,7 +98,7 @@ export class Replica {
     checkOptions(options);
     this.id = options.id;
     this.options = options;
-    this.log = new RaftLog(snapshot, entries);
+    this.log = new RaftLog(snapshot, entries, options.sizeOf);
     this.term = hardState.term;
     this.vote = hardState.vote;
     this.commit = restoredCommit(restored, this.log);

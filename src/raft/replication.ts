@@ -31,7 +31,7 @@ const NO_NEWS = logIndex(0);
 export function appendOwn(replica: Replica, kind: EntryKind, data: Bytes): LogIndex {
   const index = logIndex(replica.log.lastIndex + 1);
   replica.append({ index, term: replica.term, kind, data });
-  replica.uncommittedBytes += data.length;
+  replica.uncommittedBytes += replica.log.sizeOf({ kind, data });
   replica.isReplicationDue = true;
   return index;
 }

@@ -19,6 +19,9 @@ export interface RestoredState {
   readonly isLogSuperseded?: boolean;
 }
 
+/** What an entry counts for, in bytes. It never throws. */
+export type EntrySize = (entry: Pick<Entry, "kind" | "data">) => number;
+
 export interface RaftOptions {
   readonly id: ReplicaId;
   /** Uniform in [0, 1): for randomised election time-outs. */
@@ -31,6 +34,8 @@ export interface RaftOptions {
   readonly appendBytesMax: number;
   /** Entry bytes proposed and not committed at most; beyond, `propose` answers `overloaded`. */
   readonly uncommittedBytesMax: number;
+  /** Wherever bytes of entries are counted. Left out: the length of its data. */
+  readonly sizeOf?: EntrySize;
   /** `quorum`: each batch of reads is confirmed by a majority (§6.4). `lease`: trusts clocks (§6.4.1). */
   readonly readMode: "quorum" | "lease";
   /**

@@ -67,7 +67,7 @@ describe("Deflate", () => {
     );
   });
 
-  it("takes two threads at most, so that the log's writes find one", async () => {
+  it("takes one thread at a time, so that the log's writes find one", async () => {
     const compressor = new DeflateCompressor();
     let [begun, ended, mostAtOnce] = [0, 0, 0];
     const init = (_id: number, type: string): void => {
@@ -76,7 +76,6 @@ describe("Deflate", () => {
     const hook = createHook({ init }).enable();
     await Promise.all(listOf(12, () => compressor.compress(TEXT).then(() => (ended += 1))));
     hook.disable();
-    // The next begins a moment before the caller hears of the last.
-    assert.deepEqual([begun, mostAtOnce <= 3], [12, true]);
+    assert.deepEqual([begun, mostAtOnce], [12, 1]);
   });
 });

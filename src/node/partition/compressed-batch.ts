@@ -3,10 +3,10 @@
  *
  * ```
  *   header   the batch's own, with the flag for this form
- *   body     first opcode varint · size varint · the whole batch, compressed: blob · zeros
+ *   body     first opcode varint · the whole batch, compressed · its size u32
  * ```
  * A leader tells by the first opcode what may wait, as in any batch. The header that counts is the outer one: numbers and time are
- * set later. The zeros make it an eighth of `size` at least, since memory and work are bounded by the bytes of entries.
+ * set later.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -18,18 +18,17 @@ import { BATCH_HEADER_BYTES, COMPRESSED_FLAG, firstOpcode, isCompressed } from "
 
 export type Expander = Pick<Compressor, "expand">;
 
-const RATIO_MAX = 8;
 /** A replica expands a batch in one turn of its event loop. */
 export const COMPRESSED_BYTES_MAX = 9 * 1024 * 1024;
+const SIZE_BYTES = 4;
 
 /** Of a batch with commands. `compressed`: what a compressor has made of it. */
 export function bodyOf(batch: Bytes, compressed: Bytes): Bytes {
-  const sizeBytesMin = Math.ceil(batch.length / RATIO_MAX);
-  const body = new ByteWriter(Math.max(sizeBytesMin, compressed.length + BATCH_HEADER_BYTES));
+  const body = new ByteWriter(compressed.length + 2 * SIZE_BYTES);
   body.varint(firstOpcode(batch) ?? 0);
-  body.varint(batch.length);
-  body.blob(compressed);
-  return body.bytes.fill(0, body.length).subarray(0, Math.max(body.length, sizeBytesMin));
+  body.raw(compressed);
+  body.u32(batch.length);
+  return body.bytes.subarray(0, body.length);
 }
 
 /** With the header that `batch` has now, in memory of its own. */
@@ -44,25 +43,28 @@ export function compressedBatch(batch: Bytes, body: Bytes): Bytes {
 /** As it was made; the same bytes unless it is compressed. Throws `MinikeyError` with that code for a malformed one. */
 export function expandedBatch(batch: Bytes, expander: Expander, code: ErrorCode): Bytes {
   if (!isCompressed(batch)) return batch;
-  const { reader, sizeBytes } = openBody(batch, code);
-  const expanded = expander.expand(reader.blob(), sizeBytes);
+  const reader = new ByteReader(batch, "compressed batch", code, BATCH_HEADER_BYTES);
+  const sizeBytes = statedSizeOf(batch);
+  if (sizeBytes === undefined) throw reader.error("it has no possible size");
+  reader.varint();
+  const expanded = expander.expand(batch.subarray(reader.position, -SIZE_BYTES), sizeBytes);
   if (expanded === undefined) throw reader.error(`it does not stand for ${sizeBytes} bytes`);
   copyInto(expanded, 0, batch, 0, BATCH_HEADER_BYTES);
   expanded[0] &= ~COMPRESSED_FLAG;
   return expanded;
 }
 
-function openBody(batch: Bytes, code: ErrorCode): { reader: ByteReader; sizeBytes: number } {
-  const reader = new ByteReader(batch, "compressed batch", code, BATCH_HEADER_BYTES);
-  reader.varint();
-  const sizeBytes = reader.varint();
-  if (sizeBytes <= BATCH_HEADER_BYTES || sizeBytes > Math.min(RATIO_MAX * batch.length, COMPRESSED_BYTES_MAX))
-    throw reader.error(`${batch.length} bytes cannot stand for ${sizeBytes}`);
-  return { reader, sizeBytes };
+function statedSizeOf(batch: Bytes): number | undefined {
+  if (batch.length < BATCH_HEADER_BYTES + SIZE_BYTES) return undefined;
+  const sizeBytes = batch.readUInt32LE(batch.length - SIZE_BYTES);
+  return sizeBytes > BATCH_HEADER_BYTES && sizeBytes <= COMPRESSED_BYTES_MAX ? sizeBytes : undefined;
 }
 
-export const isCompressedEntry = ({ kind, data }: Entry): boolean => kind === "command" && isCompressed(data);
+type Contents = Pick<Entry, "kind" | "data">;
 
-/** Of its data. */
-export const expandedBytesOf = (entry: Entry): number =>
-  isCompressedEntry(entry) ? openBody(entry.data, "DATA_CORRUPT").sizeBytes : entry.data.length;
+export const isCompressedEntry = ({ kind, data }: Contents): boolean =>
+  kind === "command" && isCompressed(data);
+
+/** What an entry counts for in every bound on logs and backlogs: a few bytes may stand for megabytes of a replica's work and memory. */
+export const expandedBytesOf = (entry: Contents): number =>
+  (isCompressedEntry(entry) ? statedSizeOf(entry.data) : undefined) ?? entry.data.length;

@@ -9,6 +9,7 @@ import { type GroupId, META_GROUP, type NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { BulkGate } from "../pacing/bulk-gate.js";
+import { expandedBytesOf } from "../partition/compressed-batch.js";
 import { encodeRaftFrame } from "../protocol/peer-frames.js";
 
 type Carrier = Extract<Message, { type: "append" | "snapshot" }>;
@@ -103,7 +104,7 @@ function enqueue(messages: Carrier[], message: Carrier): void {
 }
 
 const bytesOf = (entries: readonly Entry[]): number =>
-  entries.reduce((sum, { data }) => sum + data.length, 0);
+  entries.reduce((sum, entry) => sum + expandedBytesOf(entry), 0);
 
 const sizeOf = (message: Carrier): number =>
   message.type === "snapshot" ? message.data.length : bytesOf(message.entries);

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 12;
+export const LOG_VERSION = 13;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -43,7 +43,7 @@ export const SCRIPT_RECEIPTS = 11;
 /** Transactions that one node carries out for another. */
 export const SHIPMENTS = 12;
 /** Batches whose commands are compressed. */
-export const COMPRESSED_BATCHES = 12;
+export const COMPRESSED_BATCHES = 13;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

@@ -3,6 +3,7 @@ import { ElapsedClock } from "../../core/elapsed-clock.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import type { RaftOptions } from "../../raft/types.js";
+import { expandedBytesOf } from "../partition/compressed-batch.js";
 
 export const TICK_MS = 50;
 export const HEARTBEAT_TICKS = 2;
@@ -13,6 +14,7 @@ const RAFT = {
   inflightMessagesMax: 64,
   appendBytesMax: 1024 * 1024,
   uncommittedBytesMax: 64 * 1024 * 1024,
+  sizeOf: expandedBytesOf,
   preVote: true,
   checkQuorum: true,
 } as const;

@@ -49,22 +49,14 @@ test("it has the header and the first opcode of its batch, with what was set aft
   assert.deepEqual(expandedBatch(compressed, deflate, "PROTOCOL"), batch);
 });
 
-test("it is an eighth of its batch at least, and the filling says nothing of the node's memory", async () => {
-  const batch = batchOf("v".repeat(800_000));
-  const compressed = await compress(batch);
-  assert(Math.abs(compressed.length - batch.length / 8) < 30, `${compressed.length} bytes`);
-  assert(compressed.subarray(10_000).every((byte) => byte === 0));
-  assert.deepEqual(expandedBatch(compressed, deflate, "PROTOCOL"), batch);
-});
-
 test("one that is cut, damaged, or stands for too much is refused", async () => {
   const compressed = await compress(batchOf("v".repeat(800_000)));
   const damaged = concatBytes([compressed]).fill(0xff, 40, 60);
   const tooLarge = await compress(batchOf("v".repeat(COMPRESSED_BYTES_MAX)));
   for (const [bad, message] of [
-    [compressed.subarray(0, 23), /malformed compressed batch/],
-    [compressed.subarray(0, 50_000), /50000 bytes cannot stand for 800/],
-    [tooLarge, /cannot stand for/],
+    [compressed.subarray(0, 23), /no possible size/],
+    [concatBytes([compressed.subarray(0, 500), compressed.subarray(-4)]), /does not stand for 800/],
+    [tooLarge, /no possible size/],
     [damaged, /does not stand for 800/],
   ] as const)
     assert.throws(() => expandedBatch(bad, deflate, "PROTOCOL"), { code: "PROTOCOL", message });

@@ -6,6 +6,7 @@ import { logIndex, META_GROUP } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { SnapshotSender } from "../../../../src/node/replication/snapshot-sender.js";
+import type { CompressionMode } from "../../../../src/node/requests/writes/batch-compression.js";
 import {
   ask,
   keysApart,
@@ -32,9 +33,14 @@ async function write(cluster: SimCluster, sim: SimNode, megabytes: number, tag =
 }
 
 /** With 24 MB in each partition. The leader of the first comes first. */
-async function filledCluster(t: TestContext, missedBytesMax = 100 * MB, tags = ["key"]) {
+async function filledCluster(
+  t: TestContext,
+  missedBytesMax = 100 * MB,
+  tags = ["key"],
+  compression: CompressionMode = "never",
+) {
   const options = { partitions: tags.length, storage: "model", logBytesKept: MB, missedBytesMax } as const;
-  const cluster = await startedCluster(options);
+  const cluster = await startedCluster({ ...options, compressing: { compression } });
   for (const tag of tags) await write(cluster, cluster.nodes[0], 24, tag);
   const leader = cluster.nodes[0].node?.status().partitions[0].leader;
   const nodes = cluster.nodes.toSorted((a, b) => Number(b.id === leader) - Number(a.id === leader));
@@ -145,6 +151,14 @@ test("for more than half of the data it gets a snapshot, and nothing further is 
   await write(cluster, nodes[2], 5);
   for (const replica of await replicas())
     assert(longestLog([replica]) > 5 * MB, "the next time it is kept again");
+});
+
+test("compressed entries count for what they stand for", async (t) => {
+  const { cluster, nodes, snapshotsFor } = await filledCluster(t, 100 * MB, ["key"], "always");
+  cluster.crash(nodes[1]);
+  await write(cluster, nodes[0], 24);
+  assert((nodes[0].node?.compressionSavedBytes ?? 0) > 20 * MB);
+  assert.equal(await snapshotsFor(nodes[1]), 1);
 });
 
 test("without room for all, one partition is given up and the other is not", async (t) => {

@@ -2,15 +2,20 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-options.js";
 import { RunLengths } from "../../../../../sim/cluster/run-lengths.js";
-import { concatBytes, EMPTY_BYTES } from "../../../../../src/core/bytes.js";
+import { allocBytes, concatBytes, EMPTY_BYTES } from "../../../../../src/core/bytes.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { BATCH_HEADER_BYTES, isCompressed } from "../../../../../src/node/partition/batch.js";
 import { decodeFrame, encodeWriteFrame } from "../../../../../src/node/protocol/peer-frames.js";
 import { COMPRESSED_BATCHES } from "../../../../../src/node/replication/log-versions.js";
-import type { CompressionMode } from "../../../../../src/node/requests/writes/batch-compression.js";
+import {
+  BatchCompression,
+  type CompressionMode,
+} from "../../../../../src/node/requests/writes/batch-compression.js";
+import { newBatch } from "../../../../../src/node/requests/writes/write-batch.js";
 import { replies } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
 import { ask, pass, startedCluster } from "../../scenario.js";
@@ -56,17 +61,18 @@ async function areCompressed(cluster: SimCluster, value = LARGE): Promise<boolea
 const ALL = [true, true, true];
 const NONE = [false, false, false];
 
-test("a large write crosses the network in an eighth of its bytes, to the leader and from it", async () => {
+test("a large write crosses the network in a part of its bytes, to the leader and from it", async () => {
   const cluster = await clusterWith("always");
   let sentBytes = 0;
   cluster.world.network.observers.push((_, { length }) => (sentBytes += length));
   assert.deepEqual(await areCompressed(cluster), ALL);
-  assert(sentBytes < (4 * UNCOMPRESSED_BYTES) / 7, `${sentBytes} bytes`);
+  assert(sentBytes < (4 * UNCOMPRESSED_BYTES) / 20, `${sentBytes} bytes`);
 });
 
 test("it is read from the log after a crash of all nodes", async () => {
   const cluster = await clusterWith("always", { storage: "files" });
   assert.equal(await ask(cluster, cluster.nodes[0], ["SET", "k", LARGE]), "OK");
+  assert.notEqual(cluster.nodes[0].node?.compressionSavedBytes, 0);
   for (const sim of cluster.nodes) cluster.crash(sim);
   for (const sim of cluster.nodes) await cluster.start(sim);
   await pass(cluster, 3_000);
@@ -84,6 +90,7 @@ test("commands keep their order around it", async () => {
     await replies(cluster, cluster.nodes[0], commands.flat()),
     listOf(16, (i) => ["OK", LARGE.length - i, LARGE.length - i + 5]).flat(),
   );
+  assert((cluster.nodes[0].node?.compressionSavedBytes ?? 0) > 15 * LARGE.length);
 });
 
 test("by default that is so from when a line is found narrow until half a minute after", async () => {
@@ -140,6 +147,26 @@ test("so does one that the compressor fails on", async (t) => {
   assert.deepEqual(await areCompressed(await clusterWith("always")), NONE);
 });
 
+test("and one that finds 4 MiB waiting for the compressor", async () => {
+  const compression = new BatchCompression({
+    compression: "always",
+    clock: { monotonicMs: () => 0 },
+    congestion: { narrowMs: 0 },
+    versions: { haveAllConfirmed: () => true },
+    compressor: { compress: () => Promise.resolve(EMPTY_BYTES) },
+    logger: { warn: (message) => assert.fail(message) },
+  });
+  const data = allocBytes(1_100_000);
+  const isTaken = (): boolean => {
+    const batch = newBatch({ first: 1, count: 1, data, level: "majority", commands: [], deadlineMs: 0 });
+    compression.begin(batch, () => undefined);
+    return batch.isCompressing;
+  };
+  assert.deepEqual(listOf(5, isTaken), [true, true, true, true, false]);
+  await setImmediate();
+  assert(isTaken());
+});
+
 test("and each one while some node runs a version that could not expand it", async () => {
   const cluster = await clusterWith("always");
   runLogVersion(cluster, cluster.nodes[2], COMPRESSED_BATCHES - 1);
@@ -159,6 +186,17 @@ test("a leader proposes no batch of a peer that it cannot expand", async () => {
   };
   assert.deepEqual(await areCompressed(cluster), ALL);
   assert.equal(spoilt, 1);
+});
+
+test("a batch whose time ends while it is compressed is never sent, and the next goes on", () => {
+  const host = new ScriptedHost();
+  host.compression = { begin: (batch) => (batch.isCompressing = batch.first === 1) };
+  const first = host.send("a");
+  host.at(TIMEOUT_MS / 2);
+  host.send("b");
+  assert.equal(host.sent.length, 0);
+  host.at(TIMEOUT_MS + 1);
+  assert.deepEqual([codesOf(first), host.sent.map(({ keys }) => keys)], [["NO_QUORUM"], [["b"]]]);
 });
 
 test("a compressed batch that was refused is sent without its commands", () => {
