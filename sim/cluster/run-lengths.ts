@@ -15,7 +15,7 @@ import type { Compressor } from "../../src/ports/compressor.js";
 const RUN = 128;
 const RUN_BYTES_MIN = 3;
 /** Batches of different lengths take different times, and so pass each other. */
-const TIMES_MS = [0, 1, 0, 3, 0, 12, 1, 60];
+const TIMES_MS = [0, 1, 0, 2, 0, 0, 1, 8];
 
 export class RunLengths implements Compressor {
   readonly #clock: TimerClock;

@@ -2,8 +2,10 @@
  * Makes a life that breaks a promise smaller, by living it again: shorter, with fewer faults, fewer and slower clients, on
  * a simpler cluster, or one group with fewer steps, as long as the same promise is still broken. Bounded in time.
  */
+
 import { stepsOf } from "../group/simulate-group.js";
 import { planLife, type SimulationOptions } from "../run/plan.js";
+import { SCENARIOS, type Scenario } from "../run/scenarios.js";
 import { type SimulationReport, simulate } from "../run/simulation.js";
 import { NONE, OF_A_GROUP } from "./usage.js";
 
@@ -162,10 +164,16 @@ function partsOf(options: SimulationOptions): Partial<SimulationOptions> {
 
 const listed = (names: readonly (string | number)[]): string => (names.length === 0 ? NONE : names.join(","));
 
-/** What only a scenario means, and no option. */
-function scenarioOf({ group }: SimulationOptions): string | undefined {
-  if (group === undefined) return undefined;
-  return group === "lease" ? "group-lease" : "group";
+/** What only a scenario sets, and no flag. */
+const WITHOUT_FLAG = ["group", "batchBudgetBytes", "compressesAll", "mixesEagerly"] as const;
+
+/** One that sets these as the life has them, and nothing that the life leaves to its seed. */
+function scenarioOf(life: SimulationOptions): string | undefined {
+  if (WITHOUT_FLAG.every((name) => life[name] === undefined)) return undefined;
+  const fits = ({ options }: Scenario): boolean =>
+    WITHOUT_FLAG.every((name) => options[name] === life[name]) &&
+    Object.keys(options).every((name) => name in life);
+  return Object.keys(SCENARIOS).find((name) => fits(SCENARIOS[name]));
 }
 
 /** The command that lives this life. */

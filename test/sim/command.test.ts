@@ -142,7 +142,8 @@ test("the command to live a life again means that life, whatever the scenario", 
       const { from, to, options: asked } = parseUsage(args);
       assert.deepEqual([from, to], [seed, seed]);
       assert.deepEqual(planLife({ ...asked, seed }), planLife(life), name);
-      assert.equal(asked.group, options.group, name);
+      for (const option of ["group", "batchBudgetBytes", "compressesAll", "mixesEagerly"] as const)
+        assert.equal(asked[option], options[option], `${option} of ${name}`);
     }
   }
 });
