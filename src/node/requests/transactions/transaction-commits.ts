@@ -279,8 +279,10 @@ export class TransactionCommits {
       this.#clock.after(CATCH_UP_MS, onOver),
       this.#clock.after(this.#requests.requestTimeoutMs, onShown),
     );
-    replica.awaitReadable((isConfirmed) => {
-      if (isConfirmed) onCaughtUp();
+    // As a rule the news of the commit has come with the reply, and is applied in this turn.
+    this.#clock.atTurnEnd(() => {
+      if (replica.machine.view.revision >= revision) onCaughtUp();
+      else replica.awaitReadable((isConfirmed) => isConfirmed && onCaughtUp());
     });
   }
 
