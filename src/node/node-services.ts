@@ -83,6 +83,7 @@ export class ClientServices {
   readonly loadedScripts: LoadedScripts;
   readonly latches: Latches;
   readonly coordinator: Coordinator;
+  readonly shipper: Shipper;
   readonly shipmentCalls: ShipmentCalls;
   readonly shipments: ShipmentServer;
   readonly dispatch: CommandDispatch;
@@ -97,10 +98,10 @@ export class ClientServices {
     this.latches = new Latches({ ...context, keeper: () => context.leaderOf(META_GROUP) });
     const calls = new ShipmentCalls(context);
     this.shipmentCalls = calls;
-    const shipper = new Shipper({ ...context, calls });
+    this.shipper = new Shipper({ ...context, calls });
     this.coordinator = new Coordinator({
       ...context,
-      shipper,
+      shipper: this.shipper,
       homes,
       latches: this.latches,
       notifications: context.publisher,

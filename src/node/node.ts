@@ -246,6 +246,10 @@ export class MinikeyNode implements Database {
     return this.#core.requests.compression.savedBytes;
   }
 
+  get shippedTransactions(): number {
+    return this.#clients.shipper.deliveredCount;
+  }
+
   get expiredKeys(): number {
     return this.#core.requests.expiredKeys;
   }

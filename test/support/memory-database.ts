@@ -68,6 +68,7 @@ export class MemoryDatabase implements Database {
   pendingRequests = 0;
   expiredKeys = 0;
   readonly compressionSavedBytes = 0;
+  readonly shippedTransactions = 0;
   /** Of the nodes `n1`, `n2` … that `status` shows, the first being this one; they lead the partitions by turns, or come first in them. */
   respAddresses = [""];
   /** Of those, the places of nodes that have not been heard for long. */

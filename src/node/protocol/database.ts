@@ -327,6 +327,8 @@ export interface Database {
   readonly expiredKeys: number;
   /** By which this node has made its writes shorter. Each copy in a log, and each way between nodes, saves as much. */
   readonly compressionSavedBytes: number;
+  /** Scripts and transactions of this node's clients that another node has carried out. */
+  readonly shippedTransactions: number;
   /** The cluster's time, in milliseconds since 1970: what expiry goes by. */
   nowMs(): number;
   status(): ClusterStatus;

@@ -167,6 +167,12 @@ const CLUSTER_METRICS: readonly Metric[] = [
     help: "Bytes by which this node has made large writes shorter. Each replica's log and connection saves as many.",
     read: single(({ database }) => database.compressionSavedBytes),
   },
+  {
+    name: "shipped_transactions_total",
+    type: "counter",
+    help: "Scripts and transactions of this node's clients that another node has carried out, as both wanted their keys.",
+    read: single(({ database }) => database.shippedTransactions),
+  },
 ];
 
 const replication = (valueOf: (info: ReplicationInfo) => number): ByKeyspace =>

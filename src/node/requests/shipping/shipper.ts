@@ -37,6 +37,8 @@ export interface ShipperParts extends WithdrawalParts {
 }
 
 export class Shipper implements Shipping {
+  /** Transactions that another node has carried out for this one. */
+  deliveredCount = 0;
   readonly #parts: ShipperParts;
   readonly #shippedKeys: ShippedKeys;
   /** Of shipments that were declined lately: the next would fare no better. */
@@ -104,6 +106,7 @@ export class Shipper implements Shipping {
       const own = receipt.publications.filter(({ run }) => run === number);
       this.#parts.scripts?.adopt(number, own);
     }
+    this.deliveredCount += receipt.replies.length;
     this.#shippedKeys.add(receipt.keys, shipment.route);
     return { replies: receipt.replies, hasRival };
   }

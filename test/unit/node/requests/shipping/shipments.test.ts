@@ -261,6 +261,16 @@ for (const [what, keyCount, emptyKeys] of [
   });
 }
 
+test("a sender counts what was carried out for it, and not what was declined", async () => {
+  const crowd = await shippingCrowd();
+  await crowd.stop();
+  const countOf = (sim: SimNode): number => sim.node?.shippedTransactions ?? assert.fail();
+  const before = countOf(crowd.senders[0]);
+  await crowd.send(beside("return 1"));
+  await crowd.send(beside("return redis.call('SELECT', 0)"));
+  assert.deepEqual([countOf(crowd.senders[0]) - before, countOf(crowd.receiver)], [1, 0]);
+});
+
 test("nothing is shipped while a node runs a version that does not know shipments", async () => {
   const crowd = await newCrowd();
   runLogVersion(crowd.cluster, crowd.receiver, SHIPMENTS - 1);
