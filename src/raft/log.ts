@@ -27,9 +27,10 @@ export class RaftLog {
   #startIndex: LogIndex;
   #startTerm: Term;
   readonly #entries: Entry[] = [];
-  /** A running sum of the entries' data: at the start, and behind each entry. */
+  /** A running sum of the entries' sizes: at the start, and behind each entry. */
   readonly #byteSums = [0];
   #packedTo = 0;
+  /** What all bytes here are counted by, memory too: an entry may take less than it counts for. */
   readonly sizeOf: EntrySize;
 
   /** A log that starts after `start.index`, with these consecutive entries. */
@@ -93,7 +94,7 @@ export class RaftLog {
     return this.#entries.slice(from - this.#startIndex - 1, to - this.#startIndex);
   }
 
-  /** Entries from `from` on: at least one if there is one, and not more than `bytesMax` of data otherwise. */
+  /** Entries from `from` on: at least one if there is one, and not more than `bytesMax` otherwise. */
   sliceBytes(from: LogIndex, bytesMax: number): readonly Entry[] {
     let to: LogIndex = from;
     let bytes = 0;
@@ -105,7 +106,7 @@ export class RaftLog {
     return this.slice(from, logIndex(to - 1));
   }
 
-  /** Bytes of data in entries `from` to `to`, both included. */
+  /** The sizes of entries `from` to `to`, both included. */
   bytesBetween(from: LogIndex, to: LogIndex): number {
     if (from > to) return 0;
     assert(from > this.#startIndex && to <= this.lastIndex, "entries % to % are not in the log", from, to);

@@ -220,7 +220,7 @@ export interface RaftCore {
   pack(index: LogIndex): void;
   /** The last index after which entries take at least `bytes` of memory; the log's start when there is none. */
   indexBefore(bytes: number): LogIndex;
-  /** Bytes of the data of the entries held in memory after `index`; infinite when some of them are not held. */
+  /** By `sizeOf`, the bytes of the entries held in memory after `index`; infinite when some of them are not held. */
   logBytesAfter(index: LogIndex): number;
   /** With what they take beside their data. All must be held. */
   logMemoryAfter(index: LogIndex): number;

@@ -36,7 +36,9 @@ const RULES: CompressionRules = { sizeBytesMin: 8 * 1024, shareMax: 7 / 8 };
 /** Compression itself ends a congestion: only going without shows whether the line is still too narrow. */
 const NARROW_FOR_MS = 30_000;
 /** Beyond so much that waits for the compressor, batches go as they are: steps of transactions are among them, and hold keys. */
-const WAITING_BYTES_MAX = 4 * 1024 * 1024;
+const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+/** The same of so many: each takes two turns of the event loop, however long these are. */
+const WAITING_MAX = 24;
 const SAMPLED_BYTES = 512;
 /** Among so many random bytes there are about 221 different ones, and in a text fewer than 100. */
 const DISTINCT_BYTES_MAX = 192;
@@ -46,7 +48,7 @@ export class BatchCompression {
   savedBytes = 0;
   readonly #parts: BatchCompressionParts;
   readonly #rules: CompressionRules;
-  #waitingBytes = 0;
+  readonly #waiting = { count: 0, sizeBytes: 0 };
 
   constructor(parts: BatchCompressionParts) {
     this.#parts = parts;
@@ -58,11 +60,14 @@ export class BatchCompression {
     const { data } = batch;
     const isLarge = data.length >= this.#rules.sizeBytesMin && data.length <= COMPRESSED_BYTES_MAX;
     if (!isLarge || batch.count === 0 || !this.#isOn() || looksRandom(data)) return;
-    if (this.#waitingBytes >= WAITING_BYTES_MAX) return;
-    this.#waitingBytes += data.length;
+    const waiting = this.#waiting;
+    if (waiting.count >= WAITING_MAX || waiting.sizeBytes >= WAITING_BYTES_MAX) return;
+    waiting.count += 1;
+    waiting.sizeBytes += data.length;
     batch.isCompressing = true;
     const end = (body: Bytes | undefined): void => {
-      this.#waitingBytes -= data.length;
+      waiting.count -= 1;
+      waiting.sizeBytes -= data.length;
       batch.compressedBody = body;
       batch.isCompressing = false;
       onDone();

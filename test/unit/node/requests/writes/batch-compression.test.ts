@@ -147,25 +147,30 @@ test("so does one that the compressor fails on", async (t) => {
   assert.deepEqual(await areCompressed(await clusterWith("always")), NONE);
 });
 
-test("and one that finds 4 MiB waiting for the compressor", async () => {
-  const compression = new BatchCompression({
-    compression: "always",
-    clock: { monotonicMs: () => 0 },
-    congestion: { narrowMs: 0 },
-    versions: { haveAllConfirmed: () => true },
-    compressor: { compress: () => Promise.resolve(EMPTY_BYTES) },
-    logger: { warn: (message) => assert.fail(message) },
+for (const [what, sizeBytes, count] of [
+  ["16 MiB", 4_500_000, 4],
+  ["24 others", 70_000, 24],
+] as const) {
+  test(`and one that finds ${what} waiting for the compressor`, async () => {
+    const compression = new BatchCompression({
+      compression: "always",
+      clock: { monotonicMs: () => 0 },
+      congestion: { narrowMs: 0 },
+      versions: { haveAllConfirmed: () => true },
+      compressor: { compress: () => Promise.resolve(EMPTY_BYTES) },
+      logger: { warn: (message) => assert.fail(message) },
+    });
+    const data = allocBytes(sizeBytes);
+    const isTaken = (): boolean => {
+      const batch = newBatch({ first: 1, count: 1, data, level: "majority", commands: [], deadlineMs: 0 });
+      compression.begin(batch, () => undefined);
+      return batch.isCompressing;
+    };
+    assert.equal(listOf(count + 1, isTaken).indexOf(false), count);
+    await setImmediate();
+    assert(isTaken());
   });
-  const data = allocBytes(1_100_000);
-  const isTaken = (): boolean => {
-    const batch = newBatch({ first: 1, count: 1, data, level: "majority", commands: [], deadlineMs: 0 });
-    compression.begin(batch, () => undefined);
-    return batch.isCompressing;
-  };
-  assert.deepEqual(listOf(5, isTaken), [true, true, true, true, false]);
-  await setImmediate();
-  assert(isTaken());
-});
+}
 
 test("and each one while some node runs a version that could not expand it", async () => {
   const cluster = await clusterWith("always");
