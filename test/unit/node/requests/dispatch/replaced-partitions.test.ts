@@ -13,6 +13,7 @@ test("a step of the node itself to a partition that has been replaced and delete
   let isThere = true;
   const host = {
     congestion: { isAnywhere: false },
+    compression: { begin: () => undefined },
     clock: { monotonicMs: () => 0, wallMs: () => 0, after: () => () => undefined },
     random: { below: () => 1 },
     requestTimeoutMs: 1_000,
