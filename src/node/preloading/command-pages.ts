@@ -1,4 +1,5 @@
 /** Finds the pages of a command: each of its items by itself, and each command of a transaction. */
+import { COLLECTION_GROUPS } from "../../commands/collections/command.js";
 import { allKeysOf } from "../../commands/plan.js";
 import { COMMANDS } from "../../commands/table.js";
 import { commandsInBundle } from "../../commands/transactions/transact.js";
@@ -20,7 +21,6 @@ export interface AnyCommand {
   readonly args: Args;
 }
 
-const COLLECTION_GROUPS = new Set<CommandSpec["group"]>(["hash", "list", "set", "sorted-set", "stream"]);
 /** Of one command. The pages of more would push each other out of memory. */
 const ITEMS_MAX = 16_384;
 /** Of the arguments of one run, which may copy them. */

@@ -5,6 +5,7 @@
  * The clock is read once for the answers that come one after the other in a turn of the event loop. Commands that may
  * take long by themselves have a reading of their own.
  */
+import { COLLECTION_GROUPS } from "../../commands/collections/command.js";
 import type { Reply } from "../../commands/reply.js";
 import type { CommandSpec } from "../../commands/types.js";
 import { Durations } from "../../core/durations.js";
@@ -24,9 +25,6 @@ const ANSWERS_A_READING = 16;
 const SERVER_ERROR = 500;
 const OVERLOADED = 429;
 const DEFAULT_KEYSPACE = keyspaceId(0);
-
-/** Groups with commands that go through a whole value; Redis calls the others `fast`. */
-const OF_ITEMS: ReadonlySet<CommandSpec["group"]> = new Set(["hash", "list", "set", "sorted-set", "stream"]);
 
 /** One command in one keyspace. */
 export class CommandMeasure {
@@ -55,8 +53,9 @@ export class CommandMeasure {
   }
 }
 
+/** Redis calls the other commands on collections `fast`. */
 const goesThroughItems = ({ group, flags }: CommandSpec): boolean =>
-  OF_ITEMS.has(group) && !flags.includes("fast");
+  COLLECTION_GROUPS.has(group) && !flags.includes("fast");
 
 export class RequestMeter {
   readonly hotKeys: HotKeys;

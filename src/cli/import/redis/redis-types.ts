@@ -60,28 +60,25 @@ function scoredIn(pair: WireReply): NewItem {
   return { name: spanIn(member), score: score.value };
 }
 
-/** By the name that `TYPE` gives. */
-export const REDIS_TYPES: ReadonlyMap<string, RedisType> = new Map([
-  ["string", STRING],
-  // Of the module RedisJSON.
-  ["ReJSON-RL", { command: (key) => ["JSON.GET", key], type: "json", toValue: expectBytes }],
-  ["hash", collection("hash", (key) => ["HGETALL", key], fieldsIn)],
-  [
+const BY_TYPE: Readonly<Record<ValueType, RedisType>> = {
+  string: STRING,
+  json: { command: (key) => ["JSON.GET", key], type: "json", toValue: expectBytes },
+  hash: collection("hash", (key) => ["HGETALL", key], fieldsIn),
+  list: collection(
     "list",
-    collection(
-      "list",
-      (key) => ["LRANGE", key, 0, -1],
-      (reply) => expectArray(reply).map((element) => ({ value: spanIn(element) })),
-    ),
-  ],
-  ["set", collection("set", (key) => ["SMEMBERS", key], membersIn)],
-  [
+    (key) => ["LRANGE", key, 0, -1],
+    (reply) => expectArray(reply).map((element) => ({ value: spanIn(element) })),
+  ),
+  set: collection("set", (key) => ["SMEMBERS", key], membersIn),
+  zset: collection(
     "zset",
-    collection(
-      "zset",
-      (key) => ["ZRANGE", key, 0, -1, "WITHSCORES"],
-      (reply) => expectArray(reply).map(scoredIn),
-    ),
-  ],
-  ["stream", collection("stream", (key) => ["XINFO", "STREAM", key, "FULL", "COUNT", 0], streamItemsIn)],
-]);
+    (key) => ["ZRANGE", key, 0, -1, "WITHSCORES"],
+    (reply) => expectArray(reply).map(scoredIn),
+  ),
+  stream: collection("stream", (key) => ["XINFO", "STREAM", key, "FULL", "COUNT", 0], streamItemsIn),
+};
+
+/** By the name that `TYPE` gives. Documents are of the module RedisJSON. */
+export const REDIS_TYPES: ReadonlyMap<string, RedisType> = new Map(
+  Object.values(BY_TYPE).map((each) => [each.type === "json" ? "ReJSON-RL" : each.type, each]),
+);

@@ -226,33 +226,46 @@ function zipmapIn(bytes: Bytes): Span[] {
 const counted = (type: CollectionType, read: ReadItems): RdbCollection => ({ type, isCounted: true, read });
 const whole = (type: CollectionType, read: ReadItems): RdbCollection => ({ type, isCounted: false, read });
 
+type Numbered = readonly [number: number, collection: RdbCollection];
+
+/** Streams are in rdb-streams.ts. */
+const BY_TYPE: Readonly<Record<Exclude<CollectionType, "stream">, readonly Numbered[]>> = {
+  hash: [
+    [4, counted("hash", readField)],
+    [9, whole("hash", packed(zipmapIn, fields))],
+    [13, whole("hash", packed(ziplistIn, fields))],
+    [16, whole("hash", packed(listpackIn, fields))],
+  ],
+  list: [
+    [
+      1,
+      counted(
+        "list",
+        one((value) => ({ value })),
+      ),
+    ],
+    [10, whole("list", packed(ziplistIn, elements))],
+    [14, counted("list", packed(ziplistIn, elements))],
+    [18, counted("list", readListNode)],
+  ],
+  set: [
+    [
+      2,
+      counted(
+        "set",
+        one((name) => ({ name })),
+      ),
+    ],
+    [11, whole("set", packed(intsetIn, members))],
+    [20, whole("set", packed(listpackIn, members))],
+  ],
+  zset: [
+    [3, counted("zset", scored(readDecimal))],
+    [5, counted("zset", scored(readDouble))],
+    [12, whole("zset", packed(ziplistIn, ranked))],
+    [17, whole("zset", packed(listpackIn, ranked))],
+  ],
+};
+
 /** By the number of a value's type in a snapshot. */
-export const RDB_COLLECTIONS: ReadonlyMap<number, RdbCollection> = new Map([
-  [
-    1,
-    counted(
-      "list",
-      one((value) => ({ value })),
-    ),
-  ],
-  [
-    2,
-    counted(
-      "set",
-      one((name) => ({ name })),
-    ),
-  ],
-  [3, counted("zset", scored(readDecimal))],
-  [4, counted("hash", readField)],
-  [5, counted("zset", scored(readDouble))],
-  [9, whole("hash", packed(zipmapIn, fields))],
-  [10, whole("list", packed(ziplistIn, elements))],
-  [11, whole("set", packed(intsetIn, members))],
-  [12, whole("zset", packed(ziplistIn, ranked))],
-  [13, whole("hash", packed(ziplistIn, fields))],
-  [14, counted("list", packed(ziplistIn, elements))],
-  [16, whole("hash", packed(listpackIn, fields))],
-  [17, whole("zset", packed(listpackIn, ranked))],
-  [18, counted("list", readListNode)],
-  [20, whole("set", packed(listpackIn, members))],
-]);
+export const RDB_COLLECTIONS: ReadonlyMap<number, RdbCollection> = new Map(Object.values(BY_TYPE).flat());

@@ -1,4 +1,5 @@
 /** The types whose values are shown as tables of items. */
+import type { CollectionType } from "../../../server/http/schemas/schemas.js";
 import type { CollectionKind } from "./collection-kind.js";
 import { HASH } from "./hash.js";
 import { LIST } from "./list.js";
@@ -6,7 +7,15 @@ import { SET } from "./set.js";
 import { SORTED_SET } from "./sorted-set.js";
 import { STREAM } from "./stream.js";
 
-export const COLLECTION_KINDS: readonly CollectionKind[] = [HASH, LIST, SET, SORTED_SET, STREAM];
+const BY_TYPE: Readonly<Record<CollectionType, CollectionKind>> = {
+  hash: HASH,
+  list: LIST,
+  set: SET,
+  zset: SORTED_SET,
+  stream: STREAM,
+};
+
+export const COLLECTION_KINDS: readonly CollectionKind[] = Object.values(BY_TYPE);
 
 /** Undefined for other types. */
 export const collectionKind = (type: string): CollectionKind | undefined =>

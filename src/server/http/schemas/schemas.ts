@@ -19,6 +19,8 @@ import {
 } from "./schema-parts.js";
 
 const COLLECTION_TYPES = VALUE_TYPES.filter(isCollection);
+/** For the dashboard, which imports from this layer alone. */
+export type CollectionType = (typeof COLLECTION_TYPES)[number];
 
 const errorAnswer = object(
   {
