@@ -23,7 +23,7 @@ import { Lrand48 } from "./random.js";
 import { type Protocol, popReply } from "./replies.js";
 import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { boundTableLoops } from "./table-loops.js";
-import { LuaThread, STATUS } from "./thread.js";
+import { LuaThread, mayYield, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
 import { addFunction, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
 
@@ -39,6 +39,7 @@ const PAUSE_AGAIN_MS = 100;
 const INSTRUCTIONS_A_LOOK = 200;
 const MASK_COUNT = 8;
 const NEVER = Number.POSITIVE_INFINITY;
+const NO_THREAD = 0;
 const LISTS = ["KEYS", "ARGV"] as const;
 
 export interface RunOptions extends Callee {
@@ -100,7 +101,9 @@ export class LuaEngine {
   #isAtOnce = false;
   #pauseAtMs = NEVER;
   #untilMs = NEVER;
-  /** The hook has yielded, and not the script. */
+  /** The one thread that may pause: the script's, or that of its innermost `pcall` (protected-calls.ts). */
+  #pausable = NO_THREAD;
+  /** The hook has yielded that thread, and not the script. */
   #hasPaused = false;
 
   /** `nowMs`: a clock that does not go back. */
@@ -133,6 +136,8 @@ export class LuaEngine {
       caller: () => this.#caller,
       carryOut: (args) => this.#carryOut(args),
       pauseBehind: () => this.#pauseBehind(),
+      isPausable: () => this.#pauseAtMs !== NEVER && this.#isPausable(stack.state),
+      passPauses: (state) => this.#passPauses(state),
     }).push();
     stack.setField(GLOBALS, "host");
     compile(stack, latin1ToBytes(PRELUDE), "=prelude");
@@ -195,7 +200,7 @@ export class LuaEngine {
     if (script.lists !== undefined) this.#restoreLists(script, script.lists);
     stack.state = thread.state;
     this.#lookAfter(thread.state, INSTRUCTIONS_A_LOOK);
-    this.#hasPaused = false;
+    this.#passPauses(thread.state);
     const status = stack.lua.lua_resume(thread.state, 0);
     if (status === STATUS.yielded && this.#hasPaused) return this.#pause(script);
     // It is stopped, as when its time is over: where that happens is no decision of the script's.
@@ -339,17 +344,28 @@ export class LuaEngine {
   }
 
   #onHook(state: number): undefined {
-    this.#hasPaused = this.#isToPause(state);
     this.#caller.looks += 1;
-    if (this.#hasPaused) this.#stack.lua.lua_yield(state, 0);
-    else this.#lookAfter(state, instructionsAfter(this.#caller.looks));
+    this.#lookAfter(state, instructionsAfter(this.#caller.looks));
+    if (!this.#isToPause(state)) return;
+    this.#hasPaused = true;
+    this.#stack.lua.lua_yield(state, 0);
+  }
+
+  /** From now on this thread may pause. Returns whether the one before it has. */
+  #passPauses(state: number): boolean {
+    const hasPaused = this.#hasPaused;
+    this.#hasPaused = false;
+    this.#pausable = state;
+    return hasPaused;
   }
 
   /** As `#look`. `state`: of the thread that runs, which may be a coroutine of the script's. */
   #isToPause(state: number): boolean {
-    if (this.#look() < this.#pauseAtMs) return false;
-    const { thread } = this.#caller;
-    return thread?.state === state && thread.mayYield;
+    return this.#look() >= this.#pauseAtMs && this.#isPausable(state);
+  }
+
+  #isPausable(state: number): boolean {
+    return state === this.#pausable && mayYield(this.#stack, state);
   }
 
   /** Ends the script when its time is over. Returns the time. */

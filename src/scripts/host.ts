@@ -46,6 +46,10 @@ export interface HostEngine {
   carryOut(args: Args): Reply;
   /** The script may pause when the function returns that runs. */
   pauseBehind(): void;
+  /** Whether the script runs in steps, and could pause here. */
+  isPausable(): boolean;
+  /** From now on that thread pauses, and no other. Returns whether the one before it has just done so. */
+  passPauses(state: number): boolean;
 }
 
 export class Host {
@@ -87,6 +91,20 @@ export class Host {
       may_pause: () => {
         this.#engine.pauseBehind();
         return 0;
+      },
+      needs_thread: (stack) => {
+        const isLua = stack.typeAt(1) === TYPES.function && stack.lua.lua_iscfunction(stack.state, 1) === 0;
+        stack.pushBoolean(isLua && this.#engine.isPausable());
+        return 1;
+      },
+      enter_thread: (stack) => {
+        this.#engine.passPauses(stack.lua.lua_topointer(stack.state, 1));
+        return 0;
+      },
+      leave_thread: (stack) => {
+        stack.pushBoolean(this.#engine.passPauses(stack.state));
+        this.#engine.pauseBehind();
+        return 1;
       },
       sha1hex: () => this.#sha1hex(),
       error_reply: () => this.#errorReply(),

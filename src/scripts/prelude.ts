@@ -5,10 +5,12 @@
  * Carried out once, with the functions of JavaScript in `host`. Returns the table of what scripts see, and the function
  * that gives an error's text, and the line at which it was raised in its thread.
  */
+import { PROTECTED_CALLS } from "./protected-calls.js";
+
 export const PRELUDE = `
 local host, globals = host, _G
 local getinfo = debug.getinfo
-local raw_pcall, raw_rawset, raw_loadstring, raw_next = pcall, rawset, loadstring, next
+local may_pause, raw_rawset, raw_loadstring, raw_next = host.may_pause, rawset, loadstring, next
 local type, error, tostring, setmetatable, ipairs, rawget = type, error, tostring, setmetatable, ipairs, rawget
 local raw_tonumber = tonumber
 local floor, byte, concat, unpack, select = math.floor, string.byte, table.concat, unpack, select
@@ -47,17 +49,6 @@ end
 table.insert = table.make_insert(protected)
 table.make_insert = nil
 
--- A script cannot pause inside these, and so does right behind them.
-local may_pause, raw_xpcall = host.may_pause, xpcall
-local function behind(...)
-  may_pause()
-  return ...
-end
-function xpcall(...)
-  if select("#", ...) < 2 then error("bad argument #2 to 'xpcall' (value expected)", 2) end
-  return behind(raw_xpcall(...))
-end
-
 -- Lua's own functions name who has called them, and by which name. For the script's author that is the script.
 local function as_of_script(text, at)
   local _, last = find(text, "^prelude:%d+: ")
@@ -66,16 +57,7 @@ local function as_of_script(text, at)
   return place .. gsub(text:sub(last + 1), "'raw_", "'", 1)
 end
 
--- An error of redis.call is a table; who catches it gets its text.
-local function caught(ok, ...)
-  may_pause()
-  local problem = not ok and ...
-  if not problem then return ok, ... end
-  if type(problem) == "string" then return ok, as_of_script(problem) end
-  if type(problem) == "table" and type(problem.err) == "string" then return ok, problem.err end
-  return ok, ...
-end
-function pcall(...) return caught(raw_pcall(...)) end
+${PROTECTED_CALLS}
 
 -- Compiled code could be anything.
 local function source(text)

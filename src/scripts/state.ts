@@ -9,7 +9,15 @@ export const REGISTRY = -10_000;
 export const FIRST_UPVALUE = -10_003;
 
 /** As `lua_type` says it. */
-export const TYPES = { nil: 0, boolean: 1, lightUserdata: 2, number: 3, string: 4, table: 5 } as const;
+export const TYPES = {
+  nil: 0,
+  boolean: 1,
+  lightUserdata: 2,
+  number: 3,
+  string: 4,
+  table: 5,
+  function: 6,
+} as const;
 
 /** A function that Lua calls: its arguments lie on the stack, and so do as many results as it returns. */
 export type LuaFunction = (stack: LuaStack) => number;

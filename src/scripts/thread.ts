@@ -8,6 +8,10 @@ export const STATUS = { done: 0, yielded: 1, outOfMemory: 4 } as const;
 const C_CALLS_AT = 52;
 const BASE_C_CALLS_AT = 54;
 
+/** As `lua_isyieldable` of later versions: not inside Lua's `pcall`, a metamethod, or a function that C has called. */
+export const mayYield = ({ heap }: LuaStack, state: number): boolean =>
+  heap.readUIntLE(state + C_CALLS_AT, 2) <= heap.readUIntLE(state + BASE_C_CALLS_AT, 2);
+
 export class LuaThread {
   /** A pointer. */
   readonly state: number;
@@ -19,12 +23,6 @@ export class LuaThread {
     this.#stack = stack;
     this.state = stack.lua.lua_newthread(stack.state);
     this.#place = stack.keep();
-  }
-
-  /** As `lua_isyieldable` of later versions: not inside `pcall`, a metamethod, or a function that C has called. */
-  get mayYield(): boolean {
-    const { heap } = this.#stack;
-    return heap.readUIntLE(this.state + C_CALLS_AT, 2) <= heap.readUIntLE(this.state + BASE_C_CALLS_AT, 2);
   }
 
   /** Puts it on top of the stack of the thread that runs. */

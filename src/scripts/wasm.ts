@@ -75,6 +75,7 @@ type LuaFunction =
   | "lua_getfield"
   | "lua_gettop"
   | "lua_insert"
+  | "lua_iscfunction"
   | "lua_isnumber"
   | "lua_lessthan"
   | "lua_newthread"

@@ -240,7 +240,7 @@ describe("scripts", () => {
 
   it("that are stopped have written nothing", async () => {
     const redis = new Redis(server.port);
-    const endless = "redis.call('SET', 'half', 1) pcall(function() while true do end end)";
+    const endless = "redis.call('SET', 'half', 1) coroutine.wrap(function() while true do end end)()";
     await assert.rejects(redis.eval(endless, 0), /ran for longer/);
     assert.equal(await redis.exists("half"), 0);
     await redis.quit();

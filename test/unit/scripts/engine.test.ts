@@ -147,7 +147,7 @@ describe("Lua", () => {
 
   it("stops a script that never ends where it cannot pause, and one that wants all memory", (t) => {
     assert.throws(
-      () => run("while true do pcall(function() while true do end end) end"),
+      () => run("while true do pcall(coroutine.wrap(function() while true do end end)) end"),
       /ran for longer than/,
     );
     stopClock(t);
@@ -164,7 +164,7 @@ describe("Lua", () => {
       while (performance.now() < untilMs);
       return null;
     };
-    const source = "pcall(function() while true do redis.call('GET', 'k') end end)";
+    const source = "coroutine.wrap(function() while true do redis.call('GET', 'k') end end)()";
     assert.throws(() => run(source, slow), /ran for longer than/);
     assert(calls < 15);
   });

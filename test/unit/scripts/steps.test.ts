@@ -151,11 +151,65 @@ test("a loop pauses between its calls of what cannot", async () => {
     );
   }
   for (const call of ["pcall", "xpcall"]) {
-    assert.equal(
-      inTurns([begin(`for _ = 1, 5 do ${call}(function() ${SPIN} end, error) end`).steps()]).turns,
-      6,
-    );
+    const spinning = `setmetatable({}, {__call = function() ${SPIN} end})`;
+    assert.equal(inTurns([begin(`for _ = 1, 5 do ${call}(${spinning}, error) end`).steps()]).turns, 6);
   }
+});
+
+test("it pauses inside pcall and xpcall, however they are nested, for longer than a second", async () => {
+  const { begin } = await open(1);
+  const source = `local function nest(depth, ...)
+      if depth == 0 then for _ = 1, 3e5 do end return KEYS[1], ... end
+      if depth % 2 == 0 then return select(2, pcall(nest, depth - 1, ...)) end
+      return select(2, xpcall(function() return nest(depth - 1, depth) end, error))
+    end
+    return {nest(20)}`;
+  const { replies, turns } = inTurns(["a", "b"].map((key) => begin(source, key).steps()));
+  assert.deepEqual(replies, [
+    ["a", 1],
+    ["b", 1],
+  ]);
+  assert.ok(turns > 1_000, `${turns} turns`);
+});
+
+test("pcall and xpcall catch the same in steps as at once", async () => {
+  const [quick, slow] = [await open(0), await open(1)];
+  const bodies = [
+    "return",
+    "return 1, nil, 3",
+    "error('boom')",
+    "error('boom', 2)",
+    "error({code = 7})",
+    "error()",
+    "return nil + 1",
+    "return missing",
+    "redis.call('NOPE')",
+    "string.format('%d', nil)",
+    "coroutine.yield(1)",
+    "return coroutine.wrap(function() coroutine.yield(pcall(function() return 5 end)) end)()",
+    "return ('a'):gsub('a', function() return select(2, pcall(function() error('b', 0) end)) end)",
+    "local function deep() return 1 + deep() end return deep()",
+    "local function deep() local ok, why = pcall(deep) error(why, 0) end deep()",
+    "pcall(function() error('inner') end) for _ = 1, 1e3 do end error('outer')",
+  ];
+  const calls = ["pcall(f)", "xpcall(f, function(e) return {e} end)", "xpcall(f, error)", "xpcall(f, 1)"];
+  for (const body of bodies) {
+    for (const call of calls) {
+      const source = `local function f() for _ = 1, 1e3 do end ${body} end
+        local function all(...) return cjson.encode({select('#', ...), ...}) end return all(${call})`;
+      const { replies, turns } = inTurns([slow.begin(source).steps()]);
+      assert.deepEqual(replies, [quick.begin(source).run()], `${call} of ${body}`);
+      assert.ok(turns > 3, `${call} of ${body}: ${turns} turns`);
+    }
+  }
+});
+
+test("an endless loop inside pcall is killed, and catches nothing of that", async () => {
+  const { scripts, begin } = await open();
+  const steps = begin("pcall(function() while true do end end) return 'caught'").steps();
+  steps.next();
+  assert.equal(scripts.kill(), true);
+  assert.match(String(shown(atOnce(steps))), /killed by user/);
 });
 
 test("it does not pause while it has half of all memory; garbage does not count", async () => {
