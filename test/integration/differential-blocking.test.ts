@@ -219,8 +219,6 @@ class Client {
         everyMs: 2,
       });
       assert.equal(early, undefined, `${words.join(" ")} is to wait`);
-      // A node shows the client as blocked while it still reads what `$` stands for. This read ends after that one.
-      if (words.includes("$")) await observer.call("EXISTS", ...words.slice(words.indexOf("STREAMS") + 1));
     } finally {
       observer.close();
     }

@@ -16,7 +16,7 @@ import type { Database, ReplySink, RequestContext } from "../../node/protocol/da
 import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
-import type { BlockedClients } from "./blocked-clients.js";
+import { type Blocked, type BlockedClients, unblocked } from "./blocked-clients.js";
 import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
 import type { Client } from "./local/services.js";
@@ -58,15 +58,12 @@ const PAUSE_MS_MAX = 1_000;
 const MISSES_APART_MS = 2 * PAUSE_MS_MAX;
 const NO_LIMITS = { valueBytesMax: Number.POSITIVE_INFINITY };
 
-export const unblocked = (): MinikeyError =>
-  new MinikeyError("UNBLOCKED", "client unblocked via CLIENT UNBLOCK");
-
 const isNothing = (reply: Reply): boolean =>
   reply === null || (reply instanceof ProtocolReply && reply.resp2 === null);
 
 const hasTaken = (reply: Reply): boolean => !(reply instanceof MinikeyError || isNothing(reply));
 
-export class BlockedCommand {
+export class BlockedCommand implements Blocked {
   readonly #host: BlockedHost;
   readonly #client: BlockedClient;
   #args: Args;
@@ -99,7 +96,10 @@ export class BlockedCommand {
     this.#args = copyArgs(client.args);
     this.#sinceMs = host.clock.monotonicMs();
     this.#begunMs = this.#sinceMs;
-    host.blockedClients.all.add(this);
+  }
+
+  get isWaiting(): boolean {
+    return this.#host.blockedClients.all.has(this);
   }
 
   begin(): undefined {
@@ -154,6 +154,7 @@ export class BlockedCommand {
       );
       return;
     }
+    this.#host.blockedClients.all.add(this);
     const count = waits.countOf?.(this.#args);
     const consumerGroup = waits.consumerGroupOf?.(this.#args);
     const waitedFor = { type: waits.type, consumerGroup, count, keys: this.#keys };
@@ -347,17 +348,14 @@ export class BlockedCommand {
 
   // --- What others do to it ---
 
-  /** The client has gone. */
   abandon(): void {
     if (this.#state === "open") this.#close("gone");
   }
 
-  /** The client is to ask another node. */
   leave(): void {
     this.#end(undefined);
   }
 
-  /** The users have changed: the wait ends with the refusal, if the command gets one now. Returns that, once. */
   checkAgain(
     refusalOf: (spec: CommandSpec, args: Args) => MinikeyError | undefined,
   ): MinikeyError | undefined {
@@ -369,7 +367,6 @@ export class BlockedCommand {
     return hasEnded ? undefined : refusal;
   }
 
-  /** `CLIENT UNBLOCK`. */
   unblock(isError: boolean): void {
     this.#end(isError ? unblocked() : NO_LIST);
   }
@@ -390,7 +387,7 @@ export function block(
   const { session } = client;
   const { waits } = spec;
   assert(waits !== undefined, "% does not wait", spec.name);
-  session.blocked = new BlockedCommand(host, {
+  const blocked = new BlockedCommand(host, {
     spec,
     waits,
     args,
@@ -401,5 +398,6 @@ export function block(
       answer(reply, begunMs);
     },
   });
-  return session.blocked;
+  session.blocked = blocked;
+  return blocked;
 }

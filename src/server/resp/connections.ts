@@ -295,7 +295,7 @@ export class Connections implements ConnectionHost {
       const mayListen =
         subscriptions === undefined || this.access.mayListen(principal, subscriptions.channelUses());
       if (mayListen && !this.access.isGone(principal)) {
-        const refusal = blocked?.checkAgain((spec, args) =>
+        const refusal = blocked?.checkAgain?.((spec, args) =>
           this.access.refusal(principal, spec, args, context),
         );
         if (refusal !== undefined) this.onDenied(connection, refusal);

@@ -4,7 +4,7 @@ import type { CommandCatalog } from "../../access/command-catalog.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
 import { keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
-import type { BlockedCommand } from "./blocked-command.js";
+import type { Blocked } from "./blocked-clients.js";
 import { SUBCOMMANDS } from "./local-commands.js";
 import type { Protocol } from "./replies/resp-writer.js";
 import type { Subscriptions } from "./subscriptions.js";
@@ -38,7 +38,7 @@ export class Session {
   /** What the client listens to; undefined before it has asked for any. */
   subscriptions: Subscriptions | undefined = undefined;
   /** What the client waits with. */
-  blocked: BlockedCommand | undefined = undefined;
+  blocked: Blocked | undefined = undefined;
   /** The connection ends when all that was asked before is answered. */
   closing = false;
   readonly context: RequestContext = freshContext();

@@ -26,7 +26,7 @@ export function describeClient(services: LocalServices, client: Client): string 
   const { subscriptions, transaction } = session;
   const listens = isSubscriber(client) ? "P" : "";
   const queues = transaction.isOpen ? "x" : "";
-  const waits = session.blocked === undefined ? "" : "b";
+  const waits = session.blocked?.isWaiting === true ? "b" : "";
   const flags = `${listens}${queues}${waits}${session.noEvict ? "e" : ""}${session.noTouch ? "T" : ""}`;
   return [
     `id=${session.id}`,

@@ -1,6 +1,6 @@
 /**
  * `WAIT replicas timeout`: how many replicas beside the first certainly have every write of the connection. A majority has what
- * was answered; whoever asks for more waits for all.
+ * was answered; whoever asks for more waits for all, also while one is away.
  *
  * `WAITAOF local replicas timeout` counts the same, since a replica has a write when it is on its disk. The first is the local one,
  * on whichever node it is. Source: Redis 7.2, `replication.c`.
@@ -12,7 +12,6 @@ import type { Args } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { KeyspaceId } from "../../../core/ids.js";
 import { parseInt64 } from "../../../core/int64.js";
-import { within } from "../../../core/within.js";
 import {
   type ClusterStatus,
   DEFAULT_LEVELS,
@@ -20,11 +19,10 @@ import {
   type RequestContext,
 } from "../../../node/protocol/database.js";
 import { presentId } from "../../public-keyspaces.js";
+import { goesByItself } from "../leaving.js";
 import type { Session, Written } from "../session.js";
+import { ReplicaWait } from "./replica-wait.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
-
-/** Beyond a request's time: the answer does not take so long. */
-const WAIT_MS_MAX = 60_000;
 
 /** Of the connection's writes to one keyspace at one level, beside the first. */
 interface Copies {
@@ -32,6 +30,8 @@ interface Copies {
   readonly certain: number;
   /** What it may come to while the client waits. */
   readonly possible: number;
+  /** No replica is on a node that is known to be away: else to ask them would be in vain. */
+  readonly areAllThere: boolean;
 }
 
 /** What a client asks for. */
@@ -81,24 +81,35 @@ export const WAIT_HANDLERS: ReadonlyMap<string, WaitHandlers> = new Map([
 ]);
 
 function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
+  const copies = copiesOf(services, client.session);
+  if (!copies.some((one) => fallsShort(one, demand.wanted)))
+    return fewest(copies.map(({ certain }) => certain));
+  if (client.session.written.length > 0) return awaitConfirmations(services, client, demand);
+  return fewest(copies.map(({ certain, possible, areAllThere }) => (areAllThere ? possible : certain)));
+}
+
+async function awaitConfirmations(services: LocalServices, client: Client, demand: Demand): Promise<number> {
   const { session } = client;
-  const { wanted } = demand;
-  const timeoutMs = Math.min(demand.timeoutMs || WAIT_MS_MAX, WAIT_MS_MAX);
-  const copies = copiesOf(services, session);
-  if (!copies.some((one) => fallsShort(one, wanted))) return fewest(copies.map(({ certain }) => certain));
-  if (session.written.length === 0) return fewest(copies.map(({ possible }) => possible));
-  return client.awaitEarlier().then(async () => {
-    const confirming = Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
-    const written = await within(services.clock, timeoutMs, confirming);
-    if (written !== undefined) session.replaceWritten(written);
-    return fewest(copiesOf(services, session).map(({ certain }) => certain));
+  const { wanted, timeoutMs } = demand;
+  await client.awaitEarlier();
+  const wait = new ReplicaWait(services, session, timeoutMs);
+  // The library's program has one connection for everything, and so gets one try.
+  if (session.closing || goesByItself(session)) wait.leave();
+  const trying = wait.repeat(async () => {
+    const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
+    // Behind the wait there may be further writes.
+    if (wait.isWaiting) session.replaceWritten(written);
+    return !copiesOf(services, session).some((one) => fallsShort(one, wanted));
   });
+  const error = await Promise.race([wait.ended, trying.then(() => wait.ended)]);
+  if (error !== undefined) throw error;
+  return fewest(copiesOf(services, session).map(({ certain }) => certain));
 }
 
 /** The same writes: as of level `all`, once all replicas have confirmed them. */
 async function confirmed({ database }: LocalServices, written: Written, wanted: number): Promise<Written> {
   const copies = copiesIn(database.status(), written);
-  if (copies === undefined || !fallsShort(copies, wanted)) return written;
+  if (copies === undefined || !fallsShort(copies, wanted) || !copies.areAllThere) return written;
   const isEverywhere = await database.awaitAllReplicas?.(copies.keyspace);
   return isEverywhere === true ? { ...written, writeLevel: "all" } : written;
 }
@@ -137,11 +148,10 @@ function copiesIn(status: ClusterStatus, written: Written): Copies | undefined {
   const replicas = fewestReplicas(status, id);
   const atLevel = consistency === "eventual" && level === "one" ? 0 : Math.floor(replicas / 2);
   const certain = level === "all" ? replicas - 1 : atLevel;
-  const mayBeAll = consistency === "strong" && !hasAbsentReplica(status, id);
-  return { keyspace: id, certain, possible: mayBeAll ? replicas - 1 : certain };
+  const possible = consistency === "strong" ? replicas - 1 : certain;
+  return { keyspace: id, certain, possible, areAllThere: !hasAbsentReplica(status, id) };
 }
 
-/** To wait for it would be in vain. */
 function hasAbsentReplica({ members, partitions }: ClusterStatus, keyspace: KeyspaceId): boolean {
   const absent = new Set(members.filter(({ state }) => state !== "active").map(({ id }) => id));
   return partitions.some(

@@ -52,6 +52,17 @@ test("INFO counts the clients that wait with a timeout", async () => {
   assert.match(await ask("INFO", "clients"), /clients_in_timeout_table:0\r/);
 });
 
+test("a reader of a stream is shown as blocked only once its `$` stands for an entry", async () => {
+  const { ask, open, blockedCount, late, state } = await start({ isSlow: true });
+  (await open()).send(encodeRequest(["XREAD", "BLOCK", "0", "STREAMS", "s", "$"]));
+  await waitFor("the last entry is read", () => late.length > 0);
+  const shown = async () => [await blockedCount(), (await ask("CLIENT", "LIST")).includes("flags=b")];
+  assert.deepEqual(await shown(), [0, false]);
+  state.isSlow = false;
+  for (const reply of late.splice(0)) reply();
+  assert.deepEqual(await shown(), [1, true]);
+});
+
 test("a client waits for the first of its keys to have something, and what it sends meanwhile waits with it", async () => {
   const { ask, block, blockedCount } = await start();
   const first = await block("BLPOP", "a", "b", "0");

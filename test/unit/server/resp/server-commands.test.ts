@@ -331,6 +331,6 @@ for (const write of ["SET k v", "EVAL return 0", "BLPOP k 0.01", "FLUSHALL"]) {
     await ask(write);
     await ask("CONSISTENCY WRITE all");
     await ask(write);
-    assert.equal(await ask("WAIT 2 0"), 1);
+    assert.equal(await ask("WAIT 2 10"), 1);
   });
 }

@@ -39,8 +39,64 @@ test("WAIT for more than a majority waits for all replicas, but not beyond its t
   cluster.crash(third);
   await pass(cluster, 3_000);
   const beganMs = cluster.world.nowMs;
-  assert.deepEqual(await lines("SET a 2", "WAIT 2 0"), ["OK", 1]);
-  assert.ok(cluster.world.nowMs - beganMs < 500);
+  assert.deepEqual(await lines("SET a 2", "WAIT 1 0", "WAIT 2 700"), ["OK", 1, 1]);
+  assert.equal(Math.floor((cluster.world.nowMs - beganMs) / 100), 7);
+});
+
+/** A client of the first node has written, and waits for the third, which is down. */
+async function waitingForAbsent() {
+  const cluster = await startedCluster({ partitions: 1 });
+  const [node, , third] = cluster.nodes;
+  await pass(cluster, 5_000);
+  cluster.crash(third);
+  await pass(cluster, 3_000);
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const [client, other] = [connections.open(node), connections.open(node)];
+  await pass(cluster, 500);
+  const say = (on: typeof client, line: string) =>
+    outcomeOf(cluster, line, on.send(line.split(" "), 600_000));
+  const id = String(await say(client, "CLIENT ID"));
+  await say(client, "SET a 1");
+  const answer = client.send(["WAIT", "2", "0"], 600_000);
+  await pass(cluster, 10_000);
+  const countBlocked = async () =>
+    /blocked_clients:(\d+)/.exec(String(await say(other, "INFO clients")))?.[1];
+  assert.equal(await countBlocked(), "1");
+  const answered = () => outcomeOf(cluster, "WAIT is answered", answer);
+  return {
+    cluster,
+    third,
+    client,
+    id,
+    answered,
+    countBlocked,
+    sayBeside: (line: string) => say(other, line),
+  };
+}
+
+test("WAIT without a timeout lasts until a node that was down is back, and has the write", async () => {
+  const { cluster, third, answered, countBlocked } = await waitingForAbsent();
+  await outcomeOf(cluster, "it starts", cluster.start(third));
+  assert.deepEqual([await answered(), await countBlocked()], [2, "0"]);
+});
+
+test("CLIENT UNBLOCK ends a WAIT with its count, or with an error", async () => {
+  for (const [reason, expected] of [
+    ["TIMEOUT", /^1$/],
+    ["ERROR", /unblocked via CLIENT UNBLOCK/],
+  ] as const) {
+    const { id, answered, sayBeside } = await waitingForAbsent();
+    assert.equal(await sayBeside(`CLIENT UNBLOCK ${id} ${reason}`), 1);
+    assert.match(String(await answered()), expected);
+  }
+});
+
+test("nothing waits on for a client that goes during WAIT", async () => {
+  const { cluster, client, countBlocked } = await waitingForAbsent();
+  client.close();
+  await pass(cluster, 500);
+  assert.equal(await countBlocked(), "0");
 });
 
 test("WAIT writes nothing where there is nothing to confirm", async (t) => {

@@ -1,0 +1,72 @@
+/** A client in `WAIT`: blocked until replicas have confirmed its writes, its time is over, or somebody ends the wait. */
+import type { MinikeyError } from "../../../core/errors.js";
+import { pause } from "../../../core/pause.js";
+import type { CancelTimer } from "../../../ports/clock.js";
+import { type Blocked, unblocked } from "../blocked-clients.js";
+import type { Session } from "../session.js";
+import type { LocalServices } from "./services.js";
+
+type Host = Pick<LocalServices, "clock" | "blockedClients">;
+
+/** Between two tries, as while a node is away. */
+const RETRY_MS = 200;
+/** Timers take no longer ones: 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class ReplicaWait implements Blocked {
+  /** Resolves with the client's error, if it is to get one. */
+  readonly ended: Promise<MinikeyError | undefined>;
+  readonly #host: Host;
+  readonly #session: Session;
+  readonly #cancelTimeout: CancelTimer | undefined;
+  #resolve: (error: MinikeyError | undefined) => void = () => undefined;
+  #isLastTry = false;
+
+  /** `timeoutMs`: 0 for no limit. */
+  constructor(host: Host, session: Session, timeoutMs: number) {
+    this.#host = host;
+    this.#session = session;
+    this.ended = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    session.blocked = this;
+    host.blockedClients.all.add(this);
+    if (timeoutMs === 0) return;
+    host.blockedClients.withTimeout.add(this);
+    this.#cancelTimeout = host.clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#end());
+  }
+
+  get isWaiting(): boolean {
+    return this.#session.blocked === this;
+  }
+
+  /** Until a try says that it has all, or the wait has ended otherwise. */
+  async repeat(tryOnce: () => Promise<boolean>): Promise<void> {
+    while (this.isWaiting) {
+      if ((await tryOnce()) || this.#isLastTry) this.#end();
+      else await pause(this.#host.clock, RETRY_MS);
+    }
+  }
+
+  abandon(): void {
+    this.#end();
+  }
+
+  /** It is answered after one more try: another node could not tell which writes were meant. */
+  leave(): void {
+    this.#isLastTry = true;
+  }
+
+  unblock(isError: boolean): void {
+    this.#end(isError ? unblocked() : undefined);
+  }
+
+  #end(error?: MinikeyError): void {
+    if (!this.isWaiting) return;
+    this.#session.blocked = undefined;
+    this.#host.blockedClients.all.delete(this);
+    this.#host.blockedClients.withTimeout.delete(this);
+    this.#cancelTimeout?.();
+    this.#resolve(error);
+  }
+}
