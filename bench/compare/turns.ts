@@ -76,6 +76,18 @@ const LOADS: readonly Load[] = [
   { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
   { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
   {
+    name: "the same and a `DEL` in one `MULTI`, of # fields",
+    count: 200_000,
+    prepare: fillHash,
+    run: (client) => client.multi().hgetall("k").del("k").exec(),
+  },
+  {
+    name: "a script that returns `HGETALL` of # fields",
+    count: 200_000,
+    prepare: fillHash,
+    run: (client) => client.eval("return redis.call('HGETALL', KEYS[1])", 1, "k"),
+  },
+  {
     name: "`GET /kv/{key}` of # fields",
     count: 200_000,
     prepare: fillHash,

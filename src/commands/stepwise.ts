@@ -26,6 +26,8 @@ export const ITEM_WEIGHT = {
   combined: 1 / 2,
   /** Hashed. */
   matched: 1 / 6,
+  /** Copied into a reply. */
+  shown: 1 / 8,
   /** Compared. */
   passed: 1 / 32,
   /** The same in a search that ends with what it finds, which is mostly near an end. */

@@ -6,7 +6,9 @@ import { EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
+import { ITEM_WEIGHT } from "./stepwise.js";
 import { COMMANDS } from "./table.js";
+import { longReadItems } from "./transactions/long-reads.js";
 import { bundleOf, readWatched } from "./transactions/transact.js";
 import { Args, type CommandSpec, type WeighedView } from "./types.js";
 
@@ -65,8 +67,10 @@ function weightOfBundleOn(view: WeighedView | undefined, args: Args): number {
   let known = view;
   return weightOfBundle(args, (spec, own) => {
     const weight = weightOn(known, spec, own);
-    if (spec !== undefined && mayUncoverWork(spec)) known = undefined;
-    return weight;
+    if (spec === undefined || known === undefined) return weight;
+    const shown = longReadItems(known, spec, own);
+    if (mayUncoverWork(spec)) known = undefined;
+    return weight + ITEM_WEIGHT.shown * shown;
   });
 }
 

@@ -13,17 +13,21 @@ import type { Args } from "../commands/types.js";
 import { assert } from "../core/assert.js";
 import { latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import { JsonState } from "./cjson-instances.js";
 import { CHUNK, CompiledScripts, compile } from "./compiled-scripts.js";
-import { type Callee, type Caller, Host } from "./host.js";
+import { type Callee, type Caller, Host, SteppedCommand } from "./host.js";
+import { poppingReply } from "./long-replies.js";
 import { boundPatterns } from "./patterns.js";
+import type { PausedCall } from "./paused-call.js";
+import { NEVER, Pauses, type Pausing, ScriptStopped } from "./pauses.js";
 import { boundPositions } from "./positions.js";
 import { PRELUDE } from "./prelude.js";
 import { Lrand48 } from "./random.js";
 import { type Protocol, popReply } from "./replies.js";
 import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { boundTableLoops } from "./table-loops.js";
-import { LuaThread, mayYield, STATUS } from "./thread.js";
+import { LuaThread, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
 import { addFunction, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
 
@@ -35,11 +39,6 @@ const STEP_MS_MAX = 1_000;
 const PAUSED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 /** Then it tries again after so long. */
 const PAUSE_AGAIN_MS = 100;
-/** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
-const INSTRUCTIONS_A_LOOK = 200;
-const MASK_COUNT = 8;
-const NEVER = Number.POSITIVE_INFINITY;
-const NO_THREAD = 0;
 const LISTS = ["KEYS", "ARGV"] as const;
 
 export interface RunOptions extends Callee {
@@ -52,7 +51,7 @@ export interface RunOptions extends Callee {
 }
 
 /** One try of a script, from its start to its end. */
-export class RunningScript implements Caller {
+export class RunningScript implements Caller, Pausing {
   readonly callee: RunOptions;
   readonly random = new Lrand48();
   readonly json = new JsonState();
@@ -61,6 +60,9 @@ export class RunningScript implements Caller {
   looks = 0;
   /** Undefined before its start, and after its end. */
   thread: LuaThread | undefined = undefined;
+  call: PausedCall | undefined = undefined;
+  /** It has returned, and its reply is taken out of Lua. */
+  ending: Work<Reply> | undefined = undefined;
   /** While it pauses: where its `LISTS` are kept. */
   lists: readonly number[] | undefined = undefined;
 
@@ -69,8 +71,6 @@ export class RunningScript implements Caller {
     this.random.seed(options.seed);
   }
 }
-
-class ScriptStopped extends Error {}
 
 function stopScript(): never {
   throw new ScriptStopped();
@@ -95,16 +95,8 @@ export class LuaEngine {
   readonly #locateError: number;
   /** In the registry: the table of what scripts see. */
   readonly #shown: number;
-  /** A pointer to `#onHook`. */
-  readonly #hook: number;
+  readonly #pauses: Pauses;
   #running: RunningScript | undefined;
-  #isAtOnce = false;
-  #pauseAtMs = NEVER;
-  #untilMs = NEVER;
-  /** The one thread that may pause: the script's, or that of its innermost `pcall` (protected-calls.ts). */
-  #pausable = NO_THREAD;
-  /** The hook has yielded that thread, and not the script. */
-  #hasPaused = false;
 
   /** `nowMs`: a clock that does not go back. */
   static async load(nowMs: () => number): Promise<LuaEngine> {
@@ -118,6 +110,7 @@ export class LuaEngine {
     this.#stack = stack;
     this.#nowMs = nowMs;
     this.#main = stack.state;
+    this.#pauses = new Pauses(stack, nowMs, () => this.#caller);
     for (const open of [
       lua.luaopen_base,
       lua.luaopen_table,
@@ -132,20 +125,16 @@ export class LuaEngine {
     boundPositions(stack);
     boundUnpack(stack);
     boundTableLoops(stack);
-    new Host(stack, {
+    new Host(stack, this.#pauses, {
       caller: () => this.#caller,
       carryOut: (args) => this.#carryOut(args),
-      pauseBehind: () => this.#pauseBehind(),
-      isPausable: () => this.#pauseAtMs !== NEVER && this.#isPausable(stack.state),
-      passPauses: (state) => this.#passPauses(state),
     }).push();
     stack.setField(GLOBALS, "host");
     compile(stack, latin1ToBytes(PRELUDE), "=prelude");
     if (lua.lua_pcall(stack.state, 0, 2, 0) !== 0) throw new MinikeyError("INTERNAL", stack.latin1At(-1));
     this.#locateError = stack.keep();
     this.#shown = stack.keep();
-    stack.onWork = this.#look;
-    this.#hook = addFunction(lua, (state) => this.#onHook(state), 2, 0);
+    stack.onWork = this.#pauses.look;
   }
 
   /**
@@ -167,8 +156,10 @@ export class LuaEngine {
   /** Nothing is kept of it. */
   giveUp(script: RunningScript): void {
     script.thread?.giveUp();
+    script.call?.giveUp();
     for (const place of script.lists ?? []) this.#stack.letGo(place);
     script.thread = undefined;
+    script.call = undefined;
     script.lists = undefined;
   }
 
@@ -176,9 +167,7 @@ export class LuaEngine {
     const stack = this.#stack;
     const before = stack.lua.stackSave();
     this.#running = script;
-    this.#isAtOnce = pauseAtMs === NEVER;
-    this.#pauseAtMs = pauseAtMs;
-    this.#untilMs = untilMs;
+    this.#pauses.begin(pauseAtMs, untilMs);
     stack.made = script.made;
     try {
       return this.#resume(script);
@@ -198,17 +187,42 @@ export class LuaEngine {
     const stack = this.#stack;
     const thread = script.thread ?? this.#start(script);
     if (script.lists !== undefined) this.#restoreLists(script, script.lists);
+    if (script.call !== undefined && !this.#advanceCall(script, script.call)) return this.#pause(script);
     stack.state = thread.state;
-    this.#lookAfter(thread.state, INSTRUCTIONS_A_LOOK);
-    this.#passPauses(thread.state);
-    const status = stack.lua.lua_resume(thread.state, 0);
-    if (status === STATUS.yielded && this.#hasPaused) return this.#pause(script);
+    if (script.ending !== undefined) return this.#takeReply(script, script.ending);
+    const status = stack.lua.lua_resume(thread.state, this.#pauses.enter(thread.state));
+    if (status === STATUS.yielded && this.#pauses.hasPaused) return this.#pause(script);
     // It is stopped, as when its time is over: where that happens is no decision of the script's.
     if (status === STATUS.outOfMemory) throw new Thrown(this.#failure(script));
     if (status !== STATUS.done) this.#takeError(script, thread, status);
     stack.top = 1;
-    const reply = status === STATUS.done ? popReply(stack, script.protocol) : this.#failure(script);
-    stack.top = 0;
+    if (status !== STATUS.done) return this.#end(script, this.#failure(script));
+    if (this.#pauses.pauseAtMs === NEVER) return this.#end(script, popReply(stack, script.protocol));
+    script.ending = poppingReply(stack, script.protocol);
+    return this.#takeReply(script, script.ending);
+  }
+
+  /** Whether it has come to its end. */
+  #advanceCall(script: RunningScript, call: PausedCall): boolean {
+    this.#pauses.advance(call);
+    if (call.status !== STATUS.outOfMemory) return call.status !== undefined;
+    script.call = undefined;
+    call.moveTo(this.#stack.state);
+    const failure = this.#failure(script);
+    this.#stack.pop();
+    throw new Thrown(failure);
+  }
+
+  #takeReply(script: RunningScript, ending: Work<Reply>): Reply | undefined {
+    for (;;) {
+      const step = ending.next();
+      if (step.done === true) return this.#end(script, step.value);
+      if (this.#pauses.isStepOver) return this.#pause(script);
+    }
+  }
+
+  #end(script: RunningScript, reply: Reply): Reply {
+    this.#stack.top = 0;
     this.#spare?.giveUp();
     this.#spare = script.thread;
     script.thread = undefined;
@@ -221,7 +235,7 @@ export class LuaEngine {
     stack.state = this.#main;
     if (stack.usedBytes > PAUSED_BYTES_MAX) stack.collectAll();
     if (stack.usedBytes > PAUSED_BYTES_MAX) {
-      this.#pauseAtMs = this.#nowMs() + PAUSE_AGAIN_MS;
+      this.#pauses.pauseAtMs = this.#nowMs() + PAUSE_AGAIN_MS;
       return this.#resume(script);
     }
     this.#keepLists(script);
@@ -296,8 +310,8 @@ export class LuaEngine {
     failed.push();
     failed.giveUp();
     // What says where it was raised runs in a `pcall` that `mayYield` does not see.
-    this.#pauseAtMs = NEVER;
-    this.#lookAfter(stack.state, INSTRUCTIONS_A_LOOK);
+    this.#pauses.pauseAtMs = NEVER;
+    this.#pauses.lookAfter(stack.state);
     lua.lua_pcall(stack.state, 2, 1, 0);
   }
 
@@ -322,63 +336,28 @@ export class LuaEngine {
     return this.#running;
   }
 
-  #carryOut(args: Args): Reply {
-    this.#pauseBehind();
+  #carryOut(args: Args): Reply | SteppedCommand {
+    this.#pauses.pauseBehind();
     try {
-      return this.#caller.callee.call(args, this.#look);
+      const outcome = this.#caller.callee.call(args, this.#pauses.look);
+      return outcome instanceof SteppedCommand ? new SteppedCommand(throwingThrough(outcome.steps)) : outcome;
     } catch (error) {
-      // Too deep within the script, or too late, and no fault of the command.
-      throw error instanceof RangeError || error instanceof ScriptStopped ? error : new Thrown(error);
+      throw fromCommand(error);
     }
   }
-
-  /** Right behind the function that runs, if it is time: a few commands, or what `pcall` calls, may take long. */
-  #pauseBehind(): void {
-    const { state } = this.#stack;
-    if (this.#isToPause(state)) this.#lookAfter(state, 1);
-  }
-
-  /** The coroutines that the thread makes take that over. */
-  #lookAfter(state: number, instructions: number): void {
-    this.#stack.lua.lua_sethook(state, this.#hook, MASK_COUNT, instructions);
-  }
-
-  #onHook(state: number): undefined {
-    this.#caller.looks += 1;
-    this.#lookAfter(state, instructionsAfter(this.#caller.looks));
-    if (!this.#isToPause(state)) return;
-    this.#hasPaused = true;
-    this.#stack.lua.lua_yield(state, 0);
-  }
-
-  /** From now on this thread may pause. Returns whether the one before it has. */
-  #passPauses(state: number): boolean {
-    const hasPaused = this.#hasPaused;
-    this.#hasPaused = false;
-    this.#pausable = state;
-    return hasPaused;
-  }
-
-  /** As `#look`. `state`: of the thread that runs, which may be a coroutine of the script's. */
-  #isToPause(state: number): boolean {
-    return this.#look() >= this.#pauseAtMs && this.#isPausable(state);
-  }
-
-  #isPausable(state: number): boolean {
-    return state === this.#pausable && mayYield(this.#stack, state);
-  }
-
-  /** Ends the script when its time is over. Returns the time. */
-  readonly #look = (): number => {
-    const nowMs = this.#nowMs();
-    if (nowMs <= this.#untilMs) return nowMs;
-    throw this.#isAtOnce ? new SlowScript() : new ScriptStopped();
-  };
 }
 
-/** Up to 31 fewer, in no period: else each look at a loop could fall on the same place, where it cannot pause. */
-const instructionsAfter = (looks: number): number =>
-  INSTRUCTIONS_A_LOOK - (Math.imul(looks, 0x9e3779b1) >>> 27);
+/** Unless it is too deep within the script, or too late, and no fault of the command. */
+const fromCommand = (error: unknown): unknown =>
+  error instanceof RangeError || error instanceof ScriptStopped ? error : new Thrown(error);
+
+function* throwingThrough(steps: Work<Reply>): Work<Reply> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    throw fromCommand(error);
+  }
+}
 
 /** What whoever runs a script is told of what has gone through it. */
 function reasonOf(error: unknown): unknown {

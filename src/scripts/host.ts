@@ -1,15 +1,19 @@
 /** The functions of JavaScript that scripts call: the prelude finds them in `host`. Source: Redis 7.2, `script_lua.c`. */
 import { hash } from "node:crypto";
 import { spanOf } from "../collections/node.js";
-import type { Reply } from "../commands/reply.js";
+import { LongList, type Reply } from "../commands/reply.js";
 import type { Args } from "../commands/types.js";
 import { type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
+import type { Work } from "../core/work.js";
 import { BIT } from "./bit.js";
 import { CallArguments } from "./call-arguments.js";
 import { JsonInstances, type JsonState } from "./cjson-instances.js";
 import { pack, unpack, unpackLimit, unpackOne } from "./cmsgpack.js";
 import { formatInteger, parseInteger } from "./format-integer.js";
+import { isLongTable, pushingList } from "./long-replies.js";
+import type { CallSteps } from "./paused-call.js";
+import type { Pauses } from "./pauses.js";
 import type { Lrand48 } from "./random.js";
 import { type Protocol, pushError, pushReply } from "./replies.js";
 import { LINE_BYTES_MAX, LOG_LEVELS, type LogLevel } from "./script-log.js";
@@ -20,13 +24,22 @@ const VERSION = [7, 2, 0] as const;
 
 export const sha1Hex = (bytes: Bytes): string => hash("sha1", bytes);
 
+/** A command that has not begun, and may take long. */
+export class SteppedCommand {
+  readonly steps: Work<Reply>;
+
+  constructor(steps: Work<Reply>) {
+    this.steps = steps;
+  }
+}
+
 /** Whom a script asks. */
 export interface Callee {
   /**
    * Carries a command out. An error is a reply, which the script may catch; what is thrown ends the script, and goes through to
    * who runs it. `onStep`: to be called between the steps of a command; it may throw.
    */
-  call(args: Args, onStep: () => void): Reply;
+  call(args: Args, onStep: () => void): Reply | SteppedCommand;
   /** Whether the script's user may carry that command out; or why that cannot be asked. */
   mayCall(args: Args): boolean | string;
   log(level: LogLevel, text: string): void;
@@ -43,22 +56,18 @@ export interface Caller {
 export interface HostEngine {
   caller(): Caller;
   /** As the callee's `call`. */
-  carryOut(args: Args): Reply;
-  /** The script may pause when the function returns that runs. */
-  pauseBehind(): void;
-  /** Whether the script runs in steps, and could pause here. */
-  isPausable(): boolean;
-  /** From now on that thread pauses, and no other. Returns whether the one before it has just done so. */
-  passPauses(state: number): boolean;
+  carryOut(args: Args): Reply | SteppedCommand;
 }
 
 export class Host {
   readonly #stack: LuaStack;
+  readonly #pauses: Pauses;
   readonly #engine: HostEngine;
   readonly #arguments: CallArguments;
 
-  constructor(stack: LuaStack, engine: HostEngine) {
+  constructor(stack: LuaStack, pauses: Pauses, engine: HostEngine) {
     this.#stack = stack;
+    this.#pauses = pauses;
     this.#engine = engine;
     this.#arguments = new CallArguments(stack);
   }
@@ -89,21 +98,18 @@ export class Host {
       call: () => this.#callCommand(false),
       pcall: () => this.#callCommand(true),
       may_pause: () => {
-        this.#engine.pauseBehind();
+        this.#pauses.pauseBehind();
         return 0;
       },
       needs_thread: (stack) => {
         const isLua = stack.typeAt(1) === TYPES.function && stack.lua.lua_iscfunction(stack.state, 1) === 0;
-        stack.pushBoolean(isLua && this.#engine.isPausable());
+        stack.pushBoolean(isLua && this.#pauses.isPausable);
         return 1;
       },
-      enter_thread: (stack) => {
-        this.#engine.passPauses(stack.lua.lua_topointer(stack.state, 1));
-        return 0;
-      },
+      enter_thread: (stack) => this.#pauses.enter(stack.lua.lua_topointer(stack.state, 1)),
       leave_thread: (stack) => {
-        stack.pushBoolean(this.#engine.passPauses(stack.state));
-        this.#engine.pauseBehind();
+        stack.pushBoolean(this.#pauses.passTo(stack.state));
+        this.#pauses.pauseBehind();
         return 1;
       },
       sha1hex: () => this.#sha1hex(),
@@ -151,10 +157,24 @@ export class Host {
     const reply =
       typeof args === "string" ? new MinikeyError("BAD_REQUEST", args) : this.#engine.carryOut(args);
     stack.top = 0;
-    if (!(reply instanceof MinikeyError)) pushReply(stack, reply, this.#engine.caller().protocol);
-    else if (isProtected) pushError(stack, reply.toRespText());
-    else this.#raise(reply.toRespText());
+    if (reply instanceof SteppedCommand || reply instanceof LongList) {
+      return this.#pauses.finishCall(this.#answering(reply, isProtected));
+    }
+    this.#answer(reply, isProtected);
     return 1;
+  }
+
+  *#answering(outcome: SteppedCommand | LongList, isProtected: boolean): CallSteps {
+    const reply = outcome instanceof SteppedCommand ? yield* outcome.steps : outcome;
+    const { protocol } = this.#engine.caller();
+    if (isLongTable(reply, protocol)) yield* pushingList(this.#stack, reply, protocol);
+    else this.#answer(reply, isProtected);
+  }
+
+  #answer(reply: Reply, isProtected: boolean): void {
+    if (!(reply instanceof MinikeyError)) pushReply(this.#stack, reply, this.#engine.caller().protocol);
+    else if (isProtected) pushError(this.#stack, reply.toRespText());
+    else this.#raise(reply.toRespText());
   }
 
   /** As Redis's own errors are: a table. */

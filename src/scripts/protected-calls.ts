@@ -10,13 +10,12 @@ local create, resume, status = coroutine.create, coroutine.resume, coroutine.sta
 local needs_thread, enter_thread, leave_thread = host.needs_thread, host.enter_thread, host.leave_thread
 
 -- Returns as pcall does.
-local call_in
 local function after_resume(thread, ...)
-  if leave_thread() then return call_in(thread) end
+  if leave_thread() then return after_resume(thread, resume(thread, enter_thread(thread))) end
   if status(thread) == "dead" then return ... end
   return false, "attempt to yield across metamethod/C-call boundary"
 end
-function call_in(thread, ...)
+local function call_in(thread, ...)
   enter_thread(thread)
   return after_resume(thread, resume(thread, ...))
 end

@@ -191,6 +191,26 @@ function tableReply(stack: LuaStack, protocol: Protocol, depth: number): Reply {
   return takeItems(stack, protocol, depth);
 }
 
+/** Whether the table on top has none of the fields that make it another reply than a list. */
+export function isList(stack: LuaStack): boolean {
+  for (const [name, type] of REPLY_FIELDS) {
+    if (!hasField(stack, name, type)) continue;
+    stack.pop(2);
+    return false;
+  }
+  return true;
+}
+
+const REPLY_FIELDS = [
+  ["err", TYPES.string],
+  ["ok", TYPES.string],
+  ["double", TYPES.number],
+  ["big_number", TYPES.string],
+  ["verbatim_string", TYPES.table],
+  ["map", TYPES.table],
+  ["set", TYPES.table],
+] as const;
+
 /** To go through so many is quicker than to look for each field that a reply may have. */
 const SHORT_LIST_ITEMS = 8;
 

@@ -13,6 +13,7 @@ import { numberArg } from "../commands/spec.js";
 import { COMMANDS, specOf } from "../commands/table.js";
 import { admitted, askedBy } from "../commands/transactions/admitted.js";
 import type { BundledCommand } from "../commands/transactions/bundle.js";
+import { longReadItems, readLong } from "../commands/transactions/long-reads.js";
 import { GivenUp } from "../commands/transactions/staged-view.js";
 import { outsideTransactions, runInTransaction } from "../commands/transactions/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
@@ -21,6 +22,7 @@ import { MinikeyError } from "../core/errors.js";
 import { listOf } from "../core/lists.js";
 import { atOnce } from "../core/work.js";
 import type { RunOptions } from "./engine.js";
+import { SteppedCommand } from "./host.js";
 import { HELD_BYTES_MAX, type HeldPublications } from "./publications.js";
 import type { LogLevel, ScriptLog } from "./script-log.js";
 import type { ScriptFlags } from "./shebang.js";
@@ -74,7 +76,7 @@ export class ScriptTry implements RunOptions {
   }
 
   /** Errors are replies. */
-  call(args: Args, onStep: () => void): Reply {
+  call(args: Args, onStep: () => void): Reply | SteppedCommand {
     try {
       return this.#carryOut(args, onStep);
     } catch (error) {
@@ -95,7 +97,7 @@ export class ScriptTry implements RunOptions {
     this.#run.log?.write(level, this.name, text);
   }
 
-  #carryOut(args: Args, onStep: () => void): Reply {
+  #carryOut(args: Args, onStep: () => void): Reply | SteppedCommand {
     const spec = specOf(args);
     if (spec === undefined || spec.internal) return unknownCommand();
     if (!hasArity(spec, args.count)) return wrongArity();
@@ -107,7 +109,7 @@ export class ScriptTry implements RunOptions {
     if (spec.routing === "local") return this.#answerLocally(spec, args, onStep);
     if (!FOR_SCRIPTS.has(spec)) return notAllowed();
     if (spec.access === "write") this.#admitWrite(spec, args);
-    return this.#runOnView(admitted(spec, args, this.#rules), onStep);
+    return this.#runOnView(admitted(spec, args, this.#rules));
   }
 
   /**
@@ -123,13 +125,18 @@ export class ScriptTry implements RunOptions {
     this.#hasWritten = true;
   }
 
-  #runOnView({ spec, args }: BundledCommand, onStep: () => void): Reply {
-    if (spec.weigh === undefined) return runInTransaction(spec, this.#view, args);
-    return atOnce(runInSteps(spec, this.#view, args), onStep);
+  #runOnView({ spec, args }: BundledCommand): Reply | SteppedCommand {
+    const view = this.#view;
+    if (spec.weigh !== undefined) return new SteppedCommand(runInSteps(spec, view, args));
+    if (longReadItems(view, spec, args) > 0) return new SteppedCommand(readLong(spec, view, args));
+    return runInTransaction(spec, view, args);
   }
 
   #answerFrom(derivation: Derivation, onStep: () => void): Reply {
-    const replies = askedBy(derivation, this.#rules).map((command) => this.#runOnView(command, onStep));
+    const replies = askedBy(derivation, this.#rules).map((command) => {
+      const outcome = this.#runOnView(command);
+      return outcome instanceof SteppedCommand ? atOnce(outcome.steps, onStep) : outcome;
+    });
     // What it makes of them may take milliseconds.
     onStep();
     return derivation.answer(replies);

@@ -31,7 +31,7 @@ export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 /** What any script takes beside its text. */
 const ENTRY_BYTES = 512;
 /** What the scripts on one view may take at once, unless it says otherwise. */
-const AT_ONCE_MS = 20;
+const AT_ONCE_MS = 15;
 const NEXT_SEED = 48_271;
 
 export interface LuaScriptsParts {

@@ -22,7 +22,7 @@ import { listsKeys } from "../listing/scan.js";
 import { lookupsOf, resolveAll } from "../look.js";
 import { lookAmong } from "../look-all.js";
 import { ReadTooLarge } from "../read-size.js";
-import type { Reply } from "../reply.js";
+import { LongList, type Reply } from "../reply.js";
 import { replyBytesOf } from "../reply-encoding.js";
 import { runCommand, runInSteps } from "../run.js";
 import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
@@ -36,6 +36,7 @@ import {
   type Steps,
 } from "../types.js";
 import { type BundledCommand, planLookups, workOf } from "./bundle.js";
+import { longReadItems, readLong } from "./long-reads.js";
 import { StagedView } from "./staged-view.js";
 
 const WITHOUT_VERSIONS: ReadonlySet<string> = new Set(["KV.COMPUTE", "KV.LOAD", "KV.SIZE"]);
@@ -214,7 +215,11 @@ function* eachInSteps(
 /** As `runInTransaction`. */
 function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {
   if (spec === SCRIPT_RUN) return yield* scriptSteps(view, args);
-  return spec.steps === undefined ? runInTransaction(spec, view, args) : yield* runInSteps(spec, view, args);
+  if (spec.steps !== undefined) return yield* runInSteps(spec, view, args);
+  const reply = longReadItems(view, spec, args) > 0 ? yield* readLong(spec, view, args) : undefined;
+  // Far beyond the limit the two ways come to different errors.
+  const isWithinLimit = reply instanceof LongList && sizeOf(reply) <= REPLY_BYTES_MAX;
+  return isWithinLimit ? reply : runInTransaction(spec, view, args);
 }
 
 const tooLongReplies = (): MinikeyError =>

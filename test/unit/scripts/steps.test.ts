@@ -71,7 +71,7 @@ const countKept = (t: TestContext) => {
   return () => kept.callCount() - gone.callCount();
 };
 
-test("a script that takes more than 20 ms is given up, whatever it catches, and is not tried at once again", async () => {
+test("a script that takes more than 15 ms is given up, whatever it catches, and is not tried at once again", async () => {
   const { begin, newView } = await open();
   const script = begin("redis.call('SET', 'k', 1) pcall(function() while true do end end)");
   assert.throws(() => script.run(), SlowScript);
@@ -80,7 +80,7 @@ test("a script that takes more than 20 ms is given up, whatever it catches, and 
   assert.equal(view.touchedCount, 0);
 });
 
-test("the scripts of one transaction have these 20 ms together", async () => {
+test("the scripts of one transaction have these 15 ms together", async () => {
   const { begin, newView } = await open(1);
   const scripts = listOf(30, () => begin("return 1"));
   for (const script of scripts) assert.equal(script.run(), 1);
@@ -200,6 +200,36 @@ test("pcall and xpcall catch the same in steps as at once", async () => {
       const { replies, turns } = inTurns([slow.begin(source).steps()]);
       assert.deepEqual(replies, [quick.begin(source).run()], `${call} of ${body}`);
       assert.ok(turns > 3, `${call} of ${body}: ${turns} turns`);
+    }
+  }
+});
+
+test("it pauses amid long reads and heavy commands, which give what they give at once", async () => {
+  const [quick, slow] = [await open(0), await open(1)];
+  const draft = newDraft();
+  const viewOf = ({ scripts }: typeof quick) =>
+    new StagedView({ nowMs: 0, valueBytesMax: 1_024, scripts }, draft);
+  const filled = viewOf(quick);
+  const filling = `for i = 1, 9000 do
+    redis.call('RPUSH', 'l', i) redis.call('HSET', 'h', i, i) redis.call('ZADD', 'z', i, i) redis.call('XADD', 'x', i, 'f', i)
+  end`;
+  quick.begin(filling).run(filled);
+  filled.apply();
+  for (const command of [
+    "'LRANGE', 'l', 1, -1",
+    "'HGETALL', 'h'",
+    "'ZREVRANGE', 'z', 0, -1, 'WITHSCORES'",
+    "'XRANGE', 'x', '-', '+'",
+    "'ZUNIONSTORE', 'u', 1, 'z'",
+    "'LREM', 'l', 0, 8999",
+  ]) {
+    for (const protocol of [2, 3]) {
+      const source = `redis.setresp(${protocol}) local reply = redis.call(${command})
+        if type(reply) ~= 'table' then return reply end
+        return cjson.encode(reply.map and reply.map['77'] or {#reply, reply[1], reply[1025], reply[#reply]})`;
+      const { replies, turns } = inTurns([slow.begin(source).steps(viewOf(slow))]);
+      assert.deepEqual(replies, [quick.begin(source).run(viewOf(quick))], source);
+      assert.ok(turns > 8, `${command}: ${turns} turns`);
     }
   }
 });

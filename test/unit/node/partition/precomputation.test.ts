@@ -9,7 +9,8 @@ import type { Entry } from "../../../../src/codec/raft-types.js";
 import { spanOf } from "../../../../src/collections/node.js";
 import { itemsFromJson } from "../../../../src/commands/collections/items-json.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
-import { ProtocolReply } from "../../../../src/commands/reply.js";
+import { MapReply, ProtocolReply } from "../../../../src/commands/reply.js";
+import { replyBytesOf } from "../../../../src/commands/reply-encoding.js";
 import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes, utf8ToBytes } from "../../../../src/core/bytes.js";
 import type { CollectionType } from "../../../../src/core/value-types.js";
@@ -26,6 +27,7 @@ const multi = (...commands: string[][]) => transactionWords(commands, new Map())
 
 function comparable(reply: unknown): unknown {
   if (reply instanceof ProtocolReply) return comparable(plain(reply.resp2));
+  if (reply instanceof MapReply) return plain(reply.entries);
   return Array.isArray(reply) ? reply.map(comparable) : reply;
 }
 
@@ -87,6 +89,7 @@ class Replica {
     machine.view.events = undefined;
     return {
       reply: comparable(plain(replies[0])),
+      replyBytes: replyBytesOf(replies[0], 64),
       events: log.events,
       state: this.#state(true),
       writtenBytes: machine.writtenBytes,
@@ -217,6 +220,30 @@ test("so is a pop of megabytes, or of very many elements", async () => {
   const numbers = items((i) => `${i}`, 40_000);
   apply(["RPUSH", "l", ...numbers]);
   assert.deepEqual(apply(["LPOP", "l", "39999"]), [numbers.slice(0, -1), true]);
+});
+
+test("so is a MULTI with a long range, which counts as much towards a replica's limits as at once", async () => {
+  const apply = await allWays();
+  const numbers = items((i) => `${i + 1}`, 8_300);
+  apply(["RPUSH", "l", ...numbers]);
+  apply(["HSET", "h", ...numbers.flatMap((n) => [n, n])]);
+  apply(["ZADD", "z", ...numbers.flatMap((n) => [n, n])]);
+  for (let from = 0; from < numbers.length; from += 400)
+    apply(multi(...numbers.slice(from, from + 400).map((n) => ["XADD", "x", n, "field", n])));
+  for (const [line, hasPaused] of [
+    ["HGETALL h", true],
+    ["ZRANGE z 0 -1 WITHSCORES", true],
+    ["ZREVRANGEBYSCORE z +inf 50", true],
+    ["XREVRANGE x + -", true],
+    ["ZRANGE z 0 9", false],
+    ["XRANGE x - + COUNT 1000", false],
+    ["LRANGE l 0 8191", false],
+    ["HGETALL l", false],
+  ] as const) {
+    assert.equal(apply(multi(line.split(" "), ["INCR", "n"]))[1], hasPaused, line);
+  }
+  const draining = multi(["RPUSH", "l", "last"], ["LRANGE", "l", "0", "-1"], ["DEL", "l"]);
+  assert.deepEqual(apply(draining), [[8_301, [...numbers, "last"], 1], true]);
 });
 
 test("so is each that delivers, claims or removes many entries of a stream", async () => {

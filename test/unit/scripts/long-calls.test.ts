@@ -1,0 +1,153 @@
+/** Commands and replies of a script that take many steps, on a clock that ends a step at each look. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { ByteWriter } from "../../../src/codec/byte-writer.js";
+import { spanOf } from "../../../src/collections/node.js";
+import { LongList, type Reply, Slice } from "../../../src/commands/reply.js";
+import { encodeReply, valueBytesOf } from "../../../src/commands/reply-encoding.js";
+import { SlowScript } from "../../../src/commands/script-runner.js";
+import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { MinikeyError } from "../../../src/core/errors.js";
+import { countUpTo, type Work } from "../../../src/core/work.js";
+import { LuaEngine, RunningScript, type RunOptions } from "../../../src/scripts/engine.js";
+import { SteppedCommand } from "../../../src/scripts/host.js";
+import { LuaStack } from "../../../src/scripts/state.js";
+
+const STEPS = 20;
+const ITEMS = 30_000;
+
+function* slowly(end: () => Reply): Work<Reply> {
+  yield* countUpTo(STEPS, () => undefined, 1);
+  return end();
+}
+
+const missing = new Error("not at hand");
+const MEGABYTE = new Slice(latin1ToBytes("x".repeat(2 ** 20)), 0, 2 ** 20);
+
+/** By the name that a script calls. */
+const COMMANDS: Readonly<Record<string, () => Reply>> = {
+  number: () => 7,
+  failing: () => new MinikeyError("BAD_REQUEST", "late"),
+  list: () => new LongList(ITEMS, 0, (i) => i + 1),
+  huge: () => new LongList(ITEMS, 0, (i) => new Slice(MEGABYTE.bytes, i, MEGABYTE.end)),
+  throwing() {
+    throw missing;
+  },
+};
+
+async function open() {
+  const clock = { timeMs: 0, msALook: 1 };
+  const lua = await LuaEngine.load(() => (clock.timeMs += clock.msALook));
+  const optionsOf = (source: string): RunOptions => ({
+    name: lua.compiled.load(latin1ToBytes(source)),
+    keys: [spanOf(latin1ToBytes("key"))],
+    args: [],
+    seed: 1,
+    call: (args) => new SteppedCommand(slowly(COMMANDS[args.key(0)])),
+    mayCall: () => true,
+    log: () => undefined,
+  });
+  const inSteps = (source: string): { reply: Reply; steps: number } => {
+    const script = new RunningScript(optionsOf(source));
+    for (let steps = 1; ; steps += 1) {
+      const reply = lua.step(script);
+      if (reply !== undefined) return { reply, steps };
+      // Others run in between, and collect what nobody holds.
+      if (steps < 4 * STEPS) lua.run(optionsOf("collectgarbage()"), Number.POSITIVE_INFINITY);
+    }
+  };
+  const atOnce = (source: string): Reply => lua.run(optionsOf(source), Number.POSITIVE_INFINITY);
+  return { lua, clock, optionsOf, inSteps, atOnce };
+}
+
+function encoded(reply: Reply): string {
+  const writer = new ByteWriter();
+  encodeReply(writer, reply);
+  return writer.toBytes().latin1Slice();
+}
+
+test("a script pauses amid a command, and gets its result or its error as at once", async () => {
+  const { inSteps, atOnce } = await open();
+  for (const command of ["number", "failing", "list"]) {
+    for (const call of [`redis.call('${command}')`, `redis.pcall('${command}')`]) {
+      for (const source of [
+        `\nreturn ${call}`,
+        `local before, result, none = 1, ${call} return {before, result, none == nil, KEYS[1]}`,
+        `return {pcall(function() return select(2, pcall(function() return 1, ${call} end)) end)}`,
+        `return {xpcall(function() ${call} return 'passed' end, type), redis.call('number')}`,
+      ]) {
+        const { reply, steps } = inSteps(source);
+        assert.ok(encoded(reply) === encoded(atOnce(source)), source);
+        assert.ok(steps >= STEPS, `${source}: ${steps} steps`);
+      }
+    }
+  }
+});
+
+test("where it cannot pause, the command is carried out without", async () => {
+  const { inSteps } = await open();
+  assert.deepEqual(inSteps("return coroutine.wrap(function() return #redis.call('list') end)()"), {
+    reply: ITEMS,
+    steps: 1,
+  });
+});
+
+test("a long list takes steps on its way in", async () => {
+  const { reply, steps } = (await open()).inSteps(
+    "local t = redis.call('list') return {#t, t[1], t[1025], t[#t]}",
+  );
+  assert.deepEqual(reply, [ITEMS, 1, 1_025, ITEMS]);
+  assert.ok(steps >= STEPS + ITEMS / 1_024, `${steps} steps`);
+});
+
+test("a long reply takes steps on its way out, and is sent in parts", async () => {
+  const { inSteps, atOnce } = await open();
+  const made = "local t = cjson.decode('[' .. ('[\"ab\",1],'):rep(9999) .. '\"c\"]')";
+  const stepsBefore = inSteps(made).steps;
+  for (const [result, partOf] of [
+    ["t", (reply: Reply) => reply],
+    ["{0, t}", (reply: Reply) => (reply as readonly Reply[])[1]],
+  ] as const) {
+    const { reply, steps } = inSteps(`${made} return ${result}`);
+    const whole = atOnce(`${made} return ${result}`);
+    assert.ok(encoded(reply) === encoded(whole), result);
+    assert.equal(valueBytesOf(reply, 64), valueBytesOf(whole, 64));
+    assert.ok(partOf(reply) instanceof LongList);
+    assert.ok(steps - stepsBefore > 25, `${steps - stepsBefore} steps`);
+  }
+  for (const result of [
+    "{1, err = 'ERR e'}",
+    "{{1, ok = 'fine'}, {double = 1}}",
+    "{map = {a = 1}}",
+    "{1, nil, 3}",
+  ])
+    assert.equal(encoded(inSteps(`return ${result}`).reply), encoded(atOnce(`return ${result}`)), result);
+});
+
+const countKept = (t: TestContext) => {
+  const [kept, gone] = (["keep", "letGo"] as const).map(
+    (name) => t.mock.method(LuaStack.prototype, name).mock,
+  );
+  return () => kept.callCount() - gone.callCount();
+};
+
+test("Lua keeps nothing of a call that is given up at any step, or is too slow to run at once", async (t) => {
+  const { lua, clock, optionsOf } = await open();
+  const options = optionsOf("return pcall(function() return redis.call('list') end)");
+  const kept = countKept(t);
+  for (let steps = 1; steps < STEPS + ITEMS / 1_024; steps += 3) {
+    const script = new RunningScript(options);
+    for (let i = 0; i < steps; i += 1) assert.equal(lua.step(script), undefined);
+    lua.giveUp(script);
+    assert.throws(() => lua.run(options, clock.timeMs + steps), SlowScript);
+    assert.equal(kept(), 0, `after ${steps} steps`);
+  }
+});
+
+test("what a command throws after a pause goes through pcall, and a reply without room stops the script", async () => {
+  const { inSteps, atOnce, clock } = await open();
+  assert.throws(() => inSteps("pcall(function() redis.call('throwing') end)"), missing);
+  clock.msALook = 1 / 2;
+  assert.throws(() => inSteps("return #redis.call('huge')"), /not enough memory/);
+  assert.equal(atOnce("return #redis.call('list')"), ITEMS);
+});
