@@ -112,7 +112,8 @@ export class ByteWriter {
   }
 
   #grow(neededBytes: number): void {
-    const larger = this.#alloc(Math.max(neededBytes, 2 * this.#bytes.length));
+    // With some room behind megabytes: the few bytes that follow would have them copied once more.
+    const larger = this.#alloc(Math.max(neededBytes + (neededBytes >>> 6), 2 * this.#bytes.length));
     this.#bytes.copy(larger, 0, 0, this.#length);
     this.#bytes = larger;
   }

@@ -1,7 +1,7 @@
 /** Scripts that take too long to run at once, by the clock of simulated nodes (cluster/node-scripts.ts). */
 
-/** It spins at its start, and pauses before each of its first commands. On one line: errors name the script's own. */
-const SLOWING = `for _ = 1, 3e5 do end
+/** It spins at its start, inside a `pcall`, and pauses before each of its first commands. On one line: errors name the script's own. */
+const SLOWING = `pcall(function() for _ = 1, 3e5 do end end)
 local redis, plain, spins = setmetatable({}, { __index = redis }), redis, 8
 for _, name in ipairs({ 'call', 'pcall' }) do
   redis[name] = function(...)
