@@ -112,6 +112,7 @@ export class EmbeddedCommands {
       valueBytesMax,
       clientLimit: new ClientLimit(0),
       clusterMasters: "leaders",
+      subscriberCounts: "cluster",
       host: "",
       port: () => 0,
       settings: { idleSecondsMax: 0 },

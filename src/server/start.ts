@@ -157,7 +157,8 @@ export async function startServer(
   let respConnections: Connections | undefined;
   try {
     const respPort = await listen(config.respPort, async (port) => {
-      const server = await startRespServer({ ...shared, port, clusterMasters: config.clusterMasters });
+      const { clusterMasters, subscriberCounts } = config;
+      const server = await startRespServer({ ...shared, port, clusterMasters, subscriberCounts });
       respConnections = server.connections;
       return server;
     });

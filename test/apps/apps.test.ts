@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join, parse } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
-import { Cluster } from "../support/cluster.js";
+import { Cluster, withCluster } from "../support/cluster.js";
 import { repositoryRoot } from "../support/repository.js";
 import { skipWithout } from "../support/requirement.js";
 
@@ -27,6 +27,17 @@ const OTHERS = readdirSync(FURTHER)
   .filter((file) => file.endsWith(".mjs"))
   .map((file) => join(FURTHER, file));
 
+async function run(cluster: Cluster, program: string, signal: AbortSignal): Promise<void> {
+  const ports = cluster.nodes.map(({ respPort }) => `${respPort}`);
+  const limits = { timeout: PROGRAM_TIMEOUT_MS, killSignal: "SIGKILL", signal } as const;
+  try {
+    await promisify(execFile)(process.execPath, [program, ...ports], limits);
+  } catch (error) {
+    cluster.printLogs();
+    throw error;
+  }
+}
+
 describe("a program for Redis works on a cluster", { concurrency: 3 }, () => {
   let cluster: Cluster;
   before(async () => {
@@ -34,17 +45,16 @@ describe("a program for Redis works on a cluster", { concurrency: 3 }, () => {
   });
   after(() => cluster.destroy());
 
-  async function run(program: string, signal: AbortSignal): Promise<void> {
-    const ports = cluster.nodes.map(({ respPort }) => `${respPort}`);
-    const limits = { timeout: PROGRAM_TIMEOUT_MS, killSignal: "SIGKILL", signal } as const;
-    try {
-      await promisify(execFile)(process.execPath, [program, ...ports], limits);
-    } catch (error) {
-      cluster.printLogs();
-      throw error;
-    }
-  }
+  for (const program of OWN) it(parse(program).name, ({ signal }) => run(cluster, program, signal));
+  for (const program of OTHERS)
+    it(parse(program).name, { skip }, ({ signal }) => run(cluster, program, signal));
+});
 
-  for (const program of OWN) it(parse(program).name, ({ signal }) => run(program, signal));
-  for (const program of OTHERS) it(parse(program).name, { skip }, ({ signal }) => run(program, signal));
+it("socket.io works with clients for a cluster, where each node counts its own subscribers", async ({
+  signal,
+}) => {
+  const program = join(import.meta.dirname, "own-counts/socket-io-cluster-clients.js");
+  await withCluster({ extraArgs: ["--subscriber-counts", "node"] }, (cluster) =>
+    run(cluster, program, signal),
+  );
 });

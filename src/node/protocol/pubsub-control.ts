@@ -65,6 +65,8 @@ export interface PubSubControl {
   topicCount(kind: TopicKind): number;
   /** How many clients of the cluster listen to it. */
   subscriberCount(kind: TopicKind, name: Key): number;
+  /** How many of this node do. */
+  ownSubscriberCount(kind: TopicKind, name: Key): number;
   /** Whether a client of another node listens to it. */
   isHeardElsewhere(kind: TopicKind, name: Key): boolean;
   /** Messages to other nodes that were given up, as these did not take them fast enough. */

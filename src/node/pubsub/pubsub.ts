@@ -142,6 +142,10 @@ export class PubSub implements PubSubControl {
     return this.#table.get(kind, name)?.count ?? 0;
   }
 
+  ownSubscriberCount(kind: TopicKind, name: Key): number {
+    return this.#table.get(kind, name)?.ownCount ?? 0;
+  }
+
   isHeardElsewhere(kind: TopicKind, name: Key): boolean {
     return (this.#table.get(kind, name)?.countElsewhere() ?? 0) > 0;
   }

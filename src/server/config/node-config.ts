@@ -67,6 +67,8 @@ export interface NodeConfig {
   readonly maxClients: number;
   /** Whom clients of Redis clusters are told to be masters. */
   readonly clusterMasters: "one" | "leaders";
+  /** Whose clients `PUBSUB NUMSUB` counts. */
+  readonly subscriberCounts: "cluster" | "node";
   /** Files of TLS for clients: this node's certificate and key, and who signs those of clients. */
   readonly tlsCert: string | undefined;
   readonly tlsKey: string | undefined;
@@ -309,6 +311,12 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     placeholder: "<which>",
     default: "leaders",
     help: "masters that clients of Redis clusters see: leaders fails over, one counts keys once",
+  },
+  subscriberCounts: {
+    kind: { type: "choice", choices: ["cluster", "node"] },
+    placeholder: "<whose>",
+    default: "cluster",
+    help: "whom PUBSUB NUMSUB counts; node: for clients of Redis clusters, which add the nodes up",
   },
   tlsCert: {
     kind: { type: "file" },

@@ -76,6 +76,8 @@ export interface ConnectionsOptions {
   readonly measures?: Pick<Measures, "requests" | "resp" | "slowLog" | "latency">;
   /** Whom clients of clusters are told to be masters (`topology.ts`); `leaders` by default. */
   readonly clusterMasters?: "one" | "leaders";
+  /** Whose clients `PUBSUB NUMSUB` counts; `cluster` by default. */
+  readonly subscriberCounts?: "cluster" | "node";
 }
 
 /** Who asks without a connection. */
@@ -228,6 +230,7 @@ export class Connections implements ConnectionHost {
       latency: this.#latency,
       clientLimit: this.#clientLimit,
       clusterMasters: options.clusterMasters ?? "leaders",
+      subscriberCounts: options.subscriberCounts ?? "cluster",
       valueBytesMax,
       host: options.host,
       port: () => options.port(),

@@ -32,6 +32,7 @@ export interface RespServerOptions {
   readonly clientLimit?: ClientLimit;
   readonly measures?: Measures;
   readonly clusterMasters?: "one" | "leaders";
+  readonly subscriberCounts?: "cluster" | "node";
   /** Undefined for a node without a certificate. */
   readonly tls?: ClientTls | undefined;
   /** All may come in by default. */

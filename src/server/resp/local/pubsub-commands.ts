@@ -105,9 +105,9 @@ const channels =
   };
 
 /** The names begin at the third argument. */
-function* countSubscribers(pubsub: PubSubControl, kind: ChannelKind, args: Args): Work<Reply> {
+function* countSubscribers(countOf: (name: Key) => number, args: Args): Work<Reply> {
   const counts: number[] = [];
-  const count = (i: number) => counts.push(pubsub.subscriberCount(kind, args.key(i + 2)));
+  const count = (i: number) => counts.push(countOf(args.key(i + 2)));
   yield* countUpTo(args.count - 2, count, ITEMS_A_QUEUED_STEP);
   const nameAt = (i: number) => new Slice(args.bytes, args.start(i + 2), args.end(i + 2));
   return listReply(2 * counts.length, args.bytes.length, (i) =>
@@ -117,8 +117,11 @@ function* countSubscribers(pubsub: PubSubControl, kind: ChannelKind, args: Args)
 
 const subscriberCounts =
   (kind: ChannelKind): LocalHandler =>
-  ({ database }, _client, args) =>
-    new InSteps(countSubscribers(database.pubsub, kind, copyArgs(args)));
+  ({ database: { pubsub }, subscriberCounts: whose }, _client, args) => {
+    const countOf = (name: Key): number =>
+      whose === "node" ? pubsub.ownSubscriberCount(kind, name) : pubsub.subscriberCount(kind, name);
+    return new InSteps(countSubscribers(countOf, copyArgs(args)));
+  };
 
 const ABOUT_CHANNELS = { flags: ["pubsub", "loading", "stale"], categories: ["@pubsub", "@slow"] };
 

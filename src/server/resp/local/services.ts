@@ -78,6 +78,8 @@ export interface LocalServices {
   readonly clientLimit: ClientLimit;
   /** Whom clients of clusters are told to be masters (`topology.ts`). */
   readonly clusterMasters: "one" | "leaders";
+  /** Whose clients `PUBSUB NUMSUB` counts. */
+  readonly subscriberCounts: "cluster" | "node";
   /** Where this server listens. */
   readonly host: string;
   port(): number;
