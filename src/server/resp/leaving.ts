@@ -58,8 +58,12 @@ export class Departure {
   }
 
   begin(): void {
+    if (goesByItself(this.#leaver.session)) this.#flushLater();
+    this.#endWait();
+  }
+
+  #endWait(): void {
     const { session } = this.#leaver;
-    if (goesByItself(session)) this.#flushLater();
     if (!session.transaction.isUnderWay) session.blocked?.leave();
   }
 
@@ -67,6 +71,7 @@ export class Departure {
   poll(isSilent: boolean): void {
     const leaver = this.#leaver;
     if (this.#state !== "waiting") return;
+    this.#endWait();
     if (leaver.unflushedBytes > 0 || goesByItself(leaver.session)) this.#flushLater();
     else if (isSilent && this.isDue) {
       this.#state = "silent";

@@ -14,34 +14,44 @@ const RETRY_MS = 200;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class ReplicaWait implements Blocked {
-  /** Resolves with the client's error, if it is to get one. */
-  readonly ended: Promise<MinikeyError | undefined>;
   readonly #host: Host;
   readonly #session: Session;
-  readonly #cancelTimeout: CancelTimer | undefined;
+  readonly #ended: Promise<MinikeyError | undefined>;
   #resolve: (error: MinikeyError | undefined) => void = () => undefined;
+  #cancelTimeout: CancelTimer | undefined;
   #isLastTry = false;
 
-  /** `timeoutMs`: 0 for no limit. */
-  constructor(host: Host, session: Session, timeoutMs: number) {
+  /** As soon as the command is read: from then on it is noticed when the client goes. */
+  constructor(host: Host, session: Session) {
     this.#host = host;
     this.#session = session;
-    this.ended = new Promise((resolve) => {
+    this.#ended = new Promise((resolve) => {
       this.#resolve = resolve;
     });
     session.blocked = this;
-    host.blockedClients.all.add(this);
-    if (timeoutMs === 0) return;
-    host.blockedClients.withTimeout.add(this);
-    this.#cancelTimeout = host.clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#end());
   }
 
   get isWaiting(): boolean {
-    return this.#session.blocked === this;
+    return this.#host.blockedClients.all.has(this);
   }
 
-  /** Until a try says that it has all, or the wait has ended otherwise. */
-  async repeat(tryOnce: () => Promise<boolean>): Promise<void> {
+  /**
+   * Until a try says that it has all, or the wait has ended otherwise. Resolves with the client's error, if it is to get one.
+   * `timeoutMs`: 0 for no limit.
+   */
+  async repeat(timeoutMs: number, tryOnce: () => Promise<boolean>): Promise<MinikeyError | undefined> {
+    const { clock, blockedClients } = this.#host;
+    if (this.#session.blocked !== this) return await this.#ended;
+    blockedClients.all.add(this);
+    if (timeoutMs > 0) {
+      blockedClients.withTimeout.add(this);
+      this.#cancelTimeout = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#end());
+    }
+    await Promise.race([this.#ended, this.#keepTrying(tryOnce)]);
+    return await this.#ended;
+  }
+
+  async #keepTrying(tryOnce: () => Promise<boolean>): Promise<void> {
     while (this.isWaiting) {
       if ((await tryOnce()) || this.#isLastTry) this.#end();
       else await pause(this.#host.clock, RETRY_MS);
@@ -62,7 +72,7 @@ export class ReplicaWait implements Blocked {
   }
 
   #end(error?: MinikeyError): void {
-    if (!this.isWaiting) return;
+    if (this.#session.blocked !== this) return;
     this.#session.blocked = undefined;
     this.#host.blockedClients.all.delete(this);
     this.#host.blockedClients.withTimeout.delete(this);

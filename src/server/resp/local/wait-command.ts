@@ -91,17 +91,16 @@ function awaitCopies(services: LocalServices, client: Client, demand: Demand): n
 async function awaitConfirmations(services: LocalServices, client: Client, demand: Demand): Promise<number> {
   const { session } = client;
   const { wanted, timeoutMs } = demand;
-  await client.awaitEarlier();
-  const wait = new ReplicaWait(services, session, timeoutMs);
+  const wait = new ReplicaWait(services, session);
   // The library's program has one connection for everything, and so gets one try.
-  if (session.closing || goesByItself(session)) wait.leave();
-  const trying = wait.repeat(async () => {
+  if (goesByItself(session)) wait.leave();
+  await client.awaitEarlier();
+  const error = await wait.repeat(timeoutMs, async () => {
     const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
     // Behind the wait there may be further writes.
     if (wait.isWaiting) session.replaceWritten(written);
     return !copiesOf(services, session).some((one) => fallsShort(one, wanted));
   });
-  const error = await Promise.race([wait.ended, trying.then(() => wait.ended)]);
   if (error !== undefined) throw error;
   return fewest(copiesOf(services, session).map(({ certain }) => certain));
 }
@@ -155,7 +154,9 @@ function copiesIn(status: ClusterStatus, written: Written): Copies | undefined {
 function hasAbsentReplica({ members, partitions }: ClusterStatus, keyspace: KeyspaceId): boolean {
   const absent = new Set(members.filter(({ state }) => state !== "active").map(({ id }) => id));
   return partitions.some(
-    (one) => one.keyspace === keyspace && one.replicas.some(({ node }) => absent.has(node)),
+    (one) =>
+      one.keyspace === keyspace &&
+      one.replicas.some(({ node, role }) => role !== "learner" && absent.has(node)),
   );
 }
 

@@ -38,7 +38,7 @@ async function start({ isSlow = false } = {}) {
     await waitFor("it waits", async () => (await blockedCount()) === before + 1);
     return connection;
   };
-  return { server, open, ask, block, blockedCount, late, state };
+  return { server, database, open, ask, block, blockedCount, late, state };
 }
 
 const textOf = async (connection: RawConnection): Promise<string> => (await connection.reply()).toString();
@@ -182,4 +182,24 @@ test("a server that stops lets its waiting clients go without an answer, after t
   await assert.rejects(textOf(waiting));
   await assert.rejects(textOf(busy));
   await stopped;
+});
+
+/** Of three replicas, one never confirms. */
+const THREE_NODES = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+const pipeline = (...lines: string[]): Buffer =>
+  Buffer.concat(lines.map((line) => encodeRequest(line.split(" "))));
+
+test("WAIT does not keep a client that has gone before it began", async () => {
+  const { database, open, ask, late, state } = await start({ isSlow: true });
+  database.respAddresses = THREE_NODES;
+  const hasty = await open();
+  hasty.send(pipeline("SET a 1", "WAIT 2 0", "SET b 1"));
+  await waitFor("the first write is under way", () => late.length > 0);
+  hasty.close();
+  // The node has seen it go when it has answered what was sent later.
+  await ask("PING");
+  await ask("PING");
+  state.isSlow = false;
+  for (const reply of late.splice(0)) reply();
+  await waitFor("it is let go", async () => /connected_clients:1\r/.test(await ask("INFO", "clients")));
 });

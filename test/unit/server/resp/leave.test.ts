@@ -44,7 +44,7 @@ async function start() {
     await promise;
     clearInterval(timer);
   };
-  return { server, clock, waiting, client, send, answer, ended };
+  return { server, database, clock, waiting, client, send, answer, ended };
 }
 
 const text = async (connection: RawConnection): Promise<string> => (await connection.reply()).toString();
@@ -197,4 +197,18 @@ test("a library that has been silent is told, too: its next command may be on it
   assert.equal(await text(library), ":1\r\n");
   library.close();
   await ended(left);
+});
+
+test("a WAIT for a replica that never confirms is answered, also one that begins meanwhile", async () => {
+  const { server, database, waiting, client, send, answer, ended } = await start();
+  database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+  const connection = await client();
+  await send(connection, "SET", "a", "1");
+  const left = server.leave();
+  connection.send(Buffer.concat([encodeRequest(["SET", "a", "2"]), encodeRequest(["WAIT", "2", "0"])]));
+  await waitFor("both are read", () => waiting.length === 2);
+  answer();
+  await ended(left);
+  for (const reply of ["+OK", "+OK", ":1"]) assert.equal(await text(connection), `${reply}\r\n`);
+  await connection.closed();
 });
