@@ -8,16 +8,16 @@ import { MinikeyError } from "../core/errors.js";
 import { compareSpans, isSameSpan, type Span } from "./node.js";
 
 const MIB = 1024 * 1024;
-const SIZE_BYTES_MAX = 1024 * MIB;
+export const GATHERED_BYTES_MAX = 1024 * MIB;
 /** Room that is made at first, for each that is expected. */
 const USUAL_BYTES = 16;
 
 /** Throws `VALUE_TOO_LARGE`. */
 export function checkGatheredBytes(sizeBytes: number): void {
-  if (sizeBytes <= SIZE_BYTES_MAX) return;
+  if (sizeBytes <= GATHERED_BYTES_MAX) return;
   throw new MinikeyError(
     "VALUE_TOO_LARGE",
-    `a command gathers at most ${SIZE_BYTES_MAX / MIB} MiB of members or values`,
+    `a command gathers at most ${GATHERED_BYTES_MAX / MIB} MiB of members or values`,
   );
 }
 
@@ -59,7 +59,9 @@ export class ByteStrings {
 
   #growTo(sizeBytes: number): void {
     checkGatheredBytes(sizeBytes);
-    const larger = allocUnsafeBytes(Math.min(SIZE_BYTES_MAX, Math.max(sizeBytes, 2 * this.#bytes.length)));
+    const larger = allocUnsafeBytes(
+      Math.min(GATHERED_BYTES_MAX, Math.max(sizeBytes, 2 * this.#bytes.length)),
+    );
     copyInto(larger, 0, this.#bytes, 0, this.sizeBytes);
     this.#bytes = larger;
   }

@@ -202,10 +202,11 @@ export class LuaEngine {
     return this.#takeReply(script, script.ending);
   }
 
-  /** Whether it has come to its end. */
+  /** Whether it has come to its end. A lack of memory stops the script, unless a `pcall` catches it. */
   #advanceCall(script: RunningScript, call: PausedCall): boolean {
     this.#pauses.advance(call);
-    if (call.status !== STATUS.outOfMemory) return call.status !== undefined;
+    const isStopped = call.status === STATUS.outOfMemory && call.caller === script.thread?.state;
+    if (!isStopped) return call.status !== undefined;
     script.call = undefined;
     call.moveTo(this.#stack.state);
     const failure = this.#failure(script);

@@ -1,7 +1,7 @@
 /** Long lists on their way into Lua and out of it, in steps. As replies.ts has them otherwise. */
 import { SHORT_ITEMS_MAX } from "../commands/collections/item-replies.js";
 import { LongList, type Reply } from "../commands/reply.js";
-import { valueBytesOf } from "../commands/reply-encoding.js";
+import { replyBytesOf, valueBytesOf } from "../commands/reply-encoding.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { isList, type Protocol, popReply, pushReply } from "./replies.js";
 import { type LuaStack, REGISTRY, TYPES } from "./state.js";
@@ -43,7 +43,7 @@ export function* poppingReply(stack: LuaStack, protocol: Protocol, depth = 0): W
   if (!isStepped(stack, depth)) return popReply(stack, protocol, depth);
   stack.count();
   const items: Reply[] = [];
-  let [valueBytes, innerItems] = [0, 0];
+  let [valueBytes, innerItems, hasTexts] = [0, 0, false];
   for (let stepEnd = LIGHT_ITEMS_A_STEP; pushNext(stack, items.length); ) {
     const isTable = stack.typeAt(-1) === TYPES.table;
     const item = isTable
@@ -52,16 +52,18 @@ export function* poppingReply(stack: LuaStack, protocol: Protocol, depth = 0): W
     const sizeBytes = valueBytesOf(item);
     items.push(item);
     valueBytes += sizeBytes;
-    innerItems += isTable ? valueBytesOf(item, 1) - sizeBytes : 0;
+    if (isTable) {
+      innerItems += valueBytesOf(item, 1) - sizeBytes;
+      hasTexts ||= replyBytesOf(item) > sizeBytes;
+    }
     if (items.length + innerItems < stepEnd) continue;
     stepEnd = items.length + innerItems + LIGHT_ITEMS_A_STEP;
     yield;
   }
   stack.pop(2);
-  const { length } = items;
-  return length > SHORT_ITEMS_MAX
-    ? new LongList(length, valueBytes, (i) => items[i], "list", innerItems)
-    : items;
+  // Texts in a long list would not count towards the limit of a transaction's replies.
+  if (items.length <= SHORT_ITEMS_MAX || hasTexts) return items;
+  return new LongList(items.length, valueBytes, (i) => items[i], "list", innerItems);
 }
 
 const isStepped = (stack: LuaStack, depth: number): boolean =>

@@ -29,8 +29,12 @@ local function caught(ok, ...)
   if type(problem) == "table" and type(problem.err) == "string" then return ok, problem.err end
   return ok, ...
 end
+-- A thread begins with a function of Lua.
+local in_lua = {}
+for _, call in ipairs({ host.call, host.pcall }) do in_lua[call] = function(...) return call(...) end end
 function pcall(...)
-  if needs_thread((...)) then return caught(call_in(create((...)), select(2, ...))) end
+  local run = in_lua[(...)] or ...
+  if needs_thread(run) then return caught(call_in(create(run), select(2, ...))) end
   return caught(raw_pcall(...))
 end
 

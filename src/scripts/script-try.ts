@@ -13,7 +13,7 @@ import { numberArg } from "../commands/spec.js";
 import { COMMANDS, specOf } from "../commands/table.js";
 import { admitted, askedBy } from "../commands/transactions/admitted.js";
 import type { BundledCommand } from "../commands/transactions/bundle.js";
-import { longReadItems, readLong } from "../commands/transactions/long-reads.js";
+import { mayBeLongRead, readLong, readUpTo, StoppedRead } from "../commands/transactions/long-reads.js";
 import { GivenUp } from "../commands/transactions/staged-view.js";
 import { outsideTransactions, runInTransaction } from "../commands/transactions/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
@@ -128,8 +128,9 @@ export class ScriptTry implements RunOptions {
   #runOnView({ spec, args }: BundledCommand): Reply | SteppedCommand {
     const view = this.#view;
     if (spec.weigh !== undefined) return new SteppedCommand(runInSteps(spec, view, args));
-    if (longReadItems(view, spec, args) > 0) return new SteppedCommand(readLong(spec, view, args));
-    return runInTransaction(spec, view, args);
+    if (!mayBeLongRead(view, spec, args)) return runInTransaction(spec, view, args);
+    const reply = readUpTo(view, spec, args);
+    return reply instanceof StoppedRead ? new SteppedCommand(readLong(spec, view, args)) : reply;
   }
 
   #answerFrom(derivation: Derivation, onStep: () => void): Reply {

@@ -16,20 +16,39 @@ import type { Args, CommandSpec, KeyValueView, WeighedView } from "../types.js";
 import { StagedView } from "./staged-view.js";
 import { baseToThrowAway, neverApplied } from "./thrown-away.js";
 
+/** In place of a reply: the command was stopped before its first item. */
+export class StoppedRead {
+  readonly items: number;
+
+  constructor(items: number) {
+    this.items = items;
+  }
+}
+
 /** Thrown through the command. One serves for all: a stack trace would cost more than the command. */
-const RANGE_FOUND = new Error("the command has found its range");
+const STOP = new Error("the range has too many items");
 const NO_TERMS = { nowMs: 0, valueBytesMax: 0 };
 
-/** The items that the command reads if these are many; else 0. It is run as far as to its first item. */
-export function longReadItems(view: WeighedView, spec: CommandSpec, args: Args): number {
-  const isRange = spec.readInSteps !== undefined && spec.steps === undefined && spec.keys.first === 1;
-  if (!isRange || itemCountAt(view, args.key(1)) <= SHORT_ITEMS_MAX) return 0;
+/** Whether it reads a range of a collection that has enough for a long one. */
+export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
+  spec.readInSteps !== undefined &&
+  spec.steps === undefined &&
+  spec.keys.first === 1 &&
+  itemCountAt(view, args.key(1)) > SHORT_ITEMS_MAX;
+
+/** Of a command that may be a long read: its reply, unless its range has more items. */
+export function readUpTo(
+  view: WeighedView,
+  spec: CommandSpec,
+  args: Args,
+  itemsMax = SHORT_ITEMS_MAX,
+): Reply | StoppedRead {
   const pages = view.collections?.pagesOf(args.key(1));
   assert(pages !== undefined, "a large collection has pages");
-  let count = 0;
-  const expect = ({ from, to }: ItemRange): never => {
-    count = to - from;
-    throw RANGE_FOUND;
+  let items = 0;
+  const expect = ({ from, to }: ItemRange): void => {
+    items = to - from;
+    if (items > itemsMax) throw STOP;
   };
   const reader = { read: (page: number) => pages.read(page), expect, newPage: neverApplied };
   const base = baseToThrowAway(
@@ -37,11 +56,17 @@ export function longReadItems(view: WeighedView, spec: CommandSpec, args: Args):
     () => reader,
   );
   try {
-    runCommand(spec, new StagedView(NO_TERMS, base), args);
+    return runCommand(spec, new StagedView(NO_TERMS, base), args);
   } catch (error) {
-    if (error !== RANGE_FOUND) throw error;
+    if (error !== STOP) throw error;
+    return new StoppedRead(items);
   }
-  return count > SHORT_ITEMS_MAX ? count : 0;
+}
+
+/** The items that the command reads if it is a long read; else 0. It reads none of them for this. */
+export function longReadItems(view: WeighedView, spec: CommandSpec, args: Args): number {
+  const outcome = mayBeLongRead(view, spec, args) ? readUpTo(view, spec, args, -1) : undefined;
+  return outcome instanceof StoppedRead && outcome.items > SHORT_ITEMS_MAX ? outcome.items : 0;
 }
 
 /** As `runCommand`, of a long read on a view that stays as it is meanwhile. */

@@ -12,6 +12,7 @@
  * locked.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
+import { GATHERED_BYTES_MAX } from "../../collections/byte-strings.js";
 import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Work } from "../../core/work.js";
@@ -22,7 +23,7 @@ import { listsKeys } from "../listing/scan.js";
 import { lookupsOf, resolveAll } from "../look.js";
 import { lookAmong } from "../look-all.js";
 import { ReadTooLarge } from "../read-size.js";
-import { LongList, type Reply } from "../reply.js";
+import type { Reply } from "../reply.js";
 import { replyBytesOf } from "../reply-encoding.js";
 import { runCommand, runInSteps } from "../run.js";
 import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
@@ -216,10 +217,10 @@ function* eachInSteps(
 function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {
   if (spec === SCRIPT_RUN) return yield* scriptSteps(view, args);
   if (spec.steps !== undefined) return yield* runInSteps(spec, view, args);
-  const reply = longReadItems(view, spec, args) > 0 ? yield* readLong(spec, view, args) : undefined;
-  // Far beyond the limit the two ways come to different errors.
-  const isWithinLimit = reply instanceof LongList && sizeOf(reply) <= REPLY_BYTES_MAX;
-  return isWithinLimit ? reply : runInTransaction(spec, view, args);
+  if (longReadItems(view, spec, args) === 0) return runInTransaction(spec, view, args);
+  const reply = yield* readLong(spec, view, args);
+  // Only so large a range may be refused when it is gathered at once, and not in steps.
+  return sizeOf(reply) > GATHERED_BYTES_MAX ? runInTransaction(spec, view, args) : reply;
 }
 
 const tooLongReplies = (): MinikeyError =>

@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { spanOf } from "../../../src/collections/node.js";
 import { LongList, type Reply, Slice } from "../../../src/commands/reply.js";
-import { encodeReply, valueBytesOf } from "../../../src/commands/reply-encoding.js";
+import { encodeReply, replyBytesOf } from "../../../src/commands/reply-encoding.js";
 import { SlowScript } from "../../../src/commands/script-runner.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
@@ -84,6 +84,15 @@ test("a script pauses amid a command, and gets its result or its error as at onc
   }
 });
 
+test("so it does where pcall is given redis.call itself", async () => {
+  const { inSteps, atOnce } = await open();
+  for (const source of ["return {pcall(redis.call, 'failing')}", "return {pcall(redis.pcall, 'number')}"]) {
+    const { reply, steps } = inSteps(source);
+    assert.equal(encoded(reply), encoded(atOnce(source)));
+    assert.ok(steps >= STEPS, `${source}: ${steps} steps`);
+  }
+});
+
 test("where it cannot pause, the command is carried out without", async () => {
   const { inSteps } = await open();
   assert.deepEqual(inSteps("return coroutine.wrap(function() return #redis.call('list') end)()"), {
@@ -111,7 +120,7 @@ test("a long reply takes steps on its way out, and is sent in parts", async () =
     const { reply, steps } = inSteps(`${made} return ${result}`);
     const whole = atOnce(`${made} return ${result}`);
     assert.ok(encoded(reply) === encoded(whole), result);
-    assert.equal(valueBytesOf(reply, 64), valueBytesOf(whole, 64));
+    assert.equal(replyBytesOf(reply, 64), replyBytesOf(whole, 64));
     assert.ok(partOf(reply) instanceof LongList);
     assert.ok(steps - stepsBefore > 25, `${steps - stepsBefore} steps`);
   }
@@ -122,6 +131,13 @@ test("a long reply takes steps on its way out, and is sent in parts", async () =
     "{1, nil, 3}",
   ])
     assert.equal(encoded(inSteps(`return ${result}`).reply), encoded(atOnce(`return ${result}`)), result);
+});
+
+test("the texts in a long reply count towards a transaction's limit", async () => {
+  const { reply } = (await open()).inSteps(
+    "local t = {} for i = 1, 9000 do t[i] = {ok = 'fine'} end return t",
+  );
+  assert.equal(replyBytesOf(reply), 4 * 9_000);
 });
 
 const countKept = (t: TestContext) => {
@@ -144,10 +160,11 @@ test("Lua keeps nothing of a call that is given up at any step, or is too slow t
   }
 });
 
-test("what a command throws after a pause goes through pcall, and a reply without room stops the script", async () => {
+test("what a command throws after a pause goes through pcall, and a reply without room stops a script that does not catch that", async () => {
   const { inSteps, atOnce, clock } = await open();
   assert.throws(() => inSteps("pcall(function() redis.call('throwing') end)"), missing);
   clock.msALook = 1 / 2;
   assert.throws(() => inSteps("return #redis.call('huge')"), /not enough memory/);
+  assert.equal(inSteps("return pcall(function() redis.call('huge') end) and 1 or -1").reply, -1);
   assert.equal(atOnce("return #redis.call('list')"), ITEMS);
 });
