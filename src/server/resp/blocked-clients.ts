@@ -7,6 +7,8 @@ import { ServedConsumers } from "./served-consumers.js";
 export interface Blocked {
   /** Whatever happens from now on is not missed. Before that, the client is not shown as blocked. */
   readonly isWaiting: boolean;
+  /** It takes nothing from others. So a client that has closed its sending side is answered, as after `leave`. */
+  readonly isHarmless?: true;
   /** The client has gone. */
   abandon(): void;
   /** The client is to go on at another node. */

@@ -97,8 +97,10 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
 
   /** Commands that are held back are carried out first. */
   #onInputEnd(): void {
-    this.session.context.hasClientLeft = true;
-    if (this.session.blocked !== undefined) this.close();
+    const { context, blocked } = this.session;
+    context.hasClientLeft = true;
+    if (blocked?.isHarmless === true) blocked.leave();
+    if (blocked !== undefined && blocked.isHarmless !== true) this.close();
     else if (!this.#paused || this.inputBytes === 0) this.#host.onEnded(this);
   }
 

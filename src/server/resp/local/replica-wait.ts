@@ -14,6 +14,7 @@ const RETRY_MS = 200;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class ReplicaWait implements Blocked {
+  readonly isHarmless = true;
   readonly #host: Host;
   readonly #session: Session;
   readonly #ended: Promise<MinikeyError | undefined>;

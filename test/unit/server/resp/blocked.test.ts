@@ -1,5 +1,7 @@
 /** Clients that wait for an element: over sockets, with a database in memory. */
 import assert from "node:assert/strict";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { afterEach, test } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -202,4 +204,12 @@ test("WAIT does not keep a client that has gone before it began", async () => {
   state.isSlow = false;
   for (const reply of late.splice(0)) reply();
   await waitFor("it is let go", async () => /connected_clients:1\r/.test(await ask("INFO", "clients")));
+});
+
+test("a client that closes its sending side behind WAIT gets all its answers", async () => {
+  const { server, database } = await start();
+  database.respAddresses = THREE_NODES;
+  const socket = connect(Number(server.address.split(":")[1]), "127.0.0.1");
+  socket.end(pipeline("SET a 1", "WAIT 2 0", "SET b 1", "WAIT 2 0", "INCR b"));
+  assert.equal(await text(socket), "+OK\r\n:1\r\n+OK\r\n:1\r\n:2\r\n");
 });
