@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { MinikeyError } from "../../src/core/errors.js";
+import { unknownOutcome } from "../../src/node/requests/transactions/transaction-commits.js";
 import { partitionOfSlot } from "../../src/sharding/partitions.js";
 import { slotOfKey } from "../../src/sharding/slots.js";
 import { type Answer, isKnown, isRefused } from "../cluster/client.js";
@@ -21,6 +22,8 @@ interface Sent {
   /** Undefined as long as nobody knows. */
   answer: unknown;
   isRefused: boolean;
+  /** Its error is that of a commit over partitions, which it has shared. */
+  isInDoubtWithOthers?: boolean;
 }
 
 /** A `GET` or `MGET` never shows an older value than one that was sent before it. */
@@ -57,6 +60,7 @@ export class OwnKeys {
       if (answer instanceof MinikeyError && answer.code === "PATH_NOT_FOUND") sent.answer = null;
       else if (isKnown(answer)) sent.answer = answer;
       else sent.isRefused = isRefused(answer);
+      sent.isInDoubtWithOthers = answer instanceof Error && answer.message === unknownOutcome().message;
     };
     return { words, onAnswer };
   }
@@ -92,8 +96,8 @@ export class OwnKeys {
 
   /**
    * What the key may be for the command at that place: what was written last, or a write of unknown outcome since. Such a write
-   * may also take effect late, once. An `MSET` may at any time; another may until a later write is answered that is no `MSET`
-   * over partitions (docs/consistency.md, "The order of a connection").
+   * may also take effect late, once. An `MSET` may at any time, and a write that has shared its commit; another may until a
+   * later write is answered that is no `MSET` over partitions (docs/consistency.md, "The order of a connection").
    */
   #possibleAt(key: string, at: number, isSpread: boolean): ReadonlySet<Value> {
     const values = new Set<Value>();
@@ -107,11 +111,12 @@ export class OwnKeys {
         values.add(shown);
         isCertain = true;
       }
-      const { words, writes, answer, isRefused: isLeftOut } = this.#sent[i];
+      const { words, writes, answer, isRefused: isLeftOut, isInDoubtWithOthers } = this.#sent[i];
       const value = writes.get(key);
       if (value === undefined || isLeftOut) continue;
       const isMset = words[0] === "MSET";
-      const mayBeLate = answer === undefined && (isMset || !isBehindWrite) && !replaced.has(value);
+      const isTransaction = isMset || isInDoubtWithOthers === true;
+      const mayBeLate = answer === undefined && (isTransaction || !isBehindWrite) && !replaced.has(value);
       if (!isCertain || mayBeLate) values.add(value);
       isCertain ||= answer !== undefined;
       isBehindWrite ||= answer !== undefined && !(isMset && isSpread);

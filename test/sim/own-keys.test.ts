@@ -5,6 +5,7 @@ import type { Answer } from "../../sim/cluster/client.js";
 import { OwnKeys } from "../../sim/workloads/own-keys.js";
 import { World } from "../../sim/world/world.js";
 import { MinikeyError } from "../../src/core/errors.js";
+import { unknownOutcome } from "../../src/node/requests/transactions/transaction-commits.js";
 
 const UNKNOWN = new MinikeyError("OUTCOME_UNKNOWN", "no majority has confirmed the write in time");
 const REFUSED = new MinikeyError("OVERLOADED", "too many writes are waiting");
@@ -47,6 +48,12 @@ test("but not after another write, and not one that was answered", () => {
   }
   assert.throws(() => check(UNKNOWN, "MSET late", 1), WRONG);
   assert.throws(() => check("OK", "MSET late"), WRONG);
+});
+
+test("one that has shared the commit of a transaction may, as that may", () => {
+  for (const steps of ["SET late", "DEL late"])
+    assert.doesNotThrow(() => check(unknownOutcome(), steps), steps);
+  assert.throws(() => check(unknownOutcome(), "late SET late"), WRONG);
 });
 
 test("and only once", () => {
