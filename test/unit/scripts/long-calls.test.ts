@@ -1,6 +1,6 @@
 /** Commands and replies of a script that take many steps, on a clock that ends a step at each look. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { spanOf } from "../../../src/collections/node.js";
 import { LongList, type Reply, Slice } from "../../../src/commands/reply.js";
@@ -11,7 +11,7 @@ import { MinikeyError } from "../../../src/core/errors.js";
 import { countUpTo, type Work } from "../../../src/core/work.js";
 import { LuaEngine, RunningScript, type RunOptions } from "../../../src/scripts/engine.js";
 import { SteppedCommand } from "../../../src/scripts/host.js";
-import { LuaStack } from "../../../src/scripts/state.js";
+import { countKept } from "./kept-values.js";
 
 const STEPS = 20;
 const ITEMS = 30_000;
@@ -139,13 +139,6 @@ test("the texts in a long reply count towards a transaction's limit", async () =
   );
   assert.equal(replyBytesOf(reply), 4 * 9_000);
 });
-
-const countKept = (t: TestContext) => {
-  const [kept, gone] = (["keep", "letGo"] as const).map(
-    (name) => t.mock.method(LuaStack.prototype, name).mock,
-  );
-  return () => kept.callCount() - gone.callCount();
-};
 
 test("Lua keeps nothing of a call that is given up at any step, or is too slow to run at once", async (t) => {
   const { lua, clock, optionsOf } = await open();

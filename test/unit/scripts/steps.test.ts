@@ -1,6 +1,6 @@
 /** Scripts that pause, on a clock that goes on with each look at it. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import type { Reply } from "../../../src/commands/reply.js";
 import { Slice } from "../../../src/commands/reply.js";
 import { SlowScript } from "../../../src/commands/script-runner.js";
@@ -13,6 +13,7 @@ import { atOnce, type Work } from "../../../src/core/work.js";
 import { LuaScripts } from "../../../src/scripts/scripts.js";
 import { LuaStack } from "../../../src/scripts/state.js";
 import { LogRecorder } from "../../support/log-recorder.js";
+import { countKept } from "./kept-values.js";
 
 /** Some ten steps. */
 const SPIN = "for _ = 1, 2e4 do end";
@@ -63,13 +64,6 @@ function inTurns(all: readonly Work<Reply>[]): { replies: unknown[]; turns: numb
   }
   return { replies: all.map((steps) => replies.get(steps)), turns };
 }
-
-const countKept = (t: TestContext) => {
-  const [kept, gone] = (["keep", "letGo"] as const).map(
-    (name) => t.mock.method(LuaStack.prototype, name).mock,
-  );
-  return () => kept.callCount() - gone.callCount();
-};
 
 test("a script that takes more than 15 ms is given up, whatever it catches, and is not tried at once again", async () => {
   const { begin, newView } = await open();

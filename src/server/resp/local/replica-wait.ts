@@ -10,8 +10,6 @@ type Host = Pick<LocalServices, "clock" | "blockedClients">;
 
 /** Between two tries, as while a node is away. */
 const RETRY_MS = 200;
-/** Timers take no longer ones: 24 days. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class ReplicaWait implements Blocked {
   readonly isHarmless = true;
@@ -46,7 +44,7 @@ export class ReplicaWait implements Blocked {
     blockedClients.all.add(this);
     if (timeoutMs > 0) {
       blockedClients.withTimeout.add(this);
-      this.#cancelTimeout = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#end());
+      this.#cancelTimeout = clock.after(timeoutMs, () => this.#end());
     }
     await Promise.race([this.#ended, this.#keepTrying(tryOnce)]);
     return await this.#ended;
