@@ -42,6 +42,16 @@ async function untilHeard(from: Site, to: Site): Promise<void> {
   });
 }
 
+/** The sharded adapter has a channel for each room, and `join` does not wait until it listens there. */
+async function untilHeardIn(room: string, from: Site, to: Site): Promise<void> {
+  let isHeard = false;
+  to.client.once(`in ${room}`, () => (isHeard = true));
+  await until("a server hears the other in a room", () => {
+    from.server.to(room).emit(`in ${room}`);
+    return isHeard;
+  });
+}
+
 /** Broadcasts, rooms and acknowledgements reach the client of the other server. */
 export async function useTwoServers(adapterOf: (server: number) => Promise<Adapter>): Promise<void> {
   const a = await startSite(await adapterOf(0));
@@ -55,6 +65,7 @@ export async function useTwoServers(adapterOf: (server: number) => Promise<Adapt
   assert.deepEqual(await hello, { from: "a" });
 
   for (const { client } of sites) await client.emitWithAck("join", "room");
+  await untilHeardIn("room", b, a);
   const said = Promise.all(sites.map(({ client }) => next(client, "said")));
   b.client.emit("say", "room", "hi");
   assert.deepEqual(await said, ["hi", "hi"]);
