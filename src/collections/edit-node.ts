@@ -40,6 +40,7 @@ export class EditNode implements NodeBytes {
 
   /** Puts room for `sizeBytes` in the place of `[from, to)`. */
   splice(from: number, to: number, sizeBytes: number): void {
+    if (from === to && sizeBytes === 0) return;
     const end = this.end + sizeBytes - (to - from);
     if (end > this.bytes.length) {
       const larger = allocUnsafeBytes(end + Math.max(SLACK_BYTES, end >>> 2));

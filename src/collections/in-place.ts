@@ -20,6 +20,7 @@ import {
   setPageAt,
   writeItem,
 } from "./node.js";
+import type { StreamId } from "./stream-id.js";
 import type { PageReader } from "./tree.js";
 
 /**
@@ -30,6 +31,8 @@ export interface OpenCollection extends PageReader {
   readonly record: NodeBytes;
   /** Of a page, in bytes. */
   sizeOf(page: number): number;
+  /** `rememberedIdBelow` the first child of a stream's root. */
+  rememberedId(page: number): StreamId;
   /** The number that the page has once it is changed: a command gives it one new number. */
   newNumberOf(page: number): number;
   splicePage(page: number, newNumber: number, from: number, to: number, sizeBytes: number): NodeBytes;

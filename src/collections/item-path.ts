@@ -1,5 +1,6 @@
 /** The way from a root down to one item, as offsets: they hold for the nodes wherever these lie. */
 import { childBefore, childFor } from "./children.js";
+import { EditNode } from "./edit-node.js";
 import { briefHashedKey } from "./hashed-keys.js";
 import {
   behindItem,
@@ -52,12 +53,15 @@ export function pathToKey(root: NodeBytes, shape: Shape, key: Span, pages: PageR
   return { shape, steps, leaf: node, from: at - node.start, to: end - node.start };
 }
 
+const lastChildOf = (node: NodeBytes, shape: Shape): number =>
+  node instanceof EditNode ? node.lastChild(shape) : childBefore(node, shape, node.end);
+
 /** To the place before all items, or behind them. */
 export function pathToEnd(root: NodeBytes, shape: Shape, side: Side, pages: PageReader): ItemPath {
   const steps: Step[] = [];
   let node = root;
   while (!isLeaf(node)) {
-    const at = side === "first" ? node.start + LEVEL_BYTES : childBefore(node, shape, node.end);
+    const at = side === "first" ? node.start + LEVEL_BYTES : lastChildOf(node, shape);
     const page = pageAt(node.bytes, at);
     steps.push({ node, offset: at - node.start, page });
     node = pages.read(page);

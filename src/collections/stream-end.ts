@@ -1,11 +1,17 @@
 /** The end of a stream that gets an entry in place (in-place.ts). */
 import { type OpenCollection, tryPut } from "./in-place.js";
 import { type ItemPath, keyAt, outermostItem, pathToEnd, valueAt } from "./item-path.js";
-import { compareSpans, type Span } from "./node.js";
+import { isLeaf, LEVEL_BYTES, type NodeBytes, pageAt, type Span } from "./node.js";
 import { Stream } from "./stream.js";
-import { ID_BYTES, readId, type StreamId } from "./stream-id.js";
+import { ID_BYTES, largerId, readId, type StreamId } from "./stream-id.js";
 import { entryKey, isEntry, STREAM_SHAPE } from "./stream-layout.js";
-import { Tree } from "./tree.js";
+import { type PageReader, Tree } from "./tree.js";
+
+/** Of a node on the way to a stream's first item. That is its facts, which begin with the id that they remember. */
+export function rememberedIdBelow(node: NodeBytes, pages: PageReader): StreamId {
+  const { bytes, start } = valueAt(outermostItem(pathToEnd(node, STREAM_SHAPE, "first", pages)));
+  return readId(bytes, start);
+}
 
 export class StreamEnd {
   readonly #collection: OpenCollection;
@@ -21,17 +27,15 @@ export class StreamEnd {
     return new Stream(new Tree(STREAM_SHAPE, this.#collection.record, this.#collection));
   }
 
-  /** As `Stream.lastId`. The facts are the first item, and begin with the id that they remember. */
+  /** As `Stream.lastId`. */
   get lastId(): StreamId {
     const collection = this.#collection;
-    const { bytes, start } = valueAt(
-      outermostItem(pathToEnd(collection.record, STREAM_SHAPE, "first", collection)),
-    );
+    const { record } = collection;
+    const remembered = isLeaf(record)
+      ? rememberedIdBelow(record, collection)
+      : collection.rememberedId(pageAt(record.bytes, record.start + LEVEL_BYTES));
     const top = keyAt(outermostItem(this.#path));
-    const topId = top.end - ID_BYTES;
-    const isTopLarger =
-      isEntry(top) && compareSpans(top.bytes, topId, top.end, bytes, start, start + ID_BYTES) > 0;
-    return isTopLarger ? readId(top.bytes, topId) : readId(bytes, start);
+    return isEntry(top) ? largerId(remembered, readId(top.bytes, top.end - ID_BYTES)) : remembered;
   }
 
   /** As `EditableStream.add`. False when nothing is done. */

@@ -1,18 +1,26 @@
 /**
  * The latest pages, held back while commands on one collection follow each other, as on a queue. Each replaces pages of the one
- * before: those never reach the store.
+ * before, or edits them here: what they were in between never reaches the store.
  *
  * Invariants:
  * - Between two batches none is held back, so that checkpoints and snapshots have them all.
  * - Between two commands only these pages refer to lent memory: the store copies, a reply is retained before its command ends,
  *   and a read outside a command moves its page out.
+ * - A page is edited only in a copy that no reader outside a command has.
  */
-import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
+import { type Allocate, EditNode } from "../../collections/edit-node.js";
+import { copyOfSpan, LEVEL_BYTES, type NodeBytes } from "../../collections/node.js";
 import { allocUnsafeBytes, type Bytes } from "../../core/bytes.js";
 import { LentMemory } from "./lent-memory.js";
 
 /** Enough for what one command makes in two high trees. */
 const PAGES_MAX = 16;
+
+/** The copy in which a page is edited. */
+class OwnCopy extends EditNode {}
+
+const ownCopyOf = ({ bytes, start, end }: NodeBytes, allocate: Allocate): OwnCopy =>
+  new OwnCopy(bytes[start], bytes, start + LEVEL_BYTES, end, allocate);
 
 export class FreshPages {
   readonly #store: (page: number, node: NodeBytes) => void;
@@ -25,10 +33,6 @@ export class FreshPages {
 
   constructor(store: (page: number, node: NodeBytes) => void) {
     this.#store = store;
-  }
-
-  get isHolding(): boolean {
-    return this.#isHolding;
   }
 
   /** `isFollowed`: by one on the same key. */
@@ -63,20 +67,52 @@ export class FreshPages {
     this.#memory = undefined;
   }
 
-  has(page: number): boolean {
-    return this.#pages.includes(page);
+  /** −1 for none. The newest are asked for most. */
+  #placeOf(page: number): number {
+    let at = this.#pages.length - 1;
+    while (at >= 0 && this.#pages[at] !== page) at -= 1;
+    return at;
   }
 
   get(page: number): NodeBytes | undefined {
-    const at = this.#pages.indexOf(page);
+    const at = this.#placeOf(page);
     if (at < 0) return undefined;
     return this.#isInCommand ? this.#nodes[at] : this.#moveOut(at);
   }
 
-  /** Of lent memory, if the page lies there. */
+  /** Of memory that changes, if the page lies there. */
   #moveOut(at: number): NodeBytes {
-    if (this.#memory?.has(this.#nodes[at].bytes) === true) this.#nodes[at] = copyOfSpan(this.#nodes[at]);
+    const node = this.#nodes[at];
+    if (node instanceof OwnCopy || this.#memory?.has(node.bytes) === true) this.#nodes[at] = copyOfSpan(node);
     return this.#nodes[at];
+  }
+
+  /** Whether the page would be held back, and is not. */
+  lacks(page: number): boolean {
+    return this.#isHolding && this.#placeOf(page) < 0;
+  }
+
+  /** Holds a page back that the store is about to lose. */
+  takeOver(page: number, node: NodeBytes): void {
+    this.add(page, ownCopyOf(node, this.allocate));
+  }
+
+  /** As `OpenCollection.splicePage`; undefined for a page that is not held back. */
+  splice(
+    page: number,
+    newNumber: number,
+    from: number,
+    to: number,
+    sizeBytes: number,
+  ): NodeBytes | undefined {
+    const at = this.#placeOf(page);
+    if (at < 0) return undefined;
+    const held = this.#nodes[at];
+    const node = held instanceof OwnCopy ? held : ownCopyOf(held, this.allocate);
+    node.splice(from, to, sizeBytes);
+    this.#pages[at] = newNumber;
+    this.#nodes[at] = node;
+    return node;
   }
 
   add(page: number, node: NodeBytes): void {
@@ -91,7 +127,7 @@ export class FreshPages {
 
   /** Returns whether it was held back. */
   remove(page: number): boolean {
-    const at = this.#pages.indexOf(page);
+    const at = this.#placeOf(page);
     if (at >= 0) this.#removeAt(at);
     return at >= 0;
   }

@@ -15,13 +15,15 @@
 import { PAGE_BYTES_MAX, type Pages } from "../../collections/editable-tree.js";
 import { copyOfSpan, type NodeBytes } from "../../collections/node.js";
 import { dropChildren } from "../../collections/record.js";
+import { rememberedIdBelow } from "../../collections/stream-end.js";
+import type { StreamId } from "../../collections/stream-id.js";
 import { assert } from "../../core/assert.js";
 import { copyInto, EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 import { FreshPages } from "./fresh-pages.js";
 import { InnerPageRoom, InnerPages } from "./inner-pages.js";
 import { PageCopies } from "./page-copies.js";
-import { PageSizes } from "./page-sizes.js";
+import { PageFacts } from "./page-facts.js";
 import type { ReadLimit } from "./read-limit.js";
 
 const PAGE = "p";
@@ -50,7 +52,8 @@ export class StorePages implements Pages {
   readLimit: ReadLimit | undefined = undefined;
   readonly #store: GroupStore;
   readonly #inner: InnerPages;
-  #sizes: PageSizes | undefined;
+  #sizes: PageFacts<number> | undefined;
+  #rememberedIds: PageFacts<StreamId> | undefined;
   #readers = 0;
   /**
    * Marks that are still to be removed. The store keeps the places of what was removed for a while, and would go through them
@@ -78,6 +81,7 @@ export class StorePages implements Pages {
     this.#areLasting = true;
     this.#mayHaveAhead = true;
     this.#sizes = undefined;
+    this.#rememberedIds = undefined;
     this.#inner.clear();
     this.#forgetMarks();
   }
@@ -135,8 +139,19 @@ export class StorePages implements Pages {
   }
 
   sizeOf(page: number): number {
-    this.#sizes ??= new PageSizes((asked) => this.peek(asked));
+    this.#sizes ??= new PageFacts((asked) => {
+      const { start, end } = this.peek(asked);
+      return end - start;
+    });
     return this.#sizes.of(page);
+  }
+
+  /** As `OpenCollection` has it. */
+  rememberedId(page: number): StreamId {
+    this.#rememberedIds ??= new PageFacts((asked) =>
+      rememberedIdBelow(this.peek(asked), { read: (below) => this.peek(below) }),
+    );
+    return this.#rememberedIds.of(page);
   }
 
   #found(page: number, node: NodeBytes | undefined): NodeBytes {
@@ -174,10 +189,9 @@ export class StorePages implements Pages {
 
   /** As `OpenCollection.splicePage`, while `isUnread`. It counts as `drop` and `write` of the page do, once a command. */
   splice(page: number, newNumber: number, from: number, to: number, sizeBytes: number): NodeBytes {
-    if (this.fresh.has(page)) this.fresh.release();
-    const key = keyOf(PAGE, page);
-    const newKey = newNumber === page ? key : keyOf(PAGE, newNumber);
-    const node = this.#store.splice("meta", key, { from, to, sizeBytes, newKey });
+    const node =
+      this.fresh.splice(page, newNumber, from, to, sizeBytes) ??
+      this.#spliceStored(page, newNumber, from, to, sizeBytes);
     if (newNumber === page) this.writtenBytes += sizeBytes - (to - from);
     else {
       this.#inner.forget(page);
@@ -185,6 +199,19 @@ export class StorePages implements Pages {
       this.writtenAtOnce += 1;
     }
     return node;
+  }
+
+  #spliceStored(page: number, newNumber: number, from: number, to: number, sizeBytes: number): NodeBytes {
+    const key = keyOf(PAGE, page);
+    const newKey = newNumber === page ? key : keyOf(PAGE, newNumber);
+    return this.#store.splice("meta", key, { from, to, sizeBytes, newKey });
+  }
+
+  /** Before `splice`, of a page that the next commands on its key will change as well. */
+  holdBack(page: number): void {
+    if (!this.fresh.lacks(page)) return;
+    this.fresh.takeOver(page, this.peek(page));
+    this.#store.delete("meta", keyOf(PAGE, page));
   }
 
   drop(page: number): void {

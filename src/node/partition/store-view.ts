@@ -180,8 +180,6 @@ export class StoreView implements KeyValueView {
 
   openInPlace(key: Key, type: CollectionType): OpenCollection | undefined {
     if (this.before !== undefined || !this.pages.isUnread) return undefined;
-    // Commands on one list that follow each other change the same few pages: to hand these on costs less.
-    if (type === "list" && this.pages.fresh.isHolding) return undefined;
     const stored = this.#store.peek("data", key);
     if (stored === undefined || readType(stored) !== type || this.#hasCome(readExpiry(stored)))
       return undefined;

@@ -1,10 +1,11 @@
 /** A collection that one command changes where the partition stores it (collections/in-place.ts). */
 import type { OpenCollection } from "../../collections/in-place.js";
 import type { NodeBytes } from "../../collections/node.js";
+import type { StreamId } from "../../collections/stream-id.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
-import { headBytesOf, writeVersion } from "./record.js";
+import { headBytesOf, readType, writeVersion } from "./record.js";
 import type { StorePages } from "./store-pages.js";
 
 /** The partition. */
@@ -24,6 +25,7 @@ export class StoredCollection implements OpenCollection {
   readonly #headBytes: number;
   /** Pages beyond it were made by this command. */
   readonly #madeBefore: number;
+  readonly #isList: boolean;
   /** With its head, once it is changed. */
   #changed: StoredValue | undefined;
 
@@ -34,6 +36,7 @@ export class StoredCollection implements OpenCollection {
     this.#key = key;
     this.#newVersion = newVersion;
     this.#madeBefore = host.pages.made;
+    this.#isList = readType(stored) === "list";
   }
 
   read(page: number): NodeBytes {
@@ -44,11 +47,17 @@ export class StoredCollection implements OpenCollection {
     return this.#host.pages.sizeOf(page);
   }
 
+  rememberedId(page: number): StreamId {
+    return this.#host.pages.rememberedId(page);
+  }
+
   newNumberOf(page: number): number {
     return page > this.#madeBefore ? page : this.#host.pages.newPage();
   }
 
   splicePage(page: number, newNumber: number, from: number, to: number, sizeBytes: number): NodeBytes {
+    // Pops that follow each other go on with a page that none of them has made.
+    if (this.#isList) this.#host.pages.holdBack(page);
     return this.#host.pages.splice(page, newNumber, from, to, sizeBytes);
   }
 

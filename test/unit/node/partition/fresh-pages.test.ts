@@ -99,13 +99,10 @@ test("pages are edited in memory that is used again, whether or not commands on 
     assert.ok(writes.callCount() >= 300, `${writes.callCount()} pages`);
     return new Set(writes.calls.map(({ arguments: [, node] }) => node.bytes)).size;
   };
-  assert.ok(piecesUsed(QUEUEING) <= 128);
   // With two elements, or a count, they are not carried out in place.
-  const apart = QUEUEING.flatMap((words) => [
-    [...words, "2"],
-    ["INCR", "other"],
-  ]);
-  assert.ok(piecesUsed(apart) <= 8);
+  const ofTwo = QUEUEING.map((words) => [...words, "2"]);
+  assert.ok(piecesUsed(ofTwo) <= 128);
+  assert.ok(piecesUsed(ofTwo.flatMap((words) => [words, ["INCR", "other"]])) <= 8);
   assert.ok(piecesUsed(times(300, (i) => ["HSET", "large", `${i % 4}`, element(i).repeat(100)])) <= 32);
 });
 
@@ -137,7 +134,57 @@ test("pops read a neighbouring page once", async (t) => {
   const { store, write } = await newPartition();
   const peeks = t.mock.method(store, "peek").mock;
   write(...times(200, () => ["RPOP", "queue"]));
-  assert.ok(peeks.callCount() < 50, `${peeks.callCount()} reads`);
+  const pagesRead = peeks.calls.filter(({ arguments: [table] }) => table === "meta").length;
+  assert.ok(pagesRead < 50, `${pagesRead} reads`);
+});
+
+const ADDING = times(200, (i): Words => ["XADD", "stream", "*", "field", element(i)]);
+
+test("commands on one list or stream edit the pages that are held back, and seldom ask the store for one", async (t) => {
+  const { store, machine, write } = await newPartition();
+  for (let i = 0; i < 10; i += 1) write(...ADDING);
+  const copies = t.mock.method(machine.view.pages, "write").mock;
+  const asked = [t.mock.method(store, "peek").mock, t.mock.method(store, "splice").mock];
+  for (const commands of [QUEUEING, ADDING]) {
+    for (const each of [copies, ...asked]) each.resetCalls();
+    write(...commands);
+    const tables = asked.flatMap(({ calls }) => calls.map(({ arguments: [table] }) => table));
+    const pagesAsked = tables.filter((table) => table === "meta").length;
+    assert.ok(copies.callCount() < 100, `${copies.callCount()} copies`);
+    assert.ok(pagesAsked < 50, `${pagesAsked} pages`);
+  }
+});
+
+test("a page that is too large for lent memory stays as a read has seen it, too", async () => {
+  const pages = new StorePages(await newStore());
+  const edit = (byte: number): void => {
+    pages.fresh.beginCommand(true);
+    pages.splice(pages.made, pages.newPage(), 0, 0, 0).bytes[1] = byte;
+    pages.fresh.endCommand(true);
+  };
+  pages.fresh.beginCommand(true);
+  pages.write(pages.newPage(), storedValue("x".repeat(100_000)));
+  edit(1);
+  const { bytes, start } = pages.read(pages.made);
+  edit(2);
+  assert.equal(bytes[start + 1], 1);
+});
+
+test("a stream's next id follows what it remembers now, also where a snapshot has given its pages' numbers to another", async () => {
+  const [own, other] = [await newPartition(), await newPartition()];
+  const nextId = (): Reply => own.write(["XADD", "stream", "*", "field", "value"]).replies[0];
+  for (const { write } of [own, other]) write(...ADDING);
+  own.write(["XSETID", "stream", "5-5"]);
+  other.write(["XSETID", "stream", "9-9"]);
+  assert.equal(nextId(), "5-6");
+  for (const table of ["data", "meta"] as const) {
+    own.store.clear(table);
+    for (const [key, value] of other.store.range(table)) own.store.put(table, key, value);
+  }
+  own.machine.restore(other.machine.capture());
+  assert.equal(nextId(), "9-10");
+  own.write(["XSETID", "stream", "12-0"]);
+  assert.equal(nextId(), "12-1");
 });
 
 test("what a transaction counts as written never changes: replicas of all versions stop a batch at the same command", async () => {

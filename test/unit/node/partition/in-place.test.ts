@@ -118,6 +118,25 @@ type Workload = (random: Seeded, batch: number) => Words[];
 const allTypes: Workload = (random, batch) =>
   listOf(COMMANDS_A_BATCH, () => anyCommand(random, batch < BATCHES / 2));
 
+/** Long runs of commands on one list or stream, in trees of three levels. */
+const queues: Workload = (random, batch) => {
+  const item = (): string => `${random.below(1_000)}`.padEnd(random.pick([1, 64, 64, 64, 400, 1_500]), ".");
+  const onList = (): Words =>
+    random.below(10) < (batch < BATCHES / 2 ? 8 : 2)
+      ? [random.pick(["LPUSH", "RPUSH"]), "l", item()]
+      : [random.pick(["LPOP", "RPOP"]), "l"];
+  const onStream = (): Words => ["XADD", "x", "*", "f", item()];
+  const rare = (): Words =>
+    random.pick([
+      ["XSETID", "x", `${batch + 3}-7`],
+      ["XTRIM", "x", "MAXLEN", "3000"],
+      ["LTRIM", "l", "1", "-2"],
+      ["LSET", "l", "0", item()],
+    ]);
+  const usual = random.pick([onList, onStream]);
+  return listOf(COMMANDS_A_BATCH, () => (random.below(40) === 0 ? rare() : usual()));
+};
+
 /** One command a batch, on collections of a few items that may each be larger than a page. Many change nothing, or fail. */
 const fewLargeItems: Workload = (random) => {
   const sizes = [1, 1, 300, 700, 1_100, 2_000];
@@ -183,6 +202,10 @@ async function compareForms(
 
 test("replies, stored bytes and numbers of pages are those of the usual form", async (t) => {
   await compareForms(t, allTypes, await newStore());
+});
+
+test("they are where commands on a queue follow each other", async (t) => {
+  await compareForms(t, queues, await newStore());
 });
 
 test("they are in collections of few and large items, after every command", async (t) => {
