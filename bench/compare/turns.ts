@@ -60,6 +60,12 @@ async function untilEmpty(client: Redis): Promise<void> {
   while ((await client.dbsize()) > 0) await sleep(100);
 }
 
+async function atStale(client: Redis, read: () => Promise<unknown>): Promise<void> {
+  await client.call("CONSISTENCY", "READ", "stale");
+  await read();
+  await client.call("CONSISTENCY", "READ", "default");
+}
+
 async function getOverHttp(port: number): Promise<void> {
   const response = await fetch(`http://127.0.0.1:${port}/kv/k`);
   await response.arrayBuffer();
@@ -75,6 +81,12 @@ const LOADS: readonly Load[] = [
   },
   { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
   { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
+  {
+    name: "the same at `stale`, of # fields",
+    count: 200_000,
+    prepare: fillHash,
+    run: (client) => atStale(client, () => client.hgetall("k")),
+  },
   {
     name: "the same and a `DEL` in one `MULTI`, of # fields",
     count: 200_000,

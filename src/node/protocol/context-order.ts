@@ -115,7 +115,7 @@ export class ContextOrder {
   #behindReads: (() => void)[] | undefined;
   #scripts = 0;
   #isAlone = false;
-  #isPaused = false;
+  #pauses = 0;
   #onResumed: (() => void) | undefined;
   #readsPutOff = 0;
   /** Those before `#head` have started, and nothing is kept of them. */
@@ -338,19 +338,20 @@ export class ContextOrder {
     if (this.hasWaiting && !this.#isStarting) this.#startWaiting();
   }
 
-  /** Nothing starts until `resume`. */
+  /** Nothing starts until each of these has had its `resume`. */
   pause(): void {
-    this.#isPaused = true;
+    this.#pauses += 1;
   }
 
   /** Whether it is paused. If so, `wake` is called when that ends, in place of one that was given before. */
   isPausedUntil(wake: () => void): boolean {
-    if (this.#isPaused) this.#onResumed = wake;
-    return this.#isPaused;
+    if (this.#pauses > 0) this.#onResumed = wake;
+    return this.#pauses > 0;
   }
 
   resume(): void {
-    this.#isPaused = false;
+    this.#pauses -= 1;
+    if (this.#pauses > 0) return;
     this.#onResumed?.();
     this.#onResumed = undefined;
     this.goOn();
@@ -358,7 +359,7 @@ export class ContextOrder {
 
   /** Whether the command may be under way beside those that are. */
   #commutes(kind: CommandKind, slots: Slots = ANY_SLOT): boolean {
-    if (this.#isAlone || this.#isPaused || (this.#scripts > 0 && kind !== "script")) return false;
+    if (this.#isAlone || this.#pauses > 0 || (this.#scripts > 0 && kind !== "script")) return false;
     if (this.#rewrittenBytes >= REWRITTEN_BYTES_MAX) return false;
     const wide = this.#wideReads + this.#wideWrites;
     switch (kind) {

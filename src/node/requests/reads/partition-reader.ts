@@ -126,8 +126,7 @@ export class PartitionReader implements BatchPlaces {
     if (isDue && !mustQueue) {
       const replica = this.#host.replica(this.group);
       if (replica !== undefined && replica.machine.split.target === undefined) {
-        // Never in steps: it is by these answers that the connection knows when to stop reading commands.
-        answer(sink, context, "read", replica.machine.read(spec, args, this.#host.nowMs()));
+        this.#host.steppedReads.readAsItComes(replica.machine, spec, args, this.#host.nowMs(), sink, context);
         return;
       }
     }

@@ -93,14 +93,10 @@ export class ReadRunner {
     const hasNoPlace =
       this.#reader.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.#reader.group);
     if (hasNoPlace) return refusalError("unreachable");
-    const { spec } = batch.reads[i];
+    const { spec, sink } = batch.reads[i];
     if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.args, nowMs);
     const startMs = this.#host.monotonicMs();
-    // A peer has one owner for all of its clients, and repeats what takes long.
-    const reply =
-      batch.reads[i].sink?.owner?.isPeer === true
-        ? machine.read(spec, this.args, nowMs)
-        : this.#host.steppedReads.tryAtOnce(machine, spec, this.args, nowMs);
+    const reply = this.#host.steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
     return reply;
   }

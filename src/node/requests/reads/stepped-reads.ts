@@ -93,9 +93,12 @@ export class SteppedReads {
     spec: CommandSpec,
     args: Args,
     nowMs: number,
+    sink: ReplySink | undefined,
   ): Reply | typeof NEEDS_STEPS {
     const { pages } = machine.view;
-    if (spec.readInSteps === undefined || !pages.areLasting || this.#reads.length >= READS_MAX)
+    // A peer has one owner for all of its clients, and repeats what takes long.
+    const mayTakeSteps = spec.readInSteps !== undefined && sink?.owner?.isPeer !== true;
+    if (!mayTakeSteps || !pages.areLasting || this.#reads.length >= READS_MAX)
       return machine.read(spec, args, nowMs);
     this.#limit.reset();
     pages.readLimit = this.#limit;
@@ -109,12 +112,40 @@ export class SteppedReads {
     }
   }
 
+  /**
+   * Of a read that waits for nothing. It is by such answers that a connection knows when to stop reading commands, so it pauses
+   * for one that takes steps.
+   */
+  readAsItComes(
+    machine: PartitionMachine,
+    spec: CommandSpec,
+    args: Args,
+    nowMs: number,
+    sink: ReplySink,
+    context: RequestContext | undefined,
+  ): void {
+    const reply = this.tryAtOnce(machine, spec, args, nowMs, sink);
+    if (reply !== NEEDS_STEPS) {
+      answer(sink, context, "read", reply);
+      return;
+    }
+    context?.order?.pause();
+    this.begin(machine, spec, args, { sink, context }, () => context?.order?.resume());
+  }
+
   /** Right behind `tryAtOnce`, whose time it goes by. It is answered in a later turn. */
-  begin(machine: PartitionMachine, spec: CommandSpec, args: Args, { sink, context }: Asker): void {
+  begin(
+    machine: PartitionMachine,
+    spec: CommandSpec,
+    args: Args,
+    { sink, context }: Asker,
+    onAnswered?: () => void,
+  ): void {
     const release = this.#budget.hold(ownerOf(sink, context));
     const onReply = (reply: Reply): void => {
       answer(sink, context, "read", reply);
       release();
+      onAnswered?.();
     };
     this.#reads.push(new SteppedRead(machine, spec, args, onReply));
     this.#host.background.add(this.#step);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext, plain } from "../../../../../sim/cluster/client.js";
 import type { Reply } from "../../../../../src/commands/reply.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { ContextOrder } from "../../../../../src/node/protocol/context-order.js";
 import { nodeStopping } from "../../../../../src/node/protocol/refusal.js";
 import { CLIENT_WAIT_MS_MAX } from "../../../../../src/node/requests/reads/put-off-reads.js";
 import { NEEDS_STEPS } from "../../../../../src/node/requests/reads/stepped-reads.js";
@@ -31,7 +32,7 @@ function readAll({ local, steppedReads }: ScriptedHost): unknown[] {
   const { spec, args } = readOf(...ALL);
   const answers: unknown[] = [];
   const sink = { onReply: (reply: Reply) => answers.push(plain(reply)) };
-  const reply = steppedReads.tryAtOnce(local.machine, spec, args, 0);
+  const reply = steppedReads.tryAtOnce(local.machine, spec, args, 0, sink);
   if (reply === NEEDS_STEPS) steppedReads.begin(local.machine, spec, args, { sink, context: undefined });
   else sink.onReply(reply);
   return answers;
@@ -234,9 +235,23 @@ test("but only once, though it is put off again and again", async () => {
   assert.equal(codeOf(answers), "CONFLICT");
 });
 
-test("a stale read that is answered as it comes, and one that another node passes on, take no steps", async () => {
+test("a stale range takes steps too, and nothing else of its connection starts meanwhile", async () => {
   const { replica, host } = await hostWithList();
-  assert.deepEqual(host.read(ALL, "stale"), [ELEMENTS]);
+  const order = new ContextOrder();
+  const context = { ...newContext(), order };
+  assert.deepEqual(host.read(["LRANGE", "list", "0", "1"], "stale", context), [ELEMENTS.slice(0, 2)]);
+  const answers = host.read(ALL, "stale", context);
+  write(replica, ["DEL", "list"]);
+  // As a break between reads does.
+  order.pause();
+  order.resume();
+  assert.deepEqual([answers, order.mayStart("write")], [[], false]);
+  assertWholeList(host, answers);
+  assert.equal(order.mayStart("write"), true);
+});
+
+test("a read that another node passes on takes no steps", async () => {
+  const { replica, host } = await hostWithList();
   const { spec, args } = readOf(...ALL);
   const answers: unknown[] = [];
   const sink = { owner: { isPeer: true }, onReply: (reply: Reply) => answers.push(plain(reply)) };
