@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import { inspect } from "node:util";
 import { isUint8Array } from "node:util/types";
-import { holdsCollection } from "../commands/collections/read-by.js";
+import { holdsCollection } from "../commands/collections/collection-types.js";
 import { DoubleReply, Status, VerbatimReply } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
 import { isCollection, type ValueType } from "../core/value-types.js";

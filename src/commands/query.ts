@@ -16,7 +16,7 @@ import { kindAt } from "../document/json-bytes.js";
 import { noSuchKey, noSuchPart } from "../document/missing.js";
 import { type PathCandidates, pathCandidates } from "../document/path-candidates.js";
 import type { PathList } from "../document/path-list.js";
-import { holdsCollection } from "./collections/read-by.js";
+import { holdsCollection } from "./collections/collection-types.js";
 import { type Reply, Slice } from "./reply.js";
 import { bytesReply, command, keyReply, textArg } from "./spec.js";
 import type { Args, AskedPaths, CommandSpec, QueryPlan, Resolved } from "./types.js";

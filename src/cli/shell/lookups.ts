@@ -4,7 +4,7 @@
  */
 import { expectArray, expectBytes, expectText } from "../../client/values.js";
 import type { Argument } from "../../client/wire.js";
-import { holdsCollection } from "../../commands/collections/read-by.js";
+import { holdsCollection } from "../../commands/collections/collection-types.js";
 import { MinikeyError } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import { parseKeyPath } from "../../document/key-path.js";

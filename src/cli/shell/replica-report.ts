@@ -14,7 +14,7 @@ import type { FailoverChannel } from "../../client/failover-channel.js";
 import { requestOf } from "../../client/request.js";
 import { expectArray, expectBytes, expectNumber, expectText } from "../../client/values.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
-import { holdsCollection } from "../../commands/collections/read-by.js";
+import { holdsCollection } from "../../commands/collections/collection-types.js";
 import { asBytes } from "../../core/bytes.js";
 import { type ErrorCode, MinikeyError } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";

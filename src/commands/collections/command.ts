@@ -1,7 +1,7 @@
 /** What all commands on collections have in common. */
-import type { CollectionType } from "../../core/value-types.js";
 import { type CommandFields, command, ONE_KEY, seededCommand } from "../spec.js";
 import type { CommandSpec } from "../types.js";
+import { COLLECTION_FACTS, type CollectionGroup } from "./collection-types.js";
 import { noCollections } from "./open.js";
 
 type Given = "name" | "opcode" | "arity" | "flags" | "summary";
@@ -14,17 +14,9 @@ export type CollectionFields = Pick<CommandFields, Exclude<Given, "flags">> & {
   readonly keyAccess: string | readonly string[];
 } & Partial<Omit<CommandFields, Given | Filled | "keyAccess" | "routing">>;
 
-const GROUP_OF_TYPE = {
-  hash: "hash",
-  list: "list",
-  set: "set",
-  zset: "sorted-set",
-  stream: "stream",
-} as const satisfies Record<CollectionType, CommandSpec["group"]>;
-
-export type CollectionGroup = (typeof GROUP_OF_TYPE)[CollectionType];
-
-export const COLLECTION_GROUPS: ReadonlySet<CommandSpec["group"]> = new Set(Object.values(GROUP_OF_TYPE));
+export const COLLECTION_GROUPS: ReadonlySet<CommandSpec["group"]> = new Set(
+  Object.values(COLLECTION_FACTS).map(({ group }) => group),
+);
 
 function fieldsOf(group: CollectionGroup, fields: CollectionFields): CommandFields {
   const flags = fields.flags.split(" ");

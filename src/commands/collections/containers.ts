@@ -4,7 +4,7 @@ import { SubcommandArityError, unknownSubcommand } from "../errors.js";
 import { Status } from "../reply.js";
 import { command, withArgument } from "../spec.js";
 import type { Args, CommandSpec, KeyPositions, Run } from "../types.js";
-import type { CollectionGroup } from "./command.js";
+import type { CollectionGroup } from "./collection-types.js";
 import { noCollections } from "./open.js";
 
 /** As of a command; the container's name counts among the arguments. */

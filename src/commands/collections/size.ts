@@ -13,6 +13,7 @@ import { type CollectionType, isCollection } from "../../core/value-types.js";
 import type { Reply } from "../reply.js";
 import { command, ONE_KEY } from "../spec.js";
 import type { Args, CommandSpec, Entry, KeyValueView } from "../types.js";
+import { COLLECTION_FACTS } from "./collection-types.js";
 
 /** Up to here Redis keeps a text beside its header. */
 const EMBEDDED_BYTES_MAX = 44;
@@ -20,15 +21,6 @@ const LISTPACK_ITEMS_MAX = 128;
 const LISTPACK_TEXT_BYTES_MAX = 64;
 const LISTPACK_LIST_BYTES_MAX = 8192;
 const INTSET_ITEMS_MAX = 512;
-
-/** What it is when it is large. */
-const LARGE: Readonly<Record<CollectionType, string>> = {
-  hash: "hashtable",
-  list: "quicklist",
-  set: "hashtable",
-  zset: "skiplist",
-  stream: "stream",
-};
 
 /** Of a value that is no collection. */
 export function textEncoding(type: string, { bytes, start, end }: Span): string {
@@ -42,19 +34,20 @@ const isNumber = ({ bytes, start, end }: Span): boolean => parseInt64(bytes, sta
 const isShort = ({ start, end }: Span): boolean => end - start <= LISTPACK_TEXT_BYTES_MAX;
 
 function encodingOf(type: CollectionType, entry: Entry, pages: PageReader): string {
-  if (type === "stream") return LARGE.stream;
+  const large = COLLECTION_FACTS[type].encoding;
+  if (type === "stream") return large;
   const { size } = itemTree(type, entry, pages);
   const bytes = estimateBytes(type, entry, pages);
-  if (type === "list") return bytes <= LISTPACK_LIST_BYTES_MAX ? "listpack" : LARGE.list;
+  if (type === "list") return bytes <= LISTPACK_LIST_BYTES_MAX ? "listpack" : large;
   // Nothing that large is in a listpack, and it is not read to find out.
   const isSmall = isLeaf(rootsOf(entry)[0]) || size <= INTSET_ITEMS_MAX;
-  if (!isSmall) return LARGE[type];
+  if (!isSmall) return large;
   const items = [...itemsOf(type, wholeOf(type, entry, pages))];
   if (type === "set" && size <= INTSET_ITEMS_MAX && items.every(({ name }) => isNumber(name)))
     return "intset";
   const fits =
     size <= LISTPACK_ITEMS_MAX && items.every(({ name, value }) => isShort(name) && isShort(value));
-  return fits ? "listpack" : LARGE[type];
+  return fits ? "listpack" : large;
 }
 
 function runSize(view: KeyValueView, args: Args): Reply {

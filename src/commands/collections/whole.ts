@@ -35,6 +35,7 @@ import type {
   WeighedView,
 } from "../types.js";
 import { checkConditionArgs, checkFoundVersion, EXPIRY_ARG, withExpiryMoment } from "../versioned.js";
+import { COLLECTION_FACTS } from "./collection-types.js";
 import { countArg } from "./count-args.js";
 import { checkFillSize, PART_BYTES_MAX } from "./fill-size.js";
 import {
@@ -46,7 +47,6 @@ import {
   spanArg,
   TreeEdit,
 } from "./open.js";
-import { collectionName } from "./read-by.js";
 
 const STRICT_ARG = 4;
 
@@ -169,7 +169,7 @@ function* puttingItems(
 
 /** Who loads a file, or writes over HTTP, has not heard of this command. */
 const refuseByName: EventualRule = (args) => {
-  const refusal = noCollections(collectionName(typeArg(args)));
+  const refusal = noCollections(COLLECTION_FACTS[typeArg(args)].name);
   return typeof refusal === "string" ? undefined : refusal(args);
 };
 

@@ -5,7 +5,7 @@
  *     {"key":"b","value":{"n":1},"expiresAtMs":1790000000000}
  *     {"keyBase64":"/wA=","valueBase64":"gAE="}           bytes that are not
  *     {"key":"c","type":"json","value":"text"}            a document that is a text
- *     {"key":"d","type":"hash","value":{"field":"text"}}  commands/collections/items-json.ts has all such types
+ *     {"key":"d","type":"hash","value":{"field":"text"}}  commands/collections/json-forms.ts has all such types
  *     {"key":"d","type":"hash","after":9,"value":{…}}     more of it, behind the first 9 items
  *     {"key":"e","type":"set","valueBase64":["gAE="]}     each text in it is base64
  */
