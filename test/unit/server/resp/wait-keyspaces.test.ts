@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
+import { nodeId } from "../../../../src/core/ids.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
 import { replies } from "../../node/connections.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster } from "../../node/scenario.js";
@@ -144,4 +145,22 @@ test("WAIT does not count a replica whose disk lacks the write", async () => {
   cluster.world.schedule(400, () => slow.process!.resume());
   const lines = ["SET a 1", "RESET", "WAIT 2 100", "WAIT 2 0"].map((line) => line.split(" "));
   assert.deepEqual(await replies(cluster, leader, lines), ["OK", "RESET", 1, 2]);
+});
+
+test("WAIT does not wait for a learner whose node is away", async (t) => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const node = cluster.nodes[0].node ?? assert.fail();
+  const status = node.status();
+  const away = { ...status.members[0], id: nodeId("away"), state: "inactive" } as const;
+  const partitions = status.partitions.map((one) => ({
+    ...one,
+    replicas: [...one.replicas, { ...one.replicas[0], node: away.id, role: "learner" } as const],
+  }));
+  t.mock.method(node, "status", () => ({ ...status, members: [...status.members, away], partitions }));
+  const commands = [
+    ["SET", "a", "1"],
+    ["WAIT", "3", "700"],
+  ];
+  assert.deepEqual(await replies(cluster, cluster.nodes[0], commands), ["OK", 2]);
 });
