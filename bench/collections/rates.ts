@@ -1,15 +1,17 @@
 /**
- * Requests a second by redis-benchmark, with 50 connections to one node. Each command is run on the three systems in turns,
+ * Requests a second by redis-benchmark, with 50 connections to one node. Each command is run on all systems in turns,
  * as a machine's speed drifts: first to warm them up, then for a median. Each run tells how many requests the next needs to
  * take a second, so the whole takes the same time however fast a system is.
  *
  * A write is judged by its share of redis-server with `appendfsync always`, and a read by its share of redis-server's
- * defaults. The target is the share that SET or GET reaches in the same run.
+ * defaults. The target is the share that SET or GET reaches in the same run. Beside it stands the share of such a redis-server
+ * with two replicas, for which it does not wait: what three copies cost on this machine.
  */
 import { withCluster } from "../../test/support/cluster.js";
 import type { RespClient } from "../../test/support/resp-client.js";
 import { DURABLE, RATE_LIMITER, RedisServer, runBenchmark, VALUE_BYTES } from "../compare/redis.js";
 import { tableOf, whole } from "../compare/report.js";
+import { follow, REPLICATED } from "../queue/replicated-redis.js";
 import { connectTo, sendAll, times } from "./fill.js";
 
 const CONNECTIONS = 50;
@@ -82,15 +84,17 @@ interface Server {
   readonly port: number;
   readonly client: RespClient;
   readonly sha: string;
+  /** Those of a redis-server. */
+  readonly replicas: number;
   readonly rates: Rates;
 }
 
-async function prepareServer(port: number): Promise<Server> {
+async function prepareServer(port: number, replicas = 0): Promise<Server> {
   const client = await connectTo(port);
   try {
     await fillForReads(client);
     const sha = (await client.call("SCRIPT", "LOAD", RATE_LIMITER)) as string;
-    return { port, client, sha, rates: new Map() };
+    return { port, client, sha, replicas, rates: new Map() };
   } catch (error) {
     client.close();
     throw error;
@@ -99,7 +103,7 @@ async function prepareServer(port: number): Promise<Server> {
 
 /** The rate of about so many requests. */
 async function measureOnce(
-  { port, client, sha }: Server,
+  { port, client, sha, replicas }: Server,
   load: Load,
   pipeline: number,
   about: number,
@@ -110,6 +114,9 @@ async function measureOnce(
   const flags = ["-c", CONNECTIONS, "-P", pipeline, "-n", requests, "-r", RANGE].map(String);
   const words = load.line.split(" ").map((word) => (word === SHA ? sha : word));
   const { rps } = await runBenchmark(port, [...flags, ...words]);
+  // Replicas that lag would take the processors from the next system.
+  await client.call("SET", "settled", "1");
+  await client.call("WAIT", `${replicas}`, "0");
   // It counts whole milliseconds, and a tiny run may take none.
   return Number.isFinite(rps) ? rps : 1000 * requests;
 }
@@ -134,15 +141,19 @@ async function measureInTurns(
   console.error(`rates: ${nameOf(load)}, pipeline ${pipeline}: ${figures.join(" | ")}`);
 }
 
-/** Of redis-server with its defaults, of a durable one, and ours. */
+/** Of redis-server with its defaults, of a durable one, of one with two replicas, and ours. */
 async function measureAll(scale: number): Promise<Rates[]> {
   const redises: RedisServer[] = [];
   const servers: Server[] = [];
   try {
-    for (const flags of [[], DURABLE]) redises.push(await RedisServer.start(flags));
+    for (const flags of [[], DURABLE, REPLICATED, REPLICATED, REPLICATED])
+      redises.push(await RedisServer.start(flags));
+    const [defaults, durable, primary, ...replicas] = redises;
+    for (const replica of replicas) await follow(replica, primary);
     await withCluster({}, async (cluster) => {
-      const ports = [...redises.map(({ port }) => port), cluster.node("n1").respPort];
-      for (const port of ports) servers.push(await prepareServer(port));
+      for (const { port } of [defaults, durable]) servers.push(await prepareServer(port));
+      servers.push(await prepareServer(primary.port, replicas.length));
+      servers.push(await prepareServer(cluster.node("n1").respPort));
       // SET and GET set the targets, so they must not be measured on cold nodes: their second figures count.
       for (const load of [...LOADS.slice(0, 2), ...LOADS]) {
         for (const pipeline of PIPELINES) await measureInTurns(servers, load, pipeline, scale);
@@ -159,7 +170,7 @@ async function measureAll(scale: number): Promise<Rates[]> {
 }
 
 export async function compareRates(scale: number): Promise<{ table: string; isKept: boolean }> {
-  const [defaults, durable, ours] = await measureAll(scale);
+  const [defaults, durable, replicated, ours] = await measureAll(scale);
   let isKept = true;
   const lineOf = (load: Load, pipeline: number): string[] => {
     const { target } = load;
@@ -176,10 +187,11 @@ export async function compareRates(scale: number): Promise<{ table: string; isKe
       `${pipeline}`,
       whole.format(rate(ours)),
       ...[defaults, durable].flatMap((theirs) => [whole.format(rate(theirs)), share(theirs).toFixed(2)]),
+      target === "GET" ? "" : (rate(replicated) / rate(durable)).toFixed(2),
       name === target ? "" : `${bound}: ${isReached ? "kept" : "MISSED"}`,
     ];
   };
   const head = ["a second", "pipeline", "MinikeyDB", "redis-server, defaults", "ratio", "appendfsync always"];
   const lines = PIPELINES.flatMap((pipeline) => LOADS.map((load) => lineOf(load, pipeline)));
-  return { table: tableOf([...head, "ratio", "bound"], lines), isKept };
+  return { table: tableOf([...head, "ratio", "its own with two replicas", "bound"], lines), isKept };
 }

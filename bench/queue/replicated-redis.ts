@@ -7,7 +7,7 @@ import { RespClient, type RespValue } from "../../test/support/resp-client.js";
 import { waitFor } from "../../test/support/wait.js";
 import { DURABLE, RedisServer } from "../compare/redis.js";
 
-const FLAGS = [...DURABLE, "--repl-diskless-sync-delay", "0"];
+export const REPLICATED = [...DURABLE, "--repl-diskless-sync-delay", "0"];
 const SYNC_TIMEOUT_MS = 60_000;
 
 async function ask({ port }: RedisServer, ...words: [string, ...string[]]): Promise<RespValue> {
@@ -19,6 +19,16 @@ async function ask({ port }: RedisServer, ...words: [string, ...string[]]): Prom
   }
 }
 
+/** Resolves when the replica has caught up. */
+export async function follow(replica: RedisServer, primary: RedisServer): Promise<void> {
+  await ask(replica, "REPLICAOF", "127.0.0.1", `${primary.port}`);
+  const isConnected = async (): Promise<boolean> => {
+    const role = await ask(replica, "ROLE");
+    return Array.isArray(role) && role[3] === "connected";
+  };
+  await waitFor("the replica has caught up", isConnected, { timeoutMs: SYNC_TIMEOUT_MS });
+}
+
 export class ReplicatedRedis implements Store {
   #primary: RedisServer;
   #replica: RedisServer | undefined;
@@ -28,7 +38,7 @@ export class ReplicatedRedis implements Store {
   }
 
   static async start(): Promise<ReplicatedRedis> {
-    const pair = new ReplicatedRedis(await RedisServer.start(FLAGS));
+    const pair = new ReplicatedRedis(await RedisServer.start(REPLICATED));
     await pair.#addReplica();
     return pair;
   }
@@ -49,14 +59,9 @@ export class ReplicatedRedis implements Store {
   }
 
   async #addReplica(): Promise<void> {
-    const replica = await RedisServer.start(FLAGS);
+    const replica = await RedisServer.start(REPLICATED);
     this.#replica = replica;
-    await ask(replica, "REPLICAOF", "127.0.0.1", `${this.#primary.port}`);
-    const isConnected = async (): Promise<boolean> => {
-      const role = await ask(replica, "ROLE");
-      return Array.isArray(role) && role[3] === "connected";
-    };
-    await waitFor("the replica has caught up", isConnected, { timeoutMs: SYNC_TIMEOUT_MS });
+    await follow(replica, this.#primary);
   }
 
   async stop(): Promise<void> {
