@@ -193,5 +193,5 @@ export async function compareRates(scale: number): Promise<{ table: string; isKe
   };
   const head = ["a second", "pipeline", "MinikeyDB", "redis-server, defaults", "ratio", "appendfsync always"];
   const lines = PIPELINES.flatMap((pipeline) => LOADS.map((load) => lineOf(load, pipeline)));
-  return { table: tableOf([...head, "ratio", "its own with two replicas", "bound"], lines), isKept };
+  return { table: tableOf([...head, "ratio", "always with two replicas / always", "bound"], lines), isKept };
 }

@@ -102,7 +102,11 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
     return !copiesOf(services, session).some((one) => fallsShort(one, wanted));
   });
   if (error !== undefined) throw error;
-  return fewest(copiesOf(services, session).map(({ certain }) => certain));
+  const copies = copiesOf(services, session);
+  // What stands behind it may rest on these copies, and its client may be dead.
+  if (session.context.hasClientLeft === true && copies.some((one) => fallsShort(one, wanted)))
+    client.finish();
+  return fewest(copies.map(({ certain }) => certain));
 }
 
 /** The same writes: as of level `all`, once all replicas have confirmed them. */

@@ -155,6 +155,14 @@ test("commands on one list or stream edit the pages that are held back, and seld
   }
 });
 
+test("the pages that they edit lie in memory that is used again", async (t) => {
+  const { machine, write } = await newPartition();
+  const edits = t.mock.method(machine.view.pages, "splice").mock;
+  for (let i = 0; i < 10; i += 1) write(...QUEUEING);
+  const pieces = new Set(edits.calls.map(({ result }) => result?.bytes));
+  assert.ok(edits.callCount() > 2_000 && pieces.size <= 128, `${pieces.size} for ${edits.callCount()} edits`);
+});
+
 test("a page that is too large for lent memory stays as a read has seen it, too", async () => {
   const pages = new StorePages(await newStore());
   const edit = (byte: number): void => {

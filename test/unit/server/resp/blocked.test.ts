@@ -206,10 +206,22 @@ test("WAIT does not keep a client that has gone before it began", async () => {
   await waitFor("it is let go", async () => /connected_clients:1\r/.test(await ask("INFO", "clients")));
 });
 
-test("a client that closes its sending side behind WAIT gets all its answers", async () => {
-  const { server, database } = await start();
+test("a client that closes its sending side is answered up to a WAIT that falls short, and nothing behind that is done", async () => {
+  const { server, database, ask } = await start();
   database.respAddresses = THREE_NODES;
   const socket = connect(Number(server.address.split(":")[1]), "127.0.0.1");
-  socket.end(pipeline("SET a 1", "WAIT 2 0", "SET b 1", "WAIT 2 0", "INCR b"));
-  assert.equal(await text(socket), "+OK\r\n:1\r\n+OK\r\n:1\r\n:2\r\n");
+  socket.end(pipeline("SET a 1", "WAIT 1 0", "SET b 1", "WAIT 2 0", "DEL a"));
+  assert.equal(await text(socket), "+OK\r\n:1\r\n+OK\r\n:1\r\n");
+  assert.equal(await ask("EXISTS", "a"), ":1\r\n");
+});
+
+test("nor behind the WAIT of a client whose connection breaks", async () => {
+  const { server, database, ask } = await start();
+  database.respAddresses = THREE_NODES;
+  const socket = connect(Number(server.address.split(":")[1]), "127.0.0.1");
+  socket.write(pipeline("SET a 1", "WAIT 2 0", "DEL a"));
+  await waitFor("it waits", async () => /blocked_clients:1\r/.test(await ask("INFO", "clients")));
+  socket.resetAndDestroy();
+  await waitFor("it is let go", async () => /connected_clients:1\r/.test(await ask("INFO", "clients")));
+  assert.equal(await ask("EXISTS", "a"), ":1\r\n");
 });

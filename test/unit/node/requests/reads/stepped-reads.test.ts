@@ -250,6 +250,16 @@ test("a stale range takes steps too, and nothing else of its connection starts m
   assert.equal(order.mayStart("write"), true);
 });
 
+test("its connection is woken when a node that stops refuses it", async () => {
+  const { host } = await hostWithList();
+  const order = new ContextOrder();
+  const answers = host.read(ALL, "stale", { ...newContext(), order });
+  let wakes = 0;
+  assert.ok(order.isPausedUntil(() => (wakes += 1)));
+  host.steppedReads.close();
+  assert.deepEqual([codeOf(answers), wakes], [nodeStopping().code, 1]);
+});
+
 test("a read that another node passes on takes no steps", async () => {
   const { replica, host } = await hostWithList();
   const { spec, args } = readOf(...ALL);
