@@ -89,7 +89,7 @@ export class PartitionCapture {
     this.#pages = {
       read: (page) =>
         this.#patched.get(page) ??
-        view.pages.find(page) ??
+        view.pages.findKept(page) ??
         throwLost("a partition has moved, or was emptied: start it again"),
     };
     this.ready = store

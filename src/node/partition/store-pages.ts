@@ -165,6 +165,11 @@ export class StorePages implements Pages {
     return this.fresh.get(page) ?? this.#store.get("meta", keyOf(PAGE, page));
   }
 
+  /** As `find`, for a reader of many turns: the store may have been closed since its last. */
+  findKept(page: number): NodeBytes | undefined {
+    return this.#areLasting ? this.find(page) : undefined;
+  }
+
   /** As `find`, to be used before anything is written. */
   glance(page: number): NodeBytes | undefined {
     if (page > this.made) return undefined;

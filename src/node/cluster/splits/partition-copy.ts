@@ -225,7 +225,7 @@ export class PartitionCopy {
     edited: readonly EditedKey[] = [],
   ): IterableIterator<[command: NodeCommandSpec, bytes: Bytes]> {
     const { pages } = this.#group.machine.view;
-    const kept = { read: (page: number) => pages.find(page) ?? throwEmptied() };
+    const kept = { read: (page: number) => pages.findKept(page) ?? throwEmptied() };
     const asRecords: CopiedKey[] = [];
     const asTrees: [Key, Entry][] = [];
     for (const { key, entry } of whole) {

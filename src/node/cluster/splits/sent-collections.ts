@@ -139,7 +139,7 @@ export class SentCollections {
   }
 
   #read(page: number): ReturnType<PageReader["read"]> {
-    let node = this.#pages.find(page);
+    let node = this.#pages.findKept(page);
     for (const { pages } of this.#copies) node ??= pages.get(page);
     if (node === undefined) throw new PageGone();
     return node;

@@ -230,6 +230,17 @@ test("a backup of a keyspace that is emptied meanwhile fails, and says so", asyn
   await assert.rejects(capture.read(0), { code: "CONFLICT" });
 });
 
+test("so does one whose replica has moved away, without a look into its closed store", async (t) => {
+  const { store, machine } = await newReplica();
+  fill(machine, "h", FIELDS);
+  const capture = new PartitionCapture({ machine, store }, systemClock(), 1);
+  await capture.ready;
+  machine.view.pages.close();
+  const reads = t.mock.method(store, "get").mock;
+  await assert.rejects(capture.read(0), { code: "CONFLICT" });
+  assert.equal(reads.callCount(), 0);
+});
+
 test("a large collection is copied into a new partition in steps, the latest state last", async () => {
   const source = await newMachine();
   fill(source, "h", FIELDS);
