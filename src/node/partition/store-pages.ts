@@ -69,6 +69,7 @@ export class StorePages implements Pages {
   #mayHaveAhead = false;
   readonly #copies = new Set<PageCopies>();
   #areLasting = true;
+  #isClosed = false;
 
   constructor(store: GroupStore, room = new InnerPageRoom()) {
     this.#store = store;
@@ -78,7 +79,8 @@ export class StorePages implements Pages {
   /** Goes on from a state in which so many had been made. */
   resumeAt(made: number): void {
     this.made = made;
-    this.#areLasting = true;
+    // A snapshot may still be installed while its replica is being closed.
+    this.#areLasting = !this.#isClosed;
     this.#mayHaveAhead = true;
     this.#sizes = undefined;
     this.#rememberedIds = undefined;
@@ -253,7 +255,7 @@ export class StorePages implements Pages {
     return copies;
   }
 
-  /** False from `beginToEnd` until `resumeAt`. */
+  /** False from `beginToEnd` until `resumeAt`, and for good after `close`. */
   get areLasting(): boolean {
     return this.#areLasting;
   }
@@ -341,6 +343,7 @@ export class StorePages implements Pages {
 
   /** The replica is gone, and other partitions can have the room of its copies. */
   close(): void {
+    this.#isClosed = true;
     this.beginToEnd();
     this.#inner.clear();
   }

@@ -236,6 +236,8 @@ test("so does one whose replica has moved away, without a look into its closed s
   const capture = new PartitionCapture({ machine, store }, systemClock(), 1);
   await capture.ready;
   machine.view.pages.close();
+  // As a snapshot does whose last chunk had come.
+  machine.restore(machine.capture());
   const reads = t.mock.method(store, "get").mock;
   await assert.rejects(capture.read(0), { code: "CONFLICT" });
   assert.equal(reads.callCount(), 0);
