@@ -442,3 +442,28 @@ test("a leader that is deposed in the middle of a large collection sends no more
   await copying.copy();
   assert.deepEqual(steps, ["SPLIT.COPY", "SPLIT.PUT"]);
 });
+
+for (const [how, command] of [
+  ["whole", "SPLIT.PUT"],
+  ["as edits", "SPLIT.EDIT"],
+] as const) {
+  test(`a replica that moves away while a collection is sent ${how} reads no more pages`, async (t) => {
+    const copying = await withList(30);
+    if (command === "SPLIT.EDIT") {
+      await copying.copy();
+      for (let i = 0; i < 10; i += 1)
+        copying.write(copying.source, "LSET", "list", `${i}`, "".padEnd(ITEM_BYTES));
+      copying.isTakenOver = true;
+    }
+    const { pages } = copying.source.view;
+    const found = t.mock.method(pages, "find").mock;
+    copying.beforeStep = (name) => {
+      if (name !== command) return;
+      copying.term = term(2);
+      pages.close();
+      found.resetCalls();
+    };
+    await copying.copy();
+    assert.deepEqual([copying.term, found.callCount()], [2, 0]);
+  });
+}
