@@ -179,9 +179,10 @@ export class PartitionCopy {
       .map(({ key }) => key)
       .filter((key) => !sentWhole.has(key) && !source.edited.has(key));
     const reply = await this.#tell(SPLIT_COPIED, encodeProgress({ ...progress, taken, edited }));
-    if (isLast && reply !== DEPOSED) source.hasToldAnswers = true;
-    if (reply !== DEPOSED && !source.isSealed) await this.#giveUpIfOutrun(source, keys, sentWhole);
-    return reply === DEPOSED;
+    if (reply === DEPOSED) return true;
+    if (isLast) source.hasToldAnswers = true;
+    if (!source.isSealed && this.#isWanted) await this.#giveUpIfOutrun(source, keys, sentWhole);
+    return false;
   }
 
   /** Resolves with the last reply of each new partition that takes part. */

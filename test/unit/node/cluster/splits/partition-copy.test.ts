@@ -467,3 +467,16 @@ for (const [how, command] of [
     assert.deepEqual([copying.term, found.callCount()], [2, 0]);
   });
 }
+
+test("nor does one that moves away at the end of a step look at what has changed meanwhile", async (t) => {
+  const copying = await withList(10);
+  const peeks = t.mock.method(copying.source.view, "peek").mock;
+  copying.beforeStep = (name) => {
+    if (name !== "SPLIT.COPIED") return;
+    copying.write(copying.source, "RPUSH", "list", "more");
+    copying.term = term(2);
+    peeks.resetCalls();
+  };
+  await copying.copy();
+  assert.deepEqual([copying.term, peeks.callCount()], [2, 0]);
+});
