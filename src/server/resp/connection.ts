@@ -257,8 +257,13 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
 
   onAnswer({ measure, arrivedUs, args, keysAsked }: PendingReply, reply: Reply): void {
     if (measure !== undefined) this.#count(measure, arrivedUs, reply, args);
-    if (reply instanceof MinikeyError) this.#host.onError(reply);
+    if (reply instanceof MinikeyError) this.#onFailed(reply);
     else if (measure?.countFound !== undefined) this.#host.onLookup(keysAsked, measure.countFound(reply));
+  }
+
+  #onFailed(error: MinikeyError): void {
+    this.#host.onError(error);
+    if (error.code === "OUTCOME_UNKNOWN") this.session.doubtWritten();
   }
 
   #measureOf(spec: CommandSpec): CommandMeasure {

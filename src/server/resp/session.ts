@@ -73,6 +73,13 @@ export class Session {
     for (const one of written) this.#noteWritten(one);
   }
 
+  /** A write has ended with an unknown outcome: its level no longer says that all replicas have it. */
+  doubtWritten(): void {
+    this.replaceWritten(
+      this.written.map((one) => (one.writeLevel === "all" ? { ...one, writeLevel: "default" } : one)),
+    );
+  }
+
   #noteWritten({ keyspace, unusedNumber, writeLevel }: Written): void {
     for (const one of this.written) {
       if (one.keyspace === keyspace && one.unusedNumber === unusedNumber && one.writeLevel === writeLevel)

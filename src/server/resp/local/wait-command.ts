@@ -70,7 +70,7 @@ function handlersOf(parse: (args: Args) => Demand, replyOf: (count: number) => R
     },
     atOnce(services, { session }, args) {
       parse(args);
-      return replyOf(fewest(copiesOf(services, session).map(({ certain }) => certain)));
+      return replyOf(countCopies(services, session, 0));
     },
   };
 }
@@ -81,12 +81,16 @@ export const WAIT_HANDLERS: ReadonlyMap<string, WaitHandlers> = new Map([
 ]);
 
 function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
-  const copies = copiesOf(services, client.session);
-  if (!copies.some((one) => fallsShort(one, demand.wanted)))
-    return fewest(copies.map(({ certain }) => certain));
-  if (client.session.written.length > 0) return awaitConfirmations(services, client, demand);
-  return fewest(copies.map(({ certain, possible, areAllThere }) => (areAllThere ? possible : certain)));
+  const { session } = client;
+  const mustWait = session.written.some(dependsOnAnswer) || lacksCopies(services, session, demand.wanted);
+  return mustWait
+    ? awaitConfirmations(services, client, demand)
+    : countCopies(services, session, demand.wanted);
 }
+
+/** Such a write may not reach all replicas, or has yet to make its keyspace. */
+const dependsOnAnswer = ({ writeLevel, unusedNumber }: Written): boolean =>
+  writeLevel === "all" || unusedNumber !== undefined;
 
 async function awaitConfirmations(services: LocalServices, client: Client, demand: Demand): Promise<number> {
   const { session } = client;
@@ -99,14 +103,12 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
     const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
     // Behind the wait there may be further writes.
     if (wait.isWaiting) session.replaceWritten(written);
-    return !copiesOf(services, session).some((one) => fallsShort(one, wanted));
+    return !lacksCopies(services, session, wanted);
   });
-  if (error !== undefined) throw error;
-  const copies = copiesOf(services, session);
   // What stands behind it may rest on these copies, and its client may be dead.
-  if (session.context.hasClientLeft === true && copies.some((one) => fallsShort(one, wanted)))
-    client.finish();
-  return fewest(copies.map(({ certain }) => certain));
+  if (session.context.hasClientLeft === true && lacksCopies(services, session, wanted)) client.finish();
+  if (error !== undefined) throw error;
+  return countCopies(services, session, wanted);
 }
 
 /** The same writes: as of level `all`, once all replicas have confirmed them. */
@@ -120,15 +122,21 @@ async function confirmed({ database }: LocalServices, written: Written, wanted: 
 const fallsShort = ({ certain, possible }: Copies, wanted: number): boolean =>
   certain < Math.min(wanted, possible);
 
-const fewest = (counts: readonly number[]): number => (counts.length === 0 ? 0 : Math.min(...counts));
+const lacksCopies = ({ database }: LocalServices, { written }: Session, wanted: number): boolean =>
+  copiesOf(database.status(), written).some((one) => fallsShort(one, wanted));
 
-/** Where it has written; else where it would. */
-function copiesOf({ database }: LocalServices, { context, written }: Session): Copies[] {
+/** Where it has written; else where it would, and there nothing is to be confirmed. */
+function countCopies({ database }: LocalServices, { context, written }: Session, wanted: number): number {
   const status = database.status();
-  const find = (all: readonly Written[]) => all.flatMap((one) => copiesIn(status, one) ?? []);
-  const copies = find(written);
-  return copies.length > 0 ? copies : find([context]);
+  const copies = copiesOf(status, written);
+  if (copies.length > 0) return Math.min(...copies.map(({ certain }) => certain));
+  const unwritten = copiesIn(status, context);
+  if (unwritten === undefined) return 0;
+  return fallsShort(unwritten, wanted) && unwritten.areAllThere ? unwritten.possible : unwritten.certain;
 }
+
+const copiesOf = (status: ClusterStatus, written: readonly Written[]): Copies[] =>
+  written.flatMap((one) => copiesIn(status, one) ?? []);
 
 /** The most that `WAIT` can answer where the connection would write. */
 export function countOtherReplicas(status: ClusterStatus, context: RequestContext): number {

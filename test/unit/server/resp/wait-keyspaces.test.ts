@@ -25,6 +25,33 @@ test("WAIT counts for a number that has got its keyspace by a write, and not for
   assert.equal(await say("WAIT 1 0"), 2);
 });
 
+test("WAIT has nothing to wait for where the keyspace that was written to is not there", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const lines = ["SELECT 5", "DEL k", "SELECT 0", "WAIT 2 0"].map((line) => line.split(" "));
+  assert.deepEqual(await replies(cluster, cluster.nodes[0], lines), ["OK", 0, "OK", 2]);
+});
+
+test("WAIT waits for the write before it that makes the keyspace of its number", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const lines = ["SELECT 4", "SET k v", "WAIT 2 0"].map((line) => line.split(" "));
+  assert.deepEqual(await replies(cluster, cluster.nodes[0], lines), ["OK", "OK", 2]);
+});
+
+test("WAIT does not count on level all for a write that one replica has not confirmed", async () => {
+  for (const write of [["SET k v"], ["MULTI", "SET k v", "EXEC"], ["MSET a 1 b 2 c 3"]]) {
+    const cluster = await startedCluster();
+    await pass(cluster, 5_000);
+    cluster.crash(cluster.nodes[2]);
+    await pass(cluster, 3_000);
+    const lines = ["CONSISTENCY WRITE all", ...write, "WAIT 2 500"].map((line) => line.split(" "));
+    const [written, count] = (await replies(cluster, cluster.nodes[0], lines)).slice(-2);
+    assert.match(String(written), /not all replicas have confirmed/);
+    assert.equal(count, 1);
+  }
+});
+
 test("WAIT for more than a majority waits for all replicas, but not beyond its time, nor inside MULTI", async () => {
   const cluster = await startedCluster();
   const [node, , third] = cluster.nodes;
