@@ -13,6 +13,7 @@ import type { Args, CommandSpec } from "../../commands/types.js";
 import { guessWeight } from "../../commands/weight.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import type { KeyspaceId } from "../../core/ids.js";
 import type { CancelTimer } from "../../ports/clock.js";
 import type { KeptArguments } from "../metrics/kept-arguments.js";
 import { type CommandMeasure, NOTICED_US, toStamp } from "../metrics/request-meter.js";
@@ -239,6 +240,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   /** `measure`: where its answer is counted. */
   #enqueue(measure?: CommandMeasure, args?: KeptArguments, weight?: number): PendingReply {
     const pending = this.#replies.reserve(this.session.takeReplyProtocol(), weight);
+    pending.keyspace = this.session.context.keyspace;
     pending.measure = measure;
     pending.arrivedUs = this.#arrivedUs;
     pending.args = args;
@@ -255,15 +257,15 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.#replies.write(reply, this.session.takeReplyProtocol());
   }
 
-  onAnswer({ measure, arrivedUs, args, keysAsked }: PendingReply, reply: Reply): void {
+  onAnswer({ measure, arrivedUs, args, keysAsked, keyspace }: PendingReply, reply: Reply): void {
     if (measure !== undefined) this.#count(measure, arrivedUs, reply, args);
-    if (reply instanceof MinikeyError) this.#onFailed(reply);
+    if (reply instanceof MinikeyError) this.#onFailed(reply, keyspace);
     else if (measure?.countFound !== undefined) this.#host.onLookup(keysAsked, measure.countFound(reply));
   }
 
-  #onFailed(error: MinikeyError): void {
+  #onFailed(error: MinikeyError, keyspace: KeyspaceId): void {
     this.#host.onError(error);
-    if (error.code === "OUTCOME_UNKNOWN") this.session.doubtWritten();
+    if (error.code === "OUTCOME_UNKNOWN") this.session.doubtWritten(keyspace);
   }
 
   #measureOf(spec: CommandSpec): CommandMeasure {

@@ -2,7 +2,7 @@
 import type { Principal } from "../../access/access-control.js";
 import type { CommandCatalog } from "../../access/command-catalog.js";
 import type { Args, CommandSpec } from "../../commands/types.js";
-import { keyspaceId } from "../../core/ids.js";
+import { type KeyspaceId, keyspaceId } from "../../core/ids.js";
 import type { RequestContext } from "../../node/protocol/database.js";
 import type { Blocked } from "./blocked-clients.js";
 import { SUBCOMMANDS } from "./local-commands.js";
@@ -13,7 +13,10 @@ import { ClientTransaction } from "./transaction.js";
 /** `skip-next`: what follows is not answered, once. */
 export type ReplyMode = "on" | "off" | "skip-next";
 
-export type Written = Readonly<Pick<RequestContext, "keyspace" | "unusedNumber" | "writeLevel">>;
+export interface Written extends Readonly<Pick<RequestContext, "keyspace" | "unusedNumber" | "writeLevel">> {
+  /** A `WAIT` has seen them answered. */
+  readonly areAnswered?: boolean | undefined;
+}
 
 export class Session {
   readonly id: number;
@@ -57,7 +60,7 @@ export class Session {
     // Commands on strings pay no look-up.
     const mayContain = spec.routing === "local" || spec.group === "stream";
     this.lastCommand = mayContain ? (catalog.resolve(spec, args) ?? spec) : spec;
-    if (mayWrite(spec)) this.#noteWritten(this.context);
+    if (mayWrite(spec)) this.noteWritten(this.context);
   }
 
   /** Of the reply to the command at hand; 0 when the client wants none. */
@@ -70,22 +73,23 @@ export class Session {
   /** What is known of its writes now. */
   replaceWritten(written: readonly Written[]): void {
     this.written.length = 0;
-    for (const one of written) this.#noteWritten(one);
+    for (const one of written) this.noteWritten(one);
   }
 
-  /** A write has ended with an unknown outcome: its level no longer says that all replicas have it. */
-  doubtWritten(): void {
+  /** A write there has ended with an unknown outcome: its level no longer says that all replicas have it. */
+  doubtWritten(keyspace: KeyspaceId): void {
+    const isInDoubt = (one: Written) => one.keyspace === keyspace && one.writeLevel === "all";
     this.replaceWritten(
-      this.written.map((one) => (one.writeLevel === "all" ? { ...one, writeLevel: "default" } : one)),
+      this.written.map((one) => (isInDoubt(one) ? { ...one, writeLevel: "default" } : one)),
     );
   }
 
-  #noteWritten({ keyspace, unusedNumber, writeLevel }: Written): void {
+  noteWritten({ keyspace, unusedNumber, writeLevel, areAnswered }: Written): void {
     for (const one of this.written) {
-      if (one.keyspace === keyspace && one.unusedNumber === unusedNumber && one.writeLevel === writeLevel)
-        return;
+      const isAlike = one.writeLevel === writeLevel && one.areAnswered === areAnswered;
+      if (isAlike && one.keyspace === keyspace && one.unusedNumber === unusedNumber) return;
     }
-    this.written.push({ keyspace, unusedNumber, writeLevel });
+    this.written.push({ keyspace, unusedNumber, writeLevel, areAnswered });
   }
 
   /** As a new connection, but for its id, its library's name, and the writes that `WAIT` is about. */

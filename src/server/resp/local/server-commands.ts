@@ -8,9 +8,9 @@ import { OK, type Reply, Status, VerbatimReply } from "../../../commands/reply.j
 import { integerArg, isWord } from "../../../commands/spec.js";
 import { hostAndPort } from "../../../core/address.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { type RequestContext } from "../../../node/protocol/database.js";
 import { notJoined } from "../../../node/protocol/refusal.js";
 import { inOrderOf } from "../../../node/protocol/same-order.js";
+import type { Session } from "../session.js";
 import { presentPeers } from "../topology.js";
 import { ask } from "./ask.js";
 import { behindEarlier, type LocalHandler, type LocalServices } from "./services.js";
@@ -38,15 +38,18 @@ const lastSave: LocalHandler = ({ clock }) => Math.floor(clock.wallMs() / 1000);
 /** `FLUSHALL [ASYNC|SYNC]`: one keyspace after the other, behind the connection's earlier commands, which may make one. */
 const flushAll = behindEarlier(async (services, client, args) => {
   checkFlush(args);
-  return await flushEach(services, client.session.context);
+  return await flushEach(services, client.session);
 });
 
-async function flushEach(services: LocalServices, context: RequestContext): Promise<Reply> {
+async function flushEach(services: LocalServices, session: Session): Promise<Reply> {
+  const { context } = session;
   const { keyspaces } = services.database.status();
   if (keyspaces.length === 0) return notJoined();
   let isAnyFlushed = false;
-  for (const { id: keyspace } of keyspaces) {
+  for (const { id: keyspace, consistency } of keyspaces) {
     const reply = await ask(services, inOrderOf(context, { ...context, keyspace }), "FLUSHDB");
+    const writeLevel = reply instanceof MinikeyError ? "default" : context.writeLevel;
+    if (consistency === "strong") session.noteWritten({ keyspace, writeLevel });
     if (reply instanceof MinikeyError) {
       if (!isAnyFlushed) return reply;
       return new MinikeyError("OUTCOME_UNKNOWN", `not every keyspace was flushed: ${reply.message}`);

@@ -89,8 +89,8 @@ function awaitCopies(services: LocalServices, client: Client, demand: Demand): n
 }
 
 /** Such a write may not reach all replicas, or has yet to make its keyspace. */
-const dependsOnAnswer = ({ writeLevel, unusedNumber }: Written): boolean =>
-  writeLevel === "all" || unusedNumber !== undefined;
+const dependsOnAnswer = ({ writeLevel, unusedNumber, areAnswered }: Written): boolean =>
+  areAnswered !== true && (writeLevel === "all" || unusedNumber !== undefined);
 
 async function awaitConfirmations(services: LocalServices, client: Client, demand: Demand): Promise<number> {
   const { session } = client;
@@ -102,7 +102,7 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
   const error = await wait.repeat(timeoutMs, async () => {
     const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
     // Behind the wait there may be further writes.
-    if (wait.isWaiting) session.replaceWritten(written);
+    if (wait.isWaiting) session.replaceWritten(written.flat());
     return !lacksCopies(services, session, wanted);
   });
   // What stands behind it may rest on these copies, and its client may be dead.
@@ -111,12 +111,14 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
   return countCopies(services, session, wanted);
 }
 
-/** The same writes: as of level `all`, once all replicas have confirmed them. */
-async function confirmed({ database }: LocalServices, written: Written, wanted: number): Promise<Written> {
+/** The same writes, which are answered: as of level `all` once all replicas have confirmed them, none without their keyspace. */
+async function confirmed({ database }: LocalServices, written: Written, wanted: number): Promise<Written[]> {
   const copies = copiesIn(database.status(), written);
-  if (copies === undefined || !fallsShort(copies, wanted) || !copies.areAllThere) return written;
-  const isEverywhere = await database.awaitAllReplicas?.(copies.keyspace);
-  return isEverywhere === true ? { ...written, writeLevel: "all" } : written;
+  if (copies === undefined) return [];
+  const { keyspace, areAllThere } = copies;
+  const isToAsk = fallsShort(copies, wanted) && areAllThere;
+  const isEverywhere = isToAsk && (await database.awaitAllReplicas?.(keyspace)) === true;
+  return [{ keyspace, writeLevel: isEverywhere ? "all" : written.writeLevel, areAnswered: true }];
 }
 
 const fallsShort = ({ certain, possible }: Copies, wanted: number): boolean =>

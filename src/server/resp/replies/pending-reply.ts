@@ -7,6 +7,7 @@
 import { type Reply, Slice, Status } from "../../../commands/reply.js";
 import { assert } from "../../../core/assert.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { keyspaceId } from "../../../core/ids.js";
 import type { ReplySink } from "../../../node/protocol/database.js";
 import type { KeptArguments } from "../../metrics/kept-arguments.js";
 import type { CommandMeasure } from "../../metrics/request-meter.js";
@@ -25,6 +26,8 @@ export interface ReplyQueue {
 
 export class PendingReply implements ReplySink {
   next: PendingReply | undefined = undefined;
+  /** What was selected when the command came. */
+  keyspace = keyspaceId(0);
   isRead = false;
   /** Of a read: how many keys it looks for. */
   keysAsked = 0;

@@ -1,6 +1,7 @@
 /** WAIT on whole simulated nodes, whose keyspaces come and go. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { nodeId } from "../../../../src/core/ids.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
@@ -50,6 +51,47 @@ test("WAIT does not count on level all for a write that one replica has not conf
     assert.match(String(written), /not all replicas have confirmed/);
     assert.equal(count, 1);
   }
+});
+
+/** One connection, for pipelines that each begin when the last is answered. */
+async function connected(cluster: SimCluster) {
+  await pass(cluster, 5_000);
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(cluster.nodes[0]);
+  await pass(cluster, 500);
+  const send = (line: string) => connection.send(line.split(" "), 60_000);
+  return async (...lines: string[]) => await outcomeOf(cluster, lines[0], Promise.all(lines.map(send)));
+}
+
+test("nor does such a write lower the count of another keyspace", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  const [{ node }, , third] = cluster.nodes;
+  const eventual = { name: "e", storage: "disk", consistency: "eventual", partitions: 1 } as const;
+  await outcomeOf(cluster, "it is made", node?.createKeyspace(eventual));
+  await pass(cluster, 3_000);
+  await say("SELECT 1", "CONSISTENCY WRITE all", "SET a 1", "SELECT 0");
+  cluster.crash(third);
+  assert.match(String(await say("SET b 1")), /not all replicas have confirmed/);
+  await outcomeOf(cluster, "it starts", cluster.start(third));
+  assert.deepEqual(await say("WAIT 2 0"), [2]);
+});
+
+test("WAIT counts FLUSHALL in keyspaces that are not selected", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  cluster.nodes[2].process!.pause();
+  assert.deepEqual(await say("SELECT 5", "FLUSHALL", "SELECT 0", "WAIT 2 100"), ["OK", "OK", "OK", 1]);
+});
+
+test("a WAIT that a majority satisfies holds up no pipeline, whatever was waited for before", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  await say("SELECT 4", "SET a 1", "SELECT 5", "DEL a", "SELECT 0", "SET a 1", "WAIT 2 0");
+  const beganMs = cluster.world.nowMs;
+  await say(...Array.from({ length: 300 }, () => ["SET a 1", "WAIT 1 0"]).flat());
+  assert.ok(cluster.world.nowMs - beganMs < 100, `${cluster.world.nowMs - beganMs} simulated ms`);
 });
 
 test("WAIT for more than a majority waits for all replicas, but not beyond its time, nor inside MULTI", async () => {
