@@ -75,7 +75,8 @@ test("a web application goes on without the instance that was killed, and with o
   const apps = await startWebApps(join(examples, "web-app.mjs"), makeTempDir(t), t);
   ran.add("web-app.mjs");
   const [first, second, third] = apps;
-  const visitors = apps.map((app) => new Visitor(app));
+  // Under 50 commands a second each: else all leaders go to the first while the second is blocked (docs/adr/0036).
+  const visitors = apps.map((app) => new Visitor(app, 60));
   const [ofFirst, ofSecond, ofThird] = visitors;
   await waitFor("all have visited", () => visitors.every(({ visits }) => visits >= 20));
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { freePortRange } from "../../torture/machine/ports.js";
 import { waitFor } from "./wait.js";
 
@@ -56,6 +57,7 @@ export async function startWebApps(
 /** Comes again and again to one instance, with the session that it got there. */
 export class Visitor {
   readonly #app: WebApp;
+  readonly #restMs: number;
   readonly #failures: string[] = [];
   #cookie = "";
   #visits = 0;
@@ -63,8 +65,10 @@ export class Visitor {
   #isGoing = true;
   readonly #ended: Promise<void>;
 
-  constructor(app: WebApp) {
+  /** `restMs`: between two visits. */
+  constructor(app: WebApp, restMs: number) {
     this.#app = app;
+    this.#restMs = restMs;
     this.#ended = this.#run();
   }
 
@@ -103,6 +107,7 @@ export class Visitor {
         if (this.#app.process.signalCode !== null) return;
       }
       this.#slowestMs = Math.max(this.#slowestMs, performance.now() - startMs);
+      await sleep(this.#restMs);
     }
   }
 }
