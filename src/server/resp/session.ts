@@ -76,9 +76,10 @@ export class Session {
     for (const one of written) this.noteWritten(one);
   }
 
-  /** A write there has ended with an unknown outcome: its level no longer says that all replicas have it. */
+  /** A write there has ended with an unknown outcome: its level no longer says how many replicas have it. */
   doubtWritten(keyspace: KeyspaceId): void {
-    const isInDoubt = (one: Written) => one.keyspace === keyspace && one.writeLevel === "all";
+    // A number that had no keyspace may have this one by now.
+    const isInDoubt = (one: Written) => one.keyspace === keyspace || one.unusedNumber !== undefined;
     this.replaceWritten(
       this.written.map((one) => (isInDoubt(one) ? { ...one, writeLevel: "default" } : one)),
     );

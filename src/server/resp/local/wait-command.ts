@@ -82,15 +82,21 @@ export const WAIT_HANDLERS: ReadonlyMap<string, WaitHandlers> = new Map([
 
 function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
   const { session } = client;
-  const mustWait = session.written.some(dependsOnAnswer) || lacksCopies(services, session, demand.wanted);
+  const mustWait =
+    session.written.some((one) => dependsOnAnswer(services, one)) ||
+    lacksCopies(services, session, demand.wanted);
   return mustWait
     ? awaitConfirmations(services, client, demand)
     : countCopies(services, session, demand.wanted);
 }
 
-/** Such a write may not reach all replicas, or has yet to make its keyspace. */
-const dependsOnAnswer = ({ writeLevel, unusedNumber, areAnswered }: Written): boolean =>
-  areAnswered !== true && (writeLevel === "all" || unusedNumber !== undefined);
+/** Such a write has yet to make its keyspace, or may fall short of a level that is above the keyspace's own. */
+function dependsOnAnswer({ database }: LocalServices, written: Written): boolean {
+  const { writeLevel, unusedNumber, areAnswered } = written;
+  if (areAnswered === true) return false;
+  if (unusedNumber !== undefined || writeLevel === "all") return true;
+  return writeLevel === "quorum" && findKeyspace(database.status(), written)?.consistency === "eventual";
+}
 
 async function awaitConfirmations(services: LocalServices, client: Client, demand: Demand): Promise<number> {
   const { session } = client;

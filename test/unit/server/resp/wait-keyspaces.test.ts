@@ -64,18 +64,43 @@ async function connected(cluster: SimCluster) {
   return async (...lines: string[]) => await outcomeOf(cluster, lines[0], Promise.all(lines.map(send)));
 }
 
+const EVENTUAL = { name: "e", storage: "disk", consistency: "eventual", partitions: 1 } as const;
+
 test("nor does such a write lower the count of another keyspace", async () => {
   const cluster = await startedCluster({ partitions: 1 });
   const say = await connected(cluster);
   const [{ node }, , third] = cluster.nodes;
-  const eventual = { name: "e", storage: "disk", consistency: "eventual", partitions: 1 } as const;
-  await outcomeOf(cluster, "it is made", node?.createKeyspace(eventual));
+  await outcomeOf(cluster, "it is made", node?.createKeyspace(EVENTUAL));
   await pass(cluster, 3_000);
   await say("SELECT 1", "CONSISTENCY WRITE all", "SET a 1", "SELECT 0");
   cluster.crash(third);
   assert.match(String(await say("SET b 1")), /not all replicas have confirmed/);
   await outcomeOf(cluster, "it starts", cluster.start(third));
   assert.deepEqual(await say("WAIT 2 0"), [2]);
+});
+
+test("WAIT doubts a transaction that was begun before its number had a keyspace", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  await say("SELECT 4", "CONSISTENCY WRITE all", "SET a 1", "MULTI", "SET b 1");
+  cluster.crash(cluster.nodes[2]);
+  await pass(cluster, 3_000);
+  assert.match(String(await say("EXEC")), /not all replicas have confirmed/);
+  assert.deepEqual(await say("WAIT 2 500"), [1]);
+});
+
+test("WAIT does not count on level quorum for an eventual write that has not reached one", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  const [{ node }, ...others] = cluster.nodes;
+  await outcomeOf(cluster, "it is made", node?.createKeyspace(EVENTUAL));
+  await pass(cluster, 3_000);
+  await say("SELECT 1", "CONSISTENCY WRITE quorum");
+  assert.deepEqual(await say("SET a 1", "WAIT 1 0"), ["OK", 1]);
+  for (const other of others) other.process!.pause();
+  const [written, count] = (await say("SET a 2", "WAIT 1 500")) as unknown[];
+  assert.ok(written instanceof Error);
+  assert.equal(count, 0);
 });
 
 test("WAIT counts FLUSHALL in keyspaces that are not selected", async () => {
