@@ -265,7 +265,8 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
 
   #onFailed(error: MinikeyError, keyspace: KeyspaceId): void {
     this.#host.onError(error);
-    if (error.code === "OUTCOME_UNKNOWN") this.session.doubtWritten(keyspace);
+    if (error.code !== "OUTCOME_UNKNOWN") return;
+    this.session.doubtWritten(keyspace, this.#host.database.keyspaceById(keyspace)?.number);
   }
 
   #measureOf(spec: CommandSpec): CommandMeasure {

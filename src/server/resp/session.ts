@@ -77,9 +77,9 @@ export class Session {
   }
 
   /** A write there has ended with an unknown outcome: its level no longer says how many replicas have it. */
-  doubtWritten(keyspace: KeyspaceId): void {
-    // A number that had no keyspace may have this one by now.
-    const isInDoubt = (one: Written) => one.keyspace === keyspace || one.unusedNumber !== undefined;
+  doubtWritten(keyspace: KeyspaceId, number: number | undefined): void {
+    const isInDoubt = (one: Written) =>
+      one.keyspace === keyspace || (number !== undefined && one.unusedNumber === number);
     this.replaceWritten(
       this.written.map((one) => (isInDoubt(one) ? { ...one, writeLevel: "default" } : one)),
     );

@@ -79,6 +79,19 @@ test("nor does such a write lower the count of another keyspace", async () => {
   assert.deepEqual(await say("WAIT 2 0"), [2]);
 });
 
+test("nor that of a keyspace which the connection has made by writing", async () => {
+  const cluster = await startedCluster({ partitions: 1 });
+  const say = await connected(cluster);
+  await say("SELECT 4", "CONSISTENCY WRITE all", "SET a 1");
+  await outcomeOf(cluster, "it is made", cluster.nodes[0].node?.createKeyspace(EVENTUAL));
+  await pass(cluster, 3_000);
+  cluster.nodes[2].process!.pause();
+  assert.match(String(await say("SELECT 1", "SET b 1")), /^OK,.*replicas/);
+  const beganMs = cluster.world.nowMs;
+  assert.deepEqual(await say("WAIT 2 5000"), [0]);
+  assert.ok(cluster.world.nowMs - beganMs < 100, `${cluster.world.nowMs - beganMs} simulated ms`);
+});
+
 test("WAIT doubts a transaction that was begun before its number had a keyspace", async () => {
   const cluster = await startedCluster({ partitions: 1 });
   const say = await connected(cluster);
