@@ -150,8 +150,8 @@ export const SCRIPT_MUTANTS: readonly Mutant[] = [
     name: "shipment-overtaken",
     mistake: "Later transactions of a connection do not wait for its shipment.",
     file: "src/node/requests/transactions/transaction-queue.ts",
-    text: "new Set(chain.map(({ sender }) => sender))",
-    replacement: "new Set(chain.slice(1, 1).map(({ sender }) => sender))",
+    text: "for (const { sender } of chain) senders",
+    replacement: "for (const { sender } of chain.slice(1, 1)) senders",
     attack: SHIPMENTS,
   },
 ];

@@ -5,7 +5,15 @@
 import type { Pages } from "../collections/editable-tree.js";
 import type { OpenCollection } from "../collections/in-place.js";
 import type { NodeBytes } from "../collections/node.js";
-import { allocOwnBytes, type Bytes, copyBytes, copyInto, type Key, writeKey } from "../core/bytes.js";
+import {
+  allocOwnBytes,
+  type Bytes,
+  copyBytes,
+  copyInto,
+  isKeyAt,
+  type Key,
+  writeKey,
+} from "../core/bytes.js";
 import type { Int64 } from "../core/int64.js";
 import { listOf } from "../core/lists.js";
 import type { CollectionType, ValueType } from "../core/value-types.js";
@@ -178,12 +186,17 @@ export interface KeyRange {
 export const borrowFrom = (view: Pick<KeyValueView, "get" | "borrow">, key: Key): Entry | undefined =>
   view.borrow === undefined ? view.get(key) : view.borrow(key);
 
+/** A connection's `Args` last as long as it does, and must keep no value. */
+const GUESSED_KEY_BYTES_MAX = 128;
+
 /** A command's arguments: positions in a buffer that belongs to somebody else and may change after the call. */
 export class Args {
   bytes: Bytes;
   /** Start and end of argument i at `2i` and `2i + 1`. */
   readonly offsets: number[];
   count = 0;
+  /** A guess at the next `key`: the same is asked for several times, and a new string would be made and hashed each time. */
+  lastKey: Key = "";
 
   /** `room`: for the offsets, whatever is in it. */
   constructor(bytes: Bytes, room: number[] = []) {
@@ -233,7 +246,12 @@ export class Args {
 
   /** Argument i, one character a byte. */
   key(i: number): Key {
-    return this.bytes.latin1Slice(this.offsets[2 * i], this.offsets[2 * i + 1]);
+    const { bytes, lastKey } = this;
+    const start = this.start(i);
+    if (lastKey.length === this.lengthBytes(i) && isKeyAt(bytes, start, lastKey)) return lastKey;
+    const key = bytes.latin1Slice(start, this.end(i));
+    if (key.length <= GUESSED_KEY_BYTES_MAX) this.lastKey = key;
+    return key;
   }
 
   /** Argument i as UTF-8 text. */
@@ -271,6 +289,7 @@ export function copyArgs(
   }
   const copy = new Args(copyOf(args.bytes, start, end), args.offsets.slice(0, 2 * args.count));
   for (let i = 0; i < args.count; i += 1) copy.push(args.start(i) - start, args.end(i) - start);
+  copy.lastKey = args.lastKey;
   return copy;
 }
 

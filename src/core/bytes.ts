@@ -168,7 +168,13 @@ export function pooledCopy(source: Bytes, start = 0, end = source.length): Bytes
 }
 
 export const utf8ToBytes = (text: string): Bytes => buffers.from(text, "utf8");
-export const latin1ToBytes = (text: string): Bytes => buffers.from(text, "latin1");
+
+export function latin1ToBytes(text: string): Bytes {
+  const bytes = allocUnsafeBytes(text.length);
+  writeKey(bytes, 0, text);
+  return bytes;
+}
+
 /** What is no base64 in it is left out. */
 export const base64ToBytes = (text: string): Bytes => buffers.from(text, "base64");
 export const utf8Length = (text: string): number =>

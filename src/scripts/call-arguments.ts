@@ -21,6 +21,8 @@ export class CallArguments {
   readonly #digits: string[] = [];
   #block: Bytes = EMPTY_BYTES;
   #used = 0;
+  /** Of the last call in a block, which was mostly about the same key. */
+  #last = this.#found;
 
   constructor(stack: LuaStack) {
     this.#stack = stack;
@@ -39,7 +41,10 @@ export class CallArguments {
       this.#used = 0;
     }
     this.#used += sizeBytes;
-    return this.#layOut(this.#block, this.#used - sizeBytes);
+    const args = this.#layOut(this.#block, this.#used - sizeBytes);
+    args.lastKey = this.#last.lastKey;
+    this.#last = args;
+    return args;
   }
 
   /** False when one is neither a string nor a number. */

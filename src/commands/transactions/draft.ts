@@ -79,7 +79,7 @@ export class Draft implements StagingBase {
 
   /** That the key had when it was read: 0 when it was not there. */
   versionOf(key: Key): number {
-    return this.#read.has(key) ? (this.#read.get(key)?.version ?? 0) : ANY_VERSION;
+    return this.#read.get(key)?.version ?? (this.#read.has(key) ? 0 : ANY_VERSION);
   }
 
   get hasWrites(): boolean {
@@ -101,8 +101,9 @@ export class Draft implements StagingBase {
 
   /** In their order; none of a key that was only read. A large collection that is new comes in its pages: no replica builds it. */
   writesOf(key: Key): readonly StagedWrite[] {
+    if (!this.#written.has(key)) return [];
     const entry = this.#written.get(key);
-    if (entry === undefined) return this.#written.has(key) ? [{ action: "delete", key }] : [];
+    if (entry === undefined) return [{ action: "delete", key }];
     const { type, expiresAtMs, bytes, start, end } = entry;
     if (!isCollection(type) || !hasPages(entry)) {
       return [{ action: "put", key, type, expiresAtMs, value: spanOf(pooledCopy(bytes, start, end)) }];
@@ -121,8 +122,10 @@ export class Draft implements StagingBase {
 
   /** As the source has it, whatever has been written here. */
   original(key: Key): Entry | undefined {
-    if (!this.#read.has(key)) this.#read.set(key, this.#source.entry(key));
-    return this.#read.get(key);
+    if (this.#read.has(key)) return this.#read.get(key);
+    const entry = this.#source.entry(key);
+    this.#read.set(key, entry);
+    return entry;
   }
 
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number {

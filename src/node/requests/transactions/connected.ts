@@ -1,9 +1,10 @@
 /** Transactions that have a claim in common, directly or through others (union-find). */
-import { type Claim, LISTING, type QueuedTransaction } from "./queued-transaction.js";
+import { type Claim, LISTING } from "./claims.js";
+import type { QueuedTransaction } from "./queued-transaction.js";
 
 /** Each chain keeps the order of the transactions, and the chains are in that of their first ones. */
 export function connected<T extends QueuedTransaction>(members: readonly T[]): (readonly T[])[] {
-  if (members.length === 1) return [members];
+  if (members.length > 0 && members.every(({ sender }) => sender === members[0].sender)) return [members];
   const parents = members.map((_, i) => i);
   const rootOf = (i: number): number => {
     let at = i;

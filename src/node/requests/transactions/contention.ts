@@ -4,7 +4,8 @@ import type { NodeId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import { OverrunKeys } from "../../latches/overrun-keys.js";
-import { claimedOf, hasClaimIn, type QueuedTransaction } from "./queued-transaction.js";
+import { type Claim, claimedOf, hasClaimIn } from "./claims.js";
+import type { QueuedTransaction } from "./queued-transaction.js";
 import { lockingParts } from "./transaction-parts.js";
 
 type Chain = readonly QueuedTransaction[];
@@ -58,7 +59,7 @@ export class Contention {
 
   /** Returns whether one that is queued, and not of its node, wants one of its keys: these then count as taking turns. */
   findRivalOf(keys: readonly Key[], origin: NodeId, queued: Chain): boolean {
-    const wanted = new Set(keys);
+    const wanted = new Set<Claim>(keys);
     const isRival = (one: QueuedTransaction) =>
       one.transaction.origin?.node !== origin && hasClaimIn(wanted, one);
     const hasRival = queued.slice(-COMPARED_MAX).some(isRival);

@@ -76,12 +76,6 @@ export type ReadMode = (typeof READ_MODES)[number];
 /** The same object for the queued transactions of one connection. */
 export type Sender = object;
 
-/** What two transactions cannot have at the same time, unless they are in one round. */
-export type Claim = Key | Sender;
-
-/** Of all that list keys: they share a round, and its guard. */
-export const LISTING: Claim = {};
-
 export interface QueuedTransaction {
   readonly transaction: Transaction;
   readonly sender: Sender;
@@ -96,28 +90,6 @@ export interface QueuedTransaction {
   isDear: boolean;
   /** Of its last run. */
   reply: Reply;
-}
-
-/** Of a transaction's keys. Whoever wants a later one meets it in the partition, as those of other nodes do. */
-const CLAIMED_KEYS_MAX = 2_048;
-
-export const claimedOf = (keys: readonly Key[]): readonly Key[] =>
-  keys.length > CLAIMED_KEYS_MAX ? keys.slice(0, CLAIMED_KEYS_MAX) : keys;
-
-/** Whether one of its claims is among these. */
-export function hasClaimIn(
-  claims: Pick<ReadonlySet<Claim>, "has" | "size">,
-  { sender, keys, listed }: QueuedTransaction,
-): boolean {
-  if (claims.size === 0) return false;
-  for (const key of claimedOf(keys)) if (claims.has(key)) return true;
-  return claims.has(sender) || (listed.length > 0 && claims.has(LISTING));
-}
-
-export function addClaims(claims: Set<Claim>, { sender, keys, listed }: QueuedTransaction): void {
-  claims.add(sender);
-  if (listed.length > 0) claims.add(LISTING);
-  for (const key of claimedOf(keys)) claims.add(key);
 }
 
 export const distinct = (keys: readonly Key[]): readonly Key[] =>

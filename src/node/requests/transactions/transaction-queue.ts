@@ -17,7 +17,7 @@ import type { Reply } from "../../../commands/reply.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
-import { YoungMap } from "../../../core/young-map.js";
+import { joined } from "../../../core/lists.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply } from "../../protocol/refusal.js";
@@ -25,14 +25,11 @@ import type { Homes } from "../../replication/homes.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { TurnWork } from "../turn-work.js";
+import { ClaimSet, claimedOf, TakenClaims } from "./claims.js";
 import { connected, groupedBy } from "./connected.js";
 import { Contention, LOCKED_FROM } from "./contention.js";
 import { NO_PREFIXES } from "./guards.js";
 import {
-  addClaims,
-  type Claim,
-  claimedOf,
-  hasClaimIn,
   keysOfAll,
   type QueuedTransaction,
   READ_MODES,
@@ -91,10 +88,9 @@ export class TransactionQueue implements TurnWork {
   readonly #host: QueueHost & RoundHost;
   /** In their order; those that run, too, and until the next turn those that are answered. */
   #queued: Queued[] = [];
-  /** By how many rounds each is had. */
-  readonly #busy = new YoungMap<Claim, number>();
-  /** Of those that were committed since the last turn. Replaced, not cleared: see young-map.ts. */
-  #moved = new Set<Claim>();
+  readonly #busy = new TakenClaims();
+  /** Of those that were committed since the last turn. */
+  #moved = new ClaimSet();
   readonly #clients: RoundGathering;
 
   constructor(host: QueueHost) {
@@ -150,7 +146,7 @@ export class TransactionQueue implements TurnWork {
   #wake(): void {
     this.#clients.onChange();
     if (this.#queued.length > 0) this.#host.requests.wakeReader(this);
-    else this.#moved = new Set();
+    else this.#moved = new ClaimSet();
   }
 
   /** At the end of a turn. The replicas here first apply what they have heard in it, such as the end of the last round. */
@@ -159,11 +155,10 @@ export class TransactionQueue implements TurnWork {
   }
 
   #beginRounds(grant: Grant | undefined): void {
-    const awaited = new Set<Claim>();
+    const awaited = new ClaimSet();
     const ready = this.#takeReady(awaited);
     if (this.#waitsForClients(ready, grant)) return;
-    // There is company enough.
-    if (ready.length === STARTED_MAX) awaited.clear();
+    const hasCompanyEnough = ready.length === STARTED_MAX;
     const chains = connected(ready).map(alikeAtFirst);
     const latched = grant && chains.find((chain) => chain.includes(grant.to));
     if (latched === undefined) grant?.latch.release();
@@ -171,7 +166,7 @@ export class TransactionQueue implements TurnWork {
     for (const chain of chains) {
       const mode = !chain.some(runsLong) && this.#contention.needsLocks(chain) ? "locked" : modeOf(chain);
       if (chain === latched) this.#runChain(chain, this.#modeInTurn(chain, mode), grant?.latch);
-      else if (this.#waitsForCompany(chain, awaited)) continue;
+      else if (!hasCompanyEnough && this.#waitsForCompany(chain, awaited)) continue;
       else if (this.#contention.needsTurn(chain)) this.#runContended(chain);
       else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
@@ -202,9 +197,9 @@ export class TransactionQueue implements TurnWork {
   }
 
   /** Whether others wait for the chain, and for a round that is under way: when that is over, all go together. */
-  #waitsForCompany(chain: readonly Queued[], awaited: ReadonlySet<Claim>): boolean {
-    if (awaited.size === 0 || chain.some(({ gathering }) => gathering === "over")) return false;
-    if (!chain.some((one) => hasClaimIn(awaited, one))) return false;
+  #waitsForCompany(chain: readonly Queued[], awaited: ClaimSet): boolean {
+    if (awaited.isEmpty || chain.some(({ gathering }) => gathering === "over")) return false;
+    if (!chain.some((one) => awaited.meets(one))) return false;
     const begun = chain.filter(({ gathering }) => gathering === "not begun");
     if (begun.length === 0) return true;
     for (const one of begun) one.gathering = "under way";
@@ -216,16 +211,16 @@ export class TransactionQueue implements TurnWork {
   }
 
   /** Those that wait for nobody; the claims of the others are added to `awaited`. Those whose time is over are answered. */
-  #takeReady(awaited: Set<Claim>): Queued[] {
+  #takeReady(awaited: ClaimSet): Queued[] {
     const nowMs = this.#host.clock.monotonicMs();
     const ready: Queued[] = [];
     // A long run has a limit of its own: whoever waits for it, or for those who do, is not stuck.
-    const behindLong = new Set<Claim>();
+    const behindLong = new ClaimSet();
     for (const one of this.#queued) {
       const isLongRun = one.transaction.isLong && (one.isRunning || one.isAnswered);
-      if (!isLongRun && (behindLong.size === 0 || !hasClaimIn(behindLong, one))) continue;
-      addClaims(behindLong, one);
-      addClaims(this.#moved, one);
+      if (!isLongRun && !behindLong.meets(one)) continue;
+      behindLong.add(one);
+      this.#moved.add(one);
     }
     this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
     for (const queued of this.#queued) {
@@ -234,19 +229,19 @@ export class TransactionQueue implements TurnWork {
         this.#wake();
         continue;
       }
-      if (hasClaimIn(this.#busy, queued) || hasClaimIn(awaited, queued)) addClaims(awaited, queued);
+      if (this.#busy.meets(queued) || awaited.meets(queued)) awaited.add(queued);
       else ready.push(queued);
     }
-    this.#moved = new Set();
+    this.#moved = new ClaimSet();
     return ready;
   }
 
   #isInTime(queued: Queued, nowMs: number): boolean {
     const moved = this.#moved;
     if (moved.has(queued.sender)) queued.sinceMs = nowMs;
-    else if (hasClaimIn(moved, queued)) {
+    else if (moved.meets(queued)) {
       queued.sinceMs = nowMs;
-      addClaims(moved, queued);
+      moved.add(queued);
     }
     const { isPlain, place, route } = queued.transaction;
     const { requestTimeoutMs, deadlines } = this.#host.requests;
@@ -260,13 +255,12 @@ export class TransactionQueue implements TurnWork {
   }
 
   #isAwaited(running: QueuedTransaction): boolean {
-    const claims = new Set<Claim>();
-    addClaims(claims, running);
+    const claims = ClaimSet.of([running]);
     for (const one of this.#queued) {
-      if (one.isRunning || one.isAnswered || !hasClaimIn(claims, one)) continue;
+      if (one.isRunning || one.isAnswered || !claims.meets(one)) continue;
       if (!one.transaction.hasClientLeft) return true;
       // Whoever waits for this one waits for both.
-      addClaims(claims, one);
+      claims.add(one);
     }
     return false;
   }
@@ -278,7 +272,9 @@ export class TransactionQueue implements TurnWork {
       return;
     }
     // The receiver puts those on the same keys in order.
-    const giveBack = this.#take(chain, new Set(chain.map(({ sender }) => sender)));
+    const senders = new ClaimSet();
+    for (const { sender } of chain) senders.addSender(sender);
+    const giveBack = this.#take(chain, senders);
     const release = (): void => {
       giveBack();
       this.#wake();
@@ -295,7 +291,7 @@ export class TransactionQueue implements TurnWork {
   #onDelivered(chain: readonly Queued[], { replies, hasRival }: Delivered): void {
     if (hasRival) this.#contention.onRival(keysOfAll(chain));
     for (const [i, member] of chain.entries()) {
-      addClaims(this.#moved, member);
+      this.#moved.add(member);
       this.#answer(member, replies[i]);
     }
   }
@@ -324,17 +320,13 @@ export class TransactionQueue implements TurnWork {
   }
 
   /** Nobody else has their claims until the function is called that it returns. */
-  #take(members: readonly Queued[], claims = claimsOfAll(members)): () => void {
-    const count = (change: 1 | -1): void => {
-      for (const member of members) member.isRunning = change === 1;
-      for (const claim of claims) {
-        const rounds = (this.#busy.get(claim) ?? 0) + change;
-        if (rounds === 0) this.#busy.delete(claim);
-        else this.#busy.set(claim, rounds);
-      }
+  #take(members: readonly Queued[], claims = ClaimSet.of(members)): () => void {
+    for (const member of members) member.isRunning = true;
+    this.#busy.take(claims);
+    return () => {
+      for (const member of members) member.isRunning = false;
+      this.#busy.giveBack(claims);
     };
-    count(1);
-    return () => count(-1);
   }
 
   // --- What becomes of rounds ---
@@ -361,10 +353,10 @@ export class TransactionQueue implements TurnWork {
       return;
     }
     const done = members.slice(0, end.done);
-    const keys = claimedOf(keysOfAll(done));
+    const keys = claimedOf(joined(done, (member) => member.keys));
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
     this.#host.commits.whenEnded(keys, () => {
-      if (end.unknown === undefined) for (const member of done) addClaims(this.#moved, member);
+      if (end.unknown === undefined) for (const member of done) this.#moved.add(member);
       release();
     });
   }
@@ -406,12 +398,6 @@ export class TransactionQueue implements TurnWork {
     queued.transaction.place.end();
     queued.transaction.onReply(reply);
   }
-}
-
-function claimsOfAll(members: readonly Queued[]): ReadonlySet<Claim> {
-  const claims = new Set<Claim>();
-  for (const member of members) addClaims(claims, member);
-  return claims;
 }
 
 const isShort = (chain: readonly Queued[]): boolean =>

@@ -11,18 +11,12 @@ import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { joined } from "../../../core/lists.js";
 import { writesTimeoutMs } from "../request-clock.js";
+import { ClaimSet } from "./claims.js";
 import { connected, groupedBy } from "./connected.js";
 import { type GuardTurns, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
 import type { OrphanHost } from "./orphaned-scripts.js";
-import {
-  addClaims,
-  type Claim,
-  hasClaimIn,
-  keysOfAll,
-  type QueuedTransaction,
-  type ReadMode,
-} from "./queued-transaction.js";
+import { keysOfAll, type QueuedTransaction, type ReadMode } from "./queued-transaction.js";
 import { type Hold, type TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { inAllPartitions, joinParts, type Part } from "./transaction-parts.js";
 import { type StageHost, TransactionStage } from "./transaction-stage.js";
@@ -80,11 +74,11 @@ export class TransactionRound<T extends QueuedTransaction> {
    */
   runAtOnce(isBusy: (key: Key) => boolean): Bundle<T>[] {
     const ran: T[] = [];
-    const putOff = new Set<Claim>();
+    const putOff = new ClaimSet();
     for (const member of this.#members) {
       if (this.#isFull || this.#stage.isTurnOver) break;
-      if (!hasClaimIn(putOff, member) && this.#tryLocally(member, isBusy)) ran.push(member);
-      else addClaims(putOff, member);
+      if (!putOff.meets(member) && this.#tryLocally(member, isBusy)) ran.push(member);
+      else putOff.add(member);
     }
     const chains = connected(ran).map((members) => ({ members, parts: this.#partsOf(members) }));
     return groupedBy(chains, ({ members, parts }) => this.#companyOf(members, parts)).map((together) => {

@@ -100,8 +100,10 @@ export class TransactionSource implements DraftSource {
   }
 
   #isServed(group: GroupId): boolean {
-    if (!this.#served.has(group) && this.#host.isServed(group)) this.#served.add(group);
-    return this.#served.has(group);
+    if (this.#served.has(group)) return true;
+    const isServed = this.#host.isServed(group);
+    if (isServed) this.#served.add(group);
+    return isServed;
   }
 
   /** That of the key's partition on this node, if there is one that can be read. */
