@@ -180,6 +180,7 @@ export class PartitionReader implements BatchPlaces {
     this.#entered = this.writes.enter(session, sequence);
     if (this.#entered === undefined) return !this.#stalled.isEmpty;
     this.#mayOvertake = this.#asked.some((batch) => batch.hasLateOvertaken(this.group));
+    this.#prefetchPlaced();
     return true;
   }
 
@@ -245,6 +246,13 @@ export class PartitionReader implements BatchPlaces {
 
   get #isCaughtUp(): boolean {
     return !this.#host.laggingReplicas.has(this.group);
+  }
+
+  /** The first reads that have not come to their places. The writes between them ask for their own keys. */
+  #prefetchPlaced(): void {
+    const batch = this.#asked.find(({ next, reads }) => next < reads.length);
+    const machine = this.#host.applyingReplica(this.group)?.machine;
+    if (machine !== undefined) batch?.prefetch(batch.next, machine, this.#spans);
   }
 
   #readStalled(): void {
