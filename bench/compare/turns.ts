@@ -1,5 +1,5 @@
 /**
- * The longest turn of the event loop on any of three nodes because of one client, in processor time (turn-watch.ts). Unlike the
+ * The longest turn of the event loop on any node because of one client, in processor time (turn-watch.ts). Unlike the
  * wait of a `PING`, that leaves out the wait for a core. Medians of the rounds, after one that is not counted.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Redis } from "ioredis";
 import { listOf } from "../../src/core/lists.js";
-import { withCluster } from "../../test/support/cluster.js";
+import { type Cluster, withCluster } from "../../test/support/cluster.js";
 import { withIoredis } from "./one-connection.js";
 import { TURN_MS_MAX } from "./pinged.js";
 import { VALUE_BYTES } from "./redis.js";
@@ -28,7 +28,7 @@ interface Load {
   readonly name: string;
   readonly count: number;
   readonly prepare?: (client: Redis, count: number) => Promise<unknown>;
-  readonly run: (client: Redis, count: number, httpPort: number) => Promise<unknown>;
+  readonly run: (client: Redis, count: number, cluster: Cluster) => Promise<unknown>;
 }
 
 async function sendAll(count: number, send: (i: number) => Promise<unknown>): Promise<void> {
@@ -82,6 +82,15 @@ const LOADS: readonly Load[] = [
   { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
   { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
   {
+    name: "the same by eight clients at once, of # fields",
+    count: 200_000,
+    prepare: fillHash,
+    run: (_client, _count, cluster) =>
+      Promise.all(
+        listOf(8, () => withIoredis(cluster.node("n1").respPort, 0, (other) => other.hgetallBuffer("k"))),
+      ),
+  },
+  {
     name: "the same at `stale`, of # fields",
     count: 200_000,
     prepare: fillHash,
@@ -103,7 +112,7 @@ const LOADS: readonly Load[] = [
     name: "`GET /kv/{key}` of # fields",
     count: 200_000,
     prepare: fillHash,
-    run: (_client, _count, httpPort) => getOverHttp(httpPort),
+    run: (_client, _count, cluster) => getOverHttp(cluster.node("n1").httpPort),
   },
   {
     name: "`HMGET` of # values of 50 KB",
@@ -133,6 +142,28 @@ const LOADS: readonly Load[] = [
   { name: "# keys that expire at one moment", count: 100_000, prepare: setKeysThatExpire, run: untilEmpty },
 ];
 
+/** Some of them have no replica of the key. */
+const throughEachNode =
+  (ask: (client: Redis) => Promise<unknown>): Load["run"] =>
+  async (_client, _count, { nodes }) => {
+    for (const { respPort } of nodes) await withIoredis(respPort, 0, ask);
+  };
+
+const LOADS_ON_FIVE_NODES: readonly Load[] = [
+  {
+    name: "`HGETALL` of # fields, through each of five nodes",
+    count: 200_000,
+    prepare: fillHash,
+    run: throughEachNode((client) => client.hgetall("k")),
+  },
+  {
+    name: "`SUNION` of # members, through each of five nodes",
+    count: 200_000,
+    prepare: filling("SADD", (i) => [`member:${i}`]),
+    run: throughEachNode((client) => client.sunion("k", "{k}none")),
+  },
+];
+
 interface Options {
   readonly rounds: number;
   readonly scale: number;
@@ -142,7 +173,7 @@ interface Options {
 async function measure(
   load: Load,
   client: Redis,
-  httpPort: number,
+  cluster: Cluster,
   file: string,
   options: Options,
 ): Promise<Row> {
@@ -153,7 +184,7 @@ async function measure(
     await load.prepare?.(client, count);
     await sleep(SETTLING_MS);
     writeFileSync(file, "");
-    await load.run(client, count, httpPort);
+    await load.run(client, count, cluster);
     await sleep(SETTLING_MS);
     longestMs.push(Math.max(...readFileSync(file, "latin1").split("\n").map(Number)));
   }
@@ -176,15 +207,16 @@ export async function measureTurns(options: Options): Promise<Row[]> {
     NODE_OPTIONS: `--import=${new URL("turn-watch.js", import.meta.url).href}`,
     MINIKEYDB_BENCH_TURNS: file,
   };
-  try {
-    return await withCluster({ environment }, async (cluster) => {
-      const { respPort, httpPort } = cluster.node("n1");
-      return await withIoredis(respPort, 0, async (client) => {
+  const measureOn = (nodes: number, loads: readonly Load[]): Promise<Row[]> =>
+    withCluster({ nodes, replicas: 3, environment }, (cluster) =>
+      withIoredis(cluster.node("n1").respPort, 0, async (client) => {
         const rows: Row[] = [];
-        for (const load of LOADS) rows.push(await measure(load, client, httpPort, file, options));
+        for (const load of loads) rows.push(await measure(load, client, cluster, file, options));
         return rows;
-      });
-    });
+      }),
+    );
+  try {
+    return [...(await measureOn(3, LOADS)), ...(await measureOn(5, LOADS_ON_FIVE_NODES))];
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

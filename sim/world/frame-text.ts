@@ -30,6 +30,7 @@ export function frameText(frame: Bytes): string {
     case "waiting":
     case "latch":
     case "shipment":
+    case "long-reply":
     case "script":
       return `${decoded.type}, ${decoded.body.length} bytes`;
     case "lull":

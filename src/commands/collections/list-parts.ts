@@ -30,7 +30,7 @@ export function* inParts(nextPart: () => LongList): Work<LongList> {
 }
 
 /** Items are asked for in order, so the search begins at the part of the last one. */
-function itemsOf(parts: readonly LongList[]): (i: number) => Reply {
+export function itemsOf(parts: readonly Pick<LongList, "length" | "itemAt">[]): (i: number) => Reply {
   let [at, first] = [0, 0];
   return (i) => {
     if (i < first) [at, first] = [0, 0];

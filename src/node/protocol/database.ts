@@ -31,7 +31,8 @@ export const DEFAULT_LEVELS: Readonly<
 
 /** Whose reads take their turns in order: a connection, or another node that passes reads on. */
 export interface ReadOwner {
-  readonly isPeer?: boolean;
+  /** Of another node: how it takes a long reply. */
+  longReplies?: "whole" | "fetched";
   /** Whether its client has yet to take so much that the next long reply had better wait. `sink`: of that, if known. */
   isClientBehind?: (sink?: ReplySink) => boolean;
 }

@@ -21,6 +21,7 @@
  *  14 script        one that a client has loaded (node/loaded-scripts.ts; group 0)
  *  15 lull          keyspace varint, milliseconds varint (node/requests/lulls.ts; group 0)
  *  16 shipment      transactions that one node carries out for another (node/requests/shipping/frames.ts; group 0)
+ *  17 long reply    one that a node without a replica fetches in pieces (node/requests/long-replies/frames.ts; group 0)
  * ```
  */
 
@@ -53,6 +54,7 @@ const LATCH = 13;
 const SCRIPT = 14;
 const LULL = 15;
 const SHIPMENT = 16;
+const LONG_REPLY = 17;
 const HEADER_BYTES = 5;
 
 /**
@@ -107,6 +109,7 @@ export type PeerFrame =
   | { readonly type: "latch"; readonly body: Bytes }
   | { readonly type: "script"; readonly body: Bytes }
   | { readonly type: "shipment"; readonly body: Bytes }
+  | { readonly type: "long-reply"; readonly body: Bytes }
   | { readonly type: "lull"; readonly keyspace: KeyspaceId; readonly lengthMs: number };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
@@ -199,6 +202,12 @@ export const encodeLatchFrame = (body: Uint8Array): readonly Uint8Array[] => [
   body,
 ];
 
+/** `body` may be in several parts. */
+export const encodeLongReplyFrame = (...body: readonly Uint8Array[]): readonly Uint8Array[] => [
+  header(LONG_REPLY, groupId(0)),
+  ...body,
+];
+
 export const encodeScriptFrame = (body: Uint8Array): readonly Uint8Array[] => [
   header(SCRIPT, groupId(0)),
   body,
@@ -272,6 +281,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "script", body: frame.subarray(HEADER_BYTES) };
     case SHIPMENT:
       return { type: "shipment", body: frame.subarray(HEADER_BYTES) };
+    case LONG_REPLY:
+      return { type: "long-reply", body: frame.subarray(HEADER_BYTES) };
     case LULL:
       return { type: "lull", keyspace: keyspaceId(reader.varint()), lengthMs: reader.varint() };
     case WAITING:

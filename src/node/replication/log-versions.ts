@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 
 /** 1: version 0.1.0, whose reports do not say it. Above: what follows. */
-export const LOG_VERSION = 13;
+export const LOG_VERSION = 14;
 /** Entries that set a partition's time back. */
 export const TIME_CORRECTIONS = 2;
 /** Keyspaces in the cluster map whose number is not their id. */
@@ -44,6 +44,8 @@ export const SCRIPT_RECEIPTS = 11;
 export const SHIPMENTS = 12;
 /** Batches whose commands are compressed. */
 export const COMPRESSED_BATCHES = 13;
+/** Long replies that a node without a replica fetches in pieces. */
+export const LONG_REPLIES = 14;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 
@@ -216,6 +218,12 @@ export class LogVersions {
     return this.#host
       .map()
       .members.flatMap((node) => ((this.#lastOf(node)?.known ?? LOG_VERSION) < version ? [node.id] : []));
+  }
+
+  /** Whether it has said itself that its program knows `version`. */
+  isAware(id: NodeId, version: number): boolean {
+    const node = this.#host.map().members.find((member) => member.id === id);
+    return node !== undefined && (this.#lastOf(node)?.known ?? 0) >= version;
   }
 
   /** Those that run an earlier version than this node, as far as they have said it. */

@@ -6,23 +6,22 @@
 import { FRAME_BYTES_MAX } from "../../codec/frame.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
-import { Args, type CommandSpec } from "../../commands/types.js";
 import type { Bytes } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
-import type { Transport } from "../../ports/transport.js";
 import { readBatchHeader } from "../partition/batch.js";
 import { type Expander, expandedBatch } from "../partition/compressed-batch.js";
 import type { AppliedBatch } from "../partition/partition-machine.js";
 import { newReadRetainer } from "../partition/retain-reply.js";
 import type { ReadOwner, ReplySink } from "../protocol/database.js";
-import type { ReadGuarantee } from "../protocol/levels.js";
 import {
   encodeReadResultFrame,
   encodeWriteResultFrame,
   type PeerFrame,
   STILL_LOCKED,
 } from "../protocol/peer-frames.js";
-import { type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
+import { LONG_REPLIES, type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
+import { TOO_LONG } from "./long-replies/frames.js";
+import { LongReplyServer, type LongReplyServerHost } from "./long-replies/long-reply-server.js";
 import { MOVED } from "./moved-commands.js";
 import { checkPeerBatch, decodePeerReads } from "./peer-commands.js";
 import { ANSWERED_BYTES_MAX } from "./reads/reply-budget.js";
@@ -31,20 +30,16 @@ import { Proposals, type ProposalsHost } from "./writes/proposals.js";
 /** Sessions of other nodes remembered at most; a forgotten one is learnt again with its next batch. */
 const ORIGINS_MAX = 4096;
 
-export interface PeerRequestServerHost {
-  readonly transport: Transport;
+export interface PeerRequestServerHost extends LongReplyServerHost {
   readonly expander: Expander;
   readonly proposals: Proposals;
-  readonly versions: Pick<LogVersions, "unawareOf">;
+  readonly versions: Pick<LogVersions, "unawareOf" | "isAware">;
   readonly writeSpecOf: ProposalsHost["writeSpecOf"];
-  specOf(opcode: number): CommandSpec | undefined;
-  /** Whether reads of the group can be carried out here. */
-  canRead(group: GroupId): boolean;
   hasLastingLock(group: GroupId): boolean;
-  read(group: GroupId, spec: CommandSpec, args: Args, guarantee: ReadGuarantee, sink: ReplySink): void;
 }
 
 export class PeerRequestServer {
+  readonly longReplies: LongReplyServer;
   readonly #host: PeerRequestServerHost;
   /** Which node a session belongs to: where the results go. */
   readonly #originOfSession = new Map<number, NodeId>();
@@ -53,6 +48,7 @@ export class PeerRequestServer {
 
   constructor(host: PeerRequestServerHost) {
     this.#host = host;
+    this.longReplies = new LongReplyServer(host);
   }
 
   /** Throws `MinikeyError` for a batch that no state machine can carry out. */
@@ -113,7 +109,8 @@ export class PeerRequestServer {
 
   #ownerOf(node: NodeId, group: GroupId): ReadOwner {
     const owners = this.#owners.get(node) ?? new Map<GroupId, ReadOwner>();
-    const owner = owners.get(group) ?? { isPeer: true };
+    const owner = owners.get(group) ?? {};
+    owner.longReplies = this.#host.versions.isAware(node, LONG_REPLIES) ? "fetched" : "whole";
     this.#owners.set(node, owners.set(group, owner));
     return owner;
   }
@@ -125,6 +122,9 @@ export class PeerRequestServer {
 
 /** Of one reply: with the megabyte of those before it, it fits into a frame. */
 const FORWARDED_BYTES_MAX = FRAME_BYTES_MAX - 2 * ANSWERED_BYTES_MAX;
+
+/** What a read counts for that was tried, and found long: the rest of its connection's are asked for again. */
+const TOO_LONG_BYTES = ANSWERED_BYTES_MAX / 16;
 
 /** Gathers the replies to one request, and sends them when the first ones are all, or enough. */
 class ReadAnswer {
@@ -157,7 +157,7 @@ class ReadAnswer {
     replies[i] = newReadRetainer(FORWARDED_BYTES_MAX)(reply);
     for (let next = replies[ready.length]; next !== undefined; next = replies[ready.length]) {
       ready.push(next);
-      this.#readyBytes += valueBytesOf(next);
+      this.#readyBytes += next === TOO_LONG ? TOO_LONG_BYTES : valueBytesOf(next);
       const isFull = this.#readyBytes >= ANSWERED_BYTES_MAX && this.#mayBePartial();
       if (isFull || ready.length === replies.length) {
         this.#finish(ready);

@@ -22,7 +22,7 @@ export interface RequestsHost
     Omit<SteppedReadsHost, "clock">,
     Pick<NewPartitionsHost, "map"> {
   readonly view: Pick<ClusterView, "stateOf" | "isElecting" | "electing">;
-  readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf">;
+  readonly versions: Pick<LogVersions, "mayClientsUse" | "haveAllConfirmed" | "unawareOf" | "isAware">;
   readonly congestion: Pick<Congestion, "isAnywhere" | "isAt" | "graceMs" | "hasJustStoodStill">;
   readonly compression: BatchCompression;
   readonly expander: Expander;

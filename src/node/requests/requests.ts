@@ -27,6 +27,8 @@ import { Handover } from "./handover.js";
 import type { Asked } from "./lanes/lane-command.js";
 import type { LanesHost } from "./lanes/partition-lanes.js";
 import { LeaderWatch } from "./leader-watch.js";
+import { decodeFetchMessage, isAnswer } from "./long-replies/frames.js";
+import { LongReplyFetcher } from "./long-replies/long-reply-fetcher.js";
 import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
 import { PeerRequestServer } from "./peer-request-server.js";
@@ -49,7 +51,10 @@ import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
 import { type WriterHost } from "./writes/writer-host.js";
 
-type RequestFrame = Extract<PeerFrame, { type: "write" | "write-result" | "read" | "read-result" | "lull" }>;
+type RequestFrame = Extract<
+  PeerFrame,
+  { type: "write" | "write-result" | "read" | "read-result" | "long-reply" | "lull" }
+>;
 
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
@@ -74,6 +79,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   readonly compression: BatchCompression;
   readonly replyBudget: ReplyBudget;
   readonly steppedReads: SteppedReads;
+  readonly longReplies: LongReplyFetcher;
   /** Of partitions from which others have taken over. */
   readonly handover: Handover;
   readonly paused: PausedWrites;
@@ -97,6 +103,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.compression = host.compression;
     this.replyBudget = new ReplyBudget(host.clock);
     this.steppedReads = new SteppedReads(host, this.replyBudget);
+    this.longReplies = new LongReplyFetcher(host);
     this.requestTimeoutMs = host.requestTimeoutMs;
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
@@ -118,7 +125,10 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     });
     this.#proposals = new Proposals(host);
     this.#served = new PeerRequestServer({
+      clock: host.clock,
       transport: host.transport,
+      congestion: host.congestion,
+      shortReadBytesMax: host.shortReadBytesMax,
       versions: host.versions,
       expander: host.expander,
       proposals: this.#proposals,
@@ -318,6 +328,8 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   sweep(): void {
     this.leaders.look(this.#open.groups());
     this.#rounds.flushReaders();
+    this.longReplies.sweep();
+    this.#served.longReplies.sweep();
     for (const writer of this.#open.allWriters()) writer.sweep();
     for (const reader of this.#open.readers.values()) reader.sweep();
     this.localReads?.sweep();
@@ -397,8 +409,14 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
         break;
       case "read-result":
         if (isStillLocked(frame.replies)) this.#open.readers.get(frame.group)?.onStillLocked(frame.request);
-        else this.#asked.take(frame.request)?.onRemoteResult(frame.request, frame.replies);
+        else this.#asked.take(frame.request)?.onRemoteResult(from, frame.request, frame.replies);
         break;
+      case "long-reply": {
+        const message = decodeFetchMessage(frame.body);
+        if (isAnswer(message)) this.longReplies.onAnswer(from, message);
+        else this.#served.longReplies.onQuestion(from, message);
+        break;
+      }
       case "lull":
         this.lulls.begin(frame.keyspace, frame.lengthMs);
         break;

@@ -7,9 +7,12 @@
  */
 import type { Reply } from "../../../commands/reply.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { isTooLong } from "../long-replies/frames.js";
 
 /** Asked for at once after a partial answer, or twice as many as that had: the other node decodes them all. */
 const WINDOW_MIN = 64;
+/** Of one long reply. Each gives its read a request's time anew. */
+const FETCHES_MAX = 4;
 
 export class ForwardedReads {
   /** By request that may yet be answered, the reads that it asks for, in order. */
@@ -18,6 +21,10 @@ export class ForwardedReads {
   /** By owner, the last request whose answer it has filled. */
   readonly #filled = new Map<object, number>();
   #window = WINDOW_MIN;
+  /** By owner, the read whose long reply is fetched. */
+  readonly fetching = new Map<object, number>();
+  /** By read, how often that has been begun. */
+  readonly #fetches = new Map<number, number>();
 
   /** An answer was partial. */
   get isInParts(): boolean {
@@ -27,6 +34,15 @@ export class ForwardedReads {
   /** It was asked for again, as no answer came. */
   get isRepeated(): boolean {
     return this.#requests.size > 1;
+  }
+
+  /** False when it has come to nothing too often. */
+  tryFetch(i: number, owner: object): boolean {
+    const fetches = this.#fetches.get(i) ?? 0;
+    if (fetches === FETCHES_MAX) return false;
+    this.#fetches.set(i, fetches + 1);
+    this.fetching.set(owner, i);
+    return true;
   }
 
   /** Which of these reads to ask for next, in which order. */
@@ -67,4 +83,5 @@ export class ForwardedReads {
   }
 }
 
-const isRefusal = (reply: Reply): boolean => reply instanceof MinikeyError && reply.retryable;
+const isRefusal = (reply: Reply): boolean =>
+  reply instanceof MinikeyError && reply.retryable && !isTooLong(reply);

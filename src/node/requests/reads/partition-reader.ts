@@ -14,7 +14,7 @@
 import type { Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
 import { MinikeyError } from "../../../core/errors.js";
-import type { GroupId } from "../../../core/ids.js";
+import type { GroupId, NodeId } from "../../../core/ids.js";
 import { PREFETCH_KEYS_MAX } from "../../../ports/storage-engine.js";
 import type { BatchPlaces } from "../../partition/partition-machine.js";
 import type { ContextOrder } from "../../protocol/context-order.js";
@@ -84,6 +84,7 @@ export class PartitionReader implements BatchPlaces {
       group,
       clock: this.clock,
       writes: this.writes,
+      longReplies: host.longReplies,
       asked: () => this.#asked,
       newRequest: () => host.newRequest(this),
       send: (request, guarantee, commands) => host.sendReads(group, request, guarantee, commands),
@@ -122,13 +123,12 @@ export class PartitionReader implements BatchPlaces {
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
     const isDue = guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp;
     // Those that were put off would show more than this one: it takes its place behind them now.
-    const mustQueue = isDue && this.#host.replyBudget.hasPutOff(ownerOf(sink, context));
-    if (isDue && !mustQueue) {
-      const replica = this.#host.replica(this.group);
-      if (replica !== undefined && replica.machine.split.target === undefined) {
-        this.#host.steppedReads.readAsItComes(replica.machine, spec, args, this.#host.nowMs(), sink, context);
+    let mustQueue = isDue && this.#host.replyBudget.hasPutOff(ownerOf(sink, context));
+    const machine = isDue && !mustQueue ? this.#host.replica(this.group)?.machine : undefined;
+    if (machine !== undefined && machine.split.target === undefined) {
+      if (this.#host.steppedReads.tryAsItComes(machine, spec, args, this.#host.nowMs(), sink, context))
         return;
-      }
+      mustQueue = true;
     }
     if (this.#open >= OPEN_READS_MAX) {
       const error = new MinikeyError("OVERLOADED", "too many reads are waiting for this partition");
@@ -364,8 +364,8 @@ export class PartitionReader implements BatchPlaces {
   }
 
   /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
-  onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
-    this.#remote.onResult(request, replies);
+  onRemoteResult(from: NodeId, request: number, replies: readonly Reply[] | undefined): void {
+    this.#remote.onResult(from, request, replies);
   }
 
   /** The node that was sent `request` says that a lock may be in its way. */

@@ -64,11 +64,17 @@ export class ReadRunner {
     const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, group);
     if (isWatch && machine.overdueKeys(spec, this.args, 0).length > 0) return "unreachable";
     const reply = this.#read(batch, i, machine, 0);
-    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
-    else if (replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
-    else if (batch.isOvertaken(i, group)) this.answer(batch, i, reply, "later");
-    else this.putOff(batch, i);
+    if (reply !== NEEDS_STEPS) this.#answerAtPlace(batch, i, reply);
+    else if (!batch.isOvertaken(i, group)) this.#beginStepsOrWait(batch, i, machine);
+    else if (this.#host.steppedReads.places.hasFree) this.#beginSteps(batch, i, machine);
+    else this.#answerAtPlace(batch, i, machine.read(spec, this.args, 0));
     return undefined;
+  }
+
+  #answerAtPlace(batch: ReadBatch, i: number, reply: Reply): void {
+    if (this.#host.replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
+    else if (batch.isOvertaken(i, this.#reader.group)) this.answer(batch, i, reply, "later");
+    else this.putOff(batch, i);
   }
 
   /** Answers the read, or puts it off. False when a lock or a key whose time has come is in its way. */
@@ -82,7 +88,7 @@ export class ReadRunner {
     const reply = this.#read(batch, i, machine, nowMs);
     const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
     if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
-    if (reply === NEEDS_STEPS) this.#beginSteps(batch, i, machine);
+    if (reply === NEEDS_STEPS) this.#beginStepsOrWait(batch, i, machine);
     else if (this.#host.replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
     else this.putOff(batch, i);
     return true;
@@ -99,6 +105,16 @@ export class ReadRunner {
     const reply = this.#host.steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
     return reply;
+  }
+
+  #beginStepsOrWait(batch: ReadBatch, i: number, machine: PartitionMachine): void {
+    const { places } = this.#host.steppedReads;
+    if (places.tryTake(batch.ownerOf(i))) {
+      this.#beginSteps(batch, i, machine);
+      return;
+    }
+    places.wait(batch.ownerOf(i));
+    this.putOff(batch, i);
   }
 
   /** The command that is loaded: it is its batch's no more. */

@@ -8,6 +8,7 @@ import type { RequestContext } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import type { Sending } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
+import type { LongReplyFetcher } from "../long-replies/long-reply-fetcher.js";
 import type { RequestClockHost } from "../request-clock.js";
 import type { ReplyBudget } from "./reply-budget.js";
 import type { SteppedReads } from "./stepped-reads.js";
@@ -15,6 +16,7 @@ import type { SteppedReads } from "./stepped-reads.js";
 export interface ReaderHost<Reader> extends RequestClockHost {
   readonly replyBudget: ReplyBudget;
   readonly steppedReads: SteppedReads;
+  readonly longReplies: Pick<LongReplyFetcher, "add">;
   /** While the store is cold any read may take long: those of other nodes are not preloaded. */
   readonly preloader?: Preloader | undefined;
   readonly laggingReplicas: { has(group: GroupId): boolean };

@@ -4,13 +4,17 @@
  *
  * An answer has no gaps, so a read that meets a lock there keeps all behind it waiting. A batch that lasting locks hold up is
  * therefore divided among its connections, until those that need not wait are on their own.
+ *
+ * A long reply is fetched by itself (docs/adr/0060). Its read stays open meanwhile, and holds up the later ones of its connection alone.
  */
 import type { Reply } from "../../../commands/reply.js";
 import { Args } from "../../../commands/types.js";
 import { type Bytes, EMPTY_BYTES } from "../../../core/bytes.js";
-import type { GroupId } from "../../../core/ids.js";
+import type { GroupId, NodeId } from "../../../core/ids.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import { refusalError, type Sending } from "../../protocol/refusal.js";
+import { isTooLong } from "../long-replies/frames.js";
+import type { LongReplyFetcher } from "../long-replies/long-reply-fetcher.js";
 import type { RequestClock } from "../request-clock.js";
 import type { WritePlaces } from "../writes/write-places.js";
 import { ForwardedReads } from "./forwarded-reads.js";
@@ -21,6 +25,7 @@ export interface AskingReader {
   readonly group: GroupId;
   readonly clock: Pick<RequestClock, "newDeadlineMs">;
   readonly writes: Pick<WritePlaces, "isSettled">;
+  readonly longReplies: Pick<LongReplyFetcher, "add">;
   /** The batches that are not answered yet, oldest first. */
   asked(): readonly ReadBatch[];
   newRequest(): number;
@@ -46,6 +51,7 @@ export class RemoteReads {
   readonly #args = new Args(EMPTY_BYTES);
   /** By owner, the latest request whose answer it was given: that to an earlier one may show less. */
   readonly #shownBy = new WeakMap<object, number>();
+  #lastRequest = 0;
 
   constructor(reader: AskingReader) {
     this.#reader = reader;
@@ -63,7 +69,8 @@ export class RemoteReads {
       if (batch.isOvertaken(i, this.#reader.group))
         this.#reader.answer(batch, i, refusalError("unreachable"));
       if (batch.reads[i].sink === undefined || this.#isBehindOpenWrite(batch, i)) continue;
-      if (awaits(ahead.get(batch.remoteOwnerOf(i)))) isHeldBack = true;
+      const owner = batch.remoteOwnerOf(i);
+      if (awaits(ahead.get(owner)) || isFetching(batch, owner)) isHeldBack = true;
       else open.push(i);
     }
     if (open.length === 0) {
@@ -72,12 +79,13 @@ export class RemoteReads {
     }
     const reads = forwarded.choose(open, (i) => batch.remoteOwnerOf(i));
     const request = this.#reader.newRequest();
+    this.#lastRequest = request;
     forwarded.onAsked(request, reads);
     return this.#reader.send(request, batch.guarantee, batch.encode(reads, this.#args));
   }
 
   /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
-  onResult(request: number, replies: readonly Reply[] | undefined): void {
+  onResult(from: NodeId, request: number, replies: readonly Reply[] | undefined): void {
     const batch = this.#reader.asked().find((each) => each.forwarded?.isAsked(request) === true);
     if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
     if (replies === undefined) {
@@ -91,19 +99,45 @@ export class RemoteReads {
     for (const [next, i] of reads.entries()) {
       if (batch.reads[i].sink === undefined) continue;
       const owner = batch.remoteOwnerOf(i);
-      if (awaits(ahead.get(owner))) isHeldBack = true;
+      if (awaits(ahead.get(owner)) || isFetching(batch, owner)) isHeldBack = true;
       else if (request < (this.#shownBy.get(owner) ?? 0)) isTooOld = true;
-      else {
-        this.#shownBy.set(owner, request);
-        const isOvertaken = batch.isOvertaken(i, this.#reader.group);
-        this.#reader.answer(batch, i, isOvertaken ? refusalError("unreachable") : replies[next]);
-      }
+      else if (!isTooLong(replies[next])) this.#answer(batch, i, replies[next], request);
+      else if (this.#tryFetch(from, batch, i)) isHeldBack = true;
+      else this.#reader.answer(batch, i, refusalError("unreachable"));
     }
     if (forwarded.isInParts) this.#extendDeadlines(batch);
     if (batch.open === 0) this.#reader.forgetIfDone(batch);
     else if (isTooOld) this.#reader.askAgainFrom(this.#reader.asked().indexOf(batch));
     else if (forwarded.isInParts) this.#reader.ask(batch);
     else if (!isHeldBack) this.#reader.askLater(batch);
+  }
+
+  /** `request`: the earliest that shows no less. */
+  #answer(batch: ReadBatch, i: number, reply: Reply, request: number): void {
+    this.#shownBy.set(batch.remoteOwnerOf(i), request);
+    const isOvertaken = batch.isOvertaken(i, this.#reader.group);
+    this.#reader.answer(batch, i, isOvertaken ? refusalError("unreachable") : reply);
+  }
+
+  #tryFetch(node: NodeId, batch: ReadBatch, i: number): boolean {
+    const { forwarded, guarantee } = batch;
+    const owner = batch.remoteOwnerOf(i);
+    if (forwarded?.tryFetch(i, owner) !== true) return false;
+    this.#reader.longReplies.add(node, {
+      group: this.#reader.group,
+      guarantee,
+      command: batch.encode([i], this.#args),
+      isWanted: () => batch.forwarded === forwarded && batch.reads[i].sink !== undefined,
+      onProgress: () => this.#extendDeadlines(batch),
+      onEnd: (reply) => {
+        forwarded.fetching.delete(owner);
+        // It may be of a later moment than the answer to any request so far.
+        if (reply !== undefined) this.#answer(batch, i, reply, this.#lastRequest + 1);
+        if (batch.open === 0) this.#reader.forgetIfDone(batch);
+        else this.#reader.ask(batch);
+      },
+    });
+    return true;
   }
 
   /** The first request for a batch is told so whenever the partition has a lasting lock, and is answered at once as a rule. */
@@ -133,10 +167,15 @@ export class RemoteReads {
     );
   }
 
-  /** A part has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
+  /** A part or a piece has come: the rest has its time anew, and so have the reads that may be waiting behind it. */
   #extendDeadlines(batch: ReadBatch): void {
     const deadlineMs = this.#reader.clock.newDeadlineMs();
     const asked = this.#reader.asked();
     for (const each of asked.slice(asked.indexOf(batch))) each.deadlineMs = deadlineMs;
   }
+}
+
+function isFetching({ forwarded, reads }: ReadBatch, owner: object): boolean {
+  const i = forwarded?.fetching.get(owner);
+  return i !== undefined && reads[i].sink !== undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Reads of long ranges and whole collections, which take many turns of the event loop (docs/adr/0055).
+ * Reads of long ranges and whole collections, and heavy ones, which take many turns of the event loop (docs/adr/0055).
  *
  * Invariants:
  * - A read shows the moment at which it began, as if it had been carried out then. No write makes it fail.
@@ -8,26 +8,31 @@
  */
 import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
+import { runInSteps } from "../../../commands/run.js";
 import { type Args, type CommandSpec, copyArgs } from "../../../commands/types.js";
-import { assert } from "../../../core/assert.js";
+import { TURN_WEIGHT_MAX, weightOn } from "../../../commands/weight.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { Work } from "../../../core/work.js";
 import type { BackgroundWork } from "../../pacing/background-work.js";
 import { MomentView } from "../../partition/moment-view.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
 import { BEYOND_LIMIT, ReadLimit } from "../../partition/read-limit.js";
-import type { ReplySink, RequestContext } from "../../protocol/database.js";
+import type { ReadOwner, ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
 import { nodeStopping } from "../../protocol/refusal.js";
+import { TOO_LONG } from "../long-replies/frames.js";
+import type { TurnClock } from "./put-off-reads.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
+import { StepPlaces } from "./step-places.js";
 
-/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads are carried out at once. */
+/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a place. */
 const READS_MAX = 4;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
 
 export interface SteppedReadsHost {
+  readonly clock: Pick<TurnClock, "after">;
   readonly background: Pick<BackgroundWork, "add">;
   /** As `NodeOptions` has it. */
   readonly shortReadBytesMax?: number | undefined;
@@ -46,12 +51,12 @@ class SteppedRead {
   readonly #steps: Work<Reply>;
 
   constructor(machine: PartitionMachine, spec: CommandSpec, args: Args, onReply: (reply: Reply) => void) {
-    assert(spec.readInSteps !== undefined, "% can be read in steps", spec.name);
     this.onReply = onReply;
     this.#view = new MomentView(machine.view, namedKeys(spec, args), () => {
       while (this.reply === undefined) this.step();
     });
-    this.#steps = spec.readInSteps(this.#view, copyArgs(args));
+    const own = copyArgs(args);
+    this.#steps = spec.readInSteps?.(this.#view, own) ?? runInSteps(spec, this.#view.lasting(), own);
   }
 
   step(): void {
@@ -71,6 +76,7 @@ class SteppedRead {
 }
 
 export class SteppedReads {
+  readonly places: StepPlaces;
   readonly #host: SteppedReadsHost;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #limit: ReadLimit;
@@ -80,6 +86,7 @@ export class SteppedReads {
   constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
     this.#host = host;
     this.#budget = budget;
+    this.places = new StepPlaces(host.clock, budget, () => READS_MAX - this.#reads.length);
     this.#limit = new ReadLimit(host.shortReadBytesMax);
   }
 
@@ -95,45 +102,56 @@ export class SteppedReads {
     nowMs: number,
     sink: ReplySink | undefined,
   ): Reply | typeof NEEDS_STEPS {
+    const hasSteps = (spec.readInSteps ?? spec.steps) !== undefined;
+    const inPlaceOfLong = hasSteps ? insteadOfLongRead(machine, sink?.owner) : undefined;
+    if (inPlaceOfLong === undefined) return machine.read(spec, args, nowMs);
+    if (spec.readInSteps !== undefined) return this.#tryRange(machine, spec, args, nowMs, inPlaceOfLong);
+    const isHeavy = weightOn(machine.viewAt(nowMs), spec, args) > TURN_WEIGHT_MAX;
+    return isHeavy ? inPlaceOfLong : machine.read(spec, args, nowMs);
+  }
+
+  #tryRange<Long>(
+    machine: PartitionMachine,
+    spec: CommandSpec,
+    args: Args,
+    nowMs: number,
+    inPlaceOfLong: Long,
+  ): Reply | Long {
     const { pages } = machine.view;
-    // A peer has one owner for all of its clients, and repeats what takes long.
-    const mayTakeSteps = spec.readInSteps !== undefined && sink?.owner?.isPeer !== true;
-    if (!mayTakeSteps || !pages.areLasting || this.#reads.length >= READS_MAX)
-      return machine.read(spec, args, nowMs);
     this.#limit.reset();
     pages.readLimit = this.#limit;
     try {
       return machine.read(spec, args, nowMs);
     } catch (error) {
       if (error !== BEYOND_LIMIT) throw error;
-      return NEEDS_STEPS;
+      return inPlaceOfLong;
     } finally {
       pages.readLimit = undefined;
     }
   }
 
   /**
-   * Of a read that waits for nothing. It is by such answers that a connection knows when to stop reading commands, so it pauses
-   * for one that takes steps.
+   * Of a read that waits for nothing; false when it has to wait for a place after all. It is by such answers that a connection
+   * knows when to stop reading commands, so it pauses for one that takes steps.
    */
-  readAsItComes(
+  tryAsItComes(
     machine: PartitionMachine,
     spec: CommandSpec,
     args: Args,
     nowMs: number,
     sink: ReplySink,
     context: RequestContext | undefined,
-  ): void {
+  ): boolean {
     const reply = this.tryAtOnce(machine, spec, args, nowMs, sink);
-    if (reply !== NEEDS_STEPS) {
-      answer(sink, context, "read", reply);
-      return;
-    }
-    context?.order?.pause();
-    this.begin(machine, spec, args, { sink, context }, () => context?.order?.resume());
+    if (reply !== NEEDS_STEPS) answer(sink, context, "read", reply);
+    else if (this.places.tryTake(ownerOf(sink, context))) {
+      context?.order?.pause();
+      this.begin(machine, spec, args, { sink, context }, () => context?.order?.resume());
+    } else return false;
+    return true;
   }
 
-  /** Right behind `tryAtOnce`, whose time it goes by. It is answered in a later turn. */
+  /** Right behind `tryAtOnce`, whose time it goes by, with a place. It is answered in a later turn. */
   begin(
     machine: PartitionMachine,
     spec: CommandSpec,
@@ -170,4 +188,14 @@ export class SteppedReads {
       read.onReply(refusal);
     }
   }
+}
+
+/** Undefined when a long read has to be carried out at once. */
+function insteadOfLongRead(
+  { view }: PartitionMachine,
+  owner: ReadOwner | undefined,
+): Reply | typeof NEEDS_STEPS | undefined {
+  // Another node has one owner for all of its clients, and repeats what takes long.
+  if (owner?.longReplies !== undefined) return owner.longReplies === "fetched" ? TOO_LONG : undefined;
+  return view.pages.areLasting ? NEEDS_STEPS : undefined;
 }

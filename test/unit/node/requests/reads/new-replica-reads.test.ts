@@ -43,7 +43,7 @@ test("a read that a snapshot has overtaken is refused, also where it was held ba
     reader.flush();
     return answer;
   });
-  reader.onRemoteResult(2, [bytesReply("earlier")]);
+  host.onRemoteResult(2, [bytesReply("earlier")]);
   // The write that `followerWith` has applied is this connection's, and came behind both reads.
   reader.writes.given = 1;
   order.noteWrite(GROUP, 1);

@@ -59,10 +59,10 @@ test("without a replica another node is asked, and again when its answer does no
       [2, ["a"]],
     ],
   );
-  host.reader.onRemoteResult(1, [new MinikeyError("NO_QUORUM", "no leader")]);
+  host.onRemoteResult(1, [new MinikeyError("NO_QUORUM", "no leader")]);
   assert.deepEqual(answers, [], "a refusal of an older question is not taken");
-  host.reader.onRemoteResult(1, [bytesReply("1")]);
-  host.reader.onRemoteResult(2, [bytesReply("2")]);
+  host.onRemoteResult(1, [bytesReply("1")]);
+  host.onRemoteResult(2, [bytesReply("2")]);
   assert.deepEqual(answers, ["1"]);
 });
 
@@ -85,7 +85,7 @@ test("another node's answers go to the reads that it was asked for, whatever was
   // The leader's answer comes after all.
   await confirmReads(replica, 3);
   assert.deepEqual([free, held], [["f"], []]);
-  host.reader.onRemoteResult(1, [bytesReply("f"), bytesReply("h")]);
+  host.onRemoteResult(1, [bytesReply("f"), bytesReply("h")]);
   assert.deepEqual([free, held], [["f"], ["h"]]);
 });
 
@@ -176,7 +176,7 @@ test("a stale read is answered at once by this node's replica, and by any holder
     away.asked.map(({ guarantee }) => guarantee),
     ["stale"],
   );
-  away.reader.onRemoteResult(1, [bytesReply("1")]);
+  away.onRemoteResult(1, [bytesReply("1")]);
   assert.deepEqual(answers, ["1"]);
 });
 
@@ -196,10 +196,10 @@ test("a node that could not carry reads out is followed by another try", () => {
   const host = new ScriptedHost();
   const answers = host.get("a");
   host.reader.flush();
-  host.reader.onRemoteResult(1, undefined);
+  host.onRemoteResult(1, undefined);
   host.at(11);
   assert.equal(host.asked.length, 2);
-  host.reader.onRemoteResult(2, [bytesReply("1")]);
+  host.onRemoteResult(2, [bytesReply("1")]);
   assert.deepEqual(answers, ["1"]);
 });
 
@@ -234,7 +234,7 @@ test("a linearizable read is refused at once when no leader was known for long, 
   assert.deepEqual(stale, []);
   host.canSend = true;
   host.at(500);
-  host.reader.onRemoteResult(host.asked[0].request, [bytesReply("value")]);
+  host.onRemoteResult(host.asked[0].request, [bytesReply("value")]);
   assert.deepEqual(stale, ["value"]);
 });
 
@@ -466,12 +466,12 @@ test("another node is not asked for what has to show a write that is still under
     host.asked.map(({ keys }) => keys),
     [["others"]],
   );
-  reader.onRemoteResult(1, [bytesReply("1")]);
+  host.onRemoteResult(1, [bytesReply("1")]);
   assert.deepEqual([own, others], [[], ["1"]]);
   context.order?.finish("write");
   host.at(11);
   assert.deepEqual(host.asked[1]?.keys, ["own"]);
-  reader.onRemoteResult(2, [bytesReply("2")]);
+  host.onRemoteResult(2, [bytesReply("2")]);
   assert.deepEqual(own, ["2"]);
 });
 
@@ -485,11 +485,11 @@ test("another node's answer is not taken where an earlier read of the connection
   const second = host.get("a", "linearizable", context);
   const others = host.get("a");
   host.reader.flush();
-  host.reader.onRemoteResult(1, [bytesReply("1"), bytesReply("1")]);
+  host.onRemoteResult(1, [bytesReply("1"), bytesReply("1")]);
   assert.deepEqual([first, second, others], [[], [], ["1"]]);
   await confirmReads(replica, 1);
   host.at(11);
-  host.reader.onRemoteResult(2, [bytesReply("1")]);
+  host.onRemoteResult(2, [bytesReply("1")]);
   assert.deepEqual([first, second], [["1"], ["1"]]);
 });
 
@@ -500,11 +500,11 @@ test("an answer is not taken that may be older than what the connection was show
   host.reader.flush();
   const last = host.get("c", "linearizable", context);
   host.reader.flush();
-  host.reader.onRemoteResult(1, [bytesReply("a")]);
-  host.reader.onRemoteResult(3, [bytesReply("b")]);
-  host.reader.onRemoteResult(2, [bytesReply("older than b")]);
+  host.onRemoteResult(1, [bytesReply("a")]);
+  host.onRemoteResult(3, [bytesReply("b")]);
+  host.onRemoteResult(2, [bytesReply("older than b")]);
   host.at(11);
-  host.reader.onRemoteResult(4, [bytesReply("c")]);
+  host.onRemoteResult(4, [bytesReply("c")]);
   assert.deepEqual(last, ["c"]);
 });
 
@@ -574,7 +574,7 @@ test("another node's late answer is not taken once a later read is asked of the 
   host.local = replica.group;
   const second = host.get("a", "linearizable", context);
   host.reader.flush();
-  host.reader.onRemoteResult(1, [bytesReply("2")]);
+  host.onRemoteResult(1, [bytesReply("2")]);
   await confirmReads(replica, 1);
   assert.deepEqual([first, second], [["1"], ["1"]]);
 });

@@ -8,12 +8,13 @@ import { COMMANDS } from "../../../../../src/commands/table.js";
 import { Args } from "../../../../../src/commands/types.js";
 import { type Bytes, EMPTY_BYTES, latin1ToBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
-import type { GroupId } from "../../../../../src/core/ids.js";
-import { logIndex, term } from "../../../../../src/core/ids.js";
+import type { GroupId, NodeId } from "../../../../../src/core/ids.js";
+import { logIndex, nodeId, term } from "../../../../../src/core/ids.js";
 import type { RequestContext } from "../../../../../src/node/protocol/database.js";
 import type { ReadGuarantee } from "../../../../../src/node/protocol/levels.js";
 import type { Sending } from "../../../../../src/node/protocol/refusal.js";
 import type { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
+import type { WantedReply } from "../../../../../src/node/requests/long-replies/long-reply-fetcher.js";
 import { LaggingReplicas } from "../../../../../src/node/requests/reads/lagging-replicas.js";
 import { PartitionReader } from "../../../../../src/node/requests/reads/partition-reader.js";
 import type { ReaderHost } from "../../../../../src/node/requests/reads/reader-host.js";
@@ -48,6 +49,7 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
   /** A step a turn. */
   readonly steppedReads = new SteppedReads(
     {
+      clock: { after: (_, run) => this.#turns.push(run) },
       background: { add: (step) => (this.#step = step) },
     },
     this.replyBudget,
@@ -56,6 +58,8 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     () => this.local,
     () => this.reader.onCaughtUp(),
   );
+  readonly fetched: WantedReply[] = [];
+  readonly longReplies = { add: (_node: NodeId, wanted: WantedReply) => this.fetched.push(wanted) };
   readonly asked: Asked[] = [];
   readonly purged: { key: string; done: (reply: Reply) => void }[] = [];
   local: GroupReplica | undefined;
@@ -120,6 +124,10 @@ export class ScriptedHost implements ReaderHost<PartitionReader> {
     }
     this.asked.push({ request, guarantee, keys });
     return "sent";
+  }
+
+  onRemoteResult(request: number, replies: readonly Reply[] | undefined): void {
+    this.reader.onRemoteResult(nodeId("n2"), request, replies);
   }
 
   newRequest(): number {

@@ -162,14 +162,49 @@ test("later reads of its connection wait for it, and those of others do not", as
   assert.deepEqual(reads[2], [9_000]);
 });
 
-test("four wait for their steps, in order, and a further one is read at once", async () => {
+for (const guarantee of ["linearizable", "stale"] as const) {
+  test(`four ${guarantee} ones wait for their steps, and further ones for a place, in order`, async () => {
+    const { replica, host } = await hostWithList();
+    const reads = listOf(7, () => host.read(ALL, guarantee, newContext()));
+    host.reader.flush();
+    await confirmReads(replica, 1);
+    for (const [i, answers] of reads.entries()) {
+      assert.ok(reads.slice(i).every(({ length }) => length === 0) && host.steppedReads.pending <= 4);
+      assertWholeList(host, answers);
+    }
+  });
+}
+
+test("one that comes later does not take the place of one that waits", async () => {
   const { host } = await hostWithList();
-  const reads = listOf(5, () => readAll(host));
-  assert.deepEqual(reads.pop(), [ELEMENTS]);
-  for (const [i, answers] of reads.entries()) {
-    assertWholeList(host, answers);
-    assert.equal(host.steppedReads.pending, 3 - i);
-  }
+  const reads = listOf(5, () => host.read(ALL, "stale", newContext()));
+  assertWholeList(host, reads[0]);
+  const later = host.read(ALL, "stale", newContext());
+  assertWholeList(host, reads[4]);
+  assert.deepEqual(later, []);
+  assertWholeList(host, later);
+});
+
+test("those that need no place any more hold up nobody behind them", async () => {
+  const { replica, host } = await hostWithList();
+  write(replica, ["RPUSH", "gone", ...ELEMENTS]);
+  const reads = listOf(20, () => host.read(["LRANGE", "gone", "0", "-1"], "stale", newContext()));
+  const last = host.read(ALL, "stale", newContext());
+  write(replica, ["DEL", "gone"]);
+  assertWholeList(host, last);
+  assert.deepEqual(reads, [...listOf(4, () => [ELEMENTS]), ...listOf(16, () => [[]])]);
+});
+
+test("a heavy stale read takes steps, and shows the moment at which it began", async () => {
+  const replica = await followerWith(["SADD", "a", ...ELEMENTS], ["SADD", "b", ...ELEMENTS.slice(1)]);
+  write(replica, ["SADD", "a", ...listOf(20_000, String)], ["SADD", "b", ...listOf(20_000, String)]);
+  const host = new ScriptedHost(replica.group);
+  const answers = host.read(["SINTERCARD", "2", "a", "b"], "stale", newContext());
+  host.nextTurn();
+  write(replica, ["DEL", "a"], ["SREM", "b", ...ELEMENTS.slice(0, 500)]);
+  replica.group.removeDroppedPages(10_000);
+  assert.ok(turnsUntilAnswered(host, answers) >= 3);
+  assert.deepEqual(answers, [28_999]);
 });
 
 test("they also wait until its client has caught up", async () => {
@@ -260,11 +295,14 @@ test("its connection is woken when a node that stops refuses it", async () => {
   assert.deepEqual([codeOf(answers), wakes], [nodeStopping().code, 1]);
 });
 
-test("a read that another node passes on takes no steps", async () => {
+test("a read takes no steps for a node that does not fetch long replies", async () => {
   const { replica, host } = await hostWithList();
   const { spec, args } = readOf(...ALL);
   const answers: unknown[] = [];
-  const sink = { owner: { isPeer: true }, onReply: (reply: Reply) => answers.push(plain(reply)) };
+  const sink = {
+    owner: { longReplies: "whole" as const },
+    onReply: (reply: Reply) => answers.push(plain(reply)),
+  };
   host.reader.submit(spec, args, "linearizable", sink, undefined);
   host.reader.flush();
   await confirmReads(replica, 1);
