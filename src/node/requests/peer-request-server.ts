@@ -123,7 +123,7 @@ export class PeerRequestServer {
 /** Of one reply: with the megabyte of those before it, it fits into a frame. */
 const FORWARDED_BYTES_MAX = FRAME_BYTES_MAX - 2 * ANSWERED_BYTES_MAX;
 
-/** What a read counts for that was tried, and found long: the rest of its connection's are asked for again. */
+/** What a read counts for that was found long. A pipeline of such is asked for anew behind each: not all are tried each time. */
 const TOO_LONG_BYTES = ANSWERED_BYTES_MAX / 16;
 
 /** Gathers the replies to one request, and sends them when the first ones are all, or enough. */

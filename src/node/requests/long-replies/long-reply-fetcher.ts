@@ -42,12 +42,17 @@ interface Source {
   readonly node: NodeId;
   readonly running: Map<number, Transfer>;
   readonly waiting: Queue<WantedReply>;
+  /** How many may run: one more with each small reply, and the least again once one turns out large. */
+  window: number;
   /** It has answered since the last sweep. */
   hasAnswered: boolean;
 }
 
-/** From one node: it reads one while the other travels. */
-const RUNNING_MAX = 2;
+/** A node reads one while the other travels. */
+const WINDOW_MIN = 2;
+const WINDOW_MAX = 16;
+/** A reply of no more pieces costs more in round trips than in memory. */
+const SMALL_PIECES_MAX = 2;
 const ASK_AGAIN_MS = 250;
 /** A node that says nothing for so long is given up, early enough for its successor to be asked. */
 const SILENCE_MS_MAX = 1_250;
@@ -68,6 +73,7 @@ export class LongReplyFetcher {
       node,
       running: new Map(),
       waiting: new Queue(),
+      window: WINDOW_MIN,
       hasAnswered: false,
     };
     this.#sources.set(node, source);
@@ -89,6 +95,7 @@ export class LongReplyFetcher {
     transfer.heardMs = this.#host.clock.monotonicMs();
     if (answer.kind !== "piece") return;
     transfer.piece += 1;
+    if (transfer.piece >= SMALL_PIECES_MAX) source.window = WINDOW_MIN;
     this.#askNext(source, answer.id, transfer);
   }
 
@@ -123,7 +130,7 @@ export class LongReplyFetcher {
   }
 
   #beginNext(source: Source): void {
-    while (source.running.size < RUNNING_MAX) {
+    while (source.running.size < source.window) {
       const wanted = source.waiting.shift();
       if (wanted === undefined) break;
       if (wanted.isWanted()) this.#begin(source, wanted);
@@ -151,6 +158,8 @@ export class LongReplyFetcher {
     source.running.delete(id);
     if (reply === undefined) this.#send(source, { kind: "end", id, piece: transfer.piece });
     else source.hasAnswered = true;
+    if (reply !== undefined && transfer.piece < SMALL_PIECES_MAX)
+      source.window = Math.min(source.window + 1, WINDOW_MAX);
     this.#beginNext(source);
     if (transfer.wanted.isWanted()) transfer.wanted.onEnd(reply);
   }

@@ -28,7 +28,7 @@ const FORMS = ["list", "set", "map", "pairs"] as const;
 /** Of the values outside the bulks: with the sections behind them, they fit into a frame. */
 const OUTLINED_BYTES_MAX = FRAME_BYTES_MAX - 2 * 1024 * 1024;
 /** What an item counts towards a piece beside its bytes: to encode one takes as long as to copy so many. */
-const ITEM_BYTES = 64;
+const ITEM_BYTES = 32;
 /** What an encoded item takes beside its value, about. */
 const ITEM_HEAD_BYTES = 4;
 

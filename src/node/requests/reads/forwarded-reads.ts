@@ -17,12 +17,14 @@ const FETCHES_MAX = 4;
 export class ForwardedReads {
   /** By request that may yet be answered, the reads that it asks for, in order. */
   readonly #requests = new Map<number, readonly number[]>();
+  /** The same of those before `supersede`: what they bring is taken, and the rest is asked for already. */
+  readonly #superseded = new Map<number, readonly number[]>();
   #latest = 0;
   /** By owner, the last request whose answer it has filled. */
   readonly #filled = new Map<object, number>();
   #window = WINDOW_MIN;
   /** By owner, the read whose long reply is fetched. */
-  readonly fetching = new Map<object, number>();
+  readonly #fetching = new Map<object, number>();
   /** By read, how often that has been begun. */
   readonly #fetches = new Map<number, number>();
 
@@ -41,8 +43,16 @@ export class ForwardedReads {
     const fetches = this.#fetches.get(i) ?? 0;
     if (fetches === FETCHES_MAX) return false;
     this.#fetches.set(i, fetches + 1);
-    this.fetching.set(owner, i);
+    this.#fetching.set(owner, i);
     return true;
+  }
+
+  fetchedReadOf(owner: object): number | undefined {
+    return this.#fetching.get(owner);
+  }
+
+  onFetchEnded(owner: object): void {
+    this.#fetching.delete(owner);
   }
 
   /** Which of these reads to ask for next, in which order. */
@@ -59,6 +69,26 @@ export class ForwardedReads {
 
   forgetRequests(): void {
     this.#requests.clear();
+    this.#superseded.clear();
+  }
+
+  /** All is about to be asked for anew, for some connection's sake. Others must not lose their answers each time. */
+  supersede(): void {
+    for (const [request, reads] of this.#requests) this.#superseded.set(request, reads);
+    this.#requests.clear();
+    this.#latest = 0;
+  }
+
+  /** The reads that it has asked for. Undefined when it is not superseded, or was answered. */
+  takeSuperseded(request: number): readonly number[] | undefined {
+    const reads = this.#superseded.get(request);
+    this.#superseded.delete(request);
+    return reads;
+  }
+
+  /** Also by a request that is superseded. */
+  mayBeAnswered(request: number): boolean {
+    return this.isAsked(request) || this.#superseded.has(request);
   }
 
   isAsked(request: number): boolean {

@@ -122,11 +122,15 @@ export class PartitionReader implements BatchPlaces {
     const order = context?.order;
     const behind = (guarantee === "stale" ? order?.lastWrite(this.group) : order?.openWrite(this.group)) ?? 0;
     const isDue = guarantee === "stale" && this.writes.isSettled(behind) && this.#isCaughtUp;
-    // Those that were put off would show more than this one: it takes its place behind them now.
+    // Those that were put off, or asked of another node, would show more than this one: it takes its place behind them now.
     let mustQueue = isDue && this.#host.replyBudget.hasPutOff(ownerOf(sink, context));
     const machine = isDue && !mustQueue ? this.#host.replica(this.group)?.machine : undefined;
     if (machine !== undefined && machine.split.target === undefined) {
-      if (this.#host.steppedReads.tryAsItComes(machine, spec, args, this.#host.nowMs(), sink, context))
+      const { steppedReads } = this.#host;
+      if (
+        !this.hasForwarded &&
+        steppedReads.tryAsItComes(machine, spec, args, this.#host.nowMs(), sink, context)
+      )
         return;
       mustQueue = true;
     }
@@ -347,7 +351,7 @@ export class PartitionReader implements BatchPlaces {
   onLeaderFound(): void {
     const replica = this.#host.replica(this.group);
     if (replica !== undefined && !replica.isInstalling) this.sweep();
-    else this.#askAgainFrom(0);
+    else this.#remote.askAnewFrom(0);
   }
 
   /** From time to time: deadlines, and confirmations that never came. */
@@ -377,7 +381,7 @@ export class PartitionReader implements BatchPlaces {
   /** All at once, in order: repeats one by one would each be behind a newer request, whose answer could not be taken either. */
   #askAgainFrom(first: number): void {
     for (const batch of this.#asked.slice(first)) {
-      batch.forwarded?.forgetRequests();
+      batch.forwarded?.supersede();
       batch.isAwaited = false;
       if (batch.open > 0) this.#ask(batch);
     }

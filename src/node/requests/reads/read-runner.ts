@@ -66,7 +66,7 @@ export class ReadRunner {
     const reply = this.#read(batch, i, machine, 0);
     if (reply !== NEEDS_STEPS) this.#answerAtPlace(batch, i, reply);
     else if (!batch.isOvertaken(i, group)) this.#beginStepsOrWait(batch, i, machine);
-    else if (this.#host.steppedReads.places.hasFree) this.#beginSteps(batch, i, machine);
+    else if (this.#host.steppedReads.permits.hasFree) this.#beginSteps(batch, i, machine);
     else this.#answerAtPlace(batch, i, machine.read(spec, this.args, 0));
     return undefined;
   }
@@ -86,8 +86,8 @@ export class ReadRunner {
     if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
     const { dueKeysMet } = machine.view;
     const reply = this.#read(batch, i, machine, nowMs);
-    const hasMetDueKey = machine.view.dueKeysMet > dueKeysMet;
-    if (hasMetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
+    const mayMeetDueKey = reply === NEEDS_STEPS || machine.view.dueKeysMet > dueKeysMet;
+    if (mayMeetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
     if (reply === NEEDS_STEPS) this.#beginStepsOrWait(batch, i, machine);
     else if (this.#host.replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
     else this.putOff(batch, i);
@@ -108,12 +108,12 @@ export class ReadRunner {
   }
 
   #beginStepsOrWait(batch: ReadBatch, i: number, machine: PartitionMachine): void {
-    const { places } = this.#host.steppedReads;
-    if (places.tryTake(batch.ownerOf(i))) {
+    const { permits } = this.#host.steppedReads;
+    if (permits.tryTake(batch.ownerOf(i))) {
       this.#beginSteps(batch, i, machine);
       return;
     }
-    places.wait(batch.ownerOf(i));
+    permits.wait(batch.ownerOf(i));
     this.putOff(batch, i);
   }
 

@@ -41,6 +41,12 @@ export interface AskingReader {
   insert(at: number, batches: readonly ReadBatch[]): void;
 }
 
+interface Result {
+  readonly from: NodeId;
+  readonly request: number;
+  readonly replies: readonly Reply[];
+}
+
 /** A batch becomes so many at a time: thousands of connections may be waiting for the same lock. */
 const SHARES_MAX = 32;
 /** Among so many none is divided: each is a request at every repeat, and each answer is looked for among all. */
@@ -86,15 +92,34 @@ export class RemoteReads {
 
   /** Another node has carried out the reads of `request`, or the first of them; without replies: it could not. */
   onResult(from: NodeId, request: number, replies: readonly Reply[] | undefined): void {
-    const batch = this.#reader.asked().find((each) => each.forwarded?.isAsked(request) === true);
-    if (batch?.forwarded === undefined || batch.forwarded.isOutdated(request, replies)) return;
+    const batch = this.#reader.asked().find((each) => each.forwarded?.mayBeAnswered(request) === true);
+    if (batch?.forwarded === undefined) return;
+    const { forwarded } = batch;
+    const superseded = forwarded.takeSuperseded(request);
+    if (forwarded.isOutdated(request, replies)) return;
     if (replies === undefined) {
       this.#reader.askLater(batch);
       return;
     }
-    const { forwarded } = batch;
+    const reads =
+      superseded?.slice(0, replies.length) ??
+      forwarded.onAnswered(request, replies.length, (i) => batch.remoteOwnerOf(i));
+    const { isHeldBack, isTooOld } = this.#take(batch, reads, { from, request, replies });
+    if (forwarded.isInParts) this.#extendDeadlines(batch);
+    if (batch.open === 0) this.#reader.forgetIfDone(batch);
+    else if (superseded !== undefined) return;
+    else if (isTooOld) this.#reader.askAgainFrom(this.#reader.asked().indexOf(batch));
+    else if (forwarded.isInParts) this.#reader.ask(batch);
+    else if (!isHeldBack) this.#reader.askLater(batch);
+  }
+
+  /** Answers those of the reads whose turn it is, and tells why some were left. */
+  #take(
+    batch: ReadBatch,
+    reads: readonly number[],
+    { from, request, replies }: Result,
+  ): { isHeldBack: boolean; isTooOld: boolean } {
     const ahead = batch.ownersAhead(this.#reader.asked());
-    const reads = forwarded.onAnswered(request, replies.length, (i) => batch.remoteOwnerOf(i));
     let [isHeldBack, isTooOld] = [false, false];
     for (const [next, i] of reads.entries()) {
       if (batch.reads[i].sink === undefined) continue;
@@ -105,11 +130,7 @@ export class RemoteReads {
       else if (this.#tryFetch(from, batch, i)) isHeldBack = true;
       else this.#reader.answer(batch, i, refusalError("unreachable"));
     }
-    if (forwarded.isInParts) this.#extendDeadlines(batch);
-    if (batch.open === 0) this.#reader.forgetIfDone(batch);
-    else if (isTooOld) this.#reader.askAgainFrom(this.#reader.asked().indexOf(batch));
-    else if (forwarded.isInParts) this.#reader.ask(batch);
-    else if (!isHeldBack) this.#reader.askLater(batch);
+    return { isHeldBack, isTooOld };
   }
 
   /** `request`: the earliest that shows no less. */
@@ -130,7 +151,7 @@ export class RemoteReads {
       isWanted: () => batch.forwarded === forwarded && batch.reads[i].sink !== undefined,
       onProgress: () => this.#extendDeadlines(batch),
       onEnd: (reply) => {
-        forwarded.fetching.delete(owner);
+        forwarded.onFetchEnded(owner);
         // It may be of a later moment than the answer to any request so far.
         if (reply !== undefined) this.#answer(batch, i, reply, this.#lastRequest + 1);
         if (batch.open === 0) this.#reader.forgetIfDone(batch);
@@ -147,7 +168,13 @@ export class RemoteReads {
     if (at === -1 || !this.#divide(at)) return;
     // Asked for anew, those behind it count as not repeated: one by one, each would be divided a repeat after the last.
     for (let next = at + 1; next < this.#reader.asked().length; next += 1) this.#divide(next);
-    this.#reader.askAgainFrom(at);
+    this.askAnewFrom(at);
+  }
+
+  /** As `askAgainFrom`, where the requests under way may not be carried out in their order: no answer to these is taken. */
+  askAnewFrom(first: number): void {
+    for (const { forwarded } of this.#reader.asked().slice(first)) forwarded?.forgetRequests();
+    this.#reader.askAgainFrom(first);
   }
 
   /** That batch of `asked`, if it was asked for again. False when it stays whole. */
@@ -176,6 +203,6 @@ export class RemoteReads {
 }
 
 function isFetching({ forwarded, reads }: ReadBatch, owner: object): boolean {
-  const i = forwarded?.fetching.get(owner);
+  const i = forwarded?.fetchedReadOf(owner);
   return i !== undefined && reads[i].sink !== undefined;
 }

@@ -23,9 +23,9 @@ import { nodeStopping } from "../../protocol/refusal.js";
 import { TOO_LONG } from "../long-replies/frames.js";
 import type { TurnClock } from "./put-off-reads.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
-import { StepPlaces } from "./step-places.js";
+import { StepPermits } from "./step-permits.js";
 
-/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a place. */
+/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a permit. */
 const READS_MAX = 4;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
@@ -76,7 +76,7 @@ class SteppedRead {
 }
 
 export class SteppedReads {
-  readonly places: StepPlaces;
+  readonly permits: StepPermits;
   readonly #host: SteppedReadsHost;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #limit: ReadLimit;
@@ -86,7 +86,7 @@ export class SteppedReads {
   constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
     this.#host = host;
     this.#budget = budget;
-    this.places = new StepPlaces(host.clock, budget, () => READS_MAX - this.#reads.length);
+    this.permits = new StepPermits(host.clock, budget, () => READS_MAX - this.#reads.length);
     this.#limit = new ReadLimit(host.shortReadBytesMax);
   }
 
@@ -131,7 +131,7 @@ export class SteppedReads {
   }
 
   /**
-   * Of a read that waits for nothing; false when it has to wait for a place after all. It is by such answers that a connection
+   * Of a read that waits for nothing; false when it has to wait for a permit after all. It is by such answers that a connection
    * knows when to stop reading commands, so it pauses for one that takes steps.
    */
   tryAsItComes(
@@ -144,14 +144,14 @@ export class SteppedReads {
   ): boolean {
     const reply = this.tryAtOnce(machine, spec, args, nowMs, sink);
     if (reply !== NEEDS_STEPS) answer(sink, context, "read", reply);
-    else if (this.places.tryTake(ownerOf(sink, context))) {
+    else if (this.permits.tryTake(ownerOf(sink, context))) {
       context?.order?.pause();
       this.begin(machine, spec, args, { sink, context }, () => context?.order?.resume());
     } else return false;
     return true;
   }
 
-  /** Right behind `tryAtOnce`, whose time it goes by, with a place. It is answered in a later turn. */
+  /** Right behind `tryAtOnce`, whose time it goes by, with a permit. It is answered in a later turn. */
   begin(
     machine: PartitionMachine,
     spec: CommandSpec,

@@ -17,7 +17,6 @@ import type { Reply } from "../../../commands/reply.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
-import { joined } from "../../../core/lists.js";
 import type { Latch, Latches } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply } from "../../protocol/refusal.js";
@@ -353,7 +352,7 @@ export class TransactionQueue implements TurnWork {
       return;
     }
     const done = members.slice(0, end.done);
-    const keys = claimedOf(joined(done, (member) => member.keys));
+    const keys = claimedOf(keysOfAll(done));
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
     this.#host.commits.whenEnded(keys, () => {
       if (end.unknown === undefined) for (const member of done) this.#moved.add(member);

@@ -1,7 +1,7 @@
 /** A node without a replica fetches long replies piece by piece (docs/adr/0060). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plain } from "../../../../../sim/cluster/client.js";
+import { newContext, plain } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import { LongList, Slice } from "../../../../../src/commands/reply.js";
 import { listOf } from "../../../../../src/core/lists.js";
@@ -99,11 +99,39 @@ test("it takes as long as its line does, and other clients are answered meanwhil
 });
 
 test("many wait their turn for longer than a request's time", async () => {
-  const { cluster, outsider, count } = await startWithList();
-  narrowLinesTo(cluster, outsider, 5_000);
+  const { cluster, leader, outsider, count } = await startWithList();
+  cluster.world.network.setDistance(leader.id, outsider.id, 100);
   const clients = listOf(8, () => send(cluster, outsider, ALL));
   for (const answers of clients) await untilAnswered(cluster, answers);
   assert.deepEqual([clients, count("begin")], [listOf(8, () => [ELEMENTS]), 8]);
+});
+
+test("small ones are fetched many at a time, and the reads behind them hold up no other client", async () => {
+  const { cluster, leader, outsider } = await startWithList();
+  const short = listOf(9_000, String);
+  await ask(cluster, leader, ["RPUSH", "short", ...short]);
+  cluster.world.network.setDistance(leader.id, outsider.id, 20);
+  const beganMs = cluster.world.nowMs;
+  const answers: unknown[] = [];
+  const contexts = listOf(100, () => newContext());
+  for (const words of [
+    ["LRANGE", "short", "0", "-1"],
+    ["LLEN", "short"],
+  ]) {
+    for (const context of contexts)
+      cluster.submissions.submit(outsider, words, context, (answer) => answers.push(answer));
+    await pass(cluster, 1);
+  }
+  while (answers.length < 200) {
+    const askedMs = cluster.world.nowMs;
+    assert.equal(await ask(cluster, outsider, ["GET", "other"]), null);
+    assert.ok(cluster.world.nowMs - askedMs < 150, `it took ${cluster.world.nowMs - askedMs} ms`);
+  }
+  assert.ok(cluster.world.nowMs - beganMs < 1_500, `all took ${cluster.world.nowMs - beganMs} ms`);
+  assert.deepEqual(
+    answers.filter(Array.isArray),
+    listOf(100, () => short),
+  );
 });
 
 test("a read behind it on its connection shows no earlier moment, and a write is not shown", async () => {

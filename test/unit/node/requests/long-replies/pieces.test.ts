@@ -73,7 +73,7 @@ for (const [what, reply] of Object.entries(REPLIES)) {
 
 test("a piece is bounded by its items as well as by its bytes", () => {
   const empty = new LongList(10_000, 0, () => slice(""));
-  assert.ok(piecesOf(empty, 6_400).length >= 100);
+  assert.ok(piecesOf(empty, 3_200).length >= 100);
   const lengths = piecesOf(ownSlice("v".repeat(100_000)), 1_000).map(({ length }) => length);
   assert.ok(Math.max(...lengths) < 1_010);
 });

@@ -163,7 +163,7 @@ test("later reads of its connection wait for it, and those of others do not", as
 });
 
 for (const guarantee of ["linearizable", "stale"] as const) {
-  test(`four ${guarantee} ones wait for their steps, and further ones for a place, in order`, async () => {
+  test(`four ${guarantee} ones wait for their steps, and further ones for a permit, in order`, async () => {
     const { replica, host } = await hostWithList();
     const reads = listOf(7, () => host.read(ALL, guarantee, newContext()));
     host.reader.flush();
@@ -175,7 +175,7 @@ for (const guarantee of ["linearizable", "stale"] as const) {
   });
 }
 
-test("one that comes later does not take the place of one that waits", async () => {
+test("one that comes later does not take the permit of one that waits", async () => {
   const { host } = await hostWithList();
   const reads = listOf(5, () => host.read(ALL, "stale", newContext()));
   assertWholeList(host, reads[0]);
@@ -185,7 +185,7 @@ test("one that comes later does not take the place of one that waits", async () 
   assertWholeList(host, later);
 });
 
-test("those that need no place any more hold up nobody behind them", async () => {
+test("those that need no permit any more hold up nobody behind them", async () => {
   const { replica, host } = await hostWithList();
   write(replica, ["RPUSH", "gone", ...ELEMENTS]);
   const reads = listOf(20, () => host.read(["LRANGE", "gone", "0", "-1"], "stale", newContext()));
@@ -205,6 +205,16 @@ test("a heavy stale read takes steps, and shows the moment at which it began", a
   replica.group.removeDroppedPages(10_000);
   assert.ok(turnsUntilAnswered(host, answers) >= 3);
   assert.deepEqual(answers, [28_999]);
+});
+
+test("a key that is due is purged before steps would miss it", async () => {
+  const replica = await followerWith(["SADD", "set", "0"], ["PEXPIREAT", "set", "9000000000000"]);
+  const host = new ScriptedHost(replica.group);
+  host.clockMs = 9_000_000_000_000;
+  const answers = host.read(["SMISMEMBER", "set", ...listOf(5_000, String)]);
+  host.reader.flush();
+  await confirmReads(replica, 2);
+  assert.deepEqual([host.purged.map(({ key }) => key), host.steppedReads.pending, answers], [["set"], 0, []]);
 });
 
 test("they also wait until its client has caught up", async () => {

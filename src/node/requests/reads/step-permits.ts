@@ -1,12 +1,12 @@
 /**
- * The few places for reads in steps (stepped-reads.ts). Whoever finds none has its reads put off, and tries again when it is called.
- * It may want none by then, so no place is kept for it: those who wait are called turn by turn, as long as there are free ones.
+ * The few permits for reads in steps (stepped-reads.ts). Whoever finds none has its reads put off, and tries again when it is called.
+ * It may want none by then, so no permit is kept for it: those who wait are called turn by turn, as long as there are free ones.
  */
 import { Queue } from "../../../core/queue.js";
 import type { TurnClock } from "./put-off-reads.js";
 import type { ReplyBudget } from "./reply-budget.js";
 
-export class StepPlaces {
+export class StepPermits {
   readonly #clock: Pick<TurnClock, "after">;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #freeCount: () => number;
