@@ -144,9 +144,9 @@ const LOADS: readonly Load[] = [
 
 /** Some of them have no replica of the key. */
 const throughEachNode =
-  (ask: (client: Redis) => Promise<unknown>): Load["run"] =>
-  async (_client, _count, { nodes }) => {
-    for (const { respPort } of nodes) await withIoredis(respPort, 0, ask);
+  (ask: (client: Redis, count: number) => Promise<unknown>): Load["run"] =>
+  async (_client, count, { nodes }) => {
+    for (const { respPort } of nodes) await withIoredis(respPort, 0, (client) => ask(client, count));
   };
 
 const LOADS_ON_FIVE_NODES: readonly Load[] = [
@@ -155,6 +155,12 @@ const LOADS_ON_FIVE_NODES: readonly Load[] = [
     count: 200_000,
     prepare: fillHash,
     run: throughEachNode((client) => client.hgetall("k")),
+  },
+  {
+    name: "`ZPOPMIN` of a fifth of # members, through each of five nodes",
+    count: 500_000,
+    prepare: fillBoard,
+    run: throughEachNode((client, count) => client.zpopmin("k", Math.ceil(count / 5))),
   },
   {
     name: "`SUNION` of # members, through each of five nodes",

@@ -33,6 +33,8 @@ export function frameText(frame: Bytes): string {
     case "long-reply":
     case "script":
       return `${decoded.type}, ${decoded.body.length} bytes`;
+    case "busy":
+      return `${decoded.group}: busy`;
     case "lull":
       return `lull in keyspace ${decoded.keyspace}, ${decoded.lengthMs} ms`;
     case "note":

@@ -77,7 +77,7 @@ export class PeerMessages implements TransportEvents {
       else if (frame.type === "latch") this.#parts.latches.onFrame(from, frame.body);
       else if (frame.type === "shipment") this.#parts.shipments.onFrame(from, frame.body);
       else if (frame.type === "script") this.#parts.loadedScripts.onFrame(from, frame.body);
-      else requests.onFrame(from, frame);
+      else requests.frames.onFrame(from, frame);
       if (frame.type === "write") this.#parts.groups.reserve.onAsked(from);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;

@@ -22,6 +22,7 @@
  *  15 lull          keyspace varint, milliseconds varint (node/requests/lulls.ts; group 0)
  *  16 shipment      transactions that one node carries out for another (node/requests/shipping/frames.ts; group 0)
  *  17 long reply    one that a node without a replica fetches in pieces (node/requests/long-replies/frames.ts; group 0)
+ *  18 busy          nothing: the leader has a backlog (node/requests/busy-notes.ts)
  * ```
  */
 
@@ -55,6 +56,7 @@ const SCRIPT = 14;
 const LULL = 15;
 const SHIPMENT = 16;
 const LONG_REPLY = 17;
+const BUSY = 18;
 const HEADER_BYTES = 5;
 
 /**
@@ -110,6 +112,7 @@ export type PeerFrame =
   | { readonly type: "script"; readonly body: Bytes }
   | { readonly type: "shipment"; readonly body: Bytes }
   | { readonly type: "long-reply"; readonly body: Bytes }
+  | { readonly type: "busy"; readonly group: GroupId }
   | { readonly type: "lull"; readonly keyspace: KeyspaceId; readonly lengthMs: number };
 
 export function encodeRaftFrame(group: GroupId, message: Message): readonly Uint8Array[] {
@@ -208,6 +211,8 @@ export const encodeLongReplyFrame = (...body: readonly Uint8Array[]): readonly U
   ...body,
 ];
 
+export const encodeBusyFrame = (group: GroupId): readonly Uint8Array[] => [header(BUSY, group)];
+
 export const encodeScriptFrame = (body: Uint8Array): readonly Uint8Array[] => [
   header(SCRIPT, groupId(0)),
   body,
@@ -283,6 +288,8 @@ export function decodeFrame(frame: Bytes): PeerFrame {
       return { type: "shipment", body: frame.subarray(HEADER_BYTES) };
     case LONG_REPLY:
       return { type: "long-reply", body: frame.subarray(HEADER_BYTES) };
+    case BUSY:
+      return { type: "busy", group };
     case LULL:
       return { type: "lull", keyspace: keyspaceId(reader.varint()), lengthMs: reader.varint() };
     case WAITING:

@@ -46,6 +46,8 @@ export const SHIPMENTS = 12;
 export const COMPRESSED_BATCHES = 13;
 /** Long replies that a node without a replica fetches in pieces. */
 export const LONG_REPLIES = 14;
+/** Leaders that say when they have a backlog. */
+export const BUSY_NOTES = 14;
 /** What every node can apply that has joined a running cluster: no earlier release can join. */
 const OF_JOINED = 7;
 

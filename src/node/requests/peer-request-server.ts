@@ -4,6 +4,7 @@
  */
 
 import { FRAME_BYTES_MAX } from "../../codec/frame.js";
+import { hasLongList } from "../../commands/long-lists.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
 import type { Bytes } from "../../core/bytes.js";
@@ -20,7 +21,7 @@ import {
   STILL_LOCKED,
 } from "../protocol/peer-frames.js";
 import { LONG_REPLIES, type LogVersions, PARTIAL_READS } from "../replication/log-versions.js";
-import { TOO_LONG } from "./long-replies/frames.js";
+import { encodeFetchMessage, TOO_LONG } from "./long-replies/frames.js";
 import { LongReplyServer, type LongReplyServerHost } from "./long-replies/long-reply-server.js";
 import { MOVED } from "./moved-commands.js";
 import { checkPeerBatch, decodePeerReads } from "./peer-commands.js";
@@ -75,12 +76,17 @@ export class PeerRequestServer {
     this.#host.transport.send(origin, encodeWriteResultFrame(group, session, sequence, status, []));
   }
 
-  /** A batch was applied. Nothing is sent when it came from this node itself. */
+  /** A batch was applied. Nothing is sent when it came from this node itself. Long replies are offered, to be fetched. */
   onApplied(group: GroupId, batch: AppliedBatch): void {
     const origin = this.#originOfSession.get(batch.session);
     if (origin === undefined) return;
     const { session, sequence, status, replies } = batch;
-    this.#host.transport.send(origin, encodeWriteResultFrame(group, session, sequence, status, replies));
+    const hasReplies = status === "applied" || status === "blocked" || status === "stopped";
+    const frame =
+      hasReplies && hasLongList(replies) && this.#host.versions.isAware(origin, LONG_REPLIES)
+        ? encodeFetchMessage({ kind: "offer", status, subject: { kind: "result", group, session, sequence } })
+        : encodeWriteResultFrame(group, session, sequence, status, replies);
+    this.#host.transport.send(origin, frame);
   }
 
   /**

@@ -4,8 +4,8 @@
  *
  * - The clock stands while the partition elects a leader (leaderless-groups.ts), or its first (cluster/new-partitions.ts).
  * - The clock goes slowly while the replica here works off committed entries (docs/adr/0041), batches spend their budgets
- *   (docs/adr/0049), or a connection of the leader is congested (docs/adr/0051). Without a replica here, a write of many
- *   arguments that is under way stands for the first.
+ *   (docs/adr/0049), or a connection of the leader is congested (docs/adr/0051). Without a replica here, the leader tells of
+ *   the first (busy-notes.ts); for one that does not, a write of many arguments that is under way stands for it.
  * - Requests wait longer while a transaction's lock stays in the way: those of a slow one outlast a request's time
  *   (docs/adr/0039). That holds for all of the partition, since writes of other keys, and reads behind these, wait with them.
  *   A transaction keeps its locks while another of its partitions elects, so such an election is waited for, too (deadlines.ts).
@@ -74,7 +74,7 @@ export class RequestClock {
     return this.nowMs() + this.#host.requestTimeoutMs;
   }
 
-  /** A batch has spent its budget, or a long write is under way. */
+  /** A batch has spent its budget, a long write or its long result is under way, or the leader has a backlog. */
   noteBusy(): void {
     this.nowMs();
     this.#busyUntilMs = this.#readMs + BUSY_MS;

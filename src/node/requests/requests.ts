@@ -15,11 +15,12 @@ import { type AppliedBatch, type BatchPlaces, isCutShort } from "../partition/pa
 import type { ContextOrder } from "../protocol/context-order.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
 import type { ReadGuarantee } from "../protocol/levels.js";
-import { encodeReadFrame, encodeWriteFrame, isStillLocked, type PeerFrame } from "../protocol/peer-frames.js";
+import { encodeReadFrame, encodeWriteFrame } from "../protocol/peer-frames.js";
 import { answer } from "../protocol/pending.js";
 import { refusalError, type Sending } from "../protocol/refusal.js";
 import type { GroupReplica } from "../replication/group-replica.js";
 import { BUDGETS, RUNS } from "../replication/log-versions.js";
+import { sendBusyNotes } from "./busy-notes.js";
 import { Deadlines } from "./deadlines.js";
 import { EarlierCommands } from "./earlier-commands.js";
 import { EndingKeys } from "./ending-keys.js";
@@ -27,7 +28,6 @@ import { Handover } from "./handover.js";
 import type { Asked } from "./lanes/lane-command.js";
 import type { LanesHost } from "./lanes/partition-lanes.js";
 import { LeaderWatch } from "./leader-watch.js";
-import { decodeFetchMessage, isAnswer } from "./long-replies/frames.js";
 import { LongReplyFetcher } from "./long-replies/long-reply-fetcher.js";
 import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
@@ -40,6 +40,7 @@ import type { ReaderHost } from "./reads/reader-host.js";
 import { ReaderWakeups } from "./reads/reader-wakeups.js";
 import { ReplyBudget } from "./reads/reply-budget.js";
 import { SteppedReads } from "./reads/stepped-reads.js";
+import { RequestFrames } from "./request-frames.js";
 import type { RequestsHost } from "./requests-host.js";
 import { Rounds } from "./rounds.js";
 import type { TurnWork } from "./turn-work.js";
@@ -50,11 +51,6 @@ import type { PartitionWriter } from "./writes/partition-writer.js";
 import { PausedWrites } from "./writes/paused-writes.js";
 import { Proposals } from "./writes/proposals.js";
 import { type WriterHost } from "./writes/writer-host.js";
-
-type RequestFrame = Extract<
-  PeerFrame,
-  { type: "write" | "write-result" | "read" | "read-result" | "long-reply" | "lull" }
->;
 
 /** Left of the request's time when a leader gives up waiting for all replicas. */
 const ALL_MARGIN_MS = 300;
@@ -87,6 +83,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   readonly lulls: Lulls;
   readonly deadlines: Deadlines;
   readonly leaders: LeaderWatch;
+  readonly frames: RequestFrames;
   readonly #host: RequestsHost;
   readonly #open: OpenPartitions;
   readonly #writerOfSession = new Map<number, PartitionWriter>();
@@ -135,8 +132,18 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
       writeSpecOf: host.writeSpecOf,
       specOf: (opcode) => host.specOf(opcode),
       canRead: (group) => host.replica(group) !== undefined && !host.isReplaced(group) && !this.isClosed,
+      repliesTo: ({ group, session, sequence }) =>
+        host.applyingReplica(group)?.machine.sessions.origin(session)?.replies.get(sequence),
       hasLastingLock: (group) => this.hasLastingLock(group),
       read: (group, spec, args, guarantee, sink) => this.read(group, spec, args, guarantee, sink, undefined),
+    });
+    this.frames = new RequestFrames({
+      served: this.#served,
+      readers: this.#open.readers,
+      asked: this.#asked,
+      writerOfSession: this.#writerOfSession,
+      longReplies: this.longReplies,
+      lulls: this.lulls,
     });
     this.paused = new PausedWrites(this.#proposals, this.#served, this.#writerOfSession);
     this.#allReplicaAcks = new AllReplicaAcks(
@@ -328,6 +335,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   sweep(): void {
     this.leaders.look(this.#open.groups());
     this.#rounds.flushReaders();
+    sendBusyNotes(this.#host);
     this.longReplies.sweep();
     this.#served.longReplies.sweep();
     for (const writer of this.#open.allWriters()) writer.sweep();
@@ -392,44 +400,6 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   /** Followers may have come further. */
   onProgress(group: GroupReplica): void {
     this.#allReplicaAcks.onProgress(group);
-  }
-
-  // --- What other nodes ask and answer ---
-
-  onFrame(from: NodeId, frame: RequestFrame): void {
-    switch (frame.type) {
-      case "write":
-        this.#served.onWrite(from, frame.group, frame.batch);
-        break;
-      case "write-result":
-        this.#onWriteResult(frame);
-        break;
-      case "read":
-        this.#served.onRead(from, frame);
-        break;
-      case "read-result":
-        if (isStillLocked(frame.replies)) this.#open.readers.get(frame.group)?.onStillLocked(frame.request);
-        else this.#asked.take(frame.request)?.onRemoteResult(from, frame.request, frame.replies);
-        break;
-      case "long-reply": {
-        const message = decodeFetchMessage(frame.body);
-        if (isAnswer(message)) this.longReplies.onAnswer(from, message);
-        else this.#served.longReplies.onQuestion(from, message);
-        break;
-      }
-      case "lull":
-        this.lulls.begin(frame.keyspace, frame.lengthMs);
-        break;
-    }
-  }
-
-  #onWriteResult(frame: Extract<PeerFrame, { type: "write-result" }>): void {
-    const { session, sequence, status, replies } = frame;
-    const writer = this.#writerOfSession.get(session);
-    if (writer === undefined) return;
-    if (status === "overloaded") writer.onRefused(session, sequence, status);
-    else if (status === "not-leader") writer.onRefused(session, sequence, "unreachable");
-    else writer.onResult({ session, sequence, status, replies });
   }
 
   // --- For writers and readers ---

@@ -1,16 +1,15 @@
 /**
- * How a node without a replica fetches the reply to one long read, piece by piece (docs/adr/0060).
+ * How a node fetches one long reply from another, piece by piece (docs/adr/0060). Each message begins with its kind, u8.
  *
  * ```
- *   ┌─────────┬───────────┬──────────────┬────────────────────────────────────────┐
- *   │ kind u8 │ id u48    │ piece varint │                                        │
- *   └─────────┴───────────┴──────────────┴────────────────────────────────────────┘
- *   0 begin     group u32, guarantee u8, the command. Asks for piece 0, and is sent once
- *   1 next      asks for that piece
- *   2 end       no more is wanted
- *   3 piece     its bytes (pieces.ts)
- *   4 working   the read is still under way
- *   5 gone      that piece will not come, unless it has
+ *   0 begin     id u48, piece varint, subject. Asks for piece 0, and is sent once
+ *   1 next      id, piece: asks for that
+ *   2 end       id, piece: no more is wanted
+ *   3 piece     id, piece, its bytes (pieces.ts)
+ *   4 working   id, piece: the read is still under way
+ *   5 gone      id, piece: that will not come, unless it has
+ *   6 offer     status u8, subject
+ *   subject     group u32, then 0 or 1 (stale) and a read as a blob, or 2, session u48, sequence u32
  * ```
  */
 import { ByteReader } from "../../../codec/byte-reader.js";
@@ -28,11 +27,23 @@ export const TOO_LONG = new MinikeyError("OVERLOADED", "the reply is long, and i
 export const isTooLong = (reply: Reply): boolean =>
   reply instanceof MinikeyError && reply.code === TOO_LONG.code && reply.message === TOO_LONG.message;
 
-export interface LongCommand {
+/** What is fetched. */
+export type Subject = LongRead | LongResult;
+
+export interface LongRead {
+  readonly kind: "read";
   readonly group: GroupId;
   readonly guarantee: ReadGuarantee;
   /** As commands/encoding.ts has it. */
   readonly command: Bytes;
+}
+
+/** The replies to a batch, as one list. The partition remembers them until they are acknowledged. */
+export interface LongResult {
+  readonly kind: "result";
+  readonly group: GroupId;
+  readonly session: number;
+  readonly sequence: number;
 }
 
 interface Head {
@@ -41,37 +52,73 @@ interface Head {
 }
 
 export type Question = Head &
-  (({ readonly kind: "begin" } & LongCommand) | { readonly kind: "next" | "end" });
+  ({ readonly kind: "begin"; readonly subject: Subject } | { readonly kind: "next" | "end" });
 export type Answer = Head &
   ({ readonly kind: "piece"; readonly bytes: Bytes } | { readonly kind: "working" | "gone" });
 
-/** A kind is sent as its position here. */
-const KINDS = ["begin", "next", "end", "piece", "working", "gone"] as const;
+/** In place of a write result. */
+export interface Offer {
+  readonly kind: "offer";
+  readonly subject: LongResult;
+  readonly status: (typeof STATUSES)[number];
+}
 
-export const isAnswer = (message: Question | Answer): message is Answer =>
-  KINDS.indexOf(message.kind) >= KINDS.indexOf("piece");
+type Message = Question | Answer | Offer;
 
-export function encodeFetchMessage(message: Question | Answer): readonly Uint8Array[] {
+/** Each is sent as its position here. */
+const KINDS = ["begin", "next", "end", "piece", "working", "gone", "offer"] as const;
+const STATUSES = ["applied", "blocked", "stopped"] as const;
+const SUBJECTS = ["linearizable", "stale", "result"] as const;
+
+export const isQuestion = (message: Message): message is Question =>
+  KINDS.indexOf(message.kind) <= KINDS.indexOf("end");
+
+export function encodeFetchMessage(message: Message): readonly Uint8Array[] {
   const writer = new ByteWriter(32, allocUnsafeBytes);
   writer.u8(KINDS.indexOf(message.kind));
-  writer.u48(message.id);
-  writer.varint(message.piece);
+  if (message.kind === "offer") writer.u8(STATUSES.indexOf(message.status));
+  else {
+    writer.u48(message.id);
+    writer.varint(message.piece);
+  }
   if (message.kind === "piece") return encodeLongReplyFrame(writer.toBytes(), message.bytes);
-  if (message.kind !== "begin") return encodeLongReplyFrame(writer.toBytes());
-  writer.u32(message.group);
-  writer.u8(message.guarantee === "stale" ? 1 : 0);
-  return encodeLongReplyFrame(writer.toBytes(), message.command);
+  if ("subject" in message) writeSubject(message.subject, writer);
+  return encodeLongReplyFrame(writer.toBytes());
+}
+
+function writeSubject(subject: Subject, writer: ByteWriter): void {
+  writer.u32(subject.group);
+  writer.u8(SUBJECTS.indexOf(subject.kind === "read" ? subject.guarantee : subject.kind));
+  if (subject.kind === "read") writer.blob(subject.command);
+  else {
+    writer.u48(subject.session);
+    writer.u32(subject.sequence);
+  }
 }
 
 /** Throws `MinikeyError` when it is malformed. */
-export function decodeFetchMessage(body: Bytes): Question | Answer {
+export function decodeFetchMessage(body: Bytes): Message {
   const reader = new ByteReader(body, "fetch of a long reply");
-  const kind = KINDS.at(reader.u8());
-  if (kind === undefined) throw reader.error("unknown kind", 0);
+  const kind = readOneOf(KINDS, reader);
+  if (kind === "offer") {
+    const [status, subject] = [readOneOf(STATUSES, reader), readSubject(reader)];
+    if (subject.kind !== "result") throw reader.error("a read is offered");
+    return { kind, subject, status };
+  }
   const head = { id: reader.u48(), piece: reader.varint() };
   if (kind === "piece") return { kind, ...head, bytes: body.subarray(reader.position) };
-  if (kind !== "begin") return { kind, ...head };
+  return kind === "begin" ? { kind, ...head, subject: readSubject(reader) } : { kind, ...head };
+}
+
+function readSubject(reader: ByteReader): Subject {
   const group = groupId(reader.u32());
-  const guarantee = reader.u8() === 1 ? "stale" : "linearizable";
-  return { kind, ...head, group, guarantee, command: body.subarray(reader.position) };
+  const what = readOneOf(SUBJECTS, reader);
+  if (what === "result") return { kind: what, group, session: reader.u48(), sequence: reader.u32() };
+  return { kind: "read", group, guarantee: what, command: reader.blob() };
+}
+
+function readOneOf<Name>(names: readonly Name[], reader: ByteReader): Name {
+  const name = names.at(reader.u8());
+  if (name === undefined) throw reader.error(`none of ${names.join(", ")}`);
+  return name;
 }

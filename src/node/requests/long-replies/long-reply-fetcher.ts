@@ -1,5 +1,5 @@
 /**
- * Fetches the replies to long reads from the nodes that have called them so (docs/adr/0060). It asks for one piece at a time, so
+ * Fetches long replies from the nodes that have called them so (docs/adr/0060). It asks for one piece at a time, so
  * nothing else on the connection waits behind more than a piece for each fetch.
  */
 import type { Reply } from "../../../commands/reply.js";
@@ -9,7 +9,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Random } from "../../../ports/random.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { Congestion } from "../../cluster/congestion.js";
-import { type Answer, encodeFetchMessage, type LongCommand, type Question } from "./frames.js";
+import { type Answer, encodeFetchMessage, type Question, type Subject } from "./frames.js";
 import { PieceReader } from "./pieces.js";
 
 export interface LongReplyFetcherHost {
@@ -19,10 +19,11 @@ export interface LongReplyFetcherHost {
   readonly congestion: Pick<Congestion, "graceMs">;
 }
 
-export interface WantedReply extends LongCommand {
+export interface WantedReply {
+  readonly subject: Subject;
   /** Once it is not, it is told nothing more. */
   isWanted(): boolean;
-  /** The other node is at work, on this read or on one that it waits for. */
+  /** The other node is at work, on this reply or on one that it waits for. */
   onProgress(): void;
   /** The reply has memory of its own. Undefined: that node does not give it. */
   onEnd(reply: Reply | undefined): void;
@@ -139,12 +140,11 @@ export class LongReplyFetcher {
   }
 
   #begin(source: Source, wanted: WantedReply): void {
-    const { group, guarantee, command } = wanted;
     const nowMs = this.#host.clock.monotonicMs();
     const id = 1 + (this.#lastFetch ?? this.#host.random.below(2 ** 47));
     this.#lastFetch = id;
     source.running.set(id, { wanted, pieces: new PieceReader(), piece: 0, askedMs: nowMs, heardMs: nowMs });
-    this.#send(source, { kind: "begin", id, piece: 0, group, guarantee, command });
+    this.#send(source, { kind: "begin", id, piece: 0, subject: wanted.subject });
   }
 
   #askNext(source: Source, id: number, transfer: Transfer): void {

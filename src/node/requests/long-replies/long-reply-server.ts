@@ -1,6 +1,6 @@
 /**
- * Carries out the long reads that other nodes fetch (long-reply-fetcher.ts), in steps as those of its own clients, and keeps each
- * reply until its last piece is asked for. No piece is sent twice: what a connection loses, the other node begins anew.
+ * Gives other nodes the long replies that they fetch (long-reply-fetcher.ts), and keeps each until its last piece is asked for. Reads
+ * take steps, as those of its own clients do. No piece is sent twice: what a connection loses, the other node begins anew.
  */
 import type { Reply } from "../../../commands/reply.js";
 import type { Args, CommandSpec } from "../../../commands/types.js";
@@ -13,7 +13,14 @@ import type { ReplySink } from "../../protocol/database.js";
 import type { ReadGuarantee } from "../../protocol/levels.js";
 import { MOVED } from "../moved-commands.js";
 import { decodePeerReads } from "../peer-commands.js";
-import { type Answer, encodeFetchMessage, type LongCommand, type Question } from "./frames.js";
+import {
+  type Answer,
+  encodeFetchMessage,
+  type LongRead,
+  type LongResult,
+  type Question,
+  type Subject,
+} from "./frames.js";
 import { PieceWriter } from "./pieces.js";
 
 export interface LongReplyServerHost {
@@ -26,6 +33,8 @@ export interface LongReplyServerHost {
   /** Whether reads of the group can be carried out here. */
   canRead(group: GroupId): boolean;
   read(group: GroupId, spec: CommandSpec, args: Args, guarantee: ReadGuarantee, sink: ReplySink): void;
+  /** As the replica here remembers them. */
+  repliesTo(batch: LongResult): readonly Reply[] | undefined;
 }
 
 interface Served {
@@ -59,10 +68,10 @@ export class LongReplyServer {
     return [...this.#served.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Throws `MinikeyError` for anything but one read. */
+  /** Throws `MinikeyError` for a read that cannot be carried out. */
   onQuestion(from: NodeId, question: Question): void {
     const { id, piece } = question;
-    if (question.kind === "begin") this.#begin(from, id, question);
+    if (question.kind === "begin") this.#begin(from, id, question.subject);
     else if (question.kind === "end") this.#served.get(from)?.delete(id);
     else this.#onNext(from, id, piece);
   }
@@ -77,32 +86,43 @@ export class LongReplyServer {
     }
   }
 
-  #begin(from: NodeId, id: number, { group, guarantee, command }: LongCommand): void {
+  #begin(from: NodeId, id: number, subject: Subject): void {
+    const all = this.#served.get(from) ?? new Map<number, Served>();
+    const served: Served = { pieces: undefined, sent: 0, askedMs: this.#host.clock.monotonicMs() };
+    this.#served.set(from, all.set(id, served));
+    const [oldest] = all.keys();
+    if (all.size > SERVED_MAX) all.delete(oldest);
+    const isAbandoned = () => all.get(id) !== served;
+    const onEnd = (reply: Reply | undefined): void => {
+      if (isAbandoned()) return;
+      if (reply === undefined) all.delete(id);
+      else served.pieces = this.#piecesOf(reply);
+      this.#sendPiece(from, id, 0);
+    };
+    if (subject.kind === "read") this.#read(subject, isAbandoned, onEnd);
+    else onEnd(this.#host.repliesTo(subject));
+  }
+
+  /** `onEnd` gets no reply where the other node is to ask anew, wherever the partition is led by then. */
+  #read(
+    { group, guarantee, command }: LongRead,
+    isAbandoned: () => boolean,
+    onEnd: (reply: Reply | undefined) => void,
+  ): void {
     const host = this.#host;
     const reads = decodePeerReads(command, (opcode) => host.specOf(opcode));
     if (reads.length !== 1)
       throw new MinikeyError("PROTOCOL", `a peer fetches ${reads.length} replies as one`);
     if (!host.canRead(group)) {
-      this.#send(from, { kind: "gone", id, piece: 0 });
+      onEnd(undefined);
       return;
     }
-    const all = this.#served.get(from) ?? new Map<number, Served>();
-    const served: Served = { pieces: undefined, sent: 0, askedMs: host.clock.monotonicMs() };
-    this.#served.set(from, all.set(id, served));
-    const [oldest] = all.keys();
-    if (all.size > SERVED_MAX) all.delete(oldest);
-    const isAbandoned = () => all.get(id) !== served;
     host.read(group, reads[0].spec, reads[0].args, guarantee, {
       get isAbandoned() {
         return isAbandoned();
       },
-      onReply: (reply) => {
-        if (isAbandoned()) return;
-        // The other node asks anew, wherever the partition is led by then.
-        if (reply === MOVED || (reply instanceof MinikeyError && reply.retryable)) all.delete(id);
-        else served.pieces = this.#piecesOf(reply);
-        this.#sendPiece(from, id, 0);
-      },
+      onReply: (reply) =>
+        onEnd(reply === MOVED || (reply instanceof MinikeyError && reply.retryable) ? undefined : reply),
     });
   }
 

@@ -6,7 +6,7 @@
  *   outline   0 whole   a reply (commands/reply-encoding.ts)
  *             1 list    form u8, length, value bytes, inner items: varints
  *             2 value   bytes varint
- *             3 array   count varint, as many of the three above
+ *             3 array   count varint, as many outlines
  *             4 pairs   count varint, twice as many
  *   section   of a list: count u32, as many replies. Of a value: a blob
  * ```
@@ -16,6 +16,7 @@ import { ByteWriter } from "../../../codec/byte-writer.js";
 import { FRAME_BYTES_MAX } from "../../../codec/frame.js";
 import { GATHERED_BYTES_MAX } from "../../../collections/byte-strings.js";
 import { itemsOf } from "../../../commands/collections/list-parts.js";
+import { hasLongList } from "../../../commands/long-lists.js";
 import { ReadTooLarge } from "../../../commands/read-size.js";
 import { LongList, OwnSlice, PairsReply, type Reply } from "../../../commands/reply.js";
 import { decodeReply, decodeReplyFrom, encodeReply, valueBytesOf } from "../../../commands/reply-encoding.js";
@@ -25,6 +26,8 @@ import { listOf } from "../../../core/lists.js";
 const [WHOLE, LIST, VALUE, ARRAY, PAIRS] = [0, 1, 2, 3, 4];
 /** A form is sent as its position here. */
 const FORMS = ["list", "set", "map", "pairs"] as const;
+/** Of bulks in an outline: a batch has an `EXEC`, and that the streams of an `XREADGROUP`. */
+const DEPTH_MAX = 4;
 /** Of the values outside the bulks: with the sections behind them, they fit into a frame. */
 const OUTLINED_BYTES_MAX = FRAME_BYTES_MAX - 2 * 1024 * 1024;
 /** What an item counts towards a piece beside its bytes: to encode one takes as long as to copy so many. */
@@ -45,12 +48,7 @@ export class PieceWriter {
   /** A piece ends behind the item with which it has `pieceBytes`. Throws `VALUE_TOO_LARGE`. */
   constructor(reply: Reply, pieceBytes: number) {
     this.#pieceBytes = pieceBytes;
-    const nested = nestedIn(reply);
-    if (nested !== undefined) {
-      this.#writer.u8(nested.tag);
-      this.#writer.varint(nested.count);
-    }
-    for (const item of nested?.items ?? [reply]) this.#outline(item);
+    this.#outline(reply, 0);
   }
 
   get isDone(): boolean {
@@ -71,9 +69,14 @@ export class PieceWriter {
     return piece;
   }
 
-  #outline(reply: Reply): void {
+  #outline(reply: Reply, depth: number): void {
     const writer = this.#writer;
-    if (reply instanceof LongList && reply.length > 0) {
+    const nested = depth === 0 || (depth < DEPTH_MAX && hasLongList(reply)) ? nestedIn(reply) : undefined;
+    if (nested !== undefined) {
+      writer.u8(nested.tag);
+      writer.varint(nested.count);
+      for (const item of nested.items) this.#outline(item, depth + 1);
+    } else if (reply instanceof LongList && reply.length > 0) {
       writer.u8(LIST);
       writer.u8(FORMS.indexOf(reply.form));
       for (const count of [reply.length, reply.valueBytes, reply.innerItems]) writer.varint(count);
@@ -116,7 +119,6 @@ export class PieceWriter {
 const lengthOf = (bulk: LongList | OwnSlice): number =>
   bulk instanceof LongList ? bulk.length : bulk.end - bulk.start;
 
-/** Those of `KV.GET` and `XREAD` have their bulks one level down. */
 function nestedIn(reply: Reply): { tag: number; count: number; items: readonly Reply[] } | undefined {
   if (reply instanceof PairsReply)
     return { tag: PAIRS, count: reply.pairs.length, items: reply.pairs.flat() };
@@ -137,25 +139,21 @@ export class PieceReader {
   /** The reply, once this piece was its last. Throws `MinikeyError` when it is malformed. */
   add(piece: Bytes): Reply | undefined {
     const reader = new ByteReader(piece, "piece of a reply");
-    if (this.#reply === undefined) this.#reply = this.#outlined(reader);
+    if (this.#reply === undefined) this.#reply = this.#outlined(reader, 0);
     while (reader.remaining > 0 && this.#at < this.#bulks.length)
       if (this.#bulks[this.#at](reader)) this.#at += 1;
     reader.expectEnd();
     return this.#at === this.#bulks.length ? this.#reply : undefined;
   }
 
-  #outlined(reader: ByteReader): Reply {
-    const tag = reader.u8();
-    const inner = (): Reply => this.#item(reader, reader.u8());
-    if (tag === ARRAY) return reader.list(inner);
-    return tag === PAIRS ? new PairsReply(reader.list(() => [inner(), inner()])) : this.#item(reader, tag);
-  }
-
-  #item(outline: ByteReader, tag: number): Reply {
+  #outlined(outline: ByteReader, depth: number): Reply {
+    const tag = outline.u8();
     if (tag === WHOLE) return decodeReplyFrom(outline);
     if (tag === LIST) return this.#list(outline);
     if (tag === VALUE) return this.#value(outline);
-    throw outline.error(`tag ${tag} in an outline`);
+    if (tag > PAIRS || depth === DEPTH_MAX) throw outline.error(`tag ${tag} in an outline`);
+    const inner = (): Reply => this.#outlined(outline, depth + 1);
+    return tag === ARRAY ? outline.list(inner) : new PairsReply(outline.list(() => [inner(), inner()]));
   }
 
   #list(outline: ByteReader): LongList {

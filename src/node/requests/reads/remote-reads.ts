@@ -145,9 +145,7 @@ export class RemoteReads {
     const owner = batch.remoteOwnerOf(i);
     if (forwarded?.tryFetch(i, owner) !== true) return false;
     this.#reader.longReplies.add(node, {
-      group: this.#reader.group,
-      guarantee,
-      command: batch.encode([i], this.#args),
+      subject: { kind: "read", group: this.#reader.group, guarantee, command: batch.encode([i], this.#args) },
       isWanted: () => batch.forwarded === forwarded && batch.reads[i].sink !== undefined,
       onProgress: () => this.#extendDeadlines(batch),
       onEnd: (reply) => {

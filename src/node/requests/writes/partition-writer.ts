@@ -72,13 +72,13 @@ const SEQUENCE_MAX = 2 ** 31;
 
 export class PartitionWriter {
   readonly group: GroupId;
+  readonly requestClock: RequestClock;
   /** Set while the node has this writer in its list of writers to flush. */
   isAwake = false;
   readonly #host: WriterHost<PartitionWriter>;
   readonly #places: WritePlaces;
   readonly #hasPlaces: boolean;
   readonly #weights: WriteWeights;
-  readonly #requestClock: RequestClock;
   readonly #lockPause = new LockPause();
   readonly #building = new BatchBuilder();
   readonly #unacknowledged = new UnacknowledgedReplies();
@@ -120,7 +120,7 @@ export class PartitionWriter {
   ) {
     this.group = group;
     this.#host = host;
-    this.#requestClock = clock;
+    this.requestClock = clock;
     this.#closed = new ClosedSessions(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
@@ -185,7 +185,7 @@ export class PartitionWriter {
   #makeRoom(sizeBytes: number, weight: number, level: BatchLevel): void {
     if (!this.#building.takes(sizeBytes, weight, level)) this.#cutBatch();
     if (!this.#building.isEmpty) return;
-    this.#building.begin(level, this.#requestClock.newDeadlineMs());
+    this.#building.begin(level, this.requestClock.newDeadlineMs());
     this.#host.wakeWriter(this);
   }
 
@@ -230,13 +230,13 @@ export class PartitionWriter {
 
   /** From time to time: deadlines, and answers that never came. */
   sweep(): void {
-    const nowMs = this.#requestClock.nowMs();
+    const nowMs = this.requestClock.nowMs();
     // While the window is full nothing else cuts it, and what is not cut has no deadline.
     this.#cutBatch();
-    if (this.#isBusyUnseen) this.#requestClock.noteBusy();
+    if (this.#isBusyUnseen) this.requestClock.noteBusy();
     const isLost = this.#host.isLost(this.group);
     for (const batch of [...this.#lingering, ...this.#inFlight, ...this.#cut.all]) {
-      if (this.#requestClock.isOver(batch.deadlineMs) || (isLost && batch.uncertain === 0))
+      if (this.requestClock.isOver(batch.deadlineMs) || (isLost && batch.uncertain === 0))
         this.#expire(batch, refusalError(this.#refusalOf(batch)));
     }
     this.#forgetExpired(nowMs);
@@ -255,7 +255,7 @@ export class PartitionWriter {
 
   #acknowledge(): void {
     if (!this.#unacknowledged.needBatch(this.#host.monotonicMs() - this.#lastUsedMs)) return;
-    this.#building.begin("majority", this.#requestClock.newDeadlineMs());
+    this.#building.begin("majority", this.requestClock.newDeadlineMs());
     this.#keepCut();
   }
 
@@ -265,6 +265,10 @@ export class PartitionWriter {
     if (batch === undefined) return;
     this.#onNotSent(batch, refusal);
     if (batch.uncertain > 0) batch.uncertain -= 1;
+  }
+
+  awaitsResult(session: number, sequence: number): boolean {
+    return this.#find(session, sequence) !== undefined;
   }
 
   onResult(result: Pick<AppliedBatch, "session" | "sequence" | "status" | "replies">): void {
@@ -427,7 +431,7 @@ export class PartitionWriter {
   /** Sends again, in order, what was refused or may have been lost. */
   #resend(): void {
     if (this.#lockPause.lastsAt(this.#host.monotonicMs())) return;
-    const nowMs = this.#requestClock.nowMs();
+    const nowMs = this.requestClock.nowMs();
     for (const batch of this.#lingering) this.#sendAgain(batch, nowMs);
     for (const batch of this.#inFlight) {
       const isWaiting = !batch.isDone && batch.uncertain === 0;
@@ -444,7 +448,7 @@ export class PartitionWriter {
   }
 
   #send(batch: Batch): void {
-    batch.sentMs = this.#requestClock.nowMs();
+    batch.sentMs = this.requestClock.nowMs();
     batch.sentEpoch = this.#epoch;
     const sending = this.#host.sendBatch(this.group, bytesToSend(batch));
     if (sending === "sent") batch.uncertain += 1;
@@ -516,9 +520,9 @@ export class PartitionWriter {
     for (const other of later) if (other.overdue.length > 0) answerOverdue(other, refusalError(reason));
   }
 
-  #pauseForLock(rest: Batch, sinceMs = this.#requestClock.nowMs()): void {
+  #pauseForLock(rest: Batch, sinceMs = this.requestClock.nowMs()): void {
     rest.lockedSinceMs = sinceMs;
-    this.#requestClock.noteLock(sinceMs);
+    this.requestClock.noteLock(sinceMs);
     const pauseMs = this.#lockPause.begin(this.#host.isHeld(this.group, rest.data), this.#host.monotonicMs());
     this.#host.wakeWriterAfter(this, pauseMs);
   }
@@ -526,7 +530,7 @@ export class PartitionWriter {
   #slowDown(rest: Batch): void {
     rest.refusal = "overloaded";
     this.#window = 1;
-    this.#requestClock.noteBusy();
+    this.requestClock.noteBusy();
   }
 
   /**

@@ -124,6 +124,20 @@ test("so it does at a node without a replica that has sent the command", async (
   assert(cluster.world.nowMs - startMs > 5_000);
 });
 
+test("and at one that has not, since the leader tells it", async () => {
+  const { cluster, asked, holders } = await withoutReplica();
+  pipeline(cluster, cluster.nodes.indexOf(holders[0]), [["SADD", A, ...members(20_000)]]);
+  await pass(cluster, 500);
+  const startMs = cluster.world.nowMs;
+  const [write, read] = [
+    ["SADD", A, "other"],
+    ["SISMEMBER", A, "19999"],
+  ].map((words) => pipeline(cluster, asked, [words]));
+  await until(cluster, "both are answered", () => write.length + read.length === 2);
+  assert.deepEqual([...write, ...read], [1, 1]);
+  assert(cluster.world.nowMs - startMs > 5_000);
+});
+
 test("also inside a transaction", async () => {
   const { cluster, asked } = await withoutReplica();
   const startMs = cluster.world.nowMs;

@@ -209,3 +209,40 @@ test("a node that is not known to fetch gets the whole reply", async (t) => {
   assert.deepEqual(await answersTo(cluster, outsider, ALL), [ELEMENTS]);
   assert.deepEqual(seen.kinds, []);
 });
+
+const POP = "LPOP list 9000";
+
+test("the reply to a long pop is fetched, however long that takes, and later writes go on", async () => {
+  const { cluster, leader, outsider, seen } = await startWithList();
+  cluster.world.network.setDistance(leader.id, outsider.id, 250);
+  assert.deepEqual(await answersTo(cluster, outsider, POP, "LPOP list", "LLEN list"), [
+    ELEMENTS.slice(0, 9_000),
+    ELEMENTS[9_000],
+    999,
+  ]);
+  assert.ok(seen.frameBytesMax < FRAME_BYTES_MAX, `a frame of ${seen.frameBytesMax} bytes`);
+});
+
+test("a follower that applies the pop itself fetches no more", async () => {
+  const { cluster, follower, count } = await startWithList();
+  assert.deepEqual(await answersTo(cluster, follower, POP), [ELEMENTS.slice(0, 9_000)]);
+  await pass(cluster, 1_000);
+  assert.ok(count("offer") === 1 && count("piece") < 5);
+});
+
+for (const [what, strike] of Object.entries(FAULTS)) {
+  test(`when the leader ${what} amid the pieces of a pop, the next one has them, and nothing is popped twice`, async () => {
+    const { cluster, leader, outsider, untilPieces } = await startWithList();
+    const answers = send(cluster, outsider, POP, "LLEN list");
+    await untilPieces(3);
+    strike(cluster, leader);
+    await untilAnswered(cluster, answers);
+    assert.deepEqual(answers, [ELEMENTS.slice(0, 9_000), 1_000]);
+  });
+}
+
+test("a node that is not known to fetch gets all of a pop", async (t) => {
+  const { cluster, outsider, seen } = await startWithList();
+  t.mock.method(LogVersions.prototype, "isAware", () => false);
+  assert.deepEqual([await answersTo(cluster, outsider, POP), seen.kinds], [[ELEMENTS.slice(0, 9_000)], []]);
+});

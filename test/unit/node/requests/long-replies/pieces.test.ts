@@ -39,6 +39,7 @@ const REPLIES: Readonly<Record<string, Reply>> = {
     [slice("b"), entries(2).whole()],
     [slice("c"), entries(90)],
   ]),
+  "the replies to a batch": [1, [null, new PairsReply([[slice("a"), entries(70)]])], [slice("k"), names(80)]],
   "an entry with its value": ["hash", 7, 0, ownSlice("v".repeat(5_000))],
   "an empty value": ["string", 7, 0, ownSlice("")],
   nil: null,
