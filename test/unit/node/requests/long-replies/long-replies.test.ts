@@ -4,10 +4,14 @@ import { test } from "node:test";
 import { newContext, plain } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import { LongList, Slice } from "../../../../../src/commands/reply.js";
+import { concatBytes } from "../../../../../src/core/bytes.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { decodeFrame } from "../../../../../src/node/protocol/peer-frames.js";
 import { LogVersions } from "../../../../../src/node/replication/log-versions.js";
-import { decodeFetchMessage } from "../../../../../src/node/requests/long-replies/frames.js";
+import {
+  decodeFetchMessage,
+  encodeFetchMessage,
+} from "../../../../../src/node/requests/long-replies/frames.js";
 import { LongReplyServer } from "../../../../../src/node/requests/long-replies/long-reply-server.js";
 import { ask, narrowLinesTo, pass, until } from "../../scenario.js";
 import { codeOf } from "../reads/reader-fixture.js";
@@ -245,4 +249,16 @@ test("a node that is not known to fetch gets all of a pop", async (t) => {
   const { cluster, outsider, seen } = await startWithList();
   t.mock.method(LogVersions.prototype, "isAware", () => false);
   assert.deepEqual([await answersTo(cluster, outsider, POP), seen.kinds], [[ELEMENTS.slice(0, 9_000)], []]);
+});
+
+test("a pop whose piece is lost is asked for again without waiting for its time-out", async () => {
+  const { cluster, outsider, count } = await startWithList();
+  cluster.world.network.tamper = (_from, _to, bytes) => {
+    const isLost =
+      count("offer") === 1 && bytes.length > FRAME_BYTES_MAX / 2 && decodeFrame(bytes).type === "long-reply";
+    return isLost ? concatBytes(encodeFetchMessage({ kind: "working", id: 0, piece: 0 })) : bytes;
+  };
+  const answers = send(cluster, outsider, POP);
+  await untilAnswered(cluster, answers, 1_000);
+  assert.deepEqual([answers, count("offer")], [[ELEMENTS.slice(0, 9_000)], 2]);
 });
