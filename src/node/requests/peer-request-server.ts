@@ -83,7 +83,7 @@ export class PeerRequestServer {
     const { session, sequence, status, replies } = batch;
     const hasReplies = status === "applied" || status === "blocked" || status === "stopped";
     const frame =
-      hasReplies && hasLongList(replies) && this.#host.versions.isAware(origin, LONG_REPLIES)
+      hasReplies && isWorthFetching(replies) && this.#host.versions.isAware(origin, LONG_REPLIES)
         ? encodeFetchMessage({ kind: "offer", status, subject: { kind: "result", group, session, sequence } })
         : encodeWriteResultFrame(group, session, sequence, status, replies);
     this.#host.transport.send(origin, frame);
@@ -125,6 +125,12 @@ export class PeerRequestServer {
     return !this.#host.versions.unawareOf(PARTIAL_READS).includes(node);
   }
 }
+
+/** What an item counts for beside its bytes: the result is then about two pieces long. */
+const ITEM_BYTES = 32;
+
+const isWorthFetching = (replies: readonly Reply[]): boolean =>
+  hasLongList(replies) && valueBytesOf(replies, ITEM_BYTES) > ANSWERED_BYTES_MAX;
 
 /** Of one reply: with the megabyte of those before it, it fits into a frame. */
 const FORWARDED_BYTES_MAX = FRAME_BYTES_MAX - 2 * ANSWERED_BYTES_MAX;

@@ -4,7 +4,7 @@ import type { NodeId } from "../../core/ids.js";
 import { isStillLocked, type PeerFrame } from "../protocol/peer-frames.js";
 import { decodeFetchMessage, isQuestion } from "./long-replies/frames.js";
 import type { LongReplyFetcher } from "./long-replies/long-reply-fetcher.js";
-import { offeredResult } from "./long-replies/offered-result.js";
+import type { OfferedResults } from "./long-replies/offered-results.js";
 import type { Lulls } from "./lulls.js";
 import type { OpenPartitions } from "./open-partitions.js";
 import type { PeerRequestServer } from "./peer-request-server.js";
@@ -23,6 +23,7 @@ export interface RequestFramesParts {
   readonly asked: AskedRequests<PartitionReader>;
   readonly writerOfSession: ReadonlyMap<number, PartitionWriter>;
   readonly longReplies: LongReplyFetcher;
+  readonly offered: OfferedResults;
   readonly lulls: Lulls;
 }
 
@@ -71,13 +72,12 @@ export class RequestFrames {
   }
 
   #onLongReply(from: NodeId, body: Bytes): void {
-    const { served, writerOfSession, longReplies } = this.#parts;
+    const { served, writerOfSession, longReplies, offered } = this.#parts;
     const message = decodeFetchMessage(body);
     if (isQuestion(message)) served.longReplies.onQuestion(from, message);
-    else if (message.kind !== "offer") longReplies.onAnswer(from, message);
-    else {
+    else if (message.kind === "offer") {
       const writer = writerOfSession.get(message.subject.session);
-      if (writer !== undefined) longReplies.add(from, offeredResult(message, writer));
-    }
+      if (writer !== undefined) offered.onOffer(from, message, writer);
+    } else for (const fetcher of [longReplies, offered.fetcher]) fetcher.onAnswer(from, message);
   }
 }

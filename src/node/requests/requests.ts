@@ -29,6 +29,7 @@ import type { Asked } from "./lanes/lane-command.js";
 import type { LanesHost } from "./lanes/partition-lanes.js";
 import { LeaderWatch } from "./leader-watch.js";
 import { LongReplyFetcher } from "./long-replies/long-reply-fetcher.js";
+import { OfferedResults } from "./long-replies/offered-results.js";
 import { Lulls } from "./lulls.js";
 import { OpenPartitions } from "./open-partitions.js";
 import { PeerRequestServer } from "./peer-request-server.js";
@@ -92,6 +93,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   readonly #allReplicaAcks: AllReplicaAcks;
   readonly #proposals: Proposals;
   readonly #served: PeerRequestServer;
+  readonly #offered: OfferedResults;
   readonly #rounds: Rounds;
   readonly #wakeups: ReaderWakeups;
 
@@ -101,6 +103,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.replyBudget = new ReplyBudget(host.clock);
     this.steppedReads = new SteppedReads(host, this.replyBudget);
     this.longReplies = new LongReplyFetcher(host);
+    this.#offered = new OfferedResults(host);
     this.requestTimeoutMs = host.requestTimeoutMs;
     this.#asked = new AskedRequests(host.random);
     this.valueBytesMax = host.valueBytesMax;
@@ -143,6 +146,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
       asked: this.#asked,
       writerOfSession: this.#writerOfSession,
       longReplies: this.longReplies,
+      offered: this.#offered,
       lulls: this.lulls,
     });
     this.paused = new PausedWrites(this.#proposals, this.#served, this.#writerOfSession);
@@ -211,6 +215,10 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
 
   hasForwardedReads(group: GroupId): boolean {
     return this.#open.readers.get(group)?.hasForwarded === true;
+  }
+
+  lastForwardedRead(group: GroupId): number {
+    return this.#open.readers.get(group)?.lastForwarded ?? 0;
   }
 
   #hasLane(group: GroupId, order: ContextOrder): boolean {
@@ -337,6 +345,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     this.#rounds.flushReaders();
     sendBusyNotes(this.#host);
     this.longReplies.sweep();
+    this.#offered.fetcher.sweep();
     this.#served.longReplies.sweep();
     for (const writer of this.#open.allWriters()) writer.sweep();
     for (const reader of this.#open.readers.values()) reader.sweep();

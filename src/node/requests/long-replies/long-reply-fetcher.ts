@@ -34,6 +34,7 @@ interface Transfer {
   readonly pieces: PieceReader;
   /** That is asked for. */
   piece: number;
+  receivedBytes: number;
   askedMs: number;
   heardMs: number;
 }
@@ -52,8 +53,8 @@ interface Source {
 /** A node reads one while the other travels. */
 const WINDOW_MIN = 2;
 const WINDOW_MAX = 16;
-/** A reply of no more pieces costs more in round trips than in memory. */
-const SMALL_PIECES_MAX = 2;
+/** A full window of such replies has no more bytes on the line than four pieces. */
+const SMALL_BYTES_MAX = 128 * 1024;
 const ASK_AGAIN_MS = 250;
 /** A node that says nothing for so long is given up, early enough for its successor to be asked. */
 const SILENCE_MS_MAX = 1_250;
@@ -88,6 +89,8 @@ export class LongReplyFetcher {
     const transfer = source?.running.get(answer.id);
     if (source === undefined || transfer?.piece !== answer.piece) return;
     const reply = answer.kind === "piece" ? transfer.pieces.add(answer.bytes) : undefined;
+    if (answer.kind === "piece") transfer.receivedBytes += answer.bytes.length;
+    if (transfer.receivedBytes > SMALL_BYTES_MAX) source.window = WINDOW_MIN;
     if (answer.kind === "gone" || reply !== undefined || !transfer.wanted.isWanted()) {
       this.#end(source, answer.id, reply);
       return;
@@ -96,7 +99,6 @@ export class LongReplyFetcher {
     transfer.heardMs = this.#host.clock.monotonicMs();
     if (answer.kind !== "piece") return;
     transfer.piece += 1;
-    if (transfer.piece >= SMALL_PIECES_MAX) source.window = WINDOW_MIN;
     this.#askNext(source, answer.id, transfer);
   }
 
@@ -143,7 +145,14 @@ export class LongReplyFetcher {
     const nowMs = this.#host.clock.monotonicMs();
     const id = 1 + (this.#lastFetch ?? this.#host.random.below(2 ** 47));
     this.#lastFetch = id;
-    source.running.set(id, { wanted, pieces: new PieceReader(), piece: 0, askedMs: nowMs, heardMs: nowMs });
+    source.running.set(id, {
+      wanted,
+      pieces: new PieceReader(),
+      piece: 0,
+      receivedBytes: 0,
+      askedMs: nowMs,
+      heardMs: nowMs,
+    });
     this.#send(source, { kind: "begin", id, piece: 0, subject: wanted.subject });
   }
 
@@ -158,7 +167,7 @@ export class LongReplyFetcher {
     source.running.delete(id);
     if (reply === undefined) this.#send(source, { kind: "end", id, piece: transfer.piece });
     else source.hasAnswered = true;
-    if (reply !== undefined && transfer.piece < SMALL_PIECES_MAX)
+    if (reply !== undefined && transfer.receivedBytes <= SMALL_BYTES_MAX)
       source.window = Math.min(source.window + 1, WINDOW_MAX);
     this.#beginNext(source);
     if (transfer.wanted.isWanted()) transfer.wanted.onEnd(reply);

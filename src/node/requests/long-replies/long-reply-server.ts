@@ -46,7 +46,7 @@ interface Served {
 
 const PIECE_BYTES_MAX = 512 * 1024;
 const PIECE_BYTES_MIN = 2 * 1024;
-/** Of one node. It fetches half as many at most, but its word that it wants no more may have been lost. */
+/** Of one node. It fetches 16 of reads at most, and a few of writes, but its word that it wants no more may have been lost. */
 const SERVED_MAX = 32;
 /** A reply that nobody has asked about for so long is let go of. */
 const KEPT_MS = 3_000;

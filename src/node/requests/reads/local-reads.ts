@@ -36,6 +36,8 @@ export interface LocalReadsHost {
   replica(group: GroupId): GroupReplica | undefined;
   /** Asked of another node before the replica here could be read. They may yet show more than it does. */
   hasForwardedReads(group: GroupId): boolean;
+  /** As `PartitionReader.lastForwarded`. */
+  lastForwardedRead(group: GroupId): number;
   readonly replyBudget: ReplyBudget;
   /** Of transactions that are committed, and perhaps not carried out here. */
   readonly endingKeys: { has(key: Key): boolean };
@@ -177,7 +179,7 @@ export class LocalReads {
     const replica = this.#host.replica(group);
     if (replica === undefined || replica.isInstalling || this.#host.hasForwardedReads(group))
       return undefined;
-    const place = new LocalPartition(replica);
+    const place = new LocalPartition(replica, this.#host.lastForwardedRead(group));
     turn.groups.set(group, place);
     return place;
   }
@@ -352,7 +354,9 @@ export class LocalReads {
     const { machine } = replica;
     // Since it was asked, a replica may have gone, or be taking a snapshot in.
     const isHere = this.#host.replica(replica.id) === replica && !replica.isInstalling;
-    place.view = isHere ? machine.viewAt(nowMs) : undefined;
+    // Another node may have shown an earlier read of the connection more meanwhile.
+    const isInOrder = this.#host.lastForwardedRead(replica.id) === place.lastForwarded;
+    place.view = isHere && isInOrder ? machine.viewAt(nowMs) : undefined;
     place.hasLocks = !machine.transactions.isIdle;
   }
 

@@ -160,6 +160,11 @@ export class PartitionReader implements BatchPlaces {
     return this.#asked.some(({ forwarded }) => forwarded !== undefined);
   }
 
+  /** Changes whenever another node is asked, as while a snapshot comes. */
+  get lastForwarded(): number {
+    return this.#remote.lastRequest;
+  }
+
   get #batches(): readonly ReadBatch[] {
     return this.#gathering === undefined ? this.#asked : [...this.#asked, this.#gathering];
   }
@@ -446,9 +451,10 @@ export class PartitionReader implements BatchPlaces {
       if (this.#isCaughtUp) this.#run(batch, replica);
       return;
     }
+    const { lastForwarded } = this;
     replica.awaitReadable((confirmed) => {
       if (batch.open === 0) return;
-      if (confirmed) this.#runUpTo(batch, replica);
+      if (confirmed && !this.#remote.hasShownSince(lastForwarded)) this.#runUpTo(batch, replica);
       else this.#askLater(batch, "unreachable");
     });
   }

@@ -42,6 +42,8 @@ export class LocalPartition {
   readonly replica: GroupReplica;
   /** What the replica had applied before any of the reads came. */
   readonly floor: number;
+  /** The partition's, by then. */
+  readonly lastForwarded: number;
   readonly reads: LocalRead[] = [];
   askedMs = 0;
   /** While reads are carried out, the data; undefined when the replica has gone. */
@@ -54,7 +56,8 @@ export class LocalPartition {
   readonly #spans: number[] = [];
   #spansCount = 0;
 
-  constructor(replica: GroupReplica) {
+  constructor(replica: GroupReplica, lastForwarded: number) {
+    this.lastForwarded = lastForwarded;
     this.replica = replica;
     this.floor = replica.machine.view.revision;
   }

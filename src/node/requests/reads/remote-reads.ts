@@ -53,11 +53,12 @@ const SHARES_MAX = 32;
 const BATCHES_MAX = 1_024;
 
 export class RemoteReads {
+  /** 0 before the first. */
+  lastRequest = 0;
   readonly #reader: AskingReader;
   readonly #args = new Args(EMPTY_BYTES);
   /** By owner, the latest request whose answer it was given: that to an earlier one may show less. */
   readonly #shownBy = new WeakMap<object, number>();
-  #lastRequest = 0;
 
   constructor(reader: AskingReader) {
     this.#reader = reader;
@@ -85,7 +86,7 @@ export class RemoteReads {
     }
     const reads = forwarded.choose(open, (i) => batch.remoteOwnerOf(i));
     const request = this.#reader.newRequest();
-    this.#lastRequest = request;
+    this.lastRequest = request;
     forwarded.onAsked(request, reads);
     return this.#reader.send(request, batch.guarantee, batch.encode(reads, this.#args));
   }
@@ -151,7 +152,7 @@ export class RemoteReads {
       onEnd: (reply) => {
         forwarded.onFetchEnded(owner);
         // It may be of a later moment than the answer to any request so far.
-        if (reply !== undefined) this.#answer(batch, i, reply, this.#lastRequest + 1);
+        if (reply !== undefined) this.#answer(batch, i, reply, this.lastRequest + 1);
         if (batch.open === 0) this.#reader.forgetIfDone(batch);
         else this.#reader.ask(batch);
       },
@@ -167,6 +168,17 @@ export class RemoteReads {
     // Asked for anew, those behind it count as not repeated: one by one, each would be divided a repeat after the last.
     for (let next = at + 1; next < this.#reader.asked().length; next += 1) this.#divide(next);
     this.askAnewFrom(at);
+  }
+
+  /**
+   * Whether a connection that has reads open was given the answer to a later request. That may have shown more than a replica
+   * here has by a ReadIndex from before.
+   */
+  hasShownSince(request: number): boolean {
+    if (request === this.lastRequest) return false;
+    const isShown = (batch: ReadBatch, i: number) =>
+      batch.reads[i].sink !== undefined && (this.#shownBy.get(batch.remoteOwnerOf(i)) ?? 0) > request;
+    return this.#reader.asked().some((batch) => batch.reads.some((_, i) => isShown(batch, i)));
   }
 
   /** As `askAgainFrom`, where the requests under way may not be carried out in their order: no answer to these is taken. */

@@ -36,6 +36,7 @@ import {
   Command,
   dropCommands,
   movedWrites,
+  NEVER_SENT,
   requirePossible,
   restOf,
 } from "./write-batch.js";
@@ -61,8 +62,6 @@ const WINDOW_MAX = 64;
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** An answer that is so late is not waited for, even if nothing seems to have gone wrong. */
 const RESEND_AFTER_MS = 2_000;
-/** As the epoch of a sending: the batch is to be sent again. */
-const NEVER_SENT = -1;
 /** A session not used for so long is not used again, so that the partitions may forget it. */
 const SESSION_IDLE_MS = 60_000;
 /** A closed session is asked for overdue replies for so long: once forgotten, it may refuse the question for ever. */
@@ -261,18 +260,14 @@ export class PartitionWriter {
 
   /** The leader refused to propose the batch: it is not in its log. */
   onRefused(session: number, sequence: number, refusal: Refusal): void {
-    const batch = this.#find(session, sequence);
+    const batch = this.find(session, sequence);
     if (batch === undefined) return;
     this.#onNotSent(batch, refusal);
     if (batch.uncertain > 0) batch.uncertain -= 1;
   }
 
-  awaitsResult(session: number, sequence: number): boolean {
-    return this.#find(session, sequence) !== undefined;
-  }
-
   onResult(result: Pick<AppliedBatch, "session" | "sequence" | "status" | "replies">): void {
-    const batch = this.#find(result.session, result.sequence);
+    const batch = this.find(result.session, result.sequence);
     if (batch === undefined) return;
     if (
       result.status === "refused" &&
@@ -462,7 +457,8 @@ export class PartitionWriter {
     if (refusal === "overloaded") this.#isPressed = true;
   }
 
-  #find(session: number, sequence: number): Batch | undefined {
+  /** While its result is waited for. */
+  find(session: number, sequence: number): Batch | undefined {
     if (session !== this.#session) {
       return this.#lingering.find((batch) => batch.session === session && batch.sequence === sequence);
     }

@@ -38,6 +38,9 @@ export interface OverdueWrite {
 
 export const NONE_OVERDUE: readonly OverdueWrite[] = [];
 
+/** As the epoch of a sending: the batch is to be sent again. */
+export const NEVER_SENT = -1;
+
 export interface Batch {
   /** Which of the writes to this partition its first command is, and how many it was made with. */
   readonly first: number;
@@ -56,7 +59,7 @@ export interface Batch {
   commands: readonly Command[];
   overdue: readonly OverdueWrite[];
   /** By the partition's `RequestClock`, as `sentMs` is. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** By the same clock, when its first command first met a lock. */
   lockedSinceMs: number | undefined;
   /** Times sent and not refused since: above 0, a leader may have proposed it. */

@@ -8,8 +8,15 @@ import { TransactionCommits } from "../../../../src/node/requests/transactions/t
 import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 /** One partition on three of the nodes. */
-export async function startRoles(nodes = 3) {
-  const cluster = await startedCluster({ nodes, partitions: 1, storage: "model", skewMs: 0, distanceMs: 1 });
+export async function startRoles(nodes = 3, seed = 1) {
+  const cluster = await startedCluster({
+    seed,
+    nodes,
+    partitions: 1,
+    storage: "model",
+    skewMs: 0,
+    distanceMs: 1,
+  });
   await pass(cluster, 2_000);
   const [partition] = cluster.nodes[0].node?.status().partitions ?? [];
   const leader = cluster.nodeNamed(partition.leader ?? assert.fail());

@@ -20,6 +20,8 @@ import { send, startRoles, untilAnswered } from "../roles.js";
 /** 4 MB, in about ten pieces. */
 const ELEMENTS = listOf(10_000, (i) => `${i}`.padEnd(400, "."));
 const ALL = "LRANGE list 0 -1";
+/** Of 2 KiB (sim/cluster/cluster.ts). */
+const SEED_OF_TINY_PIECES = 2;
 const FRAME_BYTES_MAX = 600 * 1024;
 
 /** What the nodes say to each other from now on. */
@@ -33,8 +35,8 @@ function watch({ world }: SimCluster) {
   return { seen, count: (kind: string) => seen.kinds.filter((one) => one === kind).length };
 }
 
-async function startWithList() {
-  const { cluster, leader, follower, outsider = assert.fail() } = await startRoles(4);
+async function startWithList(seed?: number) {
+  const { cluster, leader, follower, outsider = assert.fail() } = await startRoles(4, seed);
   await ask(cluster, leader, ["RPUSH", "list", ...ELEMENTS]);
   await pass(cluster, 1_000);
   const { seen, count } = watch(cluster);
@@ -108,6 +110,14 @@ test("many wait their turn for longer than a request's time", async () => {
   const clients = listOf(8, () => send(cluster, outsider, ALL));
   for (const answers of clients) await untilAnswered(cluster, answers);
   assert.deepEqual([clients, count("begin")], [listOf(8, () => [ELEMENTS]), 8]);
+});
+
+test("larger ones do not fill a narrow line", async () => {
+  const { cluster, outsider } = await startWithList();
+  const lines = narrowLinesTo(cluster, outsider, 2_000);
+  const clients = listOf(30, () => send(cluster, outsider, "LRANGE list 0 5500"));
+  for (const answers of clients) await untilAnswered(cluster, answers, 60_000);
+  assert.ok(lines.waitMsMax < 700, `${lines.waitMsMax} ms`);
 });
 
 test("small ones are fetched many at a time, and the reads behind them hold up no other client", async () => {
@@ -216,7 +226,7 @@ test("a node that is not known to fetch gets the whole reply", async (t) => {
 
 const POP = "LPOP list 9000";
 
-test("the reply to a long pop is fetched, however long that takes, and later writes go on", async () => {
+test("the reply to a long pop is fetched in pieces, and the commands behind it are answered", async () => {
   const { cluster, leader, outsider, seen } = await startWithList();
   cluster.world.network.setDistance(leader.id, outsider.id, 250);
   assert.deepEqual(await answersTo(cluster, outsider, POP, "LPOP list", "LLEN list"), [
@@ -225,6 +235,53 @@ test("the reply to a long pop is fetched, however long that takes, and later wri
     999,
   ]);
   assert.ok(seen.frameBytesMax < FRAME_BYTES_MAX, `a frame of ${seen.frameBytesMax} bytes`);
+});
+
+test("it is waited for as long as pieces come, and sent once", async () => {
+  const { cluster, leader, outsider, count } = await startWithList(SEED_OF_TINY_PIECES);
+  cluster.world.network.setDistance(leader.id, outsider.id, 10);
+  const beganMs = cluster.world.nowMs;
+  assert.deepEqual(
+    [await answersTo(cluster, outsider, POP), count("offer")],
+    [[ELEMENTS.slice(0, 9_000)], 1],
+  );
+  assert.ok(cluster.world.nowMs - beganMs > 35_000);
+});
+
+test("it waits for no reads that are fetched, and a short one is not fetched", async () => {
+  const { cluster, leader, outsider, count, untilPieces } = await startWithList();
+  const [jobs, numbers] = [ELEMENTS.slice(0, 9_000), listOf(9_000, String)];
+  await ask(cluster, leader, ["RPUSH", "jobs", ...jobs, ...numbers]);
+  cluster.world.network.setDistance(leader.id, outsider.id, 20);
+  const readers = listOf(12, () => send(cluster, outsider, ALL));
+  await untilPieces(2);
+  assert.deepEqual(await answersTo(cluster, outsider, "LPOP jobs 9000", "LPOP jobs 9000"), [jobs, numbers]);
+  assert.ok(readers.filter(([answer]) => answer === undefined).length >= 6 && count("offer") === 1);
+});
+
+test("at level all it is offered, too", async () => {
+  const { cluster, follower } = await startWithList();
+  assert.deepEqual(
+    await ask(cluster, follower, POP.split(" "), { writeLevel: "all" }),
+    ELEMENTS.slice(0, 9_000),
+  );
+});
+
+test("pops whose fetches fail together are each sent again about once", async () => {
+  const { cluster, leader, outsider, count, untilPieces } = await startWithList();
+  for (let i = 0; i < 7; i += 1) await ask(cluster, leader, ["RPUSH", "list", ...ELEMENTS]);
+  cluster.world.network.setDistance(leader.id, outsider.id, 20);
+  const clients = listOf(8, () => send(cluster, outsider, "LPOP list 10000"));
+  await untilPieces(3);
+  const undo = cluster.world.network.stall(leader.id, outsider.id);
+  await pass(cluster, 1_600);
+  undo();
+  for (const answers of clients) await untilAnswered(cluster, answers);
+  assert.deepEqual(
+    clients,
+    listOf(8, () => [ELEMENTS]),
+  );
+  assert.ok(count("offer") <= 24, `${count("offer")} offers`);
 });
 
 test("a follower that applies the pop itself fetches no more", async () => {

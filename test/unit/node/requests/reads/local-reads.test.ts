@@ -103,9 +103,11 @@ class Here implements LocalReadsHost {
     ask: (_paths, _route, sink) => sink.onResolved(LONG_WAY, NO_PATHS),
   });
   readonly hasForwardedReads = (): boolean => false;
+  readonly lastForwardedRead = (): number => this.forwarded;
   readonly replyBudget = new ReplyBudget({ after: (_, run) => this.#turns.push(run), monotonicMs: () => 0 });
   timeMs = 1_000;
   woken = 0;
+  forwarded = 0;
   #turns: (() => void)[] = [];
 
   static async open(): Promise<Here> {
@@ -491,6 +493,15 @@ test("a key whose time comes while the read waits is not said to be gone, nor sh
   const outcome = here.look([b]);
   here.reads.flush();
   here.timeMs += 10;
+  here.releaseAll();
+  assert.equal(outcome(), "slow path");
+});
+
+test("a read takes the slow path when another node has been asked for an earlier one since it came", async () => {
+  const here = await Here.open();
+  const outcome = here.look([a, b]);
+  here.reads.flush();
+  here.forwarded += 1;
   here.releaseAll();
   assert.equal(outcome(), "slow path");
 });

@@ -32,6 +32,28 @@ test("a stale read that waits for it goes before a later linearizable one", asyn
   assert.deepEqual(answers, [["v"], ["v"]]);
 });
 
+test("a ReadIndex from before another node was asked for an earlier read is asked for anew", async (t) => {
+  const replica = await followerWith(["SET", "key2", "old"]);
+  const host = new ScriptedHost(replica.group);
+  const context = newContext();
+  const [first, second] = [0, 300].map((timeMs) => {
+    host.at(timeMs);
+    const answers = host.get("key2", "linearizable", context);
+    host.reader.flush();
+    return answers;
+  });
+  const { mock } = t.mock.getter(replica.group, "isInstalling", () => true);
+  host.at(500);
+  host.onRemoteResult(1, [bytesReply("value2")]);
+  mock.restore();
+  await confirmReads(replica, 1);
+  assert.deepEqual([first, second], [["value2"], []]);
+  replica.append(1, { index: 1, term: 1 }, [writeEntry(2)], 2);
+  host.at(600);
+  await confirmReads(replica, 2);
+  assert.deepEqual(second, ["value2"]);
+});
+
 test("a read that a snapshot has overtaken is refused, also where it was held back behind another", async () => {
   const replica = await followerWith(["SET", "k", "later"]);
   const host = new ScriptedHost();

@@ -80,6 +80,7 @@ class Partitions implements SnapshotHost {
       hasLastingLock: () => false,
       hasPlacedReadOf: () => false,
       hasForwardedReads: () => false,
+      lastForwardedRead: () => 0,
       deadlines: new Deadlines(this.clock, REQUEST_TIMEOUT_MS),
       // No replica is here to be read at once.
       localReads: undefined,
