@@ -11,13 +11,14 @@ import { LongReplyFetcher, type LongReplyFetcherHost } from "./long-reply-fetche
 
 type Writer = Pick<PartitionWriter, "find" | "requestClock" | "onResult">;
 
-/** A batch that was sent more often does not get its time anew. */
-const SENDINGS_MAX = 4;
+/** Further fetches of a batch do not restart its timeout. */
+const FETCHES_MAX = 4;
 
 export class OfferedResults {
   readonly fetcher: LongReplyFetcher;
   /** Of those that are being fetched. */
   readonly #sources = new WeakMap<Batch, NodeId>();
+  readonly #fetches = new WeakMap<Batch, number>();
 
   constructor(host: LongReplyFetcherHost) {
     this.fetcher = new LongReplyFetcher(host);
@@ -28,10 +29,12 @@ export class OfferedResults {
     const batch = writer.find(session, sequence);
     if (batch === undefined || this.#sources.get(batch) === from) return;
     this.#sources.set(batch, from);
+    const fetches = 1 + (this.#fetches.get(batch) ?? 0);
+    this.#fetches.set(batch, fetches);
     this.fetcher.add(from, {
       subject,
       isWanted: () => writer.find(session, sequence) === batch && this.#sources.get(batch) === from,
-      onProgress: () => keepWaiting(batch, writer),
+      onProgress: () => keepWaiting(batch, writer, fetches),
       onEnd: (replies) => {
         this.#sources.delete(batch);
         if (Array.isArray(replies))
@@ -43,8 +46,8 @@ export class OfferedResults {
 }
 
 /** It is applied, and what it has taken would be lost with its reply. */
-function keepWaiting(batch: Batch, { requestClock }: Writer): void {
+function keepWaiting(batch: Batch, { requestClock }: Writer, fetches: number): void {
   requestClock.noteBusy();
   batch.sentMs = requestClock.nowMs();
-  if (batch.uncertain <= SENDINGS_MAX) batch.deadlineMs = requestClock.newDeadlineMs();
+  if (fetches <= FETCHES_MAX) batch.deadlineMs = requestClock.newDeadlineMs();
 }

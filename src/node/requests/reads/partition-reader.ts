@@ -144,6 +144,7 @@ export class PartitionReader implements BatchPlaces {
     if (batch === undefined || batch.guarantee !== guarantee) {
       this.flush();
       batch = new ReadBatch(guarantee, this.clock.newDeadlineMs());
+      batch.lastForwarded = this.lastForwarded;
       this.#gathering = batch;
     }
     batch.add(spec, args, sink, context, this.writes, behind, this.#host.replyBudget.nextSequence());
@@ -306,12 +307,25 @@ export class PartitionReader implements BatchPlaces {
   #readNow(batch: ReadBatch, i: number): void {
     const replica = this.#host.applyingReplica(this.group);
     if (batch.reads[i].sink === undefined || replica === undefined) return;
+    if (this.#remote.hasShownTo(batch, i, batch.lastForwarded)) {
+      this.#passPlace(batch, i);
+      return;
+    }
     const obstacle = this.#runner.tryAtPlace(batch, i, replica.machine);
     if (obstacle === "locked") {
       this.#held.push({ batch, i });
       this.#stalled.add(batch, i, this.#runner.args);
     }
     if (obstacle !== undefined) this.#askLater(batch, obstacle);
+  }
+
+  /** Another node may have shown the read's connection more than there is at its place. */
+  #passPlace(batch: ReadBatch, i: number): void {
+    if (batch.isOvertaken(i, this.group)) this.#runner.answer(batch, i, refusalError("unreachable"));
+    else {
+      this.#held.push({ batch, i });
+      this.#askLater(batch, "unreachable");
+    }
   }
 
   /**
@@ -498,6 +512,7 @@ export class PartitionReader implements BatchPlaces {
     const { machine } = replica;
     const { replyBudget } = this.#host;
     batch.isConfirmed = true;
+    batch.lastForwarded = this.lastForwarded;
     batch.isDue = false;
     // After a purge the partition's own time is as late as the leader's.
     const nowMs = batch.isPurged ? machine.timeMs : this.#host.nowMs();

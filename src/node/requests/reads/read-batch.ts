@@ -74,6 +74,8 @@ export class ReadBatch {
   lockedTimes = 0;
   lockedSinceMs: number | undefined = undefined;
   askedMs = 0;
+  /** Its reader's, when the batch was made or was last carried out. */
+  lastForwarded = 0;
   /** While another node is asked. */
   forwarded: ForwardedReads | undefined;
   /** Reads of later batches are held back for it, and are asked for again when it is done. */

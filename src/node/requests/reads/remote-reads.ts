@@ -176,9 +176,15 @@ export class RemoteReads {
    */
   hasShownSince(request: number): boolean {
     if (request === this.lastRequest) return false;
-    const isShown = (batch: ReadBatch, i: number) =>
-      batch.reads[i].sink !== undefined && (this.#shownBy.get(batch.remoteOwnerOf(i)) ?? 0) > request;
-    return this.#reader.asked().some((batch) => batch.reads.some((_, i) => isShown(batch, i)));
+    return this.#reader
+      .asked()
+      .some((batch) => batch.reads.some((_, i) => this.hasShownTo(batch, i, request)));
+  }
+
+  /** The same of the connection of one read. */
+  hasShownTo(batch: ReadBatch, i: number, request: number): boolean {
+    if (request === this.lastRequest || batch.reads[i].sink === undefined) return false;
+    return (this.#shownBy.get(batch.remoteOwnerOf(i)) ?? 0) > request;
   }
 
   /** As `askAgainFrom`, where the requests under way may not be carried out in their order: no answer to these is taken. */

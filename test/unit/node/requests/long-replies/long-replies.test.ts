@@ -260,11 +260,12 @@ test("it waits for no reads that are fetched, and a short one is not fetched", a
 });
 
 test("at level all it is offered, too", async () => {
-  const { cluster, follower } = await startWithList();
+  const { cluster, outsider, count } = await startWithList();
   assert.deepEqual(
-    await ask(cluster, follower, POP.split(" "), { writeLevel: "all" }),
+    await ask(cluster, outsider, POP.split(" "), { writeLevel: "all" }),
     ELEMENTS.slice(0, 9_000),
   );
+  assert.equal(count("offer"), 1);
 });
 
 test("pops whose fetches fail together are each sent again about once", async () => {

@@ -54,6 +54,38 @@ test("a ReadIndex from before another node was asked for an earlier read is aske
   assert.deepEqual(second, ["value2"]);
 });
 
+for (const isOwnWrite of [false, true]) {
+  test(`nor is that read carried out at its place, before a write of ${isOwnWrite ? "its own" : "another"} connection`, async (t) => {
+    const replica = await followerWith(["SET", "key2", "old"]);
+    const host = new ScriptedHost(replica.group);
+    const { reader } = host;
+    const order = new ContextOrder();
+    const context = { ...newContext(), order };
+    const [first, second] = [0, 300].map((timeMs) => {
+      host.at(timeMs);
+      const answers = host.get("key2", "linearizable", context);
+      reader.flush();
+      return answers;
+    });
+    const { mock } = t.mock.getter(replica.group, "isInstalling", () => true);
+    host.at(500);
+    host.onRemoteResult(1, [bytesReply("value2")]);
+    mock.restore();
+    reader.writes.given = 1;
+    reader.writes.onSent(7, 1, 1, 1);
+    if (isOwnWrite) order.noteWrite(GROUP, 1);
+    reader.enter(7, 1);
+    reader.beforeCommand(0);
+    reader.leave(1, true);
+    replica.append(1, { index: 1, term: 1 }, [writeEntry(2)], 2);
+    host.at(600);
+    await confirmReads(replica, 2);
+    host.at(700);
+    await confirmReads(replica, 2);
+    assert.deepEqual([first, codeOf(second)], [["value2"], isOwnWrite ? "NO_QUORUM" : "value2"]);
+  });
+}
+
 test("a read that a snapshot has overtaken is refused, also where it was held back behind another", async () => {
   const replica = await followerWith(["SET", "k", "later"]);
   const host = new ScriptedHost();
