@@ -337,10 +337,16 @@ export class PartitionReader implements BatchPlaces {
     if (releases === this.#releases) return;
     this.#releases = releases;
     const last = this.#asked.findLast(
-      (batch) => batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX,
+      (batch) => batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX && this.#isInOrder(batch),
     );
     // A purge may not be applied here before its own ReadIndex has come.
-    if (last !== undefined && !this.#asked.some(({ isPurged }) => isPurged)) this.#runUpTo(last, replica);
+    if (last !== undefined && !this.#asked.some(({ isPurged }) => isPurged))
+      this.#runUpTo(last, replica, last.lastForwarded);
+  }
+
+  /** Not when another node has been asked since the batch was confirmed: that may show its connections more than is here. */
+  #isInOrder(batch: ReadBatch): boolean {
+    return batch.guarantee === "stale" || batch.lastForwarded === this.lastForwarded;
   }
 
   // --- Reads put off ---
@@ -353,7 +359,7 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     const replica = this.#host.replica(this.group);
-    const isHere = replica !== undefined && !replica.isInstalling;
+    const isHere = replica !== undefined && !replica.isInstalling && this.#isInOrder(batch);
     if (isHere && this.#runner.tryConfirmed(batch, i, replica.machine, this.#host.nowMs())) {
       this.#forgetIfDone(batch);
       return;
@@ -462,13 +468,14 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     if (batch.guarantee === "stale") {
-      if (this.#isCaughtUp) this.#run(batch, replica);
+      if (this.#isCaughtUp) this.#run(batch, replica, this.lastForwarded);
       return;
     }
     const { lastForwarded } = this;
     replica.awaitReadable((confirmed) => {
       if (batch.open === 0) return;
-      if (confirmed && !this.#remote.hasShownSince(lastForwarded)) this.#runUpTo(batch, replica);
+      if (confirmed && !this.#remote.hasShownSince(lastForwarded))
+        this.#runUpTo(batch, replica, lastForwarded);
       else this.#askLater(batch, "unreachable");
     });
   }
@@ -483,15 +490,17 @@ export class PartitionReader implements BatchPlaces {
   /**
    * What came before a batch is confirmed with it, and goes first: a read whose own confirmation was lost would show
    * more than the later ones of its connection. So would a stale one that waits for a new replica.
+   * `lastForwarded`: as it was when the confirmation was asked for.
    */
-  #runUpTo(batch: ReadBatch, replica: GroupReplica): void {
+  #runUpTo(batch: ReadBatch, replica: GroupReplica, lastForwarded: number): void {
     if (this.#asked[0] !== batch) {
       for (const earlier of this.#asked.slice(0, this.#asked.indexOf(batch))) {
         if (earlier.isDue && (earlier.guarantee !== "stale" || !this.#isCaughtUp))
-          this.#run(earlier, replica);
+          this.#run(earlier, replica, lastForwarded);
+        else earlier.noteConfirmedAfter(lastForwarded);
       }
     }
-    this.#run(batch, replica);
+    this.#run(batch, replica, lastForwarded);
   }
 
   #askLater(batch: ReadBatch, refusal: Refusal): void {
@@ -508,11 +517,11 @@ export class PartitionReader implements BatchPlaces {
     this.#host.wakeReaderAfter(this, retryMs + 1);
   }
 
-  #run(batch: ReadBatch, replica: GroupReplica): void {
+  #run(batch: ReadBatch, replica: GroupReplica, lastForwarded: number): void {
     const { machine } = replica;
     const { replyBudget } = this.#host;
     batch.isConfirmed = true;
-    batch.lastForwarded = this.lastForwarded;
+    batch.noteConfirmedAfter(lastForwarded);
     batch.isDue = false;
     // After a purge the partition's own time is as late as the leader's.
     const nowMs = batch.isPurged ? machine.timeMs : this.#host.nowMs();

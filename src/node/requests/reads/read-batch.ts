@@ -74,7 +74,7 @@ export class ReadBatch {
   lockedTimes = 0;
   lockedSinceMs: number | undefined = undefined;
   askedMs = 0;
-  /** Its reader's, when the batch was made or was last carried out. */
+  /** Its reader's, when the batch was made, or its latest confirmation was asked for. */
   lastForwarded = 0;
   /** While another node is asked. */
   forwarded: ForwardedReads | undefined;
@@ -157,6 +157,10 @@ export class ReadBatch {
   get awaitsOnlyLocks(): boolean {
     const hasReadIndex = this.isConfirmed && this.guarantee !== "stale";
     return hasReadIndex && this.isDue && this.open > 0 && this.refusal === "locked";
+  }
+
+  noteConfirmedAfter(lastForwarded: number): void {
+    this.lastForwarded = Math.max(this.lastForwarded, lastForwarded);
   }
 
   /** Read i has waited for its turn or its client, which is no part of a request's time. Once for each read. */
