@@ -260,7 +260,9 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   onAnswer({ measure, arrivedUs, args, keysAsked, keyspace }: PendingReply, reply: Reply): void {
     if (measure !== undefined) this.#count(measure, arrivedUs, reply, args);
     if (reply instanceof MinikeyError) this.#onFailed(reply, keyspace);
-    else if (measure?.countFound !== undefined) this.#host.onLookup(keysAsked, measure.countFound(reply));
+    // A read that nobody waits for may not have been carried out.
+    else if (measure?.countFound !== undefined && !this.isClosed)
+      this.#host.onLookup(keysAsked, measure.countFound(reply));
   }
 
   #onFailed(error: MinikeyError, keyspace: KeyspaceId): void {

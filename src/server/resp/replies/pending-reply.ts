@@ -18,6 +18,8 @@ import type { ReplyCopies } from "./reply-copies.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
 export interface ReplyQueue {
+  /** Nothing is sent any more. */
+  readonly isClosed: boolean;
   /** `pending` has its reply. */
   onReply(pending: PendingReply, reply: Reply): void;
   /** `pending` is about to get its reply. `run` is called behind the tasks before it, and before those behind it. */
@@ -67,6 +69,10 @@ export class PendingReply implements ReplySink {
 
   get isHeld(): boolean {
     return this.#state === "held";
+  }
+
+  get isAbandoned(): boolean {
+    return this.isRead && this.#queue.isClosed;
   }
 
   onReply(reply: Reply): void {

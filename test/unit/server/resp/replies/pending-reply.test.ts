@@ -8,7 +8,7 @@ import { PendingReply } from "../../../../../src/server/resp/replies/pending-rep
 test("a command is waited for until its reply is made, and its arguments are not kept beyond that", () => {
   const replies: Reply[] = [];
   const pending = new PendingReply(
-    { runInTurn: () => assert.fail(), onReply: (_, reply) => void replies.push(reply) },
+    { isClosed: false, runInTurn: () => assert.fail(), onReply: (_, reply) => void replies.push(reply) },
     2,
   );
   pending.forwarded = {
