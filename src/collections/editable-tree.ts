@@ -10,7 +10,7 @@
  */
 
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
-import { atOnce, repeat, type Work } from "../core/work.js";
+import { atOnce, repeat, visitAll, type Work } from "../core/work.js";
 import { childAt, childBefore } from "./children.js";
 import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
@@ -147,6 +147,12 @@ export class EditableTree extends Tree {
     const fetched = this.#fetch(page);
     fetched.copy ??= EditNode.copyOf(fetched.stored, this.#pages.allocate);
     return fetched.copy;
+  }
+
+  /** Writes the new pages ahead of `finish`, which alone may follow. */
+  *writingPages(): Work {
+    yield* visitAll(this.#changed.entries(), ([page, node]) => this.#pages.write(page, node));
+    this.#changed.clear();
   }
 
   /** Writes the new pages. The root belongs to the caller; the tree must not be used any more. */

@@ -184,6 +184,12 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
     this.#fitIndex();
   }
 
+  /** As of `EditableTree`. */
+  *writingPages(): Work {
+    yield* this.order.writingPages();
+    if (this.members !== undefined) yield* this.members.writingPages();
+  }
+
   finish(): readonly NodeBytes[] {
     const order = this.order.finish();
     this.#unused?.finish();

@@ -7,7 +7,9 @@ import { atOnce, TREE_ITEMS_A_STEP } from "../core/work.js";
 import type { Reply } from "./reply.js";
 import type {
   Args,
+  CollectionEdit,
   CommandSpec,
+  Finish,
   KeyValueView,
   LastingView,
   Run,
@@ -48,12 +50,14 @@ export const weightOfTaking = (view: WeighedView | undefined, args: Args, count:
   ITEM_WEIGHT.edited * (count <= TREE_ITEMS_A_STEP ? count : Math.min(count, itemCountAt(view, args.key(1))));
 
 /** What the steps of an edit end with. */
-export const saving =
-  (edit: { save(view: KeyValueView): void }, reply: Reply): Run =>
-  (view) => {
+export function saving(edit: CollectionEdit, reply: Reply): Finish {
+  const finish = (view: KeyValueView): Reply => {
     edit.save(view);
     return reply;
   };
+  finish.edit = edit;
+  return finish;
+}
 
 /** Of the collection at that key; 0 for anything else. Without a view there may be any number. */
 export function itemCountAt(view: WeighedView | undefined, key: Key): number {

@@ -151,7 +151,17 @@ export type LastingView = Pick<
  * The work of a command, which may pause at each step and changes no key. It ends with what makes the writes: together they
  * do to the byte what the command's `run` does. It may write new pages once nothing can go wrong any more.
  */
-export type Steps = Work<Run>;
+export type Steps = Work<Finish>;
+
+/** `edit`: it will be saved as it is, so its new pages may be written before. */
+export type Finish = Run & { readonly edit?: CollectionEdit };
+
+/** A change of one collection (collections/open.ts). */
+export interface CollectionEdit {
+  /** The part of `save` that changes no key. Nothing else may follow. */
+  writingPages(): Work;
+  save(view: KeyValueView): void;
+}
 
 export type WeighedView = Pick<KeyValueView, "get" | "collections">;
 

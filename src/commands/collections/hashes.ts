@@ -76,10 +76,8 @@ const setEachPair = (replyOf: SetReplyOf) =>
       take(i) {
         if (edit.tree.put(spanArg(args, i), spanArg(args, i + 1))) added += 1;
       },
-      finish(target) {
-        edit.save(target);
-        return replyOf(added);
-      },
+      toSave: () => edit,
+      reply: () => replyOf(added),
     };
   });
 

@@ -2,7 +2,8 @@
 import { listOf } from "../../core/lists.js";
 import { countUpTo } from "../../core/work.js";
 import type { Reply } from "../reply.js";
-import type { Args, CommandSpec, KeyValueView, LastingView, Run } from "../types.js";
+import { saving } from "../stepwise.js";
+import type { Args, CollectionEdit, CommandSpec, LastingView, Run } from "../types.js";
 
 /** One such command under way. */
 export interface ItemEdit {
@@ -10,12 +11,18 @@ export interface ItemEdit {
   readonly first: number;
   /** Takes the item that begins at argument `i`, and writes nothing. */
   readonly take: (i: number) => void;
-  /** Makes the writes. */
-  readonly finish: (view: KeyValueView) => Reply;
+  /** Both once all are taken. Undefined when nothing is to be saved. */
+  readonly toSave: () => CollectionEdit | undefined;
+  readonly reply: () => Reply;
 }
 
 /** Of a command that finds nothing to count. */
-export const NO_ITEMS: ItemEdit = { first: Number.POSITIVE_INFINITY, take: () => undefined, finish: () => 0 };
+export const NO_ITEMS: ItemEdit = {
+  first: Number.POSITIVE_INFINITY,
+  take: () => undefined,
+  toSave: () => undefined,
+  reply: () => 0,
+};
 
 /** About a millisecond's work. */
 const ITEMS_A_STEP = 64;
@@ -27,17 +34,20 @@ export const itemByItem = (
 ): Pick<CommandSpec, "steps" | "items"> & { readonly run: Run } => ({
   items: { width, firstIn: (view, args) => begin(view, args).first },
   run(view, args) {
-    const { first, take, finish } = begin(view, args);
+    const { first, take, toSave, reply } = begin(view, args);
     for (let i = first; i + width <= args.count; i += width) take(i);
-    return finish(view);
+    const answer = reply();
+    toSave()?.save(view);
+    return answer;
   },
   *steps(view, args) {
-    const { first, take, finish } = begin(view, args);
+    const { first, take, toSave, reply } = begin(view, args);
     for (let i = first, taken = 1; i + width <= args.count; i += width, taken += 1) {
       take(i);
       if (taken % ITEMS_A_STEP === 0) yield;
     }
-    return finish;
+    const edit = toSave();
+    return edit === undefined ? reply : saving(edit, reply());
   },
 });
 
@@ -59,16 +69,14 @@ export const answeringEach = (
 });
 
 /** Of `… key item [item …]`, which answers how many items have changed something. `change` says whether one has. */
-export function counting(edit: { save(view: KeyValueView): void }, change: (i: number) => boolean): ItemEdit {
+export function counting(edit: CollectionEdit, change: (i: number) => boolean): ItemEdit {
   let count = 0;
   return {
     first: 2,
     take(i) {
       if (change(i)) count += 1;
     },
-    finish(view) {
-      if (count > 0) edit.save(view);
-      return count;
-    },
+    toSave: () => (count > 0 ? edit : undefined),
+    reply: () => count,
   };
 }

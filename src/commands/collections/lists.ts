@@ -62,11 +62,8 @@ const pushEach = (end: End, onlyIfThere: boolean) =>
     return {
       first: isLeftOut ? args.count : 2,
       take: (i) => pushAt(list, end, spanArg(args, i)),
-      finish(target) {
-        const { size } = list.tree;
-        if (!isLeftOut) list.save(target);
-        return size;
-      },
+      toSave: () => (isLeftOut ? undefined : list),
+      reply: () => list.tree.size,
     };
   });
 

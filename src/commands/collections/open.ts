@@ -9,6 +9,7 @@ import { type PageReader, Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { CollectionType } from "../../core/value-types.js";
+import type { Work } from "../../core/work.js";
 import { wrongType } from "../errors.js";
 import { refusedEventually } from "../eventual.js";
 import { Slice } from "../reply.js";
@@ -106,6 +107,10 @@ export class TreeEdit {
     this.#save = (root, target = view) => collectionsOf(target).put(key, type, root, entry?.expiresAtMs ?? 0);
   }
 
+  writingPages(): Work {
+    return this.tree.writingPages();
+  }
+
   /** Keeps the key's time to live. A key whose collection is empty is gone. `target`: another view of the same data. */
   save(target?: Source): void {
     this.#save(this.tree.finish(), target);
@@ -125,6 +130,10 @@ export class SortedSetEdit {
     );
     this.#save = (record, target = view) =>
       collectionsOf(target).put(key, "zset", record, entry?.expiresAtMs ?? 0);
+  }
+
+  writingPages(): Work {
+    return this.set.writingPages();
   }
 
   save(target?: Source): void {
@@ -148,6 +157,10 @@ export class StreamEdit {
     this.#edit = edit;
     this.before = edit.before && new Stream(edit.before);
     this.stream = new EditableStream(edit.tree);
+  }
+
+  writingPages(): Work {
+    return this.#edit.writingPages();
   }
 
   save(target?: Source): void {

@@ -55,6 +55,7 @@ function* precompute(
   try {
     const pages = new LastingPages(circumstances.view.pages);
     const finish = yield* steps(lastingView(circumstances, pages), args);
+    if (finish.edit !== undefined) yield* finish.edit.writingPages();
     yield* pages.storingAhead();
     return (view) => {
       pages.release();

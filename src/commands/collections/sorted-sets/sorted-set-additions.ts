@@ -7,7 +7,7 @@ import { notAFloat, syntaxError } from "../../errors.js";
 import { parseDouble } from "../../numbers/double-text.js";
 import { DoubleReply, type Reply } from "../../reply.js";
 import { isWord } from "../../spec.js";
-import type { Args, CommandSpec, KeyValueView, LastingView } from "../../types.js";
+import type { Args, CommandSpec, LastingView } from "../../types.js";
 import { type ItemEdit, itemByItem } from "../item-by-item.js";
 import { type InPlaceForm, withInPlace } from "../one-item.js";
 import { SortedSetEdit, spanArg } from "../open.js";
@@ -111,12 +111,11 @@ function addEach(view: LastingView, args: Args, options: AddOptions): ItemEdit {
     if (old === undefined) added += 1;
     else updated += 1;
   };
-  const finish = (target: KeyValueView): Reply => {
-    if (added + updated > 0) edit.save(target);
+  const reply = (): Reply => {
     if (options.increments) return scoreReply(score);
     return options.countsChanges ? added + updated : added;
   };
-  return { first: options.first, take, finish };
+  return { first: options.first, take, toSave: () => (added + updated > 0 ? edit : undefined), reply };
 }
 
 function addInPlace(set: OpenCollection, args: Args, options: AddOptions): Reply | undefined {

@@ -202,7 +202,27 @@ test("so is each that has much to do by the data, and a new collection's pages a
   assert.deepEqual(apply(["ZREMRANGEBYSCORE", "z", "50", "50"]), [50, false]);
 });
 
-test("so is a pop of megabytes, or of very many elements", async () => {
+test("the pages of an edit are stored ahead, too, and none of one that changes nothing", async () => {
+  let storedAtOnce = 0;
+  const apply = await allWays((used) => ({ storedAtOnce } = used));
+  const many = items((i) => `member ${i}`, 20_000);
+  for (const words of [
+    ["ZADD", "z", ...many.flatMap((member, i) => [`${i % 101}`, member])],
+    ["ZADD", "z", ...scored(7)],
+    ["ZADD", "z", ...scored(7)],
+    ["ZPOPMIN", "z", "1500"],
+    ["ZREMRANGEBYRANK", "z", "100", "1600"],
+    ["HSET", "h", ...scored(7).toReversed()],
+    ["SADD", "s", ...many],
+    ["SPOP.SEED", "s", "1500", "7"],
+    ["SREM", "s", ...MEMBERS],
+    ["RPUSH", "l", ...MEMBERS],
+  ]) {
+    assert.deepEqual([apply(words)[1], storedAtOnce], [true, 0], words[0]);
+  }
+});
+
+test("a pop of megabytes, or of very many elements, is precomputed", async () => {
   const apply = await allWays();
   const jobs = items((i) => `${i}`.padEnd(100_000), 160);
   for (let from = 0; from < jobs.length; from += 20) apply(["RPUSH", "l", ...jobs.slice(from, from + 20)]);
