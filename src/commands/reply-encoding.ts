@@ -159,15 +159,16 @@ function encodeList(writer: ByteWriter, tag: number, items: readonly Reply[]): v
   for (const item of items) encodeReply(writer, item);
 }
 
-/** As its `whole`. Where that is a plain list, no more than one item is an object at a time. */
-function encodeLongList(writer: ByteWriter, list: LongList): void {
-  if (list.form !== "list") {
-    encodeReply(writer, list.whole());
-    return;
-  }
+/** As its `whole`, with no more than one item as an object at a time. */
+function encodeLongList(writer: ByteWriter, { form, length, itemAt }: LongList): void {
+  if (form === "pairs") writer.u8(TAG.BY_PROTOCOL);
+  writer.u8(form === "set" ? TAG.SET : form === "map" ? TAG.MAP : TAG.ARRAY);
+  writer.varint(form === "map" ? length / 2 : length);
+  for (let i = 0; i < length; i += 1) encodeReply(writer, itemAt(i));
+  if (form !== "pairs") return;
   writer.u8(TAG.ARRAY);
-  writer.varint(list.length);
-  for (let i = 0; i < list.length; i += 1) encodeReply(writer, list.itemAt(i));
+  writer.varint(length / 2);
+  for (let i = 0; i < length; i += 2) encodeList(writer, TAG.ARRAY, [itemAt(i), itemAt(i + 1)]);
 }
 
 function encodePairs(writer: ByteWriter, tag: number, pairs: MapReply["entries"]): void {

@@ -14,6 +14,7 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
+import { hasLongList } from "../../commands/long-lists.js";
 import { type Reply, Slice } from "../../commands/reply.js";
 import { decodeReplyFrom, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
 import type { Bytes } from "../../core/bytes.js";
@@ -108,6 +109,14 @@ export class Sessions {
   /** A session opened up to this second may be one that was forgotten; −1 when none was. */
   get originsForgotten(): number {
     return this.#originsForgotten;
+  }
+
+  /** Whether an origin has yet to acknowledge a long list, which `encode` would take long for. */
+  get awaitsLongReceipt(): boolean {
+    for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
+      for (const ofBatch of replies.values()) if (hasLongList(ofBatch)) return true;
+    }
+    return false;
   }
 
   /** `opened`: later than `originsForgotten`. */

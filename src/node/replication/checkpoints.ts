@@ -41,6 +41,8 @@ const CAUGHT_UP_SHARE = 0.75;
 const SPREAD_SHARE = 0.5;
 /** It hurries when so large a share of the next one's data has come. */
 const HURRIED_SHARE = 0.75;
+/** For the receipt of a long reply. Without that a checkpoint has to save the reply, and encodes it in one turn. */
+const RECEIPT_WAIT_MS_MAX = 2_000;
 
 function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
   if (unsavedBytes <= bytesMax) return "none";
@@ -60,6 +62,8 @@ export class Checkpoints {
   readonly #writtenBefore = new WeakMap<GroupReplica, number>();
   /** A large memory engine, beside `#running`. */
   #isSavingMemory = false;
+  /** Of one that has not begun yet. */
+  #dueSinceMs: number | undefined;
   #lag: StorageLag = "none";
   #hasWarned = false;
   #running: Promise<void> | undefined;
@@ -93,9 +97,17 @@ export class Checkpoints {
         diskEngine.slices?.hurry();
       return;
     }
+    if (due === undefined || this.#waitsForReceipt()) return;
     const overMs = maySlice ? SPREAD_SHARE * Math.min(this.#sinceMs, CHECKPOINT_PERIOD_MS) : 0;
     if (due === "large memory") this.#saveLargeMemory(overMs).catch(onFailure);
-    else if (due !== undefined) this.#runNext(due, overMs).catch(onFailure);
+    else this.#runNext(due, overMs).catch(onFailure);
+  }
+
+  #waitsForReceipt(): boolean {
+    const { clock, groups } = this.#parts;
+    this.#dueSinceMs ??= clock.monotonicMs();
+    if (this.#lag !== "none" || clock.monotonicMs() - this.#dueSinceMs >= RECEIPT_WAIT_MS_MAX) return false;
+    return [...groups.all()].some(({ machine }) => machine.sessions.awaitsLongReceipt);
   }
 
   #due(): Engines | "large memory" | undefined {
@@ -163,6 +175,7 @@ export class Checkpoints {
     const beganMs = clock.monotonicMs();
     this.#spacing.onBegun(this.#gathered(engines), this.#sinceMs);
     this.#lastMs = beganMs;
+    this.#dueSinceMs = undefined;
     for (const group of groups.all()) this.#writtenBefore.set(group, group.machine.writtenBytes);
     try {
       const saved = diskEngine.slices?.spread(overMs) ?? diskEngine.checkpoint();

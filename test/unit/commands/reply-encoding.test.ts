@@ -119,12 +119,14 @@ describe("a reply as bytes", () => {
   });
 });
 
-it("a long list counts as many bytes as what a restart makes of it", () => {
-  const item = new Slice(asBytes(Buffer.from("member")), 0, 6);
+it("a long list is encoded as its whole, and counts as many bytes as what a restart makes of it", () => {
+  const itemAt = (i: number) => new Slice(asBytes(Buffer.from(`item ${i}`)), 0, 6);
   for (const form of ["list", "set", "map", "pairs"] as const) {
-    const list = new LongList(4, 4 * 6, () => item, form);
-    const writer = new ByteWriter();
+    const list = new LongList(4, 4 * 6, itemAt, form);
+    const [writer, ofWhole] = [new ByteWriter(), new ByteWriter()];
     encodeReply(writer, list);
+    encodeReply(ofWhole, list.whole());
+    assert.deepEqual(writer.toBytes(), ofWhole.toBytes(), form);
     assert.equal(valueBytesOf(list), valueBytesOf(decodeOwnReply(writer.toBytes())), form);
   }
 });

@@ -2,13 +2,14 @@
  * The replies that a writer has got since it last sent a batch. All replicas keep them, in memory and in checkpoints, until the
  * session's next batch says that they have arrived (partition/sessions.ts). The last of a session would stay.
  */
+import { hasLongList } from "../../../commands/long-lists.js";
 import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
 
 /** So few are not worth an entry of the log. */
 const KEPT_BYTES_MAX = 4 * 1024;
 const ITEM_BYTES = 8;
-/** The next write is waited for so long. */
+/** The next write is waited for so long. Not behind a long list: checkpoints wait for its receipt. */
 const QUIET_MS = 5_000;
 
 export class UnacknowledgedReplies {
@@ -25,7 +26,8 @@ export class UnacknowledgedReplies {
 
   /** Whether an empty batch is to leave, when none has for so long. */
   needBatch(idleMs: number): boolean {
-    return this.#ofBatches.length > 0 && idleMs >= QUIET_MS && this.takeLarge();
+    const isDue = idleMs >= QUIET_MS || this.#ofBatches.some(hasLongList);
+    return isDue && this.#ofBatches.length > 0 && this.takeLarge();
   }
 
   /** Whether they are worth an empty batch. True once at most for the same replies. */

@@ -25,7 +25,7 @@ async function newReplica() {
     const { spec, args } = readOf(...words);
     return machine.read(spec, args, 0);
   };
-  return { pages: machine.view.pages, write, read };
+  return { machine, pages: machine.view.pages, write, read };
 }
 
 test("a transaction whose replies are too large writes nothing", async () => {
@@ -38,6 +38,17 @@ test("a transaction whose replies are too large writes nothing", async () => {
   }
   const [[value]] = write(multi(["JSON.MGET", "j", "$.a"])) as unknown[][];
   assert(value instanceof Slice, "the limit of a batch counts it");
+});
+
+test("a partition tells while it keeps a long list for its origin", async () => {
+  const { machine, write } = await newReplica();
+  write(["RPUSH", "l", ...times(10_000, "job")]);
+  write(["LPOP", "l", "10"]);
+  assert.equal(machine.sessions.awaitsLongReceipt, false);
+  write(["LPOP", "l", "9000"]);
+  assert.equal(machine.sessions.awaitsLongReceipt, true);
+  machine.apply(commandEntry(4, batchOf({ session: 1, sequence: 4, acked: 3, commands: [] })));
+  assert.equal(machine.sessions.awaitsLongReceipt, false);
 });
 
 test("texts count towards the replies of a transaction", async () => {

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyspaceOf } from "../../../../src/core/ids.js";
 import { EventualState } from "../../../../src/node/eventual/replicas/state.js";
 import { PartitionMachine } from "../../../../src/node/partition/partition-machine.js";
+import { Sessions } from "../../../../src/node/partition/sessions.js";
 import { type CheckpointParts, Checkpoints } from "../../../../src/node/replication/checkpoints.js";
 import { SnapshotStore } from "../../../../src/storage/memory/snapshot-store.js";
 import { ask, pass, startedCluster, until } from "../scenario.js";
@@ -63,7 +64,11 @@ async function countCheckpoints(
   if (isStalled === true) memoryEngine.checkpoint.mock.mockImplementation(() => new Promise(() => {}));
   let nowMs = 0;
   let logMib = 0;
-  const group = { id: 0, machine: { writtenBytes: 0, replayBytes: 0 }, onCheckpointed: () => undefined };
+  const group = {
+    id: 0,
+    machine: { writtenBytes: 0, replayBytes: 0, sessions: new Sessions() },
+    onCheckpointed: () => undefined,
+  };
   const shortenLog = (): void => {
     if (memoryEngine.dirtyMib === 0) logMib = 0;
   };

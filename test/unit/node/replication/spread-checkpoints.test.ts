@@ -41,7 +41,10 @@ function modelNode(unsavedMibMax = 128) {
   const measures = new StorageMeasures("data");
   measures.tell((_, ms) => seen.latenciesMs.push(ms));
   const versions = { isSettled: true, canAllApply: () => state.areAllNew };
-  const group = { machine: { writtenBytes: 0 }, onCheckpointed: () => undefined };
+  const group = {
+    machine: { writtenBytes: 0, sessions: { awaitsLongReceipt: false } },
+    onCheckpointed: () => undefined,
+  };
   const parts = {
     diskEngine: {
       slices,
@@ -92,6 +95,21 @@ test("on a node that stays busy it hurries only when as much more has come", asy
   await tick({ nowMs: 8_000, diskMib: 130 });
   assert.deepEqual((await tick({ diskMib: 70 })).latenciesMs, []);
   assert.deepEqual((await tick({ nowMs: 12_300, diskMib: 73 })).latenciesMs, [300]);
+});
+
+test("it waits for the receipt of a long reply: 2 s at most each time, and not while writes wait", async () => {
+  const { tick, machine } = modelNode();
+  const countAfter = async (change: Parameters<typeof tick>[0]) => (await tick(change)).spreadsMs.length;
+  for (const [i, cause] of ["receipt", "time", "lag"].entries()) {
+    const nowMs = 10_000 * (i + 1);
+    machine.sessions.awaitsLongReceipt = true;
+    await tick({ nowMs, diskMib: 33 });
+    await tick({ nowMs });
+    assert.equal(await countAfter({ nowMs: nowMs + 1_999 }), i, cause);
+    machine.sessions.awaitsLongReceipt = cause !== "receipt";
+    const change = { time: { nowMs: nowMs + 2_000 }, lag: { unsavedMib: 130 } }[cause];
+    assert.equal(await countAfter(change ?? {}), i + 1, cause);
+  }
 });
 
 test("a node that stops hurries it, and does not spread the last", async () => {

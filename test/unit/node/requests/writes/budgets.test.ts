@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
-import { OK, Slice } from "../../../../../src/commands/reply.js";
+import { LongList, OK, Slice } from "../../../../../src/commands/reply.js";
 import { allocBytes } from "../../../../../src/core/bytes.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
@@ -85,6 +85,18 @@ describe("an origin", () => {
       host.send("a", "b");
       host.writer.onResult({ session: 1, sequence: 1, status: "blocked", replies: [reply] });
       assert.deepEqual(acknowledgements(host), reply === OK ? [] : [[1, 1, 1_024]]);
+    }
+  });
+
+  it("acknowledges a long list at once, and other large replies when no write has followed for 5 s", () => {
+    for (const reply of [new LongList(10_000, 0, () => 1), LARGE_REPLY]) {
+      const host = newHost();
+      host.send("a");
+      host.writer.onResult({ session: 1, sequence: 1, status: "applied", replies: [reply] });
+      host.at(1);
+      assert.equal(acknowledgements(host).length, reply === LARGE_REPLY ? 0 : 1);
+      host.at(5_000);
+      assert.deepEqual(acknowledgements(host)[0], [1, 1, 1_024]);
     }
   });
 
