@@ -28,6 +28,7 @@ import { ShipmentCalls } from "./requests/shipping/shipment-calls.js";
 import { ShipmentServer } from "./requests/shipping/shipment-server.js";
 import { Shipper } from "./requests/shipping/shipper.js";
 import { AbandonedTransactions } from "./requests/transactions/abandoned-transactions.js";
+import { CommitPace } from "./requests/transactions/commit-pace.js";
 import { groupForWaiting } from "./waiting/group-for-waiting.js";
 import { Waits } from "./waiting/waits.js";
 
@@ -98,10 +99,12 @@ export class ClientServices {
     this.latches = new Latches({ ...context, keeper: () => context.leaderOf(META_GROUP) });
     const calls = new ShipmentCalls(context);
     this.shipmentCalls = calls;
-    this.shipper = new Shipper({ ...context, calls });
+    const pace = new CommitPace();
+    this.shipper = new Shipper({ ...context, calls, pace });
     this.coordinator = new Coordinator({
       ...context,
       shipper: this.shipper,
+      pace,
       homes,
       latches: this.latches,
       notifications: context.publisher,

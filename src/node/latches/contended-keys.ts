@@ -4,13 +4,20 @@ import type { Clock } from "../../ports/clock.js";
 
 const GENERATION_MS = 1_000;
 
+interface Pace {
+  readonly stretch: number;
+}
+
 export class ContendedKeys {
   readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #pace: Pace;
   #recent = new Set<Key>();
   #earlier = new Set<Key>();
   #sinceMs = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  /** `pace`: by how much a generation is longer. */
+  constructor(clock: Pick<Clock, "monotonicMs">, pace: Pace = { stretch: 1 }) {
+    this.#pace = pace;
     this.#clock = clock;
   }
 
@@ -30,7 +37,9 @@ export class ContendedKeys {
     const nowMs = this.#clock.monotonicMs();
     const ageMs = nowMs - this.#sinceMs;
     if (ageMs < GENERATION_MS) return;
-    this.#earlier = ageMs < 2 * GENERATION_MS ? this.#recent : new Set();
+    const generations = ageMs / (GENERATION_MS * this.#pace.stretch);
+    if (generations < 1) return;
+    this.#earlier = generations < 2 ? this.#recent : new Set();
     this.#recent = new Set();
     this.#sinceMs = nowMs;
   }

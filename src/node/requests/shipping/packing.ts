@@ -20,6 +20,8 @@ export interface Shipment extends Cargo {
   readonly keys: readonly Key[];
   /** That its commands have come on. */
   readonly connections: number;
+  /** Of all its times, as `CommitPace` had it when it was packed. */
+  readonly stretch: number;
 }
 
 /** The receiver carries them out in one turn. A longer chain fills a round of its own. */
@@ -39,6 +41,7 @@ export function packChain(
   route: Route,
   requests: Pick<Requests, "valueBytesMax" | "requestTimeoutMs" | "nowMs">,
   scripts: Pick<Scripts, "describe"> | undefined,
+  stretch: number,
 ): Shipment | undefined {
   const commands = chain.length > COMMANDS_MAX ? undefined : commandsOf(chain);
   const runs = commands && runsOf(commands, scripts);
@@ -46,9 +49,9 @@ export function packChain(
   const keys = keysOfAll(chain);
   if (keys.length === 0 || keys.length > KEYS_MAX) return undefined;
   const { valueBytesMax, requestTimeoutMs } = requests;
-  const latestMs = requests.nowMs() + RUN_SHARE * requestTimeoutMs;
+  const latestMs = requests.nowMs() + RUN_SHARE * stretch * requestTimeoutMs;
   const connections = new Set(chain.map(({ sender }) => sender)).size;
-  return { route, valueBytesMax, latestMs, commands, runs, keys, connections };
+  return { route, valueBytesMax, latestMs, commands, runs, keys, connections, stretch };
 }
 
 function commandsOf(chain: readonly QueuedTransaction[]): BundledCommand[] | undefined {

@@ -62,7 +62,7 @@ export class ShipmentCalls {
         if (!(outcome?.reply instanceof Slice)) this.#sentScripts.delete(to);
         resolve(outcome);
       };
-      const cancel = clock.after(ANSWER_MS_MAX, () => end(undefined));
+      const cancel = clock.after(shipment.stretch * ANSWER_MS_MAX, () => end(undefined));
       this.#calls.set(name, { to, sequence, end });
       if (!transport.send(to, this.#frameOf(to, session, shipment)))
         end({ reply: refusalError("overloaded"), hasRival: false });

@@ -17,6 +17,7 @@ import { ContendedKeys } from "../../latches/contended-keys.js";
 import { forgottenSecondIn } from "../../partition/numbered-write.js";
 import { type LogVersions, SHIPMENTS } from "../../replication/log-versions.js";
 import { groupOfKey } from "../reads/local-reads.js";
+import type { CommitPace } from "../transactions/commit-pace.js";
 import type { QueuedTransaction } from "../transactions/queued-transaction.js";
 import type { Delivery, Shipping } from "../transactions/shipping.js";
 import { unknownOutcome } from "../transactions/transaction-commits.js";
@@ -31,10 +32,14 @@ export interface ShipperParts extends WithdrawalParts {
   readonly clock: Clock;
   readonly random: Pick<Random, "id48">;
   readonly versions: Pick<LogVersions, "haveAllConfirmed">;
+  readonly pace: CommitPace;
   readonly calls: Pick<ShipmentCalls, "mayAsk" | "ask">;
   readonly scripts?: Pick<Scripts, "describe" | "adopt"> | undefined;
   readonly leaderOf: (group: GroupId) => NodeId | undefined;
 }
+
+/** It takes about as long as so many: its way, the round before it, and its own. */
+const COMMITS_A_SHIPMENT = 3;
 
 export class Shipper implements Shipping {
   /** Transactions that another node has carried out for this one. */
@@ -54,11 +59,11 @@ export class Shipper implements Shipping {
   }
 
   ship(chain: readonly QueuedTransaction[]): Promise<Delivery> | undefined {
-    const { requests, scripts } = this.#parts;
+    const { requests, scripts, pace } = this.#parts;
     const route = requests.currentRoute(chain[0].transaction.route);
     const to = this.#receiverFor(route);
     if (to === undefined) return undefined;
-    const shipment = packChain(chain, route, requests, scripts);
+    const shipment = packChain(chain, route, requests, scripts, pace.stretch);
     if (shipment === undefined || this.#declinedKeys.hasAny(shipment.keys)) return undefined;
     // Else it could not be withdrawn, and its outcome would be unknown.
     return requests.isServed(groupOfKey(shipment.keys[0], route)) ? this.#deliver(to, shipment) : undefined;
@@ -77,6 +82,8 @@ export class Shipper implements Shipping {
     session.sequence += 1;
     const sentMs = this.#parts.clock.monotonicMs();
     const answer = await this.#parts.calls.ask(to, session, shipment);
+    if (answer !== undefined)
+      this.#parts.pace.note((this.#parts.clock.monotonicMs() - sentMs) / COMMITS_A_SHIPMENT);
     const told = answer === undefined ? "unknown" : fateBy(answer.reply);
     const fate = told === "unknown" ? await withdraw(this.#parts, session, shipment, sentMs) : told;
     if (fate === "unknown") return inDoubt(shipment);

@@ -5,6 +5,7 @@ import type { Clock } from "../../../ports/clock.js";
 import { ContendedKeys } from "../../latches/contended-keys.js";
 import { OverrunKeys } from "../../latches/overrun-keys.js";
 import { type Claim, claimedOf, hasClaimIn } from "./claims.js";
+import type { CommitPace } from "./commit-pace.js";
 import type { QueuedTransaction } from "./queued-transaction.js";
 import { lockingParts } from "./transaction-parts.js";
 
@@ -18,6 +19,7 @@ const COMPARED_MAX = 32;
 
 export class Contention {
   readonly overrun: OverrunKeys;
+  readonly #pace: CommitPace;
   readonly #contended: ContendedKeys;
   /** Of those, the keys that transactions of other nodes have wanted too, and not only plain writes. */
   readonly #rivalled: ContendedKeys;
@@ -25,10 +27,11 @@ export class Contention {
   readonly #overwritten: ContendedKeys;
 
   /** `nowMs`: the cluster's time. */
-  constructor(clock: Pick<Clock, "monotonicMs">, nowMs: () => number) {
+  constructor(clock: Pick<Clock, "monotonicMs">, pace: CommitPace, nowMs: () => number) {
+    this.#pace = pace;
     this.overrun = new OverrunKeys(clock, nowMs);
-    this.#contended = new ContendedKeys(clock);
-    this.#rivalled = new ContendedKeys(clock);
+    this.#contended = new ContendedKeys(clock, pace);
+    this.#rivalled = new ContendedKeys(clock, pace);
     this.#overwritten = new ContendedKeys(clock);
   }
 
@@ -46,7 +49,7 @@ export class Contention {
 
   /** `conflicts`: that it has had, this one included. */
   onConflict(member: QueuedTransaction, conflicts: number): void {
-    if (conflicts >= LATCHED_FROM) this.#contended.add(claimedOf(member.keys));
+    if (conflicts >= LATCHED_FROM || this.#pace.isSlow) this.#contended.add(claimedOf(member.keys));
     if (conflicts >= LOCKED_FROM && spansPartitions(member)) this.#overwritten.add(claimedOf(member.keys));
   }
 

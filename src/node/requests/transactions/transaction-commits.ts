@@ -36,6 +36,7 @@ import { gatherAll } from "../gather.js";
 import { STARVING_MS } from "../lulls.js";
 import type { Entries } from "../reads/snapshot-reads.js";
 import type { Requests } from "../requests.js";
+import type { CommitPace } from "./commit-pace.js";
 import { ConfirmedCommits } from "./confirmed-commits.js";
 import type { Prefixes } from "./guards.js";
 import { noteRepeats } from "./staged-replies.js";
@@ -79,13 +80,13 @@ interface Attempt extends Required<Commit> {
   readonly onOver: () => void;
 }
 
-const PAUSE_MS_MAX = 20;
 /** The replica on this node is waited for so long to have what was committed. */
 const CATCH_UP_MS = 200;
 /** When so much of a transaction is encoded, its other parts wait for the next turn of the event loop. */
 const TURN_BYTES = 512 * 1024;
 
 export class TransactionCommits {
+  readonly pace: CommitPace;
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -101,7 +102,8 @@ export class TransactionCommits {
   readonly #underWay = new EndingKeys();
   readonly #confirmed: ConfirmedCommits;
 
-  constructor(requests: Requests, clock: Clock, random: Random, self: NodeId) {
+  constructor(requests: Requests, clock: Clock, random: Random, self: NodeId, pace: CommitPace) {
+    this.pace = pace;
     this.#requests = requests;
     this.#clock = clock;
     this.#random = random;
@@ -243,9 +245,11 @@ export class TransactionCommits {
     const onOver = this.#underWay.begin(keys);
     const onShown = this.#requests.endingKeys.begin(keys);
     const part = { participants: [], checks, writes, wantsValues: false, holder: undefined };
+    const beganMs = this.#clock.monotonicMs();
     const [answer] = await this.#write(TXN_APPLY, [group], level, () =>
       prepareArgs("", part, this.#writer, TXN_APPLY),
     );
+    this.pace.note(this.#clock.monotonicMs() - beganMs);
     if (typeof answer !== "number") {
       onOver();
       onShown();
@@ -363,12 +367,15 @@ export class TransactionCommits {
     const { wantsValues, hold, guarded } = terms;
     const participants = groupsOf(parts);
     for (const group of participants) this.#confirmed.forgetIn(group);
-    return await this.#write(TXN_PREPARE, participants, "majority", (i) => {
+    const beganMs = this.#clock.monotonicMs();
+    const answers = await this.#write(TXN_PREPARE, participants, "majority", (i) => {
       const holder =
         hold?.parts.some(({ group }) => group === participants[i]) === true ? hold.id : undefined;
       const { checks, writes } = parts[i];
       return prepareArgs(id, { participants, checks, writes, wantsValues, holder, guarded }, this.#writer);
     });
+    this.pace.note(this.#clock.monotonicMs() - beganMs);
+    return answers;
   }
 
   /** True when all have confirmed. */
@@ -433,7 +440,7 @@ export class TransactionCommits {
   }
 
   afterPause(run: () => void): void {
-    this.#clock.after(1 + this.#random.below(PAUSE_MS_MAX), run);
+    this.#clock.after(1 + this.#random.below(this.pace.pauseMsMax), run);
   }
 
   #newId(): TransactionId {

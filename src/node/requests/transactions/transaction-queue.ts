@@ -94,7 +94,7 @@ export class TransactionQueue implements TurnWork {
 
   constructor(host: QueueHost) {
     this.#host = { ...host, isAwaited: (running) => this.#isAwaited(running) };
-    this.#contention = new Contention(host.clock, () => host.requests.nowMs());
+    this.#contention = new Contention(host.clock, host.commits.pace, () => host.requests.nowMs());
     this.#clients = new RoundGathering(host.clock, () => this.#wake());
   }
 

@@ -22,6 +22,7 @@ import type { Entries } from "../reads/snapshot-reads.js";
 import { lockedTimeoutMs, writesTimeoutMs } from "../request-clock.js";
 import type { Requests } from "../requests.js";
 import { type BlindWrites, blindWritesOf } from "./blind-writes.js";
+import type { CommitPace } from "./commit-pace.js";
 import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
@@ -38,6 +39,7 @@ export interface TransactionRunnerParts {
   readonly logger: Logger;
   readonly requests: Requests;
   readonly shipper: QueueHost["shipper"];
+  readonly pace: CommitPace;
   readonly latches: Latches;
   readonly homes: QueueHost["homes"];
   /** As `NodeOptions` has it. */
@@ -66,7 +68,7 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts, lister: KeyLister) {
     const { requests, clock, random, logger, self, latches, homes, shipper, turnMs } = parts;
-    const commits = new TransactionCommits(requests, clock, random, self);
+    const commits = new TransactionCommits(requests, clock, random, self, parts.pace);
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;

@@ -13,6 +13,7 @@ const SHIPMENT: Shipment = {
   keys: ["k"],
   connections: 1,
   latestMs: 0,
+  stretch: 1,
   valueBytesMax: 1_024,
 };
 
