@@ -188,6 +188,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       faults: ["crash", "stop", "pause", "one-way", "flap", "reset", "delay"],
     },
   },
+  "shipments-far": {
+    about: "the same between nodes far from each other, which stretch their times for that",
+    options: { isFar: true, partitions: 4, workloads: ["quick-scripts", "bundles"] },
+  },
   listings: {
     about: "scripts and transactions that list keys, while others make and delete these, under all faults",
     options: { partitions: 4, durationMs: 4_000, workloads: ["listings"], clients: "nodes" },

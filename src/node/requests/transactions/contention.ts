@@ -39,6 +39,10 @@ export class Contention {
     return isAnyIn(this.#contended, chain);
   }
 
+  isContended(keys: readonly Key[]): boolean {
+    return this.#contended.hasAny(keys);
+  }
+
   hasRival(chain: Chain): boolean {
     return isAnyIn(this.#rivalled, chain);
   }

@@ -107,6 +107,10 @@ export class TransactionQueue implements TurnWork {
     return this.#contention.findRivalOf(keys, origin, this.#queued);
   }
 
+  isContended(keys: readonly Key[]): boolean {
+    return this.#contention.isContended(keys);
+  }
+
   run(transaction: Transaction): void {
     const { place } = transaction;
     if (!place.mayBeTried(this)) {

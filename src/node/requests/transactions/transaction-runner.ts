@@ -48,9 +48,11 @@ export interface TransactionRunnerParts {
 
 /** Tries together with others, before it is tried alone. */
 const SHARED_TRIES_MAX = 3;
+/** Tries where commits are slow, before it is queued. */
+const SLOW_TRIES_MAX = 2;
 const STARTING_POLL_MS = 10;
 
-/** Nothing was written: it cannot share a commit now, and another command of this node is trying one of its keys. */
+/** Nothing was written: it cannot share a commit now, and others are trying one of its keys. */
 const CROWDED = Symbol("crowded");
 type Written = Reply | typeof CROWDED;
 
@@ -181,11 +183,12 @@ export class TransactionRunner {
       const parts = isLong ? await blindPartsInTurns(writes, now, this.#clock) : blindParts(writes, now);
       // Commands of this node on the same keys go together once these are free, and do not fight for them.
       if (!commits.areFree(keys)) await commits.untilFree(keys, route, deadlineMs);
-      const mayShare = !isLong && failures < SHARED_TRIES_MAX;
+      const needsTurn = !isLong && this.#needsTurn(transaction, keys, failures);
+      const mayShare = !isLong && !needsTurn && failures < SHARED_TRIES_MAX;
       const companyNow = () => (mayShare && commits.isReady(parts) ? this.#shared.company : undefined);
       let company = companyNow();
       for (; !place.mayBeTried(company); company = companyNow()) await place.change();
-      if (company === undefined && !isLong && this.#isCrowded(keys, parts)) return CROWDED;
+      if (company === undefined && !isLong && this.#isCrowded(keys, parts, needsTurn)) return CROWDED;
       const one = { parts, level: route.level, deadlineMs, onCommitted, place };
       const isShared = company !== undefined;
       const outcome = isShared ? await this.#shared.join(one) : await commits.commit(one);
@@ -205,7 +208,13 @@ export class TransactionRunner {
    * Those that have waited together would all try alone at once, and all but one in vain. But without a leader they are to be
    * refused side by side: the queue would do that one after the other.
    */
-  #isCrowded(keys: readonly Key[], parts: readonly Part[]): boolean {
-    return !this.commits.areFree(keys) && parts.every(({ group }) => this.#requests.isServed(group));
+  #isCrowded(keys: readonly Key[], parts: readonly Part[], needsTurn: boolean): boolean {
+    const isWanted = needsTurn || !this.commits.areFree(keys);
+    return isWanted && parts.every(({ group }) => this.#requests.isServed(group));
+  }
+
+  /** Where commits are slow, a command has time for few tries: too few to win against other nodes by chance. */
+  #needsTurn({ route }: Transaction, keys: readonly Key[], failures: number): boolean {
+    return this.commits.pace.isSlow && (failures >= SLOW_TRIES_MAX || this.#queueOf(route).isContended(keys));
   }
 }

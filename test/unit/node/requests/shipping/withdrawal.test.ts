@@ -13,6 +13,7 @@ import {
   encodeAnswer,
   type ShipmentFrame,
 } from "../../../../../src/node/requests/shipping/frames.js";
+import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { ask, outcomeOf, pass, until } from "../../scenario.js";
 import { beside, C, type Crowd, PATIENCE_MS, shipmentIn, shippingCrowd } from "./crowd.js";
 
@@ -106,16 +107,19 @@ test("a sender that is cut off says that the outcome is unknown", async () => {
   assert.match(String(await outcomeOf(cluster, "it is answered", answer)), /all or none may be done/);
 });
 
-test("but not before a request's time is over, though its withdrawal is refused at once", async (t) => {
-  const crowd = await shippingCrowd();
-  const { world, requestTimeoutMs } = crowd.cluster;
-  await crowd.stop();
-  changeAnswers(crowd);
-  t.mock.method(TXN_WITHDRAW, "apply", () => refusalError("overloaded"));
-  const sentMs = world.nowMs;
-  assert.match(String(await crowd.send(COUNT_ON_C)), /all or none may be done/);
-  assert(world.nowMs - sentMs >= requestTimeoutMs, `${world.nowMs - sentMs} ms`);
-});
+for (const stretch of [1, 3]) {
+  test(`but not before ${stretch} times a request's time, though its withdrawal is refused at once`, async (t) => {
+    const crowd = await shippingCrowd();
+    const { world, requestTimeoutMs } = crowd.cluster;
+    await crowd.stop();
+    t.mock.getter(CommitPace.prototype, "stretch", () => stretch);
+    changeAnswers(crowd);
+    t.mock.method(TXN_WITHDRAW, "apply", () => refusalError("overloaded"));
+    const sentMs = world.nowMs;
+    assert.match(String(await crowd.send(COUNT_ON_C)), /all or none may be done/);
+    assert(world.nowMs - sentMs >= stretch * requestTimeoutMs, `${world.nowMs - sentMs} ms`);
+  });
+}
 
 test("a sender that cannot read the receipt says the same", async () => {
   const crowd = await shippingCrowd();
