@@ -226,7 +226,7 @@ function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply
 const tooLongReplies = (): MinikeyError =>
   new MinikeyError(
     "VALUE_TOO_LARGE",
-    `nothing is carried out: the replies would take more than ${REPLY_BYTES_MAX / 1024 / 1024} MiB`,
+    `nothing is carried out: the replies would take more than ${REPLY_BYTES_MAX / 1024 / 1024} MiB, with ${REPLY_ITEM_BYTES} bytes more for each item`,
   );
 
 /** Each is valid during its visit. Throws `MinikeyError` for what `runAll` could not carry out. */

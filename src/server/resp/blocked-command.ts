@@ -42,9 +42,6 @@ export interface BlockedClient {
 /** Undefined: there is no reply. `begunMs`: when the work for it began, if that was not at once. */
 export type Answer = (reply: Reply | undefined, begunMs?: number) => void;
 
-/** What a client may send while it waits. Behind more, it is not noticed that it goes. */
-export const BLOCKED_BYTES_MAX = 1024 * 1024;
-
 /** Timers take no longer ones. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** By then whoever leads the keys has heard of the client, which would have had its turn if there had been anything. */

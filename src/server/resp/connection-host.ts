@@ -14,6 +14,7 @@ import type { BlockedHost } from "./blocked-command.js";
 import type { Connection } from "./connection.js";
 import type { Forwarded } from "./forwarded.js";
 import type { LocalReply } from "./local/services.js";
+import type { ByteBudget } from "./parsing/byte-budget.js";
 import { type ParserLimits } from "./parsing/parser.js";
 import type { InTurn } from "./replies/in-turn.js";
 import type { OutputBudget } from "./replies/output-budget.js";
@@ -75,6 +76,8 @@ export interface ConnectionHost extends BlockedHost {
 }
 
 export interface ConnectionLimits extends ParserLimits {
+  /** As `BlockedInput` has it. */
+  readonly blockedInputBudget: ByteBudget;
   /** Unsent replies, those held for their turn among them, at which the client is disconnected. */
   readonly outputBytesMax: number;
   /**

@@ -25,7 +25,8 @@ import {
   logFailed,
   unknownCommand,
 } from "./bad-requests.js";
-import { type Answer, BLOCKED_BYTES_MAX, block, isBlocking } from "./blocked-command.js";
+import { type Answer, block, isBlocking } from "./blocked-command.js";
+import { BlockedInput } from "./blocked-input.js";
 import type { ClientSocket, ConnectionHost } from "./connection-host.js";
 import { KEPT_BYTES_PAUSE, OUTPUT_BYTES_PAUSE } from "./flow-limits.js";
 import { Forwarded } from "./forwarded.js";
@@ -46,6 +47,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   isSecure = false;
   readonly #parser: RequestParser;
   readonly #replies: ReplyStream;
+  readonly #blockedInput: BlockedInput;
   #flushIsDue = false;
   /** When the commands at hand were read, as `RequestMeter` has it. */
   #arrivedUs = 0;
@@ -65,6 +67,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.session.context.isClientBehind = (sink) =>
       this.#departure === undefined && this.#replies.isClientBehind(sink);
     this.#parser = new RequestParser(this, host.limits);
+    this.#blockedInput = new BlockedInput(host.limits.blockedInputBudget);
     this.#listen(socket);
   }
 
@@ -93,7 +96,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.session.lastActiveMs = nowMs;
     this.#arrivedUs = toStamp(nowMs);
     this.#parser.feed(bytes, start, end, roomStart);
-    if (!this.#readsOn) this.socket.pause();
+    if (!this.#tryReadOn()) this.socket.pause();
   }
 
   /** Commands that are held back are carried out first. */
@@ -340,16 +343,20 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   #resume(): void {
     this.#paused = false;
     this.#parser.resume();
+    this.#blockedInput.shrinkTo(this.inputBytes);
     if (this.#replies.isClosed) return;
     if (this.session.context.hasClientLeft === true) this.#onInputEnd();
-    else if (this.#readsOn) this.socket.resume();
+    else if (this.#tryReadOn()) this.socket.resume();
     else this.socket.pause();
   }
 
   /** Also while a command holds up the next ones: it has to be noticed when its client goes. */
-  get #readsOn(): boolean {
+  #tryReadOn(): boolean {
     if (!this.#paused) return true;
-    return this.#held && this.inputBytes <= (this.session.blocked === undefined ? 0 : BLOCKED_BYTES_MAX);
+    if (!this.#held) return false;
+    return this.session.blocked === undefined
+      ? this.inputBytes === 0
+      : this.#blockedInput.tryKeep(this.inputBytes);
   }
 
   /** Replies not taken by the client yet, in bytes. */
@@ -437,6 +444,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.#discardReplies();
     this.#cancelLinger?.();
     this.#parser.close();
+    this.#blockedInput.shrinkTo(0);
     this.session.closing = true;
     this.#host.onClosed(this);
   }

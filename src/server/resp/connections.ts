@@ -27,6 +27,7 @@ import type { SlowLog } from "../metrics/slow-log.js";
 import type { RemoteClients } from "../remote-clients.js";
 import { logEvicted } from "./bad-requests.js";
 import { BlockedClients } from "./blocked-clients.js";
+import { BLOCKED_INPUT_BYTES_MAX } from "./blocked-input.js";
 import { ClientBuffers } from "./client-buffers.js";
 import { Connection } from "./connection.js";
 import type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
@@ -205,6 +206,7 @@ export class Connections implements ConnectionHost {
       outputBytesMax: options.limits.outputBytesMax ?? OUTPUT_BYTES_MAX,
       refusesReads: options.limits.refusesReads ?? false,
       inputBudget: new ByteBudget(options.limits.inputBytesMax ?? INPUT_BYTES_MAX),
+      blockedInputBudget: new ByteBudget(BLOCKED_INPUT_BYTES_MAX),
     };
     const { memoryBytes = Number.POSITIVE_INFINITY } = options.limits;
     this.outputBudget = new OutputBudget(Math.max(this.limits.outputBytesMax, memoryBytes * OUTPUT_PART));

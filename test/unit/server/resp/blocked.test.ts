@@ -4,6 +4,8 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, test } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
+import { BlockedInput } from "../../../../src/server/resp/blocked-input.js";
+import { ByteBudget } from "../../../../src/server/resp/parsing/byte-budget.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
@@ -143,6 +145,33 @@ test("a client that has gone takes nothing", async () => {
   await waitFor("it is noticed", async () => (await blockedCount()) === 1);
   await ask("RPUSH", "a", "1");
   assert.equal(await textOf(next), "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
+});
+
+test("nor one that has sent megabytes behind its wait, however many have done so before", async () => {
+  const { ask, block, blockedCount } = await start();
+  const behind = Buffer.concat(
+    Array.from({ length: 30 }, () => encodeRequest(["SET", "k", "v".repeat(1e6)])),
+  );
+  for (const goes of [false, false, false, false, true, true, true, true, true]) {
+    const client = await block("BLPOP", "a", "0");
+    client.send(behind);
+    await waitFor("all is read", async () => (await ask("CLIENT", "LIST")).includes(`qbuf=${behind.length}`));
+    if (goes) client.close();
+    else {
+      await ask("RPUSH", "a", "1");
+      for (let i = 0; i <= 30; i += 1) await client.reply();
+    }
+    await waitFor("nobody waits", async () => (await blockedCount()) === 0);
+  }
+});
+
+test("what waiting clients send is bounded for each, and for all together", () => {
+  const MIB = 1024 * 1024;
+  const budget = new ByteBudget(40 * MIB);
+  const [first, second] = [new BlockedInput(budget), new BlockedInput(budget)];
+  assert.deepEqual([first.tryKeep(32 * MIB), first.tryKeep(32 * MIB + 1)], [true, false]);
+  assert.deepEqual([second.tryKeep(10 * MIB), second.tryKeep(10 * MIB + 1)], [true, false]);
+  assert.equal(new BlockedInput(budget).tryKeep(MIB), true);
 });
 
 const TAKEN: readonly (readonly [words: readonly string[], show: readonly string[], shown: string])[] = [
