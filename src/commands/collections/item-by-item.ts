@@ -1,9 +1,10 @@
 /** Commands that do the same for each of any number of items, as `SADD` and `HMGET` do: at once, or in steps (docs/adr/0041). */
 import { listOf } from "../../core/lists.js";
 import { countUpTo } from "../../core/work.js";
-import type { Reply } from "../reply.js";
+import { LongList, type Reply, Slice } from "../reply.js";
 import { saving } from "../stepwise.js";
 import type { Args, CollectionEdit, CommandSpec, LastingView, Run } from "../types.js";
+import { SHORT_ITEMS_MAX } from "./item-replies.js";
 
 /** One such command under way. */
 export interface ItemEdit {
@@ -64,7 +65,10 @@ export const answeringEach = (
     const answer = begin(view, args);
     const replies: Reply[] = [];
     yield* countUpTo(args.count - 2, (i) => replies.push(answer(i + 2)), ITEMS_A_STEP);
-    return () => replies;
+    // A long list is retained without a copy, which values would need.
+    if (replies.length <= SHORT_ITEMS_MAX || replies.some((reply) => reply instanceof Slice))
+      return () => replies;
+    return () => new LongList(replies.length, 0, (i) => replies[i]);
   },
 });
 

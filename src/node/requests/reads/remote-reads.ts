@@ -75,6 +75,7 @@ export class RemoteReads {
     for (let i = 0; i < batch.reads.length; i += 1) {
       if (batch.isOvertaken(i, this.#reader.group))
         this.#reader.answer(batch, i, refusalError("unreachable"));
+      if (batch.reads[i].sink?.isAbandoned === true) this.#reader.answer(batch, i, null);
       if (batch.reads[i].sink === undefined || this.#isBehindOpenWrite(batch, i)) continue;
       const owner = batch.remoteOwnerOf(i);
       if (awaits(ahead.get(owner)) || isFetching(batch, owner)) isHeldBack = true;

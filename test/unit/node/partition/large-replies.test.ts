@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
-import { Slice, Status, VerbatimReply } from "../../../../src/commands/reply.js";
+import { LongList, type Reply, Slice, Status, VerbatimReply } from "../../../../src/commands/reply.js";
 import { replyBytesOf, valueBytesOf } from "../../../../src/commands/reply-encoding.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { atOnce } from "../../../../src/core/work.js";
@@ -49,6 +49,22 @@ test("a partition tells while it keeps a long list for its origin", async () => 
   assert.equal(machine.sessions.awaitsLongReceipt, true);
   machine.apply(commandEntry(4, batchOf({ session: 1, sequence: 4, acked: 3, commands: [] })));
   assert.equal(machine.sessions.awaitsLongReceipt, false);
+});
+
+test("the scores or memberships of many members are a long list, and count as they do at once", async () => {
+  const { write, read } = await newReplica();
+  write(["ZADD", "z", "1.5", "a"]);
+  write(["SADD", "s", "a"]);
+  const members = times(5_000, ["a", "b"]).flat();
+  for (const words of [
+    ["ZMSCORE", "z", ...members],
+    ["SMISMEMBER", "s", ...members],
+  ]) {
+    const [inSteps] = write(multi(words)) as Reply[];
+    assert(inSteps instanceof LongList, words[0]);
+    assert.deepEqual(inSteps.whole(), read(...words));
+    assert.equal(replyBytesOf(inSteps, 64), replyBytesOf(read(...words), 64));
+  }
 });
 
 test("texts count towards the replies of a transaction", async () => {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import type { ReadGuarantee } from "../../../../../src/node/protocol/levels.js";
 import { TOO_LONG } from "../../../../../src/node/requests/long-replies/frames.js";
+import { readOf } from "../../partition/partition-fixture.js";
 import { bytesReply, confirmReads, followerWith, ScriptedHost } from "./reader-fixture.js";
 
 function hostThatFetches(guarantee: ReadGuarantee = "linearizable") {
@@ -66,4 +67,16 @@ test("a stale read at such a replica does not pass the fetch", async () => {
   host.local = (await followerWith(["SET", "k", "here"])).group;
   const later = host.get("k", "stale", context);
   assert.deepEqual([long, later, wanted.isWanted()], [["here"], ["here"], false]);
+});
+
+test("the reads that wait behind it are not asked for when their client has gone", () => {
+  const { host, context, wanted } = hostThatFetches();
+  const { spec, args } = readOf("GET", "k");
+  const sink = { isAbandoned: false, onReply: () => undefined };
+  host.reader.submit(spec, args, "linearizable", sink, context);
+  host.reader.flush();
+  host.onRemoteResult(2, [TOO_LONG]);
+  sink.isAbandoned = true;
+  wanted.onEnd(bytesReply("fetched"));
+  assert.deepEqual([host.asked.length, host.reader.pending], [2, 0]);
 });
