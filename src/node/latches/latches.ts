@@ -14,7 +14,7 @@
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
 import type { Bytes, Key } from "../../core/bytes.js";
-import type { NodeId } from "../../core/ids.js";
+import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { encodeLatchFrame } from "../protocol/peer-frames.js";
@@ -40,6 +40,12 @@ const RELEASE = 3;
 
 /** For a grant: longer than one who hangs can have the latch. */
 const WAIT_MS_MAX = 2 * LATCH_MS_MAX;
+
+/** Of a longer list: the keys that all of a chain want are among the first. */
+export const LATCHED_KEYS_MAX = 256;
+
+export const latchNames = (keyspace: KeyspaceId, keys: readonly Key[]): Key[] =>
+  keys.slice(0, LATCHED_KEYS_MAX).map((key) => `${keyspace} ${key}`);
 
 export class Latches {
   readonly #host: LatchesHost;

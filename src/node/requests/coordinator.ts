@@ -35,7 +35,6 @@ import type { EventSink } from "../protocol/event-sink.js";
 import { answer } from "../protocol/pending.js";
 import { asReply } from "../protocol/refusal.js";
 import { TransactionPlace } from "../protocol/transaction-place.js";
-import { type LogVersions } from "../replication/log-versions.js";
 import { type Done, gatherAll, inOrder, sumOf } from "./gather.js";
 import { MOVED } from "./moved-commands.js";
 import type { PathSink } from "./reads/read-turn.js";
@@ -52,7 +51,6 @@ import { TransactionRunner, type TransactionRunnerParts } from "./transactions/t
 export interface CoordinatorParts extends TransactionRunnerParts {
   readonly notifications: EventSink;
   readonly preloader?: Preloader | undefined;
-  readonly versions: Pick<LogVersions, "mayClientsUse">;
 }
 
 export class Coordinator implements KeyLister {

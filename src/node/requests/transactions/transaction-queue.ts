@@ -17,7 +17,7 @@ import type { Reply } from "../../../commands/reply.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
-import type { Latch, Latches } from "../../latches/latches.js";
+import { LATCHED_KEYS_MAX, type Latch, type Latches, latchNames } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply } from "../../protocol/refusal.js";
 import type { Homes } from "../../replication/homes.js";
@@ -76,8 +76,6 @@ const SHORT_CHAIN_MAX = 16;
 const GATHERING_MS = 50;
 /** A chain that has waited for a lock in vain falls into so many: each try takes a request's time. */
 const PARTS_AFTER_LOCK = 16;
-/** The keys that all of a chain want are among the first. */
-const LATCHED_KEYS_MAX = 256;
 /** In times of a request, for which a transaction waits while nothing ahead of it moves. Abandoned locks go sooner. */
 const WAITED_TIMEOUTS = 4;
 
@@ -309,11 +307,7 @@ export class TransactionQueue implements TurnWork {
       giveBack();
       this.#beginRounds({ to: first, latch });
     };
-    const { id } = first.transaction.route.keyspace;
-    this.#host.latches.acquire(
-      keys.map((key) => `${id} ${key}`),
-      onGranted,
-    );
+    this.#host.latches.acquire(latchNames(first.transaction.route.keyspace.id, keys), onGranted);
   }
 
   #runChain(members: readonly Queued[], mode: ReadMode, latch: Latch | undefined): void {

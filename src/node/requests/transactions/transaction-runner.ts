@@ -14,9 +14,10 @@ import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import { numberOf } from "../../cluster/map/cluster-map.js";
 import type { Route } from "../../cluster/router.js";
-import type { Latches } from "../../latches/latches.js";
+import { type Latch, type Latches, latchNames } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
+import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
 import { LockedReads } from "../reads/locked-reads.js";
 import type { Entries } from "../reads/snapshot-reads.js";
 import { lockedTimeoutMs, writesTimeoutMs } from "../request-clock.js";
@@ -40,6 +41,7 @@ export interface TransactionRunnerParts {
   readonly requests: Requests;
   readonly shipper: QueueHost["shipper"];
   readonly pace: CommitPace;
+  readonly versions: Pick<LogVersions, "mayClientsUse">;
   readonly latches: Latches;
   readonly homes: QueueHost["homes"];
   /** As `NodeOptions` has it. */
@@ -60,6 +62,7 @@ export class TransactionRunner {
   readonly commits: TransactionCommits;
   readonly #requests: Requests;
   readonly #clock: Clock;
+  readonly #versions: TransactionRunnerParts["versions"];
   readonly #steps: StepQueue;
   readonly #shared: SharedTransactions;
   readonly #queueHost: Omit<QueueHost, "guardTurns">;
@@ -74,6 +77,7 @@ export class TransactionRunner {
     this.commits = commits;
     this.#requests = requests;
     this.#clock = clock;
+    this.#versions = parts.versions;
     this.#steps = new StepQueue(clock);
     const heavyRuns = new HeavyRuns(clock, turnMs);
     this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, heavyRuns };
@@ -146,9 +150,19 @@ export class TransactionRunner {
     const { id } = route.keyspace;
     const reads =
       this.#lockedReads.get(id) ??
-      new LockedReads({ clock, deadlines, readLocked: (...asked) => this.commits.readLocked(...asked) });
+      new LockedReads({ clock, deadlines, readLocked: (...asked) => this.#lockAndRead(...asked) });
     this.#lockedReads.set(id, reads);
     return reads.read(keys, route, clock.monotonicMs() + lockedTimeoutMs(requestTimeoutMs));
+  }
+
+  /** Where commits are slow, nodes take turns for it. */
+  async #lockAndRead(keys: readonly Key[], route: Route, deadlineMs: number): Promise<Entries> {
+    if (!this.commits.pace.isSlow || !this.#versions.mayClientsUse(TRANSACTIONS))
+      return await this.commits.readLocked(keys, route, deadlineMs);
+    const latch = await new Promise<Latch>((resolve) => {
+      this.#queueHost.latches.acquire(latchNames(route.keyspace.id, keys), resolve);
+    });
+    return await this.commits.readLocked(keys, route, deadlineMs).finally(() => latch.release());
   }
 
   overrunIn(route: Route): Pick<OverrunKeys, "among" | "isInTurns"> {

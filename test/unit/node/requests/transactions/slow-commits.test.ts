@@ -16,14 +16,18 @@ const TRANSFER = "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2]) return
 
 type Client = (connection: RedisConnection, anyKey: () => string) => Promise<unknown>;
 
+const okIfList = (reply: unknown): unknown => (Array.isArray(reply) ? "OK" : reply);
+
 const transfer: Client = (connection, anyKey) =>
   connection.send(["EVAL", TRANSFER, "2", anyKey(), anyKey()], PATIENCE_MS);
 const setMany: Client = (connection, anyKey) =>
   connection.send(["MSET", anyKey(), "1", anyKey(), "2", anyKey(), "3"], PATIENCE_MS);
+const setOne: Client = (connection, anyKey) => connection.send(["SET", anyKey(), "1"], PATIENCE_MS);
+const getMany: Client = async (connection, anyKey) =>
+  okIfList(await connection.send(["MGET", ...listOf(4, anyKey)], PATIENCE_MS));
 const readAll: Client = async (connection) => {
   const commands = [["MULTI"], ...KEYS.map((key) => ["GET", key]), ["EXEC"]];
-  const reply = (await Promise.all(commands.map((words) => connection.send(words, PATIENCE_MS)))).at(-1);
-  return Array.isArray(reply) ? "OK" : reply;
+  return okIfList((await Promise.all(commands.map((words) => connection.send(words, PATIENCE_MS)))).at(-1));
 };
 
 /** With these clients at each of up to four nodes: how long a command has taken, and the errors. */
@@ -62,6 +66,12 @@ for (const [what, options, diskMs, clients] of [
   ["scripts of three nodes 80 ms apart", { distanceMs: 80 }, 0, SCRIPTS],
   ["scripts of five nodes whose disks take up to 200 ms", { nodes: 5 }, 200, SCRIPTS],
   ["MSETs of five nodes 50 ms apart", { nodes: 5, distanceMs: 50 }, 0, [setMany, setMany]],
+  [
+    "MGETs among SETs of five nodes 40 ms apart",
+    { nodes: 5, distanceMs: 40 },
+    0,
+    [getMany, getMany, setOne, setOne],
+  ],
 ] as const) {
   test(`${what} queue up on the same keys, and none fails`, async () => {
     const { meanMs, errors } = await contend(options, diskMs, clients);
