@@ -190,7 +190,13 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   "shipments-far": {
     about: "the same between nodes far from each other, which stretch their times for that",
-    options: { isFar: true, partitions: 4, workloads: ["quick-scripts", "bundles"] },
+    options: {
+      isFar: true,
+      nodes: 3,
+      partitions: 4,
+      workloads: ["quick-scripts", "bundles"],
+      faults: ["crash", "stop", "pause", "partition", "one-way", "flap", "reset", "delay", "slow-disk"],
+    },
   },
   listings: {
     about: "scripts and transactions that list keys, while others make and delete these, under all faults",
