@@ -12,8 +12,9 @@ export interface ItemEdit {
   readonly first: number;
   /** Takes the item that begins at argument `i`, and writes nothing. */
   readonly take: (i: number) => void;
-  /** Both once all are taken. Undefined when nothing is to be saved. */
+  /** Asked once all items are taken. Undefined when they have changed nothing. */
   readonly toSave: () => CollectionEdit | undefined;
+  /** Asked then, too, and before the edit is saved. */
   readonly reply: () => Reply;
 }
 

@@ -36,6 +36,7 @@ export class ContendedKeys {
   #age(): void {
     const nowMs = this.#clock.monotonicMs();
     const ageMs = nowMs - this.#sinceMs;
+    // Spares the usual call the look at the pace.
     if (ageMs < GENERATION_MS) return;
     const generations = ageMs / (GENERATION_MS * this.#pace.stretch);
     if (generations < 1) return;

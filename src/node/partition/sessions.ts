@@ -100,6 +100,8 @@ export class Sessions {
   #clientsForgotten = -1;
   #clientBytes = 0;
   #listBytes = 0;
+  /** Each replica's own. */
+  readonly #encodedLong = new WeakSet<readonly Reply[]>();
 
   /** Undefined for a session never seen, or forgotten. */
   origin(id: number): OriginSession | undefined {
@@ -111,10 +113,11 @@ export class Sessions {
     return this.#originsForgotten;
   }
 
-  /** Whether an origin has yet to acknowledge a long list, which `encode` would take long for. */
-  get awaitsLongReceipt(): boolean {
+  /** Whether an origin has yet to acknowledge a long list, which `encode` would take long for. Not one that it has had: its origin may be gone. */
+  get hasLongUnacknowledged(): boolean {
     for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
-      for (const ofBatch of replies.values()) if (hasLongList(ofBatch)) return true;
+      for (const ofBatch of replies.values())
+        if (hasLongList(ofBatch) && !this.#encodedLong.has(ofBatch)) return true;
     }
     return false;
   }
@@ -266,6 +269,7 @@ export class Sessions {
         writer.varint(sequence);
         writer.varint(replies.length);
         for (const reply of replies) encodeReply(writer, reply);
+        if (hasLongList(replies)) this.#encodedLong.add(replies);
       }
     }
     writer.varint(this.#clients.size);

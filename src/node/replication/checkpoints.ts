@@ -41,8 +41,8 @@ const CAUGHT_UP_SHARE = 0.75;
 const SPREAD_SHARE = 0.5;
 /** It hurries when so large a share of the next one's data has come. */
 const HURRIED_SHARE = 0.75;
-/** For the receipt of a long reply. Without that a checkpoint has to save the reply, and encodes it in one turn. */
-const RECEIPT_WAIT_MS_MAX = 2_000;
+/** For the acknowledgement of a long reply. Without that a checkpoint has to save the reply, and encodes it in one turn. */
+const ACKNOWLEDGEMENT_WAIT_MS_MAX = 2_000;
 
 function lagOf(unsavedBytes: number, bytesMax: number): StorageLag {
   if (unsavedBytes <= bytesMax) return "none";
@@ -97,17 +97,18 @@ export class Checkpoints {
         diskEngine.slices?.hurry();
       return;
     }
-    if (due === undefined || this.#waitsForReceipt()) return;
+    if (due === undefined || this.#waitsForAcknowledgement()) return;
     const overMs = maySlice ? SPREAD_SHARE * Math.min(this.#sinceMs, CHECKPOINT_PERIOD_MS) : 0;
     if (due === "large memory") this.#saveLargeMemory(overMs).catch(onFailure);
     else this.#runNext(due, overMs).catch(onFailure);
   }
 
-  #waitsForReceipt(): boolean {
+  #waitsForAcknowledgement(): boolean {
     const { clock, groups } = this.#parts;
     this.#dueSinceMs ??= clock.monotonicMs();
-    if (this.#lag !== "none" || clock.monotonicMs() - this.#dueSinceMs >= RECEIPT_WAIT_MS_MAX) return false;
-    return [...groups.all()].some(({ machine }) => machine.sessions.awaitsLongReceipt);
+    if (this.#lag !== "none" || clock.monotonicMs() - this.#dueSinceMs >= ACKNOWLEDGEMENT_WAIT_MS_MAX)
+      return false;
+    return [...groups.all()].some(({ machine }) => machine.sessions.hasLongUnacknowledged);
   }
 
   #due(): Engines | "large memory" | undefined {

@@ -330,23 +330,21 @@ export class PartitionReader implements BatchPlaces {
 
   /**
    * An entry is applied here. If it has ended a transaction, the reads that have met a lock are tried now: on a busy key the
-   * next one is prepared before they could ask again.
+   * next one is prepared before they could ask again. Not if another node has been asked since: that may show more than is here.
    */
   onApplied(replica: GroupReplica): void {
     const { releases } = replica.machine.transactions;
     if (releases === this.#releases) return;
     this.#releases = releases;
     const last = this.#asked.findLast(
-      (batch) => batch.awaitsOnlyLocks && batch.lockedTimes <= PROMPT_TRIES_MAX && this.#isInOrder(batch),
+      (batch) =>
+        batch.awaitsOnlyLocks &&
+        batch.lockedTimes <= PROMPT_TRIES_MAX &&
+        batch.lastForwarded === this.lastForwarded,
     );
     // A purge may not be applied here before its own ReadIndex has come.
     if (last !== undefined && !this.#asked.some(({ isPurged }) => isPurged))
       this.#runUpTo(last, replica, last.lastForwarded);
-  }
-
-  /** Not when another node has been asked since the batch was confirmed: that may show its connections more than is here. */
-  #isInOrder(batch: ReadBatch): boolean {
-    return batch.guarantee === "stale" || batch.lastForwarded === this.lastForwarded;
   }
 
   // --- Reads put off ---
@@ -359,7 +357,8 @@ export class PartitionReader implements BatchPlaces {
       return;
     }
     const replica = this.#host.replica(this.group);
-    const isHere = replica !== undefined && !replica.isInstalling && this.#isInOrder(batch);
+    const isInOrder = batch.guarantee === "stale" || !this.#remote.wasAskedSince(batch, i);
+    const isHere = replica !== undefined && !replica.isInstalling && isInOrder;
     if (isHere && this.#runner.tryConfirmed(batch, i, replica.machine, this.#host.nowMs())) {
       this.#forgetIfDone(batch);
       return;

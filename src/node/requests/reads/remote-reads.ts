@@ -59,6 +59,8 @@ export class RemoteReads {
   readonly #args = new Args(EMPTY_BYTES);
   /** By owner, the latest request whose answer it was given: that to an earlier one may show less. */
   readonly #shownBy = new WeakMap<object, number>();
+  /** By owner, the latest request with one of its reads. */
+  readonly #askedBy = new WeakMap<object, number>();
 
   constructor(reader: AskingReader) {
     this.#reader = reader;
@@ -88,6 +90,7 @@ export class RemoteReads {
     const reads = forwarded.choose(open, (i) => batch.remoteOwnerOf(i));
     const request = this.#reader.newRequest();
     this.lastRequest = request;
+    for (const i of reads) this.#askedBy.set(batch.remoteOwnerOf(i), request);
     forwarded.onAsked(request, reads);
     return this.#reader.send(request, batch.guarantee, batch.encode(reads, this.#args));
   }
@@ -186,6 +189,11 @@ export class RemoteReads {
   hasShownTo(batch: ReadBatch, i: number, request: number): boolean {
     if (request === this.lastRequest || batch.reads[i].sink === undefined) return false;
     return (this.#shownBy.get(batch.remoteOwnerOf(i)) ?? 0) > request;
+  }
+
+  /** Whether another node was asked for that read's connection after its batch was confirmed. It may show more than is here. */
+  wasAskedSince(batch: ReadBatch, i: number): boolean {
+    return (this.#askedBy.get(batch.remoteOwnerOf(i)) ?? 0) > batch.lastForwarded;
   }
 
   /** As `askAgainFrom`, where the requests under way may not be carried out in their order: no answer to these is taken. */

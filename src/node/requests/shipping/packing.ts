@@ -20,8 +20,10 @@ export interface Shipment extends Cargo {
   readonly keys: readonly Key[];
   /** That its commands have come on. */
   readonly connections: number;
-  /** Of all its times, as `CommitPace` had it when it was packed. */
+  /** As `CommitPace` had it when it was packed. */
   readonly stretch: number;
+  /** A request's, or more by that stretch. */
+  readonly timeMs: number;
 }
 
 /** The receiver carries them out in one turn. A longer chain fills a round of its own. */
@@ -30,10 +32,12 @@ const COMMANDS_MAX = 32;
 const SIZE_BYTES_MAX = 256 * 1024;
 const KEYS_MAX = 1_024;
 /**
- * Of a request's time, within which a shipment is run or never. Its clients are told `TIMEOUT` no sooner than after all of that time,
+ * Of a shipment's time, within which it is run or never. Its clients are told `TIMEOUT` no sooner than after all of that time,
  * so it is not run behind what they send next. The rest is for clocks that differ.
  */
 const RUN_SHARE = 0.6;
+/** Of a request's time, as a server has it. That of a node inside a program is longer than its stretch. */
+const STRETCHED_MS_MAX = 2_500;
 
 /** Undefined when the chain has to stay on this node. */
 export function packChain(
@@ -49,9 +53,10 @@ export function packChain(
   const keys = keysOfAll(chain);
   if (keys.length === 0 || keys.length > KEYS_MAX) return undefined;
   const { valueBytesMax, requestTimeoutMs } = requests;
-  const latestMs = requests.nowMs() + RUN_SHARE * stretch * requestTimeoutMs;
+  const timeMs = Math.max(requestTimeoutMs, stretch * Math.min(requestTimeoutMs, STRETCHED_MS_MAX));
+  const latestMs = requests.nowMs() + RUN_SHARE * timeMs;
   const connections = new Set(chain.map(({ sender }) => sender)).size;
-  return { route, valueBytesMax, latestMs, commands, runs, keys, connections, stretch };
+  return { route, valueBytesMax, latestMs, commands, runs, keys, connections, stretch, timeMs };
 }
 
 function commandsOf(chain: readonly QueuedTransaction[]): BundledCommand[] | undefined {

@@ -30,7 +30,7 @@ interface Call {
 }
 
 const CALLS_MAX = 256;
-/** A receiver that hangs holds the others up for as long as one that has a latch. */
+/** A receiver that hangs holds the others up for as long as one that has a latch, unless this is stretched. */
 const ANSWER_MS_MAX = LATCH_MS_MAX;
 /** Beyond so many, all are sent anew. */
 const SENT_SCRIPTS_MAX = 1_024;

@@ -22,11 +22,11 @@ export type Fate = Slice | "declined" | "unknown";
 const RETRY_MS = 20;
 const RETRY_AFTER_ERROR_MS = 250;
 
-/** `sentMs`: when the shipment has left. From then on a request's time, stretched, passes before its fate counts as unknown, unless the node stops. */
+/** `sentMs`: when the shipment has left. From then on its time passes before its fate counts as unknown, unless the node stops. */
 export async function withdraw(
   { clock, requests }: WithdrawalParts,
   { name, sequence }: Session,
-  { route, stretch, keys: [key] }: Shipment,
+  { route, timeMs, keys: [key] }: Shipment,
   sentMs: number,
 ): Promise<Fate> {
   const args = makeArgs([TXN_WITHDRAW.name, name, `${sequence}`]);
@@ -41,7 +41,7 @@ export async function withdraw(
     if (reply instanceof Slice) return reply;
     const isSplit = requests.currentRoute(route).keyspace.id !== now.keyspace.id;
     const isUndecided = reply === UNDECIDED || isSplit;
-    const isEarly = clock.monotonicMs() < sentMs + stretch * requests.requestTimeoutMs;
+    const isEarly = clock.monotonicMs() < sentMs + timeMs;
     const goesOn = isEarly || (isUndecided && !requests.deadlines.isOver(now.keyspace.id, deadlineMs));
     if (!goesOn || requests.isClosed) return "unknown";
     await pause(clock, isUndecided ? RETRY_MS : RETRY_AFTER_ERROR_MS);

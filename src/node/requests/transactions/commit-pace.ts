@@ -16,7 +16,7 @@ const PAUSE_MS_MAX = 1_000;
 export class CommitPace {
   readonly #latestMs: number[] = [];
 
-  /** From the request for votes until all have come. */
+  /** Of the votes for a commit or a lock, of a commit in one partition, or what a shipment tells of these. */
   note(tookMs: number): void {
     if (this.#latestMs.push(tookMs) > SAMPLES) this.#latestMs.shift();
   }

@@ -9,7 +9,7 @@ import { valueBytesOf } from "../../../commands/reply-encoding.js";
 /** So few are not worth an entry of the log. */
 const KEPT_BYTES_MAX = 4 * 1024;
 const ITEM_BYTES = 8;
-/** The next write is waited for so long. Not behind a long list: checkpoints wait for its receipt. */
+/** The next write is waited for so long. Not behind a long list: checkpoints wait for its acknowledgement. */
 const QUIET_MS = 5_000;
 
 export class UnacknowledgedReplies {

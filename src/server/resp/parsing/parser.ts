@@ -50,6 +50,7 @@ const ARGUMENTS_BEFORE_LOGIN_MAX = 10;
 const BULK_BYTES_BEFORE_LOGIN_MAX = 16 * 1024;
 /** Memory is given back when a command needed more than this. */
 const CARRY_KEPT_MAX = 16 * 1024;
+const PAUSED_CARRY_KEPT_MAX = 1024 * 1024;
 const CARRY_MIN = 256;
 /** Commands up to here are not counted: the bound on connections bounds them. */
 const SHORT_COMMAND_BYTES = 64 * 1024;
@@ -113,6 +114,7 @@ export class RequestParser {
   resume(): void {
     this.#paused = false;
     if (this.#carryEnd > this.#carryStart) this.#parseCarry();
+    if (this.#paused) this.#fitCarry();
   }
 
   /** Bytes kept for later. */
@@ -172,6 +174,18 @@ export class RequestParser {
     const rest = this.#parse(this.#carry, this.#carryStart, this.#carryEnd);
     this.#carryStart = rest;
     if (rest === this.#carryEnd || this.#broken) this.#emptyCarry();
+  }
+
+  /** A pause may last: the little that is left of a long pipeline does not keep all of its memory. */
+  #fitCarry(): void {
+    const carried = this.bufferedBytes;
+    if (this.#carry.length <= Math.max(PAUSED_CARRY_KEPT_MAX, 4 * carried)) return;
+    const rest = allocOwnBytes(carried);
+    this.#carry.copy(rest, 0, this.#carryStart, this.#carryEnd);
+    this.#carry = rest;
+    this.#args.bytes = rest;
+    this.#carryStart = 0;
+    this.#carryEnd = carried;
   }
 
   #emptyCarry(): void {

@@ -42,13 +42,17 @@ test("a transaction whose replies are too large writes nothing", async () => {
 
 test("a partition tells while it keeps a long list for its origin", async () => {
   const { machine, write } = await newReplica();
-  write(["RPUSH", "l", ...times(10_000, "job")]);
+  write(["RPUSH", "l", ...times(20_000, "job")]);
   write(["LPOP", "l", "10"]);
-  assert.equal(machine.sessions.awaitsLongReceipt, false);
+  assert.equal(machine.sessions.hasLongUnacknowledged, false);
   write(["LPOP", "l", "9000"]);
-  assert.equal(machine.sessions.awaitsLongReceipt, true);
+  assert.equal(machine.sessions.hasLongUnacknowledged, true);
   machine.apply(commandEntry(4, batchOf({ session: 1, sequence: 4, acked: 3, commands: [] })));
-  assert.equal(machine.sessions.awaitsLongReceipt, false);
+  assert.equal(machine.sessions.hasLongUnacknowledged, false);
+  write(["LPOP", "l", "9000"]);
+  assert.equal(machine.sessions.hasLongUnacknowledged, true);
+  machine.capture();
+  assert.equal(machine.sessions.hasLongUnacknowledged, false, "no second checkpoint waits for it");
 });
 
 test("the scores or memberships of many members are a long list, and count as they do at once", async () => {

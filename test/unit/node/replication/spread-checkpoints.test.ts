@@ -42,7 +42,7 @@ function modelNode(unsavedMibMax = 128) {
   measures.tell((_, ms) => seen.latenciesMs.push(ms));
   const versions = { isSettled: true, canAllApply: () => state.areAllNew };
   const group = {
-    machine: { writtenBytes: 0, sessions: { awaitsLongReceipt: false } },
+    machine: { writtenBytes: 0, sessions: { hasLongUnacknowledged: false } },
     onCheckpointed: () => undefined,
   };
   const parts = {
@@ -97,16 +97,16 @@ test("on a node that stays busy it hurries only when as much more has come", asy
   assert.deepEqual((await tick({ nowMs: 12_300, diskMib: 73 })).latenciesMs, [300]);
 });
 
-test("it waits for the receipt of a long reply: 2 s at most each time, and not while writes wait", async () => {
+test("it waits for the acknowledgement of a long reply: 2 s at most each time, and not while writes wait", async () => {
   const { tick, machine } = modelNode();
   const countAfter = async (change: Parameters<typeof tick>[0]) => (await tick(change)).spreadsMs.length;
-  for (const [i, cause] of ["receipt", "time", "lag"].entries()) {
+  for (const [i, cause] of ["acknowledgement", "time", "lag"].entries()) {
     const nowMs = 10_000 * (i + 1);
-    machine.sessions.awaitsLongReceipt = true;
+    machine.sessions.hasLongUnacknowledged = true;
     await tick({ nowMs, diskMib: 33 });
     await tick({ nowMs });
     assert.equal(await countAfter({ nowMs: nowMs + 1_999 }), i, cause);
-    machine.sessions.awaitsLongReceipt = cause !== "receipt";
+    machine.sessions.hasLongUnacknowledged = cause !== "acknowledgement";
     const change = { time: { nowMs: nowMs + 2_000 }, lag: { unsavedMib: 130 } }[cause];
     assert.equal(await countAfter(change ?? {}), i + 1, cause);
   }

@@ -139,6 +139,23 @@ test("a later read's confirmation holds for it, so that it is not passed", async
   assert.deepEqual([second, third], [["old"], ["old"]]);
 });
 
+test("the reads that other connections have put off need no new confirmation", async (t) => {
+  const replica = await followerWith(["SET", "k", "v"]);
+  const host = new ScriptedHost(replica.group);
+  const context = newContext();
+  const release = host.replyBudget.hold(context);
+  const answers = host.get("k", "linearizable", context);
+  host.reader.flush();
+  await confirmReads(replica, 1);
+  const { mock } = t.mock.getter(replica.group, "isInstalling", () => true);
+  host.get("k", "linearizable", newContext());
+  host.reader.flush();
+  mock.restore();
+  release();
+  host.nextTurn();
+  assert.deepEqual([host.asked.length, answers], [1, ["v"]]);
+});
+
 test("a read that has met a lock is confirmed anew, when another node has answered an earlier one", async (t) => {
   const replica = await followerWith(["SET", "due", "d", "PX", "100"], lockOf("held"));
   const host = new ScriptedHost(replica.group);

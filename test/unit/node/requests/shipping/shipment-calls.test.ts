@@ -14,6 +14,7 @@ const SHIPMENT: Shipment = {
   connections: 1,
   latestMs: 0,
   stretch: 1,
+  timeMs: 2_500,
   valueBytesMax: 1_024,
 };
 

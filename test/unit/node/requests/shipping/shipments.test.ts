@@ -16,6 +16,7 @@ import { HOME_RULES } from "../../../../../src/node/replication/homes.js";
 import { SHIPMENTS } from "../../../../../src/node/replication/log-versions.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { encodeRequest, packCargo, unpackCargo } from "../../../../../src/node/requests/shipping/frames.js";
+import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { listen } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
@@ -69,6 +70,14 @@ test("a node ships no more once the others have left its keys alone", async () =
   const { length } = crowd.frames;
   await countFor(500);
   assert.equal(crowd.frames.length, length);
+});
+
+test("a node that only ships learns from that when commits are quick again", async (t) => {
+  const crowd = await shippingCrowd();
+  await pass(crowd.cluster, 2_000);
+  const notes = t.mock.method(CommitPace.prototype, "note").mock;
+  await pass(crowd.cluster, 500);
+  assert.equal(new Set(notes.calls.map((call) => call.this)).size, crowd.cluster.nodes.length);
 });
 
 test("the receiver becomes the home of the keyspace, though no client asks it", async () => {

@@ -11,6 +11,7 @@ import { pass, startedCluster, until } from "../../scenario.js";
 
 const PATIENCE_MS = 60_000;
 const LOAD_MS = 30_000;
+const PAUSE_MS_MAX = 60;
 const KEYS = listOf(8, (i) => `account ${i}`);
 const TRANSFER = "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2]) return redis.status_reply('OK')";
 
@@ -50,6 +51,7 @@ async function contend(options: Partial<SimClusterOptions>, diskMs: number, clie
       const reply = await client(connection, () => KEYS[random.below(KEYS.length)]);
       if (reply !== "OK") errors.push(reply);
       tookMs.push(world.nowMs - sentMs);
+      await new Promise<void>((goOn) => void world.schedule(random.below(PAUSE_MS_MAX), goOn));
     }
     working -= 1;
   };

@@ -180,6 +180,21 @@ describe("the request parser", () => {
     );
   });
 
+  it("keeps no megabytes for the little that is left of them when it pauses again", (t) => {
+    const recorder = new Recorder();
+    const onCommand = t.mock.method(recorder, "onCommand").mock;
+    const input = latin1ToBytes(
+      `${`*2\r\n$4\r\nECHO\r\n$50000\r\n${"v".repeat(50_000)}\r\n`.repeat(100)}PING\r\nECHO last\r\n`,
+    );
+    recorder.parser.pause();
+    recorder.parser.feed(input, 0, input.length);
+    recorder.pauseEvery = 101;
+    recorder.parser.resume();
+    assert.equal(onCommand.calls[0].arguments[0].bytes.length, "ECHO last\r\n".length);
+    recorder.resumeUntilDone();
+    assert.deepEqual(recorder.calls.slice(100), ['["PING"]', '["ECHO","last"]']);
+  });
+
   it("hands on nothing while paused, and loses nothing", () => {
     fc.assert(
       fc.property(stream, fc.array(fc.nat(600)), fc.integer({ min: 1, max: 4 }), (text, cuts, pauseEvery) => {
