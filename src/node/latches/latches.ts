@@ -41,11 +41,15 @@ const RELEASE = 3;
 /** For a grant: longer than one who hangs can have the latch. */
 const WAIT_MS_MAX = 2 * LATCH_MS_MAX;
 
-/** Of a longer list: the keys that all of a chain want are among the first. */
+/** Of more keys the first count: those that all of a chain want are among them, and a read may do without the rest. */
 export const LATCHED_KEYS_MAX = 256;
 
 export const latchNames = (keyspace: KeyspaceId, keys: readonly Key[]): Key[] =>
   keys.slice(0, LATCHED_KEYS_MAX).map((key) => `${keyspace} ${key}`);
+
+/** Reads take turns among themselves: a round that has its latch may be waiting for one. */
+export const readLatchNames = (keyspace: KeyspaceId, keys: readonly Key[]): Key[] =>
+  latchNames(keyspace, keys).map((name) => `read ${name}`);
 
 export class Latches {
   readonly #host: LatchesHost;

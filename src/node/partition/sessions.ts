@@ -100,7 +100,7 @@ export class Sessions {
   #clientsForgotten = -1;
   #clientBytes = 0;
   #listBytes = 0;
-  /** Each replica's own. */
+  /** Long replies that a checkpoint or a snapshot has had. Each replica's own. */
   readonly #encodedLong = new WeakSet<readonly Reply[]>();
 
   /** Undefined for a session never seen, or forgotten. */
@@ -113,7 +113,7 @@ export class Sessions {
     return this.#originsForgotten;
   }
 
-  /** Whether an origin has yet to acknowledge a long list, which `encode` would take long for. Not one that it has had: its origin may be gone. */
+  /** Whether an origin has yet to acknowledge a long list, which `encode` would take long for. One that was encoded once does not count: its origin may be gone. */
   get hasLongUnacknowledged(): boolean {
     for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
       for (const ofBatch of replies.values())

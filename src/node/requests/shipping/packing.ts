@@ -36,7 +36,7 @@ const KEYS_MAX = 1_024;
  * so it is not run behind what they send next. The rest is for clocks that differ.
  */
 const RUN_SHARE = 0.6;
-/** Of a request's time, as a server has it. That of a node inside a program is longer than its stretch. */
+/** Only so much of a request's time is stretched: a node inside a program waits long enough already. */
 const STRETCHED_MS_MAX = 2_500;
 
 /** Undefined when the chain has to stay on this node. */

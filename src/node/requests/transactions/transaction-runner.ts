@@ -14,7 +14,7 @@ import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import { numberOf } from "../../cluster/map/cluster-map.js";
 import type { Route } from "../../cluster/router.js";
-import { type Latch, type Latches, latchNames } from "../../latches/latches.js";
+import { type Latch, type Latches, readLatchNames } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
@@ -160,7 +160,7 @@ export class TransactionRunner {
     if (!this.commits.pace.isSlow || !this.#versions.mayClientsUse(TRANSACTIONS))
       return await this.commits.readLocked(keys, route, deadlineMs);
     const latch = await new Promise<Latch>((resolve) => {
-      this.#queueHost.latches.acquire(latchNames(route.keyspace.id, keys), resolve);
+      this.#queueHost.latches.acquire(readLatchNames(route.keyspace.id, keys), resolve);
     });
     return await this.commits.readLocked(keys, route, deadlineMs).finally(() => latch.release());
   }

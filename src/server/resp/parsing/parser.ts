@@ -114,7 +114,6 @@ export class RequestParser {
   resume(): void {
     this.#paused = false;
     if (this.#carryEnd > this.#carryStart) this.#parseCarry();
-    if (this.#paused) this.#fitCarry();
   }
 
   /** Bytes kept for later. */
@@ -174,6 +173,7 @@ export class RequestParser {
     const rest = this.#parse(this.#carry, this.#carryStart, this.#carryEnd);
     this.#carryStart = rest;
     if (rest === this.#carryEnd || this.#broken) this.#emptyCarry();
+    else if (this.#paused && this.#argumentsLeft === 0) this.#fitCarry();
   }
 
   /** A pause may last: the little that is left of a long pipeline does not keep all of its memory. */

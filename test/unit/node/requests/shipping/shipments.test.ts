@@ -77,7 +77,13 @@ test("a node that only ships learns from that when commits are quick again", asy
   await pass(crowd.cluster, 2_000);
   const notes = t.mock.method(CommitPace.prototype, "note").mock;
   await pass(crowd.cluster, 500);
-  assert.equal(new Set(notes.calls.map((call) => call.this)).size, crowd.cluster.nodes.length);
+  const paces = [...new Set(notes.calls.map((call) => call.this as CommitPace))];
+  for (const pace of paces) listOf(5, () => pace.note(1_000));
+  await pass(crowd.cluster, 1_000);
+  assert.deepEqual(
+    paces.map(({ isSlow }) => isSlow),
+    [false, false, false],
+  );
 });
 
 test("the receiver becomes the home of the keyspace, though no client asks it", async () => {

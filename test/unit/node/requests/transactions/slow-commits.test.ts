@@ -6,7 +6,9 @@ import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { type RedisConnection, RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { SeededRandom } from "../../../../../sim/world/random.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { Latches } from "../../../../../src/node/latches/latches.js";
 import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
+import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { pass, startedCluster, until } from "../../scenario.js";
 
 const PATIENCE_MS = 60_000;
@@ -64,12 +66,12 @@ async function contend(options: Partial<SimClusterOptions>, diskMs: number, clie
 const SCRIPTS = [transfer, transfer, readAll];
 
 for (const [what, options, diskMs, clients] of [
-  ["scripts of five nodes 50 ms apart", { nodes: 5, distanceMs: 50 }, 0, SCRIPTS],
-  ["scripts of three nodes 80 ms apart", { distanceMs: 80 }, 0, SCRIPTS],
+  ["scripts of five nodes up to 50 ms apart", { nodes: 5, distanceMs: 50 }, 0, SCRIPTS],
+  ["scripts of three nodes up to 80 ms apart", { distanceMs: 80 }, 0, SCRIPTS],
   ["scripts of five nodes whose disks take up to 200 ms", { nodes: 5 }, 200, SCRIPTS],
-  ["MSETs of five nodes 50 ms apart", { nodes: 5, distanceMs: 50 }, 0, [setMany, setMany]],
+  ["MSETs of five nodes up to 50 ms apart", { nodes: 5, distanceMs: 50 }, 0, [setMany, setMany]],
   [
-    "MGETs among SETs of five nodes 40 ms apart",
+    "MGETs among SETs of five nodes up to 40 ms apart",
     { nodes: 5, distanceMs: 40 },
     0,
     [getMany, getMany, setOne, setOne],
@@ -81,6 +83,18 @@ for (const [what, options, diskMs, clients] of [
     assert(meanMs < 1_000, `${meanMs} ms of simulated time in the mean`);
   });
 }
+
+test("a round that has its latch waits for none of the same name when its read has to lock", async (t) => {
+  const latches = t.mock.method(Latches.prototype, "acquire").mock;
+  const reads = t.mock.method(TransactionCommits.prototype, "readLocked").mock;
+  const { errors } = await contend({ nodes: 5, distanceMs: 40 }, 0, [transfer, readAll, setOne, setOne]);
+  const ofReads = latches.calls.filter(({ arguments: [[name]] }) => name.startsWith("read "));
+  assert.deepEqual(errors, []);
+  assert(
+    reads.callCount() > 10 && ofReads.length > reads.callCount() / 2,
+    `${ofReads.length} of ${reads.callCount()}`,
+  );
+});
 
 test("quick commits stretch nothing, nor do two slow ones among them; slow ones stretch up to three times", () => {
   const pace = new CommitPace();
