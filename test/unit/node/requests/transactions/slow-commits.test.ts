@@ -9,7 +9,7 @@ import { listOf } from "../../../../../src/core/lists.js";
 import { Latches } from "../../../../../src/node/latches/latches.js";
 import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
-import { pass, startedCluster, until } from "../../scenario.js";
+import { outcomeOf, pass, startedCluster } from "../../scenario.js";
 
 const PATIENCE_MS = 60_000;
 const LOAD_MS = 30_000;
@@ -46,20 +46,22 @@ async function contend(options: Partial<SimClusterOptions>, diskMs: number, clie
   const endMs = world.nowMs + LOAD_MS;
   const tookMs: number[] = [];
   const errors: unknown[] = [];
-  let working = 0;
   const work = async (connection: RedisConnection, client: Client): Promise<void> => {
-    for (working += 1; world.nowMs < endMs; ) {
+    while (world.nowMs < endMs) {
       const sentMs = world.nowMs;
       const reply = await client(connection, () => KEYS[random.below(KEYS.length)]);
       if (reply !== "OK") errors.push(reply);
       tookMs.push(world.nowMs - sentMs);
-      await new Promise<void>((goOn) => void world.schedule(random.below(PAUSE_MS_MAX), goOn));
+      await new Promise<void>((goOn) => {
+        world.schedule(random.below(PAUSE_MS_MAX), goOn);
+      });
     }
-    working -= 1;
   };
-  for (const sim of cluster.nodes.slice(0, 4))
-    for (const client of clients) void work(connections.open(sim), client);
-  await until(cluster, "all are answered", () => working === 0, LOAD_MS + PATIENCE_MS);
+  const all = Promise.all(
+    cluster.nodes.slice(0, 4).flatMap((sim) => clients.map((client) => work(connections.open(sim), client))),
+  );
+  await outcomeOf(cluster, "all are answered", all);
+  await all;
   return { meanMs: tookMs.reduce((a, b) => a + b) / tookMs.length, errors };
 }
 
