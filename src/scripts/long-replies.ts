@@ -3,11 +3,14 @@ import { SHORT_ITEMS_MAX } from "../commands/collections/item-replies.js";
 import { LongList, type Reply } from "../commands/reply.js";
 import { replyBytesOf, valueBytesOf } from "../commands/reply-encoding.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { GatheredItems } from "./gathered-items.js";
 import { isList, type Protocol, popReply, pushReply } from "./replies.js";
 import { type LuaStack, REGISTRY, TYPES } from "./state.js";
 
 /** Of the lists inside a script's reply, such as `{cursor, items}`, those so deep take steps of their own. */
 const STEPPED_DEPTH_MAX = 2;
+/** Few: while Lua's collector lags, it frees hundreds of strings for each one that is made. */
+const PUSHED_A_STEP = 64;
 
 /** Whether a script sees it as a plain table that takes steps to make. */
 export const isLongTable = (reply: Reply, protocol: Protocol): reply is LongList =>
@@ -15,7 +18,7 @@ export const isLongTable = (reply: Reply, protocol: Protocol): reply is LongList
 
 /** Each step may be taken in another thread. The last leaves the table on top. */
 export function* pushingList(stack: LuaStack, list: LongList, protocol: Protocol): Work {
-  const itemsAStep = Math.ceil((LIGHT_ITEMS_A_STEP * list.length) / (list.length + list.innerItems));
+  const itemsAStep = Math.ceil((PUSHED_A_STEP * list.length) / (list.length + list.innerItems));
   stack.pushTable(list.length);
   const place = stack.keep();
   try {
@@ -42,28 +45,35 @@ function fill(stack: LuaStack, list: LongList, protocol: Protocol, from: number,
 export function* poppingReply(stack: LuaStack, protocol: Protocol, depth = 0): Work<Reply> {
   if (!isStepped(stack, depth)) return popReply(stack, protocol, depth);
   stack.count();
-  const items: Reply[] = [];
-  let [valueBytes, innerItems, hasTexts] = [0, 0, false];
+  const items = new GatheredItems();
+  let [innerItems, hasTexts] = [0, false];
   for (let stepEnd = LIGHT_ITEMS_A_STEP; pushNext(stack, items.length); ) {
-    const isTable = stack.typeAt(-1) === TYPES.table;
-    const item = isTable
-      ? yield* poppingReply(stack, protocol, depth + 1)
-      : popReply(stack, protocol, depth + 1);
-    const sizeBytes = valueBytesOf(item);
-    items.push(item);
-    valueBytes += sizeBytes;
-    if (isTable) {
+    if (stack.typeAt(-1) === TYPES.table) {
+      const item = yield* poppingReply(stack, protocol, depth + 1);
+      const sizeBytes = valueBytesOf(item);
+      items.push(item);
       innerItems += valueBytesOf(item, 1) - sizeBytes;
       hasTexts ||= replyBytesOf(item) > sizeBytes;
-    }
+    } else if (!tryPack(stack, items)) items.push(popReply(stack, protocol, depth + 1));
     if (items.length + innerItems < stepEnd) continue;
     stepEnd = items.length + innerItems + LIGHT_ITEMS_A_STEP;
     yield;
   }
   stack.pop(2);
+  const list = new LongList(items.length, items.valueBytes, (i) => items.at(i), "list", innerItems);
   // Texts in a long list would not count towards the limit of a transaction's replies.
-  if (items.length <= SHORT_ITEMS_MAX || hasTexts) return items;
-  return new LongList(items.length, valueBytes, (i) => items[i], "list", innerItems);
+  return items.length <= SHORT_ITEMS_MAX || hasTexts ? list.toArray() : list;
+}
+
+/** The value on top, which then goes. */
+function tryPack(stack: LuaStack, items: GatheredItems): boolean {
+  if (!items.isLong || stack.typeAt(-1) !== TYPES.string) return false;
+  const string = stack.stringAt(-1);
+  if (!items.tryPack(string)) return false;
+  stack.count();
+  stack.count(string.end - string.start);
+  stack.pop();
+  return true;
 }
 
 const isStepped = (stack: LuaStack, depth: number): boolean =>

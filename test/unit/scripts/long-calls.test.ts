@@ -106,7 +106,7 @@ test("a long list takes steps on its way in", async () => {
     "local t = redis.call('list') return {#t, t[1], t[1025], t[#t]}",
   );
   assert.deepEqual(reply, [ITEMS, 1, 1_025, ITEMS]);
-  assert.ok(steps >= STEPS + ITEMS / 1_024, `${steps} steps`);
+  assert.ok(steps >= STEPS + ITEMS / 64, `${steps} steps`);
 });
 
 test("a long reply takes steps on its way out, and is sent in parts", async () => {
@@ -131,6 +131,18 @@ test("a long reply takes steps on its way out, and is sent in parts", async () =
     "{1, nil, 3}",
   ])
     assert.equal(encoded(inSteps(`return ${result}`).reply), encoded(atOnce(`return ${result}`)), result);
+});
+
+test("the short strings of a long reply are kept without an object each, among items of all other kinds", async () => {
+  const { inSteps, atOnce } = await open();
+  const source = `local kinds, t = {'', 7, false, {'inner'}, ('x'):rep(1024), ('y'):rep(1025)}, {}
+    for i = 1, 12000 do if i % 5 == 0 then t[i] = kinds[i / 5 % 6 + 1] else t[i] = 'item ' .. i end end
+    return t`;
+  const { reply } = inSteps(source);
+  assert.ok(reply instanceof LongList);
+  assert.ok(encoded(reply) === encoded(atOnce(source)));
+  assert.equal(replyBytesOf(reply, 64), replyBytesOf(atOnce(source), 64));
+  assert.notEqual(reply.itemAt(11_000), reply.itemAt(11_000));
 });
 
 test("the texts in a long reply count towards a transaction's limit", async () => {
