@@ -7,10 +7,10 @@ import { ServedConsumers } from "./served-consumers.js";
 export interface Blocked {
   /** Whatever happens from now on is not missed. Before that, the client is not shown as blocked. */
   readonly isWaiting: boolean;
-  /** It takes nothing from others. So a client that has closed its sending side is answered, as after `leave`. */
-  readonly isHarmless?: true;
   /** The client has gone. */
   abandon(): void;
+  /** The client has closed its sending side, and may have gone: nothing is taken for it any more. Its connection is to end. */
+  onInputEnd(): void;
   /** The client is to go on at another node. */
   leave(): void;
   /** `CLIENT UNBLOCK`. */

@@ -349,6 +349,12 @@ export class BlockedCommand implements Blocked {
     if (this.#state === "open") this.#close("gone");
   }
 
+  onInputEnd(): void {
+    if (this.#state !== "open") return;
+    this.abandon();
+    this.#client.answer(undefined, this.#host.clock.monotonicMs());
+  }
+
   leave(): void {
     this.#end(undefined);
   }

@@ -103,9 +103,8 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   #onInputEnd(): void {
     const { context, blocked } = this.session;
     context.hasClientLeft = true;
-    if (blocked?.isHarmless === true) blocked.leave();
-    if (blocked !== undefined && blocked.isHarmless !== true) this.close();
-    else if (!this.#paused || this.inputBytes === 0) this.#host.onEnded(this);
+    blocked?.onInputEnd();
+    if (!this.#paused || this.inputBytes === 0) this.#host.onEnded(this);
   }
 
   onCommand(args: Args): void {

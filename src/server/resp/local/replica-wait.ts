@@ -12,7 +12,6 @@ type Host = Pick<LocalServices, "clock" | "blockedClients">;
 const RETRY_MS = 200;
 
 export class ReplicaWait implements Blocked {
-  readonly isHarmless = true;
   readonly #host: Host;
   readonly #session: Session;
   readonly #ended: Promise<MinikeyError | undefined>;
@@ -62,6 +61,11 @@ export class ReplicaWait implements Blocked {
   }
 
   /** It is answered after one more try: another node could not tell which writes were meant. */
+  /** It takes nothing from others, and so is answered. */
+  onInputEnd(): void {
+    this.leave();
+  }
+
   leave(): void {
     this.#isLastTry = true;
   }

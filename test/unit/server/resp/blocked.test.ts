@@ -1,5 +1,6 @@
 /** Clients that wait for an element: over sockets, with a database in memory. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, test } from "node:test";
@@ -244,7 +245,22 @@ test("a client that closes its sending side is answered up to a WAIT that falls 
   assert.equal(await ask("EXISTS", "a"), ":1\r\n");
 });
 
-test("nor behind the WAIT of a client whose connection breaks", async () => {
+test("it is answered up to a BLPOP, too, which takes nothing", async () => {
+  const { server, ask, late, state } = await start({ isSlow: true });
+  const socket = connect(Number(server.address.split(":")[1]), "127.0.0.1");
+  socket.end(pipeline("SET a 1", "RPUSH queue job", "BLPOP queue 0", "DEL a"));
+  const replies = text(socket);
+  await once(socket, "finish");
+  await waitFor("its commands are read", () => late.length === 2);
+  // By now the server has read the end behind them, too.
+  await ask("PING");
+  state.isSlow = false;
+  for (const reply of late) reply();
+  assert.equal(await replies, "+OK\r\n:1\r\n");
+  assert.deepEqual([await ask("EXISTS", "a"), await ask("LLEN", "queue")], [":1\r\n", ":1\r\n"]);
+});
+
+test("nothing is done behind the WAIT of a client whose connection breaks", async () => {
   const { server, database, ask } = await start();
   database.respAddresses = THREE_NODES;
   const socket = connect(Number(server.address.split(":")[1]), "127.0.0.1");
