@@ -219,7 +219,7 @@ export class NodeCore {
       applyingReplica: (group) => groups.applying(group),
       replicas: () => groups.all(),
       holdersOf: (group) => this.reconciler.holdersOf(group),
-      exists: (group) => group === META_GROUP || router.keyspaceById(keyspaceOf(group)) !== undefined,
+      exists: (group) => group === META_GROUP || router.isInUse(keyspaceOf(group)),
       isReplaced: (group) => router.isReplaced(keyspaceOf(group)),
       currentRoute: (route) => router.current(route),
     });

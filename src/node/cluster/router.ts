@@ -8,7 +8,7 @@ import type { BatchLevel } from "../partition/batch.js";
 import type { RequestContext } from "../protocol/database.js";
 import { type EventualLevels, eventualLevels, isStaleLevel, type ReadGuarantee } from "../protocol/levels.js";
 import { type ClusterMap, type Keyspace, numberOf } from "./map/cluster-map.js";
-import { isPublic } from "./map/split-map.js";
+import { isPublic, withoutOrphans } from "./map/split-map.js";
 
 /** A command on its way: where, and with which guarantees. */
 export interface Route {
@@ -40,6 +40,9 @@ export function groupIn(keyspace: Keyspace, partition: number): GroupId {
 }
 
 export class Router {
+  /** All of the map. */
+  #keyspaces: (Keyspace | undefined)[] = [];
+  /** Without the hidden partitions of a keyspace that was dropped amid a split: they lead nowhere. */
   #byId: (RoutedKeyspace | undefined)[] = [];
   #byName = new Map<string, RoutedKeyspace>();
   #byNumber = new Map<number, RoutedKeyspace>();
@@ -50,11 +53,13 @@ export class Router {
   readonly #partitionOf = new Map<number, PartitionOf>();
 
   follow(map: ClusterMap): void {
+    this.#keyspaces = [];
+    for (const keyspace of map.keyspaces) this.#keyspaces[keyspace.id] = keyspace;
     this.#byId = [];
     this.#byName = new Map();
     this.#byNumber = new Map();
     this.#byFormerId = new Map();
-    for (const keyspace of map.keyspaces) {
+    for (const keyspace of withoutOrphans(map).keyspaces) {
       const partitionOf = this.#partitionOf.get(keyspace.partitions) ?? makePartitionOf(keyspace.partitions);
       this.#partitionOf.set(keyspace.partitions, partitionOf);
       const routed: RoutedKeyspace = {
@@ -79,7 +84,12 @@ export class Router {
   }
 
   keyspaceById(id: number): Keyspace | undefined {
-    return this.#byId[id]?.keyspace;
+    return this.#keyspaces[id];
+  }
+
+  /** Whether anything may be asked of its partitions. */
+  isInUse(id: number): boolean {
+    return this.#byId[id] !== undefined;
   }
 
   /** What clients know by that id, or knew. */

@@ -1,6 +1,7 @@
 /** How many replicas a command of an eventual keyspace asks, and what is said when they are too few. */
 import { MinikeyError } from "../../core/errors.js";
 import type { ReadLevel, WriteLevel } from "./database.js";
+import { keyspaceDropped } from "./refusal.js";
 
 export type ReadGuarantee = "linearizable" | "stale";
 
@@ -37,7 +38,7 @@ const needs = (level: EventualLevel, replicas: number): string =>
 
 /** Nothing was asked of anybody. Without replicas there is no such keyspace any more. */
 export function tooFewReachable(level: EventualLevel, replicas: number, reachable: number): MinikeyError {
-  if (replicas === 0) return new MinikeyError("KEYSPACE_NOT_FOUND", "no such keyspace: it was dropped");
+  if (replicas === 0) return keyspaceDropped();
   return new MinikeyError("NO_QUORUM", `${needs(level, replicas)}, and ${reachable} can be reached`);
 }
 

@@ -35,6 +35,9 @@ export function replicasAway(nodes: readonly NodeId[]): MinikeyError {
   );
 }
 
+export const keyspaceDropped = (): MinikeyError =>
+  new MinikeyError("KEYSPACE_NOT_FOUND", "no such keyspace: it was dropped");
+
 /** Before the node has read the cluster's map. */
 export const notJoined = (): MinikeyError =>
   new MinikeyError("NOT_READY", "the node has not joined its cluster yet");

@@ -1,7 +1,7 @@
 /** The readers and writers of the partitions that this node has asked something of: each is made with its first request. */
-import { MinikeyError } from "../../core/errors.js";
+import type { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
-import { nodeStopping, refusalError } from "../protocol/refusal.js";
+import { keyspaceDropped, nodeStopping, refusalError } from "../protocol/refusal.js";
 import { type LanesHost, PartitionLanes } from "./lanes/partition-lanes.js";
 import { MOVED } from "./moved-commands.js";
 import { PartitionReader } from "./reads/partition-reader.js";
@@ -121,8 +121,6 @@ export class OpenPartitions {
   /** Of what this node asks for itself, and of what was under way. */
   ownRefusalOf(group: GroupId): MinikeyError {
     if (this.isClosed) return nodeStopping();
-    return this.#partitions.isReplaced(group)
-      ? refusalError("unreachable")
-      : new MinikeyError("KEYSPACE_NOT_FOUND", "no such keyspace: it was dropped");
+    return this.#partitions.isReplaced(group) ? refusalError("unreachable") : keyspaceDropped();
   }
 }

@@ -14,7 +14,7 @@ import type { GroupId } from "../../../core/ids.js";
 import { groupIn, type Route } from "../../cluster/router.js";
 import { innerArgs } from "../../partition/node-commands.js";
 import type { EventualLevel } from "../../protocol/levels.js";
-import { asReply } from "../../protocol/refusal.js";
+import { asReply, keyspaceDropped } from "../../protocol/refusal.js";
 import { checkKeysInside } from "../../requests/dispatch/admission.js";
 import type { Done } from "../../requests/gather.js";
 import { MOVED } from "../../requests/moved-commands.js";
@@ -154,7 +154,7 @@ export class PartitionCommands {
   runAnew(spec: CommandSpec, args: Args, group: GroupId, level: EventualLevel, done: Done): void {
     const usual = this.#host.routeOf(group);
     if (usual === undefined || spec.keys.first === 0) {
-      done(MOVED);
+      done(usual === undefined ? keyspaceDropped() : MOVED);
       return;
     }
     const route: Route = { ...usual, eventual: { read: "one", write: level } };

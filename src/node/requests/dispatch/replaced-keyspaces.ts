@@ -9,7 +9,7 @@ import type { Clock } from "../../../ports/clock.js";
 import { type Keyspace, numberOf } from "../../cluster/map/cluster-map.js";
 import { groupIn, type Route, type Router } from "../../cluster/router.js";
 import { answer, releasing } from "../../protocol/pending.js";
-import { asReply, refusalError } from "../../protocol/refusal.js";
+import { asReply, keyspaceDropped, refusalError } from "../../protocol/refusal.js";
 import type { Coordinator } from "../coordinator.js";
 import { MOVED, type MovedCommand } from "../moved-commands.js";
 import type { Requests } from "../requests.js";
@@ -121,13 +121,14 @@ export class ReplacedKeyspaces {
 
   /** A command that was sent to partitions that have been replaced, and that was not carried out there. */
   #goOn(command: MovedCommand, keyspace: Keyspace, onAnswered: () => void): void {
-    const { coordinator, requests } = this.#parts;
+    const { coordinator, requests, router } = this.#parts;
     const { args, context, level } = command;
     const kind = kindOf(command);
     const sink = releasing(command.sink, onAnswered);
     const place = this.#placeOf(command, keyspace);
     if (place === undefined) {
-      answer(sink, context, kind, MOVED);
+      const isDropped = router.publicKeyspace(keyspace.id) === undefined;
+      answer(sink, context, kind, isDropped ? keyspaceDropped() : MOVED);
       return;
     }
     const { spec, route, partition } = place;
