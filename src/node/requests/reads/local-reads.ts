@@ -142,7 +142,10 @@ export class LocalReads {
 
   /** Goes with the others of this turn. False when the paths cannot be read here. */
   #join(read: LocalRead): boolean {
-    if (this.#isClosed || this.#open >= OPEN_READS_MAX || !this.#findPlaces(read)) return false;
+    if (this.#isClosed || this.#open >= OPEN_READS_MAX) return false;
+    // Also if it cannot: the places found so far are not to outlast the turn, as their replicas may go.
+    this.#host.wakeReader(this);
+    if (!this.#findPlaces(read)) return false;
     const { paths, places } = read.turn;
     const endKey = paths.firstKeyOf(read.end);
     for (let key = paths.firstKeyOf(read.first); key < endKey; key += 1) {
@@ -154,7 +157,6 @@ export class LocalReads {
     }
     read.open = read.partitions;
     this.#open += 1;
-    this.#host.wakeReader(this);
     return true;
   }
 

@@ -551,3 +551,10 @@ test("a stale read does not trust a replica that has just come to the node", asy
   here.laggingReplicas.add(here.of(b).id);
   assert.equal(here.look([a, b], { ...ROUTE, guarantee: "stale" })(), "slow path");
 });
+
+test("a read that finds only some of its replicas here ends the turn too, which would keep those", async () => {
+  const here = await Here.open();
+  here.of(b).isInstalling = true;
+  assert.equal(here.look([a, b])(), "slow path");
+  assert.equal(here.woken, 1);
+});
