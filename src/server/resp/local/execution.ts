@@ -35,6 +35,9 @@ type Answer =
 /** Inside `MULTI` these change nothing. Carried out when the data has answered, they would undo what was sent behind `EXEC`. */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 
+/** Later commands may run the script that is loaded; and a `SUBSCRIBE` behind `EXEC` would change the reply to a `PING`. */
+const EARLY: ReadonlySet<string> = new Set(["SCRIPT", "PING"]);
+
 /** Not a command of the node itself. */
 export const isForData = ({ spec, args }: QueuedCommand): boolean =>
   spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
@@ -113,9 +116,7 @@ export class Execution {
       return this.#bundle({ spec: SCRIPT_RUN, args: evaluation.args }, evaluation);
     }
     if (WITHOUT_EFFECT.has(spec.name)) return { make: () => OK };
-    // Later commands may run the script that is loaded.
-    const early =
-      spec.name === "SCRIPT" ? this.#runLocal(services, client, queued) : this.#infos?.get(queued);
+    const early = EARLY.has(spec.name) ? this.#runLocal(services, client, queued) : this.#infos?.get(queued);
     if (early !== undefined) return { make: () => early };
     if (spec.routing !== "local") return this.#bundle(admitted(spec, args, this.#rules), undefined);
     const derivation = deriverOf(spec, args)?.(args, this.#rules);

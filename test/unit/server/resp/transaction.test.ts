@@ -132,6 +132,11 @@ describe("MULTI", () => {
     assert.match(refusal, /more than 1024 of INFO and SCRIPT/);
   });
 
+  it("answers its PING as before a SUBSCRIBE that is sent behind it", async () => {
+    const replies = await repliesTo("MULTI", "SET a 1", "PING", "PING hello", "EXEC", "SUBSCRIBE news");
+    assert.equal(replies[4], "*3\r\n+OK\r\n+PONG\r\n$5\r\nhello\r\n");
+  });
+
   it("publishes when the data has changed", async () => {
     const listener = await open();
     await say(listener, "SUBSCRIBE news");
