@@ -127,11 +127,9 @@ export class ClientServices {
       coordinator: this.coordinator,
       eventual: eventual.commands,
     });
-    this.abandoned = new AbandonedTransactions({
-      ...context,
-      commits: this.coordinator.transactions.commits,
-    });
-    this.backups = new Backups({ ...context, eventual: eventual.replicas, dispatch: this.dispatch });
+    const { commits } = coordinator.transactions;
+    this.abandoned = new AbandonedTransactions({ ...context, commits });
+    this.backups = new Backups({ ...context, commits, eventual: eventual.replicas, dispatch: this.dispatch });
     this.waits = new Waits({
       ...context,
       epoch: () => context.map().epoch,

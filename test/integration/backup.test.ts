@@ -195,7 +195,7 @@ test("a backup under load shows one moment, and is restored into a cluster of an
 
     const restored = await runMinikey(["restore", path, ...connectTo(cluster)]);
     assert.equal(restored.status, 0, restored.err);
-    assert.match(restored.out, /^carts: 1 key as of .*\n?/m);
+    assert.match(restored.out, /^carts: 1 key as of \S+Z$/m);
     assert.match(restored.out, /^users: .*app/m);
     await checkRestored(cluster, collections);
     const twice = await runMinikey(["restore", path, ...connectTo(cluster)]);
@@ -205,6 +205,7 @@ test("a backup under load shows one moment, and is restored into a cluster of an
 
     const beside = await runMinikey(["restore", path, "--keyspace", "default=before", ...connectTo(cluster)]);
     assert.equal(beside.status, 0, beside.err);
+    assert.match(beside.out, /^before: .*Z; its number is 2 here, and was 0\n$/);
     await resp.call("SET", "key 77", "changed");
     // `carts` has the number 1 that it had.
     await resp.call("SELECT", "2");

@@ -74,6 +74,9 @@ function report(summary: ReadonlyMap<string, PlainReply>, { json }: RestoreFlags
   const keyspaces = (summary.get("keyspaces") as readonly ReadonlyMap<string, PlainReply>[]).map((one) => ({
     name: one.get("name") as string,
     keys: Number(one.get("keys")),
+    // An earlier version tells neither.
+    number: one.get("number") as number | undefined,
+    formerNumber: one.get("former-number") as number | undefined,
   }));
   const users = summary.get("users") as readonly string[];
   const takenAt = new Date(Number(summary.get("taken-at-ms"))).toISOString();
@@ -81,7 +84,10 @@ function report(summary: ReadonlyMap<string, PlainReply>, { json }: RestoreFlags
     process.stdout.write(`${JSON.stringify({ takenAt, keyspaces, users })}\n`);
     return;
   }
-  for (const { name, keys } of keyspaces)
-    process.stdout.write(`${name}: ${plural(keys, "key")} as of ${takenAt}\n`);
+  for (const { name, keys, number, formerNumber } of keyspaces) {
+    const renumbered =
+      number === formerNumber ? "" : `; its number is ${number} here, and was ${formerNumber}`;
+    process.stdout.write(`${name}: ${plural(keys, "key")} as of ${takenAt}${renumbered}\n`);
+  }
   if (users.length > 0) process.stdout.write(`users: ${users.join(", ")}\n`);
 }

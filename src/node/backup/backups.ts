@@ -3,7 +3,6 @@ import type { BackedUpKeyspace } from "../../codec/backup-file.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, META_GROUP, type NodeId } from "../../core/ids.js";
-import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Random } from "../../ports/random.js";
 import type { Transport } from "../../ports/transport.js";
@@ -21,6 +20,7 @@ import type { Requests } from "../requests/requests.js";
 import { BackupSource } from "./backup-source.js";
 import { Calls } from "./calls.js";
 import { Captures, type CapturesHost } from "./captures.js";
+import { type HeldWritesParts, holdWrites } from "./held-writes.js";
 import { type MomentHost, takeMoment } from "./moment.js";
 import { Restore, type RestoreHost } from "./restore.js";
 
@@ -28,11 +28,10 @@ import { Restore, type RestoreHost } from "./restore.js";
 const SCHEDULE_KEY = "backups";
 
 /** The parts of the node that take part. */
-export interface BackupsParts {
+export interface BackupsParts extends HeldWritesParts {
   readonly self: NodeId;
   /** Of MinikeyDB. */
   readonly version: string;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
   readonly transport: Pick<Transport, "send" | "isUp">;
@@ -42,7 +41,6 @@ export interface BackupsParts {
   readonly groups: Pick<Groups, "serving" | "get" | "preloads">;
   readonly eventual: CapturesHost["eventual"];
   readonly requests: Pick<Requests, "writeOwn" | "write" | "read" | "paused">;
-  readonly requestTimeoutMs: number;
   readonly dispatch: Pick<CommandDispatch, "submit">;
   readonly reconciler: Pick<MapReconciler, "map" | "editor">;
   readonly bootstrap: { readonly identity: { readonly clusterId: string } };
@@ -81,6 +79,7 @@ export class Backups implements BackupControl {
       olderNodes: () => versions.olderThan(COLLECTIONS),
       writeOwn: (...write) => requests.writeOwn(...write),
       submit: (...command) => dispatch.submit(...command),
+      holdWrites: async (keyspace) => await holdWrites(parts, keyspace),
       isPressed: () => checkpoints.lag !== "none",
     };
   }

@@ -10,9 +10,10 @@ import type { BackedUpKeyspace } from "../../codec/backup-file.js";
 import { type BackedUpRecord, isFirstRecord, readBackupRecords } from "../../codec/backup-records.js";
 import type { Reply } from "../../commands/reply.js";
 import { type Args, makeArgs } from "../../commands/types.js";
+import { allEnded } from "../../core/all-ended.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
+import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
 import { majorityOf } from "../../eventual/membership.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
@@ -30,6 +31,8 @@ import { RESTORE_PUT } from "../partition/restore-command.js";
 import { retainReply } from "../partition/retain-reply.js";
 import { SPLIT_ASK } from "../partition/split-commands.js";
 import type { ReplySink, RequestContext } from "../protocol/database.js";
+import { asReply } from "../protocol/refusal.js";
+import type { HeldWrites } from "./held-writes.js";
 import { piecesOf, RestoreStep, STEP_BYTES } from "./restore-step.js";
 
 export interface RestoreHost {
@@ -45,6 +48,7 @@ export interface RestoreHost {
   readonly memoryLimit: Pick<MemoryLimit, "refusalIn">;
   writeOwn(group: GroupId, command: NodeCommandSpec, args: Args, level: "majority", sink: ReplySink): void;
   submit(args: Args, context: RequestContext, sink: ReplySink): void;
+  holdWrites(keyspace: KeyspaceId): Promise<HeldWrites>;
   /** This node's disk is behind: what can wait is to wait. */
   isPressed(): boolean;
   /** The cluster's time, in milliseconds since 1970. */
@@ -146,14 +150,26 @@ export class Restore {
 
   /** Resolves when all keyspaces are there, and serve. */
   async finish(): Promise<void> {
-    const { changeMap, map } = this.#host;
     await this.#sendAll(true);
     await this.#drain();
     const names = this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? "");
     await this.#requireEmpty(names);
     for (const filled of this.#filled) await this.#raiseVersionsOfReplaced(filled);
-    // What was written before that has a lower version.
-    await this.#requireEmpty(names);
+    const held: HeldWrites[] = [];
+    try {
+      await allEnded(this.#filled.map(async (filled) => await this.#holdWritesToReplaced(filled, held)));
+      await this.#requireEmpty(names);
+      await this.#show();
+      await Promise.all(held.map(async (writes) => await writes.untilSealed()));
+    } finally {
+      for (const writes of held) writes.release();
+    }
+    for (const { keyspace } of this.#filled)
+      if (keyspace.former !== undefined) await this.#untilOpen(keyspace);
+  }
+
+  async #show(): Promise<void> {
+    const { changeMap, map } = this.#host;
     await changeMap((now) => withRestored(this.#requireKept(now), this.id));
     this.#isOver = true;
     this.#onOver();
@@ -163,8 +179,6 @@ export class Restore {
       () => this.#filled.every(isShown) || undefined,
       "this node does not follow the cluster map",
     );
-    for (const { keyspace } of this.#filled)
-      if (keyspace.former !== undefined) await this.#untilOpen(keyspace);
   }
 
   /** Removes what is there of it. Harmless when it is over. */
@@ -179,11 +193,24 @@ export class Restore {
     }
   }
 
-  /** What is written to the empty keyspace in its last moments is to be later than the backup's value of that key. */
+  /** The empty keyspace in whose place it comes. Where that is gone, the restore will be refused in a moment. */
+  #replacedBy({ former }: Keyspace): Keyspace | undefined {
+    return this.#host.map().keyspaces.find(({ id }) => id === former?.at(-1)?.id);
+  }
+
+  async #holdWritesToReplaced({ keyspace }: Filled, held: HeldWrites[]): Promise<void> {
+    const replaced = this.#replacedBy(keyspace);
+    if (replaced === undefined) return;
+    const hold = async (): Promise<Reply> => held.push(await this.#host.holdWrites(replaced.id));
+    await this.#insist((sink) => {
+      hold().then(sink.onReply, (error: unknown) => sink.onReply(asReply(error)));
+    });
+  }
+
+  /** A write that is not held back after all, as when this node dies, is to be later than the backup's value of its key. */
   async #raiseVersionsOfReplaced({ keyspace, revision }: Filled): Promise<void> {
-    const replaced = keyspace.former?.at(-1);
-    // Were it gone, the restore would be refused in a moment.
-    if (replaced === undefined || !this.#host.map().keyspaces.some(({ id }) => id === replaced.id)) return;
+    const replaced = this.#replacedBy(keyspace);
+    if (replaced === undefined) return;
     for (let partition = 0; partition < replaced.partitions; partition += 1) {
       await this.#send(replaced, partition, new Map(), revision);
     }

@@ -9,7 +9,7 @@ import { BackupFileReader } from "./file-blocks.js";
 import { checkClasses, restoreNotifications } from "./restored-notifications.js";
 import { parseBackedUp, restoreUsers } from "./restored-users.js";
 
-export type RestoreTarget = Pick<Database, "backups" | "users" | "notifications">;
+export type RestoreTarget = Pick<Database, "backups" | "keyspaceByName" | "users" | "notifications">;
 
 /** One keyspace of the backup alone, and what it is to be called. */
 export interface ChosenKeyspace {
@@ -17,8 +17,16 @@ export interface ChosenKeyspace {
   readonly newName: string;
 }
 
+export interface RestoredKeys {
+  readonly name: string;
+  readonly keys: number;
+  /** As `SELECT` takes it, here and where the backup was taken. */
+  readonly number: number;
+  readonly formerNumber: number;
+}
+
 export interface RestoreSummary {
-  readonly keyspaces: readonly { readonly name: string; readonly keys: number }[];
+  readonly keyspaces: readonly RestoredKeys[];
   /** Those that were added. */
   readonly users: readonly string[];
   readonly takenAtMs: number;
@@ -62,6 +70,8 @@ export class RestoreFile {
       keyspaces: restored.map(({ place, keyspace }) => ({
         name: keyspace.name,
         keys: this.#reader.records[place],
+        number: this.#database.keyspaceByName(keyspace.name)?.number ?? keyspace.number,
+        formerNumber: keyspace.number,
       })),
       users: added,
       takenAtMs: manifest.takenAtMs,

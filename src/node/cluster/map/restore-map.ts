@@ -6,8 +6,7 @@
  * backup, and a restore that ends early leaves nothing behind but hidden keyspaces, which go.
  *
  * A keyspace that is there and empty, as `default` always is in a new cluster, is replaced like one that is split
- * (docs/adr/0024): the new partitions open when the old ones have said their last word, and a write that comes in between is
- * not lost.
+ * (docs/adr/0024): the new partitions open when the old ones have said their last word.
  */
 import { MinikeyError } from "../../../core/errors.js";
 import { keyspaceId, type NodeId } from "../../../core/ids.js";
@@ -112,7 +111,10 @@ function requireReplaceable(
 export function withRestored(map: ClusterMap, restore: string): ClusterMap {
   const restored = restoredBy(map, restore);
   if (restored.length === 0) throw new MinikeyError("CONFLICT", "the restore was given up: start it again");
-  return restored.reduce(withShown, map);
+  // Those whose numbers are free come first: one that needs another is not to take theirs.
+  const taken = numbersIn(map);
+  const isDisplaced = ({ restoring }: Keyspace) => Number(taken.has(restoring?.number ?? 0));
+  return restored.toSorted((a, b) => isDisplaced(a) - isDisplaced(b)).reduce(withShown, map);
 }
 
 function withShown(map: ClusterMap, keyspace: Keyspace): ClusterMap {
@@ -142,8 +144,11 @@ function withShown(map: ClusterMap, keyspace: Keyspace): ClusterMap {
   };
 }
 
-function freeNumber({ keyspaces }: ClusterMap, wanted: number): number {
-  const taken = new Set(keyspaces.filter(isPublic).map(numberOf));
+const numbersIn = ({ keyspaces }: ClusterMap): ReadonlySet<number> =>
+  new Set(keyspaces.filter(isPublic).map(numberOf));
+
+function freeNumber(map: ClusterMap, wanted: number): number {
+  const taken = numbersIn(map);
   if (!taken.has(wanted)) return wanted;
   let number = 1;
   while (taken.has(number)) number += 1;

@@ -11,6 +11,7 @@
 import { hasPages } from "../../../collections/record.js";
 import type { Reply, Slice } from "../../../commands/reply.js";
 import { type Entry, makeArgs } from "../../../commands/types.js";
+import { allEnded } from "../../../core/all-ended.js";
 import type { Bytes, Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { type GroupId, groupOf, partitionId, type Term, term } from "../../../core/ids.js";
@@ -188,6 +189,7 @@ export class PartitionCopy {
   /** Resolves with the last reply of each new partition that takes part. */
   async #send(source: SplitSource, step: SortedStep, { taken, sentWhole }: StepOutcome): Promise<Reply[]> {
     const [whole, edited] = [this.#byTarget(step.whole), this.#byTarget(step.edited)];
+    // What is still to be sent after a failure would arrive behind the next step, and bring back a key that this one deletes.
     return await allEnded(
       Array.from(new Set([...whole.keys(), ...edited.keys()]), async (target) => {
         let reply: Reply = source.taken.get(target) ?? 0;
@@ -413,15 +415,6 @@ export class PartitionCopy {
       this.#host.clock.after(delayMs, resolve);
     });
   }
-}
-
-/**
- * As `Promise.all`, but a failure waits for the others. What they still have to send would arrive behind the next step's, and
- * bring back a key that this one deletes.
- */
-async function allEnded<T>(promises: readonly Promise<T>[]): Promise<T[]> {
-  await Promise.allSettled(promises);
-  return await Promise.all(promises);
 }
 
 /** Pages are kept through all but that. The step is taken again. */

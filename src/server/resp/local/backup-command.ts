@@ -20,10 +20,12 @@ const describe = ({ keyspaces, users, takenAtMs }: RestoreSummary): Reply =>
     [
       "keyspaces",
       keyspaces.map(
-        ({ name, keys }) =>
+        ({ name, keys, number, formerNumber }) =>
           new MapReply([
             ["name", name],
             ["keys", keys],
+            ["number", number],
+            ["former-number", formerNumber],
           ]),
       ),
     ],

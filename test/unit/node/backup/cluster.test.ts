@@ -1,6 +1,6 @@
 /** Backups and restores on whole simulated nodes. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
@@ -8,8 +8,10 @@ import type { BackupManifest } from "../../../../src/codec/backup-file.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
 import { memberNamed } from "../../../../src/node/cluster/map/members.js";
 import { MapEditor } from "../../../../src/node/cluster/map-editor.js";
+import { MapReconciler } from "../../../../src/node/cluster/map-reconciler.js";
 import type { BackupControl } from "../../../../src/node/protocol/backup-control.js";
 import { BACKUPS } from "../../../../src/node/replication/log-versions.js";
+import { TransactionCommits } from "../../../../src/node/requests/transactions/transaction-commits.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 interface Backup {
@@ -62,7 +64,44 @@ test("a backup of three nodes is restored into five, and each of them answers fr
   assert.deepEqual(await ask(five, five.nodes[4], ["LRANGE", "list", "0", "-1"]), elements);
 });
 
-test("what is written to the empty keyspace in the last moments of a long restore stays, over the backup's value, too", async (t) => {
+/** All nodes but the first: they go on writing to the empty partitions, and seal them late. */
+function followMapLate(t: TestContext, { nodes, world }: SimCluster, delayMs: number) {
+  const follow = Object.getOwnPropertyDescriptors(MapReconciler.prototype).onApplied.value!;
+  return t.mock.method(MapReconciler.prototype, "onApplied", function (this: MapReconciler) {
+    if (this.map === nodes[0].node?.clusterMap) follow.call(this);
+    else world.schedule(delayMs, () => follow.call(this));
+  }).mock;
+}
+
+test("a write at any moment of a restore's end either has it refused, or builds on the backup's value", async (t) => {
+  const one = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  await ask(one, one.nodes[0], ["RPUSH", "jobs", "old"]);
+  const { manifest, pieces } = await backupOf(one);
+  const ends = new Set<string>();
+  for (let delayMs = 0; delayMs < 60; delayMs += 1.5) {
+    const cluster = await startedCluster({ nodes: 3, partitions: 2, storage: "model" });
+    const begun = backupsOf(cluster).restore(manifest.keyspaces);
+    await outcomeOf(cluster, "it has begun", begun);
+    const writing = await begun;
+    await outcomeOf(cluster, "it is sent", writing.put(pieces[0].keyspace, pieces[0].records));
+    await pass(cluster, 1_000);
+    const late = followMapLate(t, cluster, 100);
+    const finished = writing.finish().then(() => "restored", String);
+    await pass(cluster, delayMs);
+    const sentMs = cluster.world.nowMs;
+    const length = await ask(cluster, cluster.nodes[1], ["RPUSH", "jobs", "new"]);
+    const isRestored = (await outcomeOf(cluster, "it is over", finished)) === "restored";
+    const jobs = await ask(cluster, cluster.nodes[2], ["LRANGE", "jobs", "0", "-1"]);
+    assert.deepEqual([length, jobs], isRestored ? [2, ["old", "new"]] : [1, ["new"]], `after ${delayMs} ms`);
+    assert.equal(await ask(cluster, cluster.nodes[1], ["SET", "later", "1"]), "OK");
+    assert(cluster.world.nowMs - sentMs < 1_000, "writes are held back for a moment only");
+    late.restore();
+    ends.add(isRestored ? "restored" : "refused");
+  }
+  assert.equal(ends.size, 2);
+});
+
+test("a write that is not held back in the last moments of a long restore stays, over the backup's value, too", async (t) => {
   const one = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
   for (let i = 0; i < 50; i += 1) await ask(one, one.nodes[0], ["MSET", "k0", "backup", "other", "backup"]);
   const { manifest, pieces } = await backupOf(one);
@@ -73,6 +112,7 @@ test("what is written to the empty keyspace in the last moments of a long restor
   for (const { keyspace, records } of pieces)
     await outcomeOf(cluster, "it is sent", writing.put(keyspace, records));
   await pass(cluster, 1_000);
+  t.mock.method(TransactionCommits.prototype, "hold", async () => ({ id: "none", parts: [] }));
   const changes = t.mock.method(MapEditor.prototype, "update").mock;
   const finished = writing.finish();
   await until(cluster, "it was found empty", () => changes.callCount() > 0);

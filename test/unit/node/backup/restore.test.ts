@@ -63,6 +63,7 @@ async function begunRestore(
       writeOwn: (_group, _command, args, _level, sink) => write(args, sink),
       submit: (args, _context, sink) => write(args, sink),
       memoryLimit: { refusalIn: () => undefined },
+      holdWrites: async () => assert.fail("it replaces no keyspace"),
       isPressed: () => false,
       nowMs: () => 1,
     },

@@ -42,7 +42,10 @@ function newTransfers(control: Partial<BackupControl>) {
   return {
     users,
     notifications,
-    transfers: new Transfers({ backups, users, notifications }, new HandClock()),
+    transfers: new Transfers(
+      { backups, users, notifications, keyspaceByName: () => undefined },
+      new HandClock(),
+    ),
   };
 }
 

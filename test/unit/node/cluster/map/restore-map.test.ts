@@ -68,6 +68,14 @@ test("a keyspace whose number is taken gets another", () => {
   );
 });
 
+test("but not that of another one in the backup", () => {
+  const first = withRestored(withRestoring(MAP, [keyspace("db1", 1)], "r1", N1), "r1");
+  const wanted = [keyspace("cart", 1), keyspace("sessions", 2)];
+  const shown = shownIn(withRestored(withRestoring(first, wanted, "r2", N1), "r2"));
+  const numbers = wanted.map(({ name }) => shown.find((one) => one.name === name)?.number);
+  assert.deepEqual(numbers, [3, 2]);
+});
+
 test("a restore that begins anew ends the one before, and what nobody carries out goes", () => {
   const first = withRestoring(MAP, [keyspace("cart", 1)], "r1", N1);
   const second = withRestoring(first, [keyspace("cart", 1)], "r2", N2);
