@@ -66,9 +66,10 @@ async function writeAll(reader: KeyspaceReader, output: OutputFile, prefix: stri
     for await (const entries of reader.all(utf8ToBytes(prefix))) {
       // Those that are gone since they were listed are left out.
       const found = entries.filter((entry): entry is Beginning => entry !== undefined);
-      count += found.length;
       for (const beginning of found) {
-        for (const entry of beginning.isCut ? await reader.whole(beginning) : [beginning]) {
+        const parts = beginning.isCut ? await reader.whole(beginning) : [beginning];
+        if (parts.length > 0) count += 1;
+        for (const entry of parts) {
           text += recordLine(entry);
           if (text.length < TEXT_CHARACTERS) continue;
           await output.write(text);

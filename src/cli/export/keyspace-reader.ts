@@ -124,12 +124,15 @@ export class KeyspaceReader {
     }
   }
 
-  /** All of a collection that is cut, in several entries. Nothing when it is gone. */
+  /** All of a collection that is cut, in several entries; or of what has taken its place. Nothing when it is gone. */
   async whole(beginning: Beginning): Promise<readonly Entry[]> {
     const { key, type, isCut } = beginning;
     if (!isCut || !isCollection(type)) return [beginning];
     const found = await readCollection((args) => this.#ask(this.#channelOf(key), args), key, type);
-    if (found === undefined) return [];
+    if (found === undefined) {
+      const replaced = await this.#beginning(key);
+      return replaced === undefined ? [] : await this.whole(replaced);
+    }
     const { parts, expiresAtMs } = found;
     return parts.map(({ value, after }) => ({ key, type, expiresAtMs, value, after }));
   }

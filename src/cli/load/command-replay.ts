@@ -12,14 +12,13 @@ import type { CommandSpec } from "../../commands/types.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { ExitError } from "../failure.js";
+import type { LoggedCommand } from "./aof-transactions.js";
 import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
 import type { DeferredExpiries } from "./deferred-expiries.js";
 import type { BadLine } from "./formats/records.js";
 import type { TargetOptions } from "./target.js";
 
 const AT_ONCE_MAX = 512;
-/** They say what belongs together, and where: readers know the database. */
-const MARKS: ReadonlySet<string> = new Set(["MULTI", "EXEC", "SELECT"]);
 
 export interface ReplayOptions extends TargetOptions {
   /** Name or number; undefined for the keyspaces by number. */
@@ -48,24 +47,23 @@ export class CommandReplay {
     return this.#isNew;
   }
 
+  /** Which command may not have been carried out, and why. */
+  get failure(): string | undefined {
+    return this.#failure?.message;
+  }
+
   /** Commands that were carried out. */
   get count(): number {
     return this.#count;
   }
 
   /** Rejects with `ExitError` when the rest makes no sense without a command that could not be carried out. */
-  async run(words: readonly Bytes[], database: number, line: number): Promise<void> {
+  async run(command: LoggedCommand): Promise<void> {
+    const { name, words, database, line } = command;
     this.#isNew = false;
-    const name = words[0].latin1Slice().toUpperCase();
-    if (MARKS.has(name)) return;
     if (database !== this.#database) await this.idle();
     this.#database = database;
-    if (name === "FLUSHALL" || name === "FLUSHDB") {
-      throw new ExitError(
-        `${name} at ${line} would remove whatever else is there. Nothing before it counts: empty the keyspace, and ` +
-          `go on with --from-line ${line + 1}`,
-      );
-    }
+    if (name === "FLUSHALL" || name === "FLUSHDB") throw flushError(command, this.#options.keyspace);
     const spec = COMMANDS.byName(name);
     // The flags of `XGROUP` are those of its subcommands.
     const isWrite = spec?.access === "write" || spec?.flags.includes("write") === true;
@@ -101,12 +99,11 @@ export class CommandReplay {
     await Promise.all(open.map((channel) => channel.close()));
   }
 
-  /** Undefined when there is no keyspace of the database's number, or another database has the one that was named. */
+  /** Undefined when there is no keyspace of the database's number. */
   async #channelToKeyspace(): Promise<FailoverChannel | undefined> {
     const { endpoints, timeoutMs, keyspace = String(this.#database) } = this.#options;
     if (this.#channels.has(this.#database)) return this.#channels.get(this.#database);
-    const isTaken = this.#options.keyspace !== undefined && this.#channels.size > 0;
-    const channel = isTaken ? undefined : await openIfThere(endpoints, { timeoutMs, keyspace });
+    const channel = await openIfThere(endpoints, { timeoutMs, keyspace });
     this.#channels.set(this.#database, channel);
     return channel;
   }
@@ -133,6 +130,15 @@ export class CommandReplay {
       await sleep(RETRY_AFTER_MS);
     }
   }
+}
+
+function flushError({ name, database, line }: LoggedCommand, named: string | undefined): ExitError {
+  const byNumber = name === "FLUSHALL" ? "the keyspaces" : `the keyspace ${database}`;
+  const flushed = named === undefined ? byNumber : `the keyspace ${named}`;
+  return new ExitError(
+    `${name} at ${line} would remove whatever else is there. Empty ${flushed}, where nothing before it counts, ` +
+      `and go on with --from-line ${line + 1}`,
+  );
 }
 
 /** Undefined for a command about several keys, or about all. */

@@ -22,6 +22,9 @@ const DEFERRED_END_MS = 160_000_000_000_000;
 const HORIZON_MS = 24 * 60 * 60 * 1000;
 const AT_ONCE_MAX = 512;
 
+const RESTORE_SCRIPT = `local stored, offset = redis.call('PEXPIRETIME', KEYS[1]), tonumber(ARGV[1])
+if stored >= offset and stored < tonumber(ARGV[2]) then redis.call('PEXPIREAT', KEYS[1], stored - offset) end`;
+
 export interface DeferralOptions extends TargetOptions {
   /** Name or number; undefined for the keyspaces by number. */
   readonly keyspace: string | undefined;
@@ -117,7 +120,17 @@ export class DeferredExpiries {
     if (failure !== undefined) throw failure.error;
   }
 
+  /** In one step where scripts can be run: a client may give the key another value and expiry in between. */
   async #restoreKey(channel: Channel, key: Bytes): Promise<void> {
+    try {
+      await this.#request(channel, ["EVAL", RESTORE_SCRIPT, 1, key, OFFSET_MS, DEFERRED_END_MS]);
+    } catch (error) {
+      if (!(error instanceof MinikeyError) || mayPass(error)) throw error;
+      await this.#restoreInSteps(channel, key);
+    }
+  }
+
+  async #restoreInSteps(channel: Channel, key: Bytes): Promise<void> {
     const storedMs = Number(await this.#request(channel, ["PEXPIRETIME", key]));
     if (storedMs < OFFSET_MS || storedMs >= DEFERRED_END_MS) return;
     await this.#request(channel, ["PEXPIREAT", key, storedMs - OFFSET_MS]);
@@ -130,13 +143,15 @@ export class DeferredExpiries {
       try {
         return await requestOf(channel, args);
       } catch (error) {
-        const mayHelp = error instanceof MinikeyError && (error.retryable || error.outcome === "unknown");
+        const mayHelp = error instanceof MinikeyError && mayPass(error);
         if (!mayHelp || performance.now() >= deadlineMs) throw error;
       }
       await sleep(RETRY_AFTER_MS);
     }
   }
 }
+
+const mayPass = ({ retryable, outcome }: MinikeyError): boolean => retryable || outcome === "unknown";
 
 /** An expiry goes with its value to another key. Deleted keys are forgotten, which bounds the memory. */
 function followKeys(name: string, words: readonly Bytes[], keys: Set<Key>): void {

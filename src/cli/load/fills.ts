@@ -18,6 +18,8 @@ export interface Fill {
   readonly line: number;
   /** What its first part did to the key; undefined until that is stored. */
   stored: "created" | "replaced" | undefined;
+  /** Of the key, when its latest part was stored. */
+  version: number;
   /** One of its parts has failed: no later one is sent. */
   hasFailed: boolean;
   /** A part has failed, or could not be read: it does not count as stored. */
@@ -44,7 +46,7 @@ export class Fills {
     const key = bytes.latin1Slice(keyStart, keyEnd);
     const begun = collection.after > 0 && this.#last?.key === key ? this.#last : undefined;
     const isBehindGap = collection.after > 0 && (begun === undefined || this.#isBehindGap);
-    this.#last = begun ?? { key, line, stored: undefined, hasFailed: false, isIncomplete: false };
+    this.#last = begun ?? { key, line, stored: undefined, version: 0, hasFailed: false, isIncomplete: false };
     this.#isBehindGap = false;
     return { ...collection, fill: this.#last, isBehindGap };
   }
@@ -55,6 +57,16 @@ export class Fills {
     return partOf !== undefined && this.#last?.key === partOf.latin1Slice() ? this.#last : undefined;
   }
 }
+
+/** A further part of a list replaces all behind its place, and so would cut off what somebody has pushed meanwhile. */
+export const conditionOf = ({
+  type,
+  after,
+  fill,
+}: FillPart): readonly [condition: string, version: number] =>
+  type === "list" && after > 0 ? ["match", fill.version] : ["any", 0];
+
+export const CHANGED_MEANWHILE = "somebody else has changed the list meanwhile";
 
 export const gapReason = ({ after }: CollectionPlace): string =>
   `these items are not right behind the ${after} before them`;

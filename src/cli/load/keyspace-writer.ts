@@ -23,7 +23,6 @@ export class KeyspaceWriter {
   #target: Target;
   #loader: Loader;
   #database = 0;
-  #isEmpty = true;
   readonly #fills = new Fills();
   readonly #missing = new Set<number>();
   /** Of the loaders before this one. */
@@ -59,7 +58,6 @@ export class KeyspaceWriter {
   }
 
   add(record: LoadRecord): void {
-    this.#isEmpty = false;
     this.#loader.add(record);
   }
 
@@ -90,17 +88,6 @@ export class KeyspaceWriter {
 
   async close(): Promise<void> {
     await this.#target.close();
-  }
-
-  /** No record has been written yet. */
-  get isEmpty(): boolean {
-    return this.#isEmpty;
-  }
-
-  /** Takes the records of this database for those of the keyspace that was named. */
-  startWith(database: number, record: LoadRecord): void {
-    this.#database = database;
-    this.add(record);
   }
 
   /**

@@ -1,11 +1,13 @@
 /** One load: from a recognized file into the cluster, until its end, an interruption, or the loss of the cluster. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { ExitError } from "../failure.js";
+import { AofTransactions, isMark, nameOf } from "./aof-transactions.js";
 import { BadLines } from "./bad-lines.js";
 import { CommandReplay } from "./command-replay.js";
 import { DeferredExpiries } from "./deferred-expiries.js";
 import { AofReader } from "./formats/aof-reader.js";
 import type { RecordReader } from "./formats/reader.js";
-import type { LoadRecord } from "./formats/records.js";
+import type { BadLine, LoadRecord } from "./formats/records.js";
 import type { Source } from "./input/source.js";
 import { KeyspaceWriter } from "./keyspace-writer.js";
 import type { Input } from "./open-input.js";
@@ -27,12 +29,16 @@ export interface RunEnd {
   readonly stopped: string | undefined;
 }
 
+/** Ctrl-C also ends the producer of a pipe, perhaps amid a line. The end of its output may be noticed before the signal. */
+const SIGNAL_MS = 20;
+
 export class LoadRun {
   readonly #source: Source;
   readonly #input: Input;
   readonly #options: RunOptions;
   readonly #writer: KeyspaceWriter;
   readonly #replay: CommandReplay;
+  readonly #transactions: AofTransactions;
   readonly #expiries: DeferredExpiries;
   readonly #badLines: BadLines;
   readonly #startMs = performance.now();
@@ -40,6 +46,8 @@ export class LoadRun {
   #lastLine = 0;
   /** Where the collection begins of which a part was taken last: more parts may follow. */
   #collectionLine: number | undefined;
+  /** With `--keyspace`: the first database in the file, which alone is loaded. */
+  #onlyDatabase: number | undefined;
   /** Why the rest of the file could not be read. */
   #readFailure: string | undefined;
   /** Which expiries are still deferred, and why. */
@@ -62,7 +70,9 @@ export class LoadRun {
     this.#writer = writer;
     const expiries = new DeferredExpiries(options);
     this.#expiries = expiries;
-    this.#replay = new CommandReplay({ ...options, expiries, onBad: (bad) => badLines.report(bad) });
+    const onBad = (bad: BadLine): void => badLines.report(bad);
+    this.#replay = new CommandReplay({ ...options, expiries, onBad });
+    this.#transactions = new AofTransactions(onBad);
   }
 
   /** Fails when there is no such cluster or keyspace. */
@@ -112,12 +122,18 @@ export class LoadRun {
 
   async #readAll(): Promise<void> {
     const reader = this.#input.recognition.openReader();
-    const chunks = readerByChunk(reader, this.#input.chunks)[Symbol.asyncIterator]();
+    const chunks = readerByChunk(reader, this.#chunks())[Symbol.asyncIterator]();
     try {
       while ((await this.#hasNext(chunks)) && (await this.#takeAll(reader)));
+      if (!this.#isInterrupted && this.#writer.failure === undefined) this.#transactions.end();
     } finally {
       this.#source.stop();
     }
+  }
+
+  async *#chunks(): AsyncGenerator<Buffer, void, undefined> {
+    yield* this.#input.chunks;
+    if (this.#source.totalBytes === undefined) await sleep(SIGNAL_MS);
   }
 
   /** Waits for one more chunk; false at the end, and when interrupted meanwhile. */
@@ -132,6 +148,7 @@ export class LoadRun {
   async #takeAll(reader: RecordReader): Promise<boolean> {
     while (reader.next()) {
       if (this.#isInterrupted || this.#writer.failure !== undefined) return false;
+      if (this.#options.keyspace !== undefined) this.#onlyDatabase ??= databaseOf(reader);
       if (reader.line >= this.#options.fromLine) {
         const found = reader.read();
         if (found !== "blank") this.#notePlace(found === "record" ? reader.record : undefined);
@@ -162,28 +179,29 @@ export class LoadRun {
   }
 
   /** False for a record of another database than the last one. */
-  #takeHere(record: LoadRecord, { database = this.#writer.database }: RecordReader): boolean {
-    if (database !== this.#writer.database) return false;
+  #takeHere(record: LoadRecord, { database }: RecordReader): boolean {
+    if (database !== undefined && database !== (this.#onlyDatabase ?? this.#writer.database)) return false;
     this.#writer.add(record);
     return true;
   }
 
   async #takeElsewhere(record: LoadRecord, { line, database = 0 }: RecordReader): Promise<void> {
-    if (this.#options.keyspace === undefined) {
-      if (await this.#writer.goTo(database, record)) return;
-    } else if (this.#writer.isEmpty) {
-      this.#writer.startWith(database, record);
-      return;
-    }
+    if (this.#options.keyspace === undefined && (await this.#writer.goTo(database, record))) return;
     // A collection in parts is one key.
     if ((record.collection?.after ?? 0) > 0) return;
     this.#badLines.report({ line, column: 0, reason: "", leftOut: `keys of database ${database}` });
   }
 
-  async #carryOut({ command = [], database = 0, line }: RecordReader): Promise<void> {
+  async #carryOut({ command: words = [], database = 0, line }: RecordReader): Promise<void> {
     // The commands are about what was there before them.
     if (this.#replay.isNew) await this.#writer.idle();
-    await this.#replay.run(command, database, line);
+    const name = nameOf(words);
+    const isOfAnother = database !== (this.#onlyDatabase ?? database);
+    if (isOfAnother && !isMark(name) && name !== "FLUSHALL") {
+      this.#badLines.report({ line, column: 0, reason: "", leftOut: `commands of database ${database}` });
+      return;
+    }
+    for (const due of this.#transactions.take({ name, words, database, line })) await this.#replay.run(due);
   }
 
   async #finish(): Promise<void> {
@@ -206,13 +224,29 @@ export class LoadRun {
       );
     }
     if (!this.#isInterrupted) return this.#readFailure;
-    const last = this.#collectionLine ?? this.#lastLine;
+    return this.#replay.failure ?? this.#whereToGoOn();
+  }
+
+  #whereToGoOn(): string {
+    const { fromLine } = this.#options;
+    if (this.#lastLine < fromLine)
+      return `interrupted before line ${fromLine}; go on with --from-line ${fromLine}`;
+    const begunLine = this.#collectionLine ?? this.#transactions.openLine;
+    const last = begunLine ?? this.#lastLine;
     // Another record may be on the same line, and a collection is stored from its beginning; storing one again changes nothing.
-    if (this.#input.recognition.format === "json" || this.#collectionLine !== undefined) {
-      return `interrupted in line ${last}; every record before it is stored; go on with --from-line ${Math.max(1, last)}`;
+    if (this.#input.recognition.format === "json" || begunLine !== undefined) {
+      return `interrupted in line ${last}; every record before it is stored; go on with --from-line ${last}`;
     }
     return `interrupted after line ${last}, which is stored as are all before it; go on with --from-line ${last + 1}`;
   }
+}
+
+/** Of the reader's line, if that is a key or a command in a file of Redis. */
+function databaseOf(reader: RecordReader): number | undefined {
+  if (reader.database === undefined) return undefined;
+  const found = reader.read();
+  const isData = found === "record" || (found === "command" && !isMark(nameOf(reader.command ?? [])));
+  return isData ? reader.database : undefined;
 }
 
 /** Gives the reader a chunk after the other, and control back for each: go on with its `next` until it is false. */

@@ -16,7 +16,15 @@ import { piecesOf } from "../../commands/collections/fill-size.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
-import { describeFailure, type Fill, type FillPart, type Fills, gapReason } from "./fills.js";
+import {
+  CHANGED_MEANWHILE,
+  conditionOf,
+  describeFailure,
+  type Fill,
+  type FillPart,
+  type Fills,
+  gapReason,
+} from "./fills.js";
 import type { LoadRecord } from "./formats/records.js";
 import { type Batch, firstRecord, RecordQueue, splitBatch } from "./record-queue.js";
 
@@ -165,7 +173,7 @@ export class Loader {
       if (batch.collection === undefined) {
         this.#counts.created += created;
         this.#counts.replaced += count - created;
-      } else this.#countPart(batch.collection, created);
+      } else this.#countPart(batch.collection, created, expectNumber(expectArray(reply)[1]));
       this.#bytes -= batch.records.length;
     } else if (this.#mayHelp(reply) && performance.now() < batch.deadlineMs) {
       batch.refusal = reply;
@@ -182,11 +190,12 @@ export class Loader {
         this.#release(partition, batch);
       });
       return;
-    } else this.#refuse(batch, reply.message);
+    } else this.#refuse(batch, reply.code === "VERSION_MISMATCH" ? CHANGED_MEANWHILE : reply.message);
     this.#release(partition, batch);
   }
 
-  #countPart({ fill, after }: FillPart, created: number): void {
+  #countPart({ fill, after }: FillPart, created: number, version: number): void {
+    fill.version = version;
     if (after > 0) return;
     fill.stored = created === 1 ? "created" : "replaced";
     if (!fill.isIncomplete) this.#counts[fill.stored] += 1;
@@ -251,7 +260,7 @@ function commandOf(batch: Batch): readonly Argument[] {
   if (batch.lines.length > 1) return ["KV.LOAD", key, batch.records];
   const { collection, expiresAtMs } = batch;
   if (collection !== undefined) {
-    const terms = [collection.type, "any", "0", expiresAtMs, collection.after];
+    const terms = [collection.type, ...conditionOf(collection), expiresAtMs, collection.after];
     return ["KV.FILL", key, ...terms, ...piecesOf(collection.type, bytes.subarray(valueStart, valueEnd))];
   }
   const typeName = type === RECORD_JSON ? "json" : "string";

@@ -105,10 +105,10 @@ function* filling(view: LastingView, args: Args): Steps {
   const type = typeArg(args);
   const after = numberArg(args, AFTER_ARG);
   const old = view.get(key);
-  checkFoundVersion(args, old?.version);
   const expiresAtMs = numberArg(args, EXPIRY_ARG);
   // The items before these have expired.
   if (after > 0 && old === undefined && expiresAtMs !== 0 && expiresAtMs <= view.nowMs) return () => [0, 0];
+  checkFoundVersion(args, old?.version);
   if (after > 0) checkBefore(view, args, type, after);
   if (type === "stream") {
     checkStreamItems(itemsOf(type, spanArg(args, ITEMS_ARG)), after > 0 ? readStream(view, key) : undefined);

@@ -31,6 +31,8 @@ const PTTL_TOLERANCE_MS = 1_000;
 /** Has one byte more than a glance brings, when the string is longer. */
 const STRING_BEGINNING: RedisType = { ...STRING, command: (key) => ["GETRANGE", key, 0, GLANCE_BYTES] };
 
+const WHOLE_STRING: RedisType = { ...STRING, command: (key) => ["GET", key] };
+
 type Found = Entry | LeftOut | undefined;
 
 const isEntry = (found: Found): found is Entry => found !== undefined && "value" in found;
@@ -138,7 +140,15 @@ export class RedisSource implements Source {
     return again;
   }
 
+  /** `GETRANGE` finds an empty string also in a key that is not there just then. Without the right to `GET`, that counts. */
   async #readAs(key: Buffer, type: RedisType): Promise<Found | "other"> {
+    const found = await this.#readBy(key, type);
+    if (found === "other" || !isEntry(found) || found.value.length > 0) return found;
+    const again = await this.#readBy(key, WHOLE_STRING);
+    return typeof again === "object" && "reason" in again ? found : again;
+  }
+
+  async #readBy(key: Buffer, type: RedisType): Promise<Found | "other"> {
     const server = this.#servers.of(key);
     const [reply, expiry] = await Promise.all([
       answerOf(server, type.command(key)),

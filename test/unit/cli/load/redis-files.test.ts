@@ -1,8 +1,11 @@
-/** Loads of files of Redis in which time matters: expiries that are over, and Ctrl-C. */
+/** Loads of files of Redis: expiries that are over, Ctrl-C, transactions and databases. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { type TestContext, test } from "node:test";
 import { connect } from "../../../../src/client/connect.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
+import { systemClock } from "../../../../src/platform/clock.js";
+import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { minikeyPath } from "../../../support/repository.js";
 import { runMinikey } from "../../../support/run-minikey.js";
@@ -14,14 +17,15 @@ const PAST = 1_700_000_000_000;
 const SOON = Date.now() + 3_600_000;
 const FAR = 4_102_444_800_000;
 
-async function start(t: TestContext, database = 0): Promise<{ address: string; client: Client }> {
-  const server = await startMemoryServer();
+async function start(t: TestContext, database = 0) {
+  const data = new MemoryDatabase({ clock: systemClock() });
+  const server = await startMemoryServer(0, data);
   const client = connect(`redis://${server.address}/${database}`);
   t.after(async () => {
     await client.close();
     await server.stop();
   });
-  return { address: server.address, client };
+  return { address: server.address, client, data };
 }
 
 function commands(...lines: string[]): string {
@@ -54,8 +58,14 @@ async function assertExpiries(client: Client, expected: Record<string, number>):
 }
 
 /** Gives a load its input without an end, and presses Ctrl-C once `key` is there. Resolves with standard error. */
-async function interrupt(address: string, client: Client, input: string, key: string): Promise<string> {
-  const child = spawn(process.execPath, [minikeyPath, "load", "-", "--connect", address]);
+async function interrupt(
+  address: string,
+  client: Client,
+  input: string,
+  key: string,
+  ...flags: string[]
+): Promise<string> {
+  const child = spawn(process.execPath, [minikeyPath, "load", "-", "--connect", address, ...flags]);
   let err = "";
   child.stderr.on("data", (chunk: Buffer) => (err += chunk.toString()));
   const ended = new Promise((resolve) => child.once("close", resolve));
@@ -155,4 +165,59 @@ test("a snapshot's expiry keeps all its bits, and a key with one that is too lat
   await assertExpiries(client, { ...kept, late: -2, zero: -2, before: -2, never: -1 });
   assert.match(out, /1 failed/);
   assert.match(err, /^standard input:4: /m);
+});
+
+test("Ctrl-C does not hide a command whose outcome is unknown", async (t) => {
+  const { address, client, data } = await start(t);
+  const execute = data.execute.bind(data);
+  t.mock.method(data, "execute", (...[args, keyspace]: Parameters<typeof execute>) =>
+    args.key(args.count - 1) === "lost"
+      ? new MinikeyError("OUTCOME_UNKNOWN", "late")
+      : execute(args, keyspace),
+  );
+  const input = commands("SET a lost", "SET b 1");
+  assert.match(await interrupt(address, client, input, "b", "--timeout", "2000"), /stopped at command 1: /);
+});
+
+test("a transaction without its end is left out, and Ctrl-C inside one names its first line", async (t) => {
+  const { address, client } = await start(t);
+  const input = commands("MULTI", "SET a 100", "SET b 0", "EXEC", "MULTI", "DECRBY a 10");
+  assert.match(await interrupt(address, client, input, "b"), /interrupted in line 5; .*--from-line 5\n$/);
+  const { status, err } = await load(address, input, "--from-line", "5");
+  assert.deepEqual(
+    [status, err.split("\n").at(-2)],
+    [1, "standard input:5: this MULTI has no EXEC, and is left out"],
+  );
+  assert.deepEqual(await client.mget(["a", "b"]), ["100", "0"]);
+  assert.equal((await load(address, input + commands("INCRBY b 10", "EXEC"), "--from-line", "5")).status, 0);
+  assert.deepEqual(await client.mget(["a", "b"]), ["90", "10"]);
+});
+
+test("one of more than 16 MiB is not kept in memory", async (t) => {
+  const { address, client } = await start(t);
+  const sets = Array.from({ length: 17 }, (_, i) => `SET k${i} ${"x".repeat(2 ** 20)}`);
+  await load(address, commands("MULTI", ...sets));
+  assert.equal(await client.command("DBSIZE"), 17);
+});
+
+test("with --keyspace the first database of the file alone is loaded, from whichever line on", async (t) => {
+  const { address, client } = await start(t, 1);
+  const snapshot = `${head("aof-base", 1)}\xfe\x02\0${text("k")}${text("2")}\xfe\x03\0${text("k")}${text("3")}${END}`;
+  const rest = commands("SELECT 3", "SET k 3", "FLUSHDB", "SELECT 2", "APPEND k +");
+  for (const [fromLine, expected] of [
+    ["1", "2+"],
+    ["2", "2++"],
+  ]) {
+    const { err } = await load(address, snapshot + rest, "--keyspace", "k1", "--from-line", fromLine);
+    assert.match(err, /keys of database 3 \(1\), commands of database 3 \(2\)/);
+    assert.equal(await client.command("GET", "k"), expected);
+  }
+  await load(address, commands("MULTI", "SELECT 3", "SET k inside", "EXEC"), "--keyspace", "k1");
+  assert.equal(await client.command("GET", "k"), "inside");
+});
+
+test("a FLUSHDB has only its own keyspace emptied", async (t) => {
+  const { address } = await start(t);
+  const { err } = await load(address, commands("SET a 1", "SELECT 3", "FLUSHDB"));
+  assert.match(err, /Empty the keyspace 3, .* --from-line 4\n$/);
 });
