@@ -94,6 +94,12 @@ export interface CommandOptions {
 /** What a conditional write answers when its condition does not hold. */
 const CONDITION_FAILED: ReadonlySet<string> = new Set(["KEY_EXISTS", "VERSION_MISMATCH"]);
 
+/** One key in the place of a list would be taken apart, and other keys than it be read or deleted. */
+function checkKeyList(keys: readonly KeyInput[] | KeyInput): void {
+  if (typeof keys === "string" || ArrayBuffer.isView(keys))
+    throw new MinikeyError("BAD_REQUEST", "expected a list of keys, got one key");
+}
+
 export class Client {
   readonly #channel: Channel;
   readonly #clock: Pick<Clock, "wallMs">;
@@ -169,6 +175,7 @@ export class Client {
 
   /** How many of the keys there were. Each partition's keys are deleted at once, the partitions one by one. */
   async deleteMany(keys: readonly KeyInput[], options: WriteOptions = {}): Promise<number> {
+    checkKeyList(keys);
     return keys.length === 0 ? 0 : expectNumber(await this.#write(["DEL", ...keys], options));
   }
 
@@ -184,6 +191,7 @@ export class Client {
 
   /** The texts of several values in the order asked for, all from one moment. */
   async mget(keys: readonly KeyInput[], options: ReadOptions = {}): Promise<(string | null)[]> {
+    checkKeyList(keys);
     if (keys.length === 0) return [];
     const replies = expectArray(await this.#read(["MGET", ...keys], options));
     return replies.map((reply) => expectBytes(reply)?.toString("utf8") ?? null);

@@ -503,10 +503,9 @@ export class FailoverChannel implements Channel {
     this.#isRetiring = true;
   }
 
-  /** Another may get its name, which only a new connection looks up. */
+  /** Another may get its name or number, which only a new connection looks up. */
   #onKeyspaceGone({ args }: WireRequest): void {
-    const isByName = !/^\d+$/.test(String(this.#settings.keyspace ?? 0));
-    if (isByName && !namesKeyspace(args)) this.#renewConnection();
+    if (!namesKeyspace(args)) this.#renewConnection();
   }
 
   /** Answers what has waited too long, and leaves a node that has gone silent. */

@@ -87,6 +87,28 @@ export interface PutCondition {
   readonly onlyIf?: "absent" | { readonly version: number } | undefined;
 }
 
+/** As other libraries of Redis name them. */
+const FOREIGN_OPTION = /^(?:nx|xx|ex|px|exat|pxat|keepttl|ttl|expiration|condition)$/i;
+
+/** For programs without types: a condition or an expiry that is not understood would be left out, and a lock be overwritten. */
+function checkCondition(condition: PutCondition): void {
+  const foreign = typeof condition === "object" ? foreignOptionIn(condition) : inspect(condition);
+  if (foreign !== undefined) throw badCondition(`options: expected ttlMs or onlyIf, got ${foreign}`);
+  const { ttlMs, onlyIf = false } = condition;
+  if (ttlMs !== undefined && ttlMs <= 0) throw badCondition(`ttlMs: expected more than 0, got ${ttlMs}`);
+  if (onlyIf !== false && onlyIf !== "absent" && (typeof onlyIf !== "object" || onlyIf === null))
+    throw badCondition(`onlyIf: expected "absent" or { version }, got ${inspect(onlyIf)}`);
+}
+
+/** Who gives one of this library's knows them, and may have others in the same object. */
+function foreignOptionIn(options: PutCondition): string | undefined {
+  if ("ttlMs" in options || "onlyIf" in options) return undefined;
+  for (const name in options) if (FOREIGN_OPTION.test(name)) return name;
+  return undefined;
+}
+
+const badCondition = (message: string): MinikeyError => new MinikeyError("BAD_REQUEST", message);
+
 /**
  * The command that stores a value: the one place that knows how documents travel. Their time to live counts from the
  * cluster's time.
@@ -98,10 +120,8 @@ export function putCommand(
   condition: PutCondition,
   nowMs?: number,
 ): Argument[] {
+  checkCondition(condition);
   const { ttlMs, onlyIf } = condition;
-  if (ttlMs !== undefined && ttlMs <= 0) {
-    throw new MinikeyError("BAD_REQUEST", `ttlMs: expected more than 0, got ${ttlMs}`);
-  }
   const isBytes = typeof value === "string" || isUint8Array(value);
   if (isBytes && typeof onlyIf !== "object") {
     const args: Argument[] = ["SET", key, value];

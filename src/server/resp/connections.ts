@@ -424,6 +424,7 @@ export class Connections implements ConnectionHost {
     const session = new Session(this.#lastClientId, client.from, "", this.clock.monotonicMs());
     session.principal = client.principal;
     session.protocol = 3;
+    session.isUnconnected = true;
     Object.assign(session.context, client.context);
     return this.#local.runAtOnce(withoutConnection(session), spec, args);
   }

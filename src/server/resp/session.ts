@@ -44,6 +44,8 @@ export class Session {
   blocked: Blocked | undefined = undefined;
   /** The connection ends when all that was asked before is answered. */
   closing = false;
+  /** It has no connection, and lasts for one command. */
+  isUnconnected = false;
   readonly context: RequestContext = freshContext();
   /** Where it has written, and at which level; each once. */
   readonly written: Written[] = [];

@@ -26,7 +26,7 @@ async function start(t: TestContext, options: ConnectOptions = {}) {
     const id = Number(await client.command("CLIENT", "ID"));
     assert.equal(await admin.command("CLIENT", "KILL", "ID", id), 1);
   };
-  return { admin, client, loseConnection };
+  return { admin, client, loseConnection, database: server.database };
 }
 
 /** As the node sees the client. */
@@ -218,3 +218,24 @@ for (const command of ["AUTH bob bob", "SELECT 3"]) {
     );
   });
 }
+
+test("WAIT on a new connection counts only replicas that have the writes of the one before", async (t) => {
+  const { client, loseConnection, database } = await start(t);
+  // Of three replicas, one never confirms.
+  database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+  await client.put("k", "v");
+  await loseConnection();
+  await client.ping();
+  assert.equal(await client.command("WAIT", 2, 0), 1);
+});
+
+test("a client whose keyspace by number is gone takes a new connection, which finds the next of that number", async (t) => {
+  const node = await ScriptedNode.start((received, { connections }) => {
+    if (received === "KEYSPACE LIST") return "*0\r\n";
+    return received === "GET k" && connections === 1 ? "-ERR no keyspace has the number 6\r\n" : "+OK\r\n";
+  });
+  const client = connect(node.address, { keyspace: 6 });
+  t.after(() => client.close().then(() => node.stop()));
+  await assert.rejects(client.command("GET", "k"), { code: "KEYSPACE_NOT_FOUND" });
+  assert.equal(await client.command("GET", "k"), "OK");
+});

@@ -41,6 +41,9 @@ export async function readValue(
 ): Promise<NewValue> {
   const queryTtlSeconds = queryTtl === undefined ? undefined : checkedTtl(numberFrom(queryTtl), queryTtl);
   if (isBodyless(request)) throw valueRequired();
+  // RFC 9110, 14.5: the part would replace the whole.
+  if (request.headers["content-range"] !== undefined)
+    throw new MinikeyError("BAD_REQUEST", "PUT takes a whole value, and no Content-Range");
   const isOctets = checkMediaType(request.headers["content-type"], [JSON_MEDIA_TYPE, OCTETS]) === OCTETS;
   const bytesMax = isOctets
     ? limits.valueBytesMax

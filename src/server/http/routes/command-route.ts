@@ -46,14 +46,12 @@ import { readContext, writeContext } from "./levels.js";
 const REQUEST_BYTES_MAX = 1024 * 1024;
 /** Of all replies to a request. Only that of a write may go beyond it, and nothing is carried out behind that. */
 const REPLY_BYTES_MAX = 2 * 1024 * 1024;
+/** Without them, the commands behind them would be carried out in another keyspace, as another user, or at another level. */
+const SETTINGS: ReadonlySet<string> = new Set(["AUTH", "CONSISTENCY", "HELLO", "RESET", "SELECT"]);
 /** They are about a connection, and a request has none that lasts. */
 const ABOUT_CONNECTIONS: ReadonlySet<string> = new Set([
-  "AUTH",
-  "CONSISTENCY",
-  "HELLO",
+  ...SETTINGS,
   "QUIT",
-  "RESET",
-  "SELECT",
   ...["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE"],
 ]);
 
@@ -81,6 +79,7 @@ async function answer(
   const keyspace = keyspaceOf(services, request, named);
   const body = await readJsonRequest(exchange, services, ["command", "commands"], REQUEST_BYTES_MAX);
   const { isOne, commands } = readCommands(body);
+  for (const words of commands.slice(0, -1)) refuseSetting(words);
   const replies: Reply[] = [];
   const sender: Terms["sender"] = { isInRefusedBlock: false };
   const held = services.held.open(response);
@@ -145,6 +144,12 @@ async function carryOut(
   if (boundBytes !== undefined && estimateReplyBytes(reply) > boundBytes) throw replyTooLong();
   // What the data has answered is in memory of its own already.
   return family === "other" ? copyReply(reply, true) : reply;
+}
+
+function refuseSetting(words: Words): void {
+  const args = toArgs(words.slice(0, 1));
+  const name = COMMANDS.lookup(args.bytes, args.start(0), args.end(0))?.name;
+  if (name !== undefined && SETTINGS.has(name)) throw needsConnection(name);
 }
 
 const noRoom = (): MinikeyError =>

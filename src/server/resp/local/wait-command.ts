@@ -80,8 +80,13 @@ export const WAIT_HANDLERS: ReadonlyMap<string, WaitHandlers> = new Map([
   ["WAITAOF", handlersOf(parseWaitAof, (count) => [1, count])],
 ]);
 
+/** A program over HTTP, or one whose library replaces its connection unnoticed, may have written before this session. */
+const outlastsSession = (session: Session): boolean => session.isUnconnected || goesByItself(session);
+
 function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
   const { session } = client;
+  if (session.written.length === 0 && outlastsSession(session))
+    session.noteWritten({ ...session.context, writeLevel: "default" });
   const mustWait =
     session.written.some((one) => dependsOnAnswer(services, one)) ||
     lacksCopies(services, session, demand.wanted);
@@ -102,8 +107,8 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
   const { session } = client;
   const { wanted, timeoutMs } = demand;
   const wait = new ReplicaWait(services, session);
-  // The library's program has one connection for everything, and so gets one try.
-  if (goesByItself(session)) wait.leave();
+  // Such a program has one connection for everything, or none whose end is noticed, and so gets one try.
+  if (outlastsSession(session)) wait.leave();
   await client.awaitEarlier();
   const error = await wait.repeat(timeoutMs, async () => {
     const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));

@@ -108,6 +108,38 @@ describe("POST /command", () => {
     }
   });
 
+  it("carries out nothing where commands rest on a SELECT or the like", async (t) => {
+    const { send } = await startHarness(t);
+    for (const setting of [
+      ["select", 5],
+      ["AUTH", "app", "secret"],
+      ["CONSISTENCY", "WRITE", "all"],
+    ]) {
+      const answer = await send("POST", "/command", {
+        body: { commands: [["PING"], setting, ["SET", "k", "v"]] },
+      });
+      assert.equal(answer.status, 400, answer.text);
+    }
+    assert.deepEqual((await send("POST", "/command", { body: { command: ["DBSIZE"] } })).json(), {
+      reply: 0,
+    });
+  });
+
+  it("counts for WAIT only replicas that have confirmed what the request has written", async (t) => {
+    const database = new MemoryDatabase({ clock: systemClock() });
+    const { send } = await startHarness(t, { database });
+    // Of three replicas, one never confirms.
+    database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+    const commands = [
+      ["SET", "k", "v"],
+      ["WAIT", 2, 0],
+      ["WAITAOF", 1, 2, 0],
+    ];
+    assert.deepEqual((await send("POST", "/command", { body: { commands } })).json(), {
+      replies: ["OK", 1, [1, 1]],
+    });
+  });
+
   it("takes numbers as they are written", async (t) => {
     const { send } = await startHarness(t);
     const headers = { "content-type": "application/json" };

@@ -7,6 +7,13 @@ const OCTETS = "application/octet-stream";
 const JSON_BODY = { "content-type": "application/json" };
 
 describe("PUT, GET and DELETE of one key", () => {
+  it("takes no part of a value for the whole", async (t) => {
+    const { send } = await startHarness(t);
+    const headers = { "content-type": OCTETS, "content-range": "bytes 8-9/10" };
+    assert.equal((await send("PUT", "/kv/k", { headers, body: "XY" })).status, 400);
+    assert.equal((await send("GET", "/kv/k")).status, 404);
+  });
+
   it("creates with 201, updates with 200, counts versions and tags them", async (t) => {
     const { send } = await startHarness(t);
     const created = await send("PUT", "/kv/mykey", { body: { value: "test123" } });

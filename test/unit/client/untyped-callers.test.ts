@@ -1,0 +1,32 @@
+/** What the types forbid, and a program in JavaScript does all the same. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { connect } from "../../../src/client/connect.js";
+import { startMemoryServer } from "../../support/memory-server.js";
+
+async function start(t: TestContext) {
+  const server = await startMemoryServer();
+  const client = connect(server.address);
+  t.after(() => client.close().then(() => server.stop()));
+  return client;
+}
+
+test("one key in the place of a list is refused, and a set of keys is not", async (t) => {
+  const client = await start(t);
+  await client.mset({ 4: "a", 2: "b", 52: "c" });
+  for (const key of ["42", Buffer.from("42")]) {
+    await assert.rejects(client.deleteMany(key as never), { code: "BAD_REQUEST" });
+    await assert.rejects(client.mget(key as never), { code: "BAD_REQUEST" });
+  }
+  assert.deepEqual(await client.mget(new Set(["4", "2", "52"]) as never), ["a", "b", "c"]);
+});
+
+test("a condition or an expiry that is not understood writes nothing", async (t) => {
+  const client = await start(t);
+  await client.put("lock", "held");
+  for (const options of [{ onlyIf: 7 }, { onlyIf: "present" }, "EX", 5_000, { NX: true, EX: 5 }, { ttl: 5 }])
+    await assert.rejects(client.set("lock", "taken", options as never), { code: "BAD_REQUEST" });
+  assert.equal(await client.get("lock"), "held");
+  for (const options of [{ onlyIf: false }, { ttl: 5, ttlMs: 5_000 }, { label: "mine" }])
+    assert.equal(await client.set("other", "v", options as never), true);
+});
