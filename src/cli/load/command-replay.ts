@@ -16,6 +16,7 @@ import type { LoggedCommand } from "./aof-transactions.js";
 import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
 import type { DeferredExpiries } from "./deferred-expiries.js";
 import type { BadLine } from "./formats/records.js";
+import { withoutIdleLimit } from "./logged-trim.js";
 import type { TargetOptions } from "./target.js";
 
 const AT_ONCE_MAX = 512;
@@ -81,7 +82,7 @@ export class CommandReplay {
       return;
     }
     if (!isAlone) this.#keysUnderWay.add(key);
-    const sent = this.#options.expiries.deferCommand(name, words, database);
+    const sent = this.#options.expiries.deferCommand(name, withoutIdleLimit(name, words), database);
     this.#underWay.push(this.#send(channel, sent, line));
     if (isAlone) await this.idle();
   }

@@ -149,7 +149,7 @@ export class LoadRun {
     while (reader.next()) {
       if (this.#isInterrupted || this.#writer.failure !== undefined) return false;
       if (this.#options.keyspace !== undefined) this.#onlyDatabase ??= databaseOf(reader);
-      if (reader.line >= this.#options.fromLine) {
+      if (reader.line >= this.#options.fromLine || reader.hasGivenUp === true) {
         const found = reader.read();
         if (found !== "blank") this.#notePlace(found === "record" ? reader.record : undefined);
         if (found === "bad") {

@@ -16,8 +16,13 @@ const LF = 0x0a;
 const LINE_BYTES_MAX = 64;
 const WORDS_MAX = 1024 * 1024;
 const WORD_BYTES_MAX = 64 * 1024 * 1024;
+const TOO_MANY_WORDS = "the command has more than 1,048,576 words";
+const TOO_LONG_A_WORD = "a word of the command is longer than 64 MiB";
 
 class AofError extends Error {}
+
+/** Its words, or why they were passed over. */
+type Command = readonly Bytes[] | string;
 
 export class AofReader implements RecordReader {
   /** Keys of the snapshot and commands, from 1: there are no lines. */
@@ -30,8 +35,8 @@ export class AofReader implements RecordReader {
   #isInSnapshot: boolean | undefined;
   #isAtEnd = false;
   #selected: number | undefined;
-  #step: Waiting<readonly Bytes[]> | undefined = this.#readCommand();
-  #found: readonly Bytes[] | AofError = [];
+  #step: Waiting<Command> | undefined = this.#readCommand();
+  #found: Command | AofError = [];
 
   get record(): LoadRecord {
     return this.#snapshot.record;
@@ -44,6 +49,10 @@ export class AofReader implements RecordReader {
   /** Redis wrote the snapshot for commands to follow it. */
   get hasAofBase(): boolean {
     return this.#snapshot.isAofBase;
+  }
+
+  get hasGivenUp(): boolean {
+    return this.#isInSnapshot === true ? this.#snapshot.hasGivenUp : this.#found instanceof AofError;
   }
 
   push(chunk: Uint8Array): void {
@@ -74,7 +83,8 @@ export class AofReader implements RecordReader {
       if (done === true) {
         this.#found = value;
         // Also by commands that are left out.
-        if (/^select$/i.test(value[0].latin1Slice())) this.#selected = Number(value[1]?.latin1Slice());
+        if (typeof value !== "string" && /^select$/i.test(value[0].latin1Slice()))
+          this.#selected = Number(value[1]?.latin1Slice());
         this.#step = this.#readCommand();
       } else {
         if (!this.#isAtEnd || !this.#isBegun) return false;
@@ -95,36 +105,39 @@ export class AofReader implements RecordReader {
       if (found === "bad") this.bad = this.#snapshot.bad;
       return found;
     }
-    if (this.#found instanceof AofError) {
-      this.bad = { line: this.line, column: 0, reason: `${this.#found.message}; nothing behind it was read` };
+    const found = this.#found;
+    if (found instanceof AofError || typeof found === "string") {
+      const reason = typeof found === "string" ? found : `${found.message}; nothing behind it was read`;
+      this.bad = { line: this.line, column: 0, reason };
       return "bad";
     }
-    this.command = this.#found;
+    this.command = found;
     return "command";
   }
 
   /** Something of a command has come. */
   #isBegun = false;
 
-  *#readCommand(): Waiting<readonly Bytes[]> {
+  *#readCommand(): Waiting<Command> {
     this.#isBegun = false;
     let head = yield* this.#line();
     while (head.startsWith("#")) {
       this.#isBegun = false;
       head = yield* this.#line();
     }
-    const count = /^\*(\d+)$/.exec(head)?.[1];
-    if (count === undefined || Number(count) === 0 || Number(count) > WORDS_MAX)
-      throw new AofError("expected a command, as *3");
+    const count = Number(/^\*(\d+)$/.exec(head)?.[1] ?? 0);
+    if (count === 0) throw new AofError("expected a command, as *3");
     const words: Bytes[] = [];
-    while (words.length < Number(count)) {
+    let refusal = count > WORDS_MAX ? TOO_MANY_WORDS : undefined;
+    for (let i = 0; i < count; i += 1) {
       const length = /^\$(\d+)$/.exec(yield* this.#line())?.[1];
-      if (length === undefined || Number(length) > WORD_BYTES_MAX)
-        throw new AofError("expected a word, as $3");
-      words.push(yield* this.#feed.take(Number(length)));
+      if (length === undefined) throw new AofError("expected a word, as $3");
+      if (Number(length) > WORD_BYTES_MAX) refusal ??= TOO_LONG_A_WORD;
+      if (refusal === undefined) words.push(yield* this.#feed.take(Number(length)));
+      else yield* this.#feed.skip(Number(length));
       yield* this.#feed.skip(2);
     }
-    return words;
+    return refusal ?? words;
   }
 
   /** Without its end. */

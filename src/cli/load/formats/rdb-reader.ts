@@ -83,6 +83,10 @@ export class RdbReader implements RecordReader {
     }
   }
 
+  get hasGivenUp(): boolean {
+    return this.#found instanceof RdbError;
+  }
+
   read(): "record" | "blank" | "bad" {
     const found = this.#found;
     if (found === undefined || found instanceof RdbError) {

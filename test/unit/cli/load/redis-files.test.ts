@@ -221,3 +221,35 @@ test("a FLUSHDB has only its own keyspace emptied", async (t) => {
   const { err } = await load(address, commands("SET a 1", "SELECT 3", "FLUSHDB"));
   assert.match(err, /Empty the keyspace 3, .* --from-line 4\n$/);
 });
+
+test("a trim is carried out as Redis logs it, with a LIMIT that no client may send", async (t) => {
+  const { address, client } = await start(t);
+  const input = commands(
+    "XADD s MAXLEN = 1 LIMIT 100 1-1 f v",
+    "XADD s NOMKSTREAM LIMIT 1 MINID = 0-0 2-1 f v",
+    "XADD s MAXLEN = 3 3-1 LIMIT 5",
+    "XTRIM s MAXLEN = 1 LIMIT 1",
+  );
+  assert.equal((await load(address, input)).status, 0);
+  assert.deepEqual(await client.command("XRANGE", "s", "-", "+"), [["3-1", ["LIMIT", "5"]]]);
+});
+
+test("an oversized command fails alone", async (t) => {
+  const { address, client } = await start(t);
+  const oversized = commands(`SET long ${"x".repeat(64 * 2 ** 20 + 1)}`, `SADD many${" m".repeat(2 ** 20)}`);
+  const { err } = await load(address, oversized + commands("SET behind 1"));
+  assert.match(
+    err,
+    /:1: a word of the command is longer than 64 MiB\n.*:2: the command has more than 1,048,576/,
+  );
+  assert.equal(await client.get("behind"), "1");
+});
+
+test("a fault behind which nothing can be read is told also from a later line on", async (t) => {
+  const { address } = await start(t);
+  for (const input of [`${commands("SET a 1")}damage\r\n`, `${head("aof-base", 0)}\0${text("a")}\x09cut`]) {
+    const { status, err } = await load(address, input, "--from-line", "9");
+    assert.equal(status, 1);
+    assert.match(err, /nothing behind it was read/);
+  }
+});
