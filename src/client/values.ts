@@ -87,24 +87,28 @@ export interface PutCondition {
   readonly onlyIf?: "absent" | { readonly version: number } | undefined;
 }
 
-/** As other libraries of Redis name them. */
-const FOREIGN_OPTION = /^(?:nx|xx|ex|px|exat|pxat|keepttl|ttl|expiration|condition)$/i;
+/** This library's options by the names that other libraries of Redis have for them, in lower case. */
+const OWN_OPTIONS: ReadonlyMap<string, keyof PutCondition> = new Map([
+  ...["nx", "xx", "condition"].map((name) => [name, "onlyIf"] as const),
+  ...["ex", "px", "exat", "pxat", "keepttl", "ttl", "expiration"].map((name) => [name, "ttlMs"] as const),
+]);
+
+/** Not what `wanted && value` leaves where it is not wanted. */
+const isGiven = (value: unknown): boolean => Boolean(value);
 
 /** For programs without types: a condition or an expiry that is not understood would be left out, and a lock be overwritten. */
 function checkCondition(condition: PutCondition): void {
-  const foreign = typeof condition === "object" ? foreignOptionIn(condition) : inspect(condition);
-  if (foreign !== undefined) throw badCondition(`options: expected ttlMs or onlyIf, got ${foreign}`);
-  const { ttlMs, onlyIf = false } = condition;
+  if (typeof condition !== "object" && isGiven(condition))
+    throw badCondition(`options: expected an object, got ${inspect(condition)}`);
+  for (const name in condition) {
+    const own = OWN_OPTIONS.get(name.toLowerCase());
+    if (own !== undefined && !(own in condition) && isGiven(Reflect.get(condition, name)))
+      throw badCondition(`options: there is no ${name}, but ${own}`);
+  }
+  const { ttlMs, onlyIf } = condition;
   if (ttlMs !== undefined && ttlMs <= 0) throw badCondition(`ttlMs: expected more than 0, got ${ttlMs}`);
-  if (onlyIf !== false && onlyIf !== "absent" && (typeof onlyIf !== "object" || onlyIf === null))
+  if (isGiven(onlyIf) && onlyIf !== "absent" && typeof onlyIf !== "object")
     throw badCondition(`onlyIf: expected "absent" or { version }, got ${inspect(onlyIf)}`);
-}
-
-/** Who gives one of this library's knows them, and may have others in the same object. */
-function foreignOptionIn(options: PutCondition): string | undefined {
-  if ("ttlMs" in options || "onlyIf" in options) return undefined;
-  for (const name in options) if (FOREIGN_OPTION.test(name)) return name;
-  return undefined;
 }
 
 const badCondition = (message: string): MinikeyError => new MinikeyError("BAD_REQUEST", message);

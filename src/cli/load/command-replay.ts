@@ -64,11 +64,9 @@ export class CommandReplay {
     this.#isNew = false;
     if (database !== this.#database) await this.idle();
     this.#database = database;
-    if (name === "FLUSHALL" || name === "FLUSHDB") throw flushError(command, this.#options.keyspace);
-    const spec = COMMANDS.byName(name);
-    // The flags of `XGROUP` are those of its subcommands.
-    const isWrite = spec?.access === "write" || spec?.flags.includes("write") === true;
-    if (spec === undefined || !isWrite || spec.internal) {
+    if (isFlush(name)) throw flushError(command, this.#options.keyspace);
+    const spec = replayedSpecOf(name);
+    if (spec === undefined) {
       this.#options.onBad({ line, column: 0, reason: "", leftOut: name });
       return;
     }
@@ -131,6 +129,16 @@ export class CommandReplay {
       await sleep(RETRY_AFTER_MS);
     }
   }
+}
+
+const isFlush = (name: string): boolean => name === "FLUSHALL" || name === "FLUSHDB";
+
+/** Undefined for a command that is not carried out; `name` is in upper case. */
+export function replayedSpecOf(name: string): CommandSpec | undefined {
+  const spec = isFlush(name) ? undefined : COMMANDS.byName(name);
+  // The flags of `XGROUP` are those of its subcommands.
+  const isWrite = spec?.access === "write" || spec?.flags.includes("write") === true;
+  return isWrite && !spec.internal ? spec : undefined;
 }
 
 function flushError({ name, database, line }: LoggedCommand, named: string | undefined): ExitError {

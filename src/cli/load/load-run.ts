@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ExitError } from "../failure.js";
 import { AofTransactions, isMark, nameOf } from "./aof-transactions.js";
 import { BadLines } from "./bad-lines.js";
-import { CommandReplay } from "./command-replay.js";
+import { CommandReplay, replayedSpecOf } from "./command-replay.js";
 import { DeferredExpiries } from "./deferred-expiries.js";
 import { AofReader } from "./formats/aof-reader.js";
 import type { RecordReader } from "./formats/reader.js";
@@ -241,12 +241,12 @@ export class LoadRun {
   }
 }
 
-/** Of the reader's line, if that is a key or a command in a file of Redis. */
+/** Of the reader's line, if that is a key or a write in a file of Redis. */
 function databaseOf(reader: RecordReader): number | undefined {
   if (reader.database === undefined) return undefined;
   const found = reader.read();
-  const isData = found === "record" || (found === "command" && !isMark(nameOf(reader.command ?? [])));
-  return isData ? reader.database : undefined;
+  const isWrite = found === "command" && replayedSpecOf(nameOf(reader.command ?? [])) !== undefined;
+  return isWrite || found === "record" ? reader.database : undefined;
 }
 
 /** Gives the reader a chunk after the other, and control back for each: go on with its `next` until it is false. */

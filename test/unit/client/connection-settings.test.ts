@@ -239,3 +239,12 @@ test("a client whose keyspace by number is gone takes a new connection, which fi
   await assert.rejects(client.command("GET", "k"), { code: "KEYSPACE_NOT_FOUND" });
   assert.equal(await client.command("GET", "k"), "OK");
 });
+
+test("in an eventual keyspace an early WAIT lowers no later count", async (t) => {
+  const { admin, client, database } = await start(t, { keyspace: "likes" });
+  await admin.createKeyspace("likes", { consistency: "eventual" });
+  database.respAddresses = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+  assert.equal(await client.command("WAIT", 2, 0), 0);
+  await client.put("k", "v", { consistency: "all" });
+  assert.equal(await client.command("WAIT", 2, 0), 2);
+});

@@ -24,9 +24,23 @@ test("one key in the place of a list is refused, and a set of keys is not", asyn
 test("a condition or an expiry that is not understood writes nothing", async (t) => {
   const client = await start(t);
   await client.put("lock", "held");
-  for (const options of [{ onlyIf: 7 }, { onlyIf: "present" }, "EX", 5_000, { NX: true, EX: 5 }, { ttl: 5 }])
+  for (const options of [
+    { onlyIf: 7 },
+    { onlyIf: "present" },
+    "EX",
+    5_000,
+    { NX: true, ttlMs: 5_000 },
+    { ttl: 5 },
+  ])
     await assert.rejects(client.set("lock", "taken", options as never), { code: "BAD_REQUEST" });
   assert.equal(await client.get("lock"), "held");
-  for (const options of [{ onlyIf: false }, { ttl: 5, ttlMs: 5_000 }, { label: "mine" }])
+  for (const options of [
+    false,
+    0,
+    { onlyIf: 0 },
+    { ttl: undefined },
+    { ttl: 5, ttlMs: 5_000 },
+    { label: "mine" },
+  ])
     assert.equal(await client.set("other", "v", options as never), true);
 });

@@ -60,12 +60,12 @@ export class ReplicaWait implements Blocked {
     this.#end();
   }
 
-  /** It is answered after one more try: another node could not tell which writes were meant. */
   /** It takes nothing from others, and so is answered. */
   onInputEnd(): void {
     this.leave();
   }
 
+  /** It is answered after one more try: another node could not tell which writes were meant. */
   leave(): void {
     this.#isLastTry = true;
   }

@@ -85,14 +85,19 @@ const outlastsSession = (session: Session): boolean => session.isUnconnected || 
 
 function awaitCopies(services: LocalServices, client: Client, demand: Demand): number | Promise<number> {
   const { session } = client;
-  if (session.written.length === 0 && outlastsSession(session))
-    session.noteWritten({ ...session.context, writeLevel: "default" });
+  if (session.written.length === 0 && outlastsSession(session)) assumeWritten(services, session);
   const mustWait =
     session.written.some((one) => dependsOnAnswer(services, one)) ||
     lacksCopies(services, session, demand.wanted);
   return mustWait
     ? awaitConfirmations(services, client, demand)
     : countCopies(services, session, demand.wanted);
+}
+
+/** In an eventual keyspace nothing would confirm it, and it would lower all later counts. */
+function assumeWritten({ database }: LocalServices, session: Session): void {
+  if (findKeyspace(database.status(), session.context)?.consistency !== "strong") return;
+  session.noteWritten({ ...session.context, writeLevel: "default" });
 }
 
 /** Such a write has yet to make its keyspace, or may fall short of a level that is above the keyspace's own. */

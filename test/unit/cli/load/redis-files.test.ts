@@ -212,7 +212,9 @@ test("with --keyspace the first database of the file alone is loaded, from which
     assert.match(err, /keys of database 3 \(1\), commands of database 3 \(2\)/);
     assert.equal(await client.command("GET", "k"), expected);
   }
-  await load(address, commands("MULTI", "SELECT 3", "SET k inside", "EXEC"), "--keyspace", "k1");
+  const others = ["SELECT 0", "FLUSHALL", "FUNCTION LOAD f", "MULTI"];
+  const input = commands(...others, "SELECT 3", "SET k inside", "EXEC");
+  await load(address, input, "--keyspace", "k1", "--from-line", "3");
   assert.equal(await client.command("GET", "k"), "inside");
 });
 
