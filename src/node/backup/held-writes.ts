@@ -25,6 +25,8 @@ export interface HeldWritesParts {
 }
 
 export interface HeldWrites {
+  /** Half of its time is left. */
+  lastsOn(): boolean;
   /** Until the keyspace's partitions take no write any more, or the guard is over by itself. Never rejects. */
   untilSealed(): Promise<void>;
   release(): void;
@@ -50,5 +52,6 @@ export async function holdWrites(parts: HeldWritesParts, keyspace: KeyspaceId): 
       else await pause(clock, LOOK_AGAIN_MS);
     }
   };
-  return { untilSealed, release: () => commits.release(hold) };
+  const lastsOn = () => endMs - clock.monotonicMs() > ABANDONED_AFTER_MS / 2;
+  return { lastsOn, untilSealed, release: () => commits.release(hold) };
 }

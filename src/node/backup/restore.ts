@@ -22,7 +22,13 @@ import { slotOfKey } from "../../sharding/slots.js";
 import { TurnSlices } from "../../storage/turn-slices.js";
 import type { ClusterMap, Keyspace } from "../cluster/map/cluster-map.js";
 import { disksGone } from "../cluster/map/members.js";
-import { restoredBy, withoutRestores, withRestored, withRestoring } from "../cluster/map/restore-map.js";
+import {
+  restoredBy,
+  restoreGivenUp,
+  withoutRestores,
+  withRestored,
+  withRestoring,
+} from "../cluster/map/restore-map.js";
 import { isPublic } from "../cluster/map/split-map.js";
 import type { MemoryLimit } from "../cluster/memory-limit.js";
 import { upgradeFirst } from "../cluster/upgrade.js";
@@ -72,6 +78,8 @@ const BACKOFF_MS_MAX = 15_000;
 /** Records between two looks at the clock. */
 const RECORDS_A_LOOK = 64;
 const LOOK_AGAIN_MS = 10;
+const SHOW_TRIES_MAX = 3;
+const NOT_FOLLOWING = "this node does not follow the cluster map";
 
 /** One keyspace on its way. */
 interface Filled {
@@ -115,15 +123,14 @@ export class Restore {
     }
     const names = keyspaces.map(({ name }) => name);
     await this.#requireEmpty(names);
-    await changeMap((now) => withRestoring(now, keyspaces, this.id, self, awayNodes()));
-    const made = await this.#until(() => {
-      const found = restoredBy(map(), this.id);
-      return found.length === keyspaces.length ? found : undefined;
-    }, "this node does not follow the cluster map");
+    let begun = map();
+    await changeMap((now) => (begun = withRestoring(now, keyspaces, this.id, self, awayNodes())));
+    await this.#until(() => map().nextKeyspace >= begun.nextKeyspace || undefined, NOT_FOLLOWING);
+    const made = restoredBy(map(), this.id);
     this.#mapAtStart = map();
     this.#filled = keyspaces.map(({ name, revision }) => {
       const keyspace = made.find(({ restoring }) => restoring?.name === name);
-      if (keyspace === undefined) throw new MinikeyError("INTERNAL", `the keyspace '${name}' was not made`);
+      if (keyspace === undefined) throw restoreGivenUp();
       return { keyspace, revision, gathered: new Map<number, RestoreStep>() };
     });
   }
@@ -155,30 +162,32 @@ export class Restore {
     const names = this.#filled.map(({ keyspace }) => keyspace.restoring?.name ?? "");
     await this.#requireEmpty(names);
     for (const filled of this.#filled) await this.#raiseVersionsOfReplaced(filled);
-    const held: HeldWrites[] = [];
-    try {
-      await allEnded(this.#filled.map(async (filled) => await this.#holdWritesToReplaced(filled, held)));
-      await this.#requireEmpty(names);
-      await this.#show();
-      await Promise.all(held.map(async (writes) => await writes.untilSealed()));
-    } finally {
-      for (const writes of held) writes.release();
-    }
+    for (let tries = 1; !(await this.#tryShow(names, tries === SHOW_TRIES_MAX)); tries += 1);
     for (const { keyspace } of this.#filled)
       if (keyspace.former !== undefined) await this.#untilOpen(keyspace);
   }
 
-  async #show(): Promise<void> {
+  /** False when it has taken so long that writes are about to go on, unless it is the last try. */
+  async #tryShow(names: readonly string[], isLast: boolean): Promise<boolean> {
     const { changeMap, map } = this.#host;
-    await changeMap((now) => withRestored(this.#requireKept(now), this.id));
-    this.#isOver = true;
-    this.#onOver();
-    const isShown = ({ keyspace }: Filled) =>
-      map().keyspaces.some((one) => isPublic(one) && one.id === keyspace.id);
-    await this.#until(
-      () => this.#filled.every(isShown) || undefined,
-      "this node does not follow the cluster map",
-    );
+    const held: HeldWrites[] = [];
+    try {
+      await allEnded(this.#filled.map(async (filled) => await this.#holdWritesToReplaced(filled, held)));
+      await this.#requireEmpty(names);
+      let isInTime = true;
+      await changeMap((now) => {
+        isInTime = isLast || held.every((writes) => writes.lastsOn());
+        return isInTime ? withRestored(this.#requireKept(now), this.id) : now;
+      });
+      if (!isInTime) return false;
+      this.#isOver = true;
+      this.#onOver();
+      await this.#until(() => restoredBy(map(), this.id).length === 0 || undefined, NOT_FOLLOWING);
+      await Promise.all(held.map(async (writes) => await writes.untilSealed()));
+      return true;
+    } finally {
+      for (const writes of held) writes.release();
+    }
   }
 
   /** Removes what is there of it. Harmless when it is over. */

@@ -1,16 +1,17 @@
 /** Making and dropping keyspaces: the map is changed, and then this node is waited for to follow it. */
 
 import { MinikeyError } from "../../core/errors.js";
-import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
+import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import type { Database, KeyspaceInfo } from "../protocol/database.js";
 import { notJoined } from "../protocol/refusal.js";
 import { EVENTUAL_SPLITS, KEYSPACE_NUMBERS, type LogVersions, SPLITS } from "../replication/log-versions.js";
 import { type Keyspace, numberOf } from "./map/cluster-map.js";
 import { addKeyspace, addOnDemand, type MakingRules, withReplicas } from "./map/new-keyspace.js";
-import { isPublic, splitsIn, withCalledOff, withSplit } from "./map/split-map.js";
+import { isPublic, withCalledOff, withSplit } from "./map/split-map.js";
 import type { MapReconciler } from "./map-reconciler.js";
 import { requireMoves } from "./member-changes.js";
 import type { Router } from "./router.js";
+import { changeAndSee } from "./seen-change.js";
 import { EventualSplitDriver, type EventualSplitDriverHost } from "./splits/eventual-split-driver.js";
 import { SplitDriver, type SplitDriverHost } from "./splits/split-driver.js";
 import type { SplitRoom } from "./splits/split-room.js";
@@ -84,45 +85,34 @@ export class Keyspaces {
     if (source !== undefined && target !== undefined) {
       await this.#parts.splitRoom.check({ source, target, isTakenOver: false });
     }
-    await reconciler.editor.update((map) => withSplit(map, name, partitions, older, away));
-    // Whoever asks this node for its status sees it from then on.
-    await this.#until(
-      () => router.keyspaceByName(name) === undefined || splitsIn(reconciler.map).length > 0 || undefined,
-    );
+    await changeAndSee(this.#parts, (map) => withSplit(map, name, partitions, older, away));
   }
 
   /** As `Database.cancelSplit`. */
   async cancelSplit(name: string): Promise<void> {
-    const { reconciler, router } = this.#parts;
     this.#expectMap();
-    let into: KeyspaceId | undefined;
-    await reconciler.editor.update((map) => {
-      const next = withCalledOff(map, name);
-      into = map.keyspaces.find((keyspace) => !next.keyspaces.includes(keyspace))?.id;
-      return next;
-    });
-    await this.#until(() => into === undefined || router.keyspaceById(into) === undefined || undefined);
+    await changeAndSee(this.#parts, (map) => withCalledOff(map, name));
   }
 
   /** As `Database.dropKeyspace`. */
   async drop(name: string): Promise<void> {
-    const { reconciler, router } = this.#parts;
+    const { reconciler } = this.#parts;
     this.#expectMap();
     // The map would take the name of a hidden one, too.
     if (reconciler.map.keyspaces.some((keyspace) => keyspace.name === name && !isPublic(keyspace))) {
       throw new MinikeyError("KEYSPACE_NOT_FOUND", `no keyspace is named '${name}'`);
     }
-    await reconciler.change({ do: "drop-keyspace", name });
-    await this.#until(() => router.keyspaceByName(name) === undefined || undefined);
+    const epoch = Number(await reconciler.change({ do: "drop-keyspace", name }));
+    // Not until the name is gone: another keyspace may have it at once.
+    await this.#until(() => reconciler.map.epoch >= epoch || undefined);
   }
 
   /** As `Database.alterKeyspace`. */
   async alter(name: string, { replicas }: { readonly replicas: number }): Promise<void> {
-    const { reconciler, router, versions } = this.#parts;
+    const { reconciler, versions } = this.#parts;
     this.#expectMap();
-    requireMoves(versions, this.#parts.reconciler.map, "the replicas of a keyspace");
-    await reconciler.editor.update((map) => withReplicas(map, name, replicas));
-    await this.#until(() => router.keyspaceByName(name)?.replicas === replicas || undefined);
+    requireMoves(versions, reconciler.map, "the replicas of a keyspace");
+    await changeAndSee(this.#parts, (map) => withReplicas(map, name, replicas));
   }
 
   /** Who is away is asked when the map is written: a node that has just started has heard more by then. */

@@ -6,6 +6,7 @@ import type { Scripts } from "../../commands/script-runner.js";
 import { Args, type CommandSpec, makeArgs } from "../../commands/types.js";
 import { assert } from "../../core/assert.js";
 import { allocUnsafeBytes, type Bytes, EMPTY_BYTES, type Key } from "../../core/bytes.js";
+import type { MinikeyError } from "../../core/errors.js";
 import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
 import { type Preloader } from "../../ports/preloader.js";
 import type { Route } from "../cluster/router.js";
@@ -168,7 +169,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     context: RequestContext | undefined,
   ): void {
     const writer = this.#open.writerOf(group);
-    if (writer === undefined) answer(sink, context, "write", this.#open.refusalOf(group));
+    if (writer === undefined) answer(sink, context, "write", this.refusalOf(group));
     else if (context?.order !== undefined && this.#hasLane(group, context.order))
       this.#addToLane(group, { opcode, args, level, sink, context }, context.order);
     else {
@@ -203,10 +204,14 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     const reader = this.#open.readerOf(group);
     // A stale read looks past locks, and is not to miss a transaction that was sent before it.
     const guarantee = asked === "stale" && this.#isEnding(spec, args) ? "linearizable" : asked;
-    if (reader === undefined) answer(sink, context, "read", this.#open.refusalOf(group));
+    if (reader === undefined) answer(sink, context, "read", this.refusalOf(group));
     else if (context?.order !== undefined && (this.#hasLane(group, context.order) || !this.readsHere(group)))
       this.#addToLane(group, { opcode: spec.opcode, args, guarantee, sink, context }, context.order);
     else reader.submit(spec, args, guarantee, sink, context);
+  }
+
+  refusalOf(group: GroupId): MinikeyError {
+    return this.#open.refusalOf(group);
   }
 
   hasPlacedReadOf(order: ContextOrder, group: GroupId): boolean {
@@ -228,7 +233,7 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
   #addToLane(group: GroupId, asked: Asked, order: ContextOrder): void {
     const access = asked.level === undefined ? "read" : "write";
     const lanes = this.#open.isMoving(group) ? undefined : this.#open.lanesOf(group);
-    if (lanes === undefined) answer(asked.sink, asked.context, access, this.#open.refusalOf(group));
+    if (lanes === undefined) answer(asked.sink, asked.context, access, this.refusalOf(group));
     else if (lanes.add(asked, order)) this.#countInRound(access, order);
   }
 

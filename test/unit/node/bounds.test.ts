@@ -18,6 +18,7 @@ function unreachableHost(clock: { nowMs: number }): WriterHost<PartitionWriter> 
   return {
     requestTimeoutMs: TIMEOUT_MS,
     batchBudgetBytes: undefined,
+    refusalOf: () => assert.fail("no other partition takes over"),
     compression: { begin: () => undefined },
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,

@@ -1,4 +1,4 @@
-/** A keyspace is dropped in the moment when its new partitions take over. The map has the old ones for a little longer. */
+/** A keyspace is dropped at an awkward moment: as its new partitions take over, or right before another gets its name. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../sim/cluster/client.js";
@@ -11,6 +11,7 @@ const PIPELINES = [
   ["SET a 1", "MGET a b c d"],
   ["MSET a 1 b 1 c 1", "DBSIZE"],
   ["MGET a b c d"],
+  ["INCR n", "SCAN 0", "RANDOMKEY"],
   ["KEYS *", "EXISTS a b c d", "DEL a b"],
 ];
 
@@ -33,19 +34,19 @@ async function keepAsking(cluster: SimCluster, sim: SimNode, keyspace: KeyspaceI
 }
 
 for (const consistency of ["strong", "eventual"] as const) {
-  test(`all that is asked of such a keyspace is answered, and no node stops: ${consistency}`, async () => {
+  test(`all that is asked of one that is being split is answered, and no node stops: ${consistency}`, async () => {
     for (let seed = 1; seed <= 8; seed += 1) {
       const cluster = await startedCluster({ seed, partitions: 1, storage: "model" });
       const node = cluster.nodes[0].node!;
-      const made = node.createKeyspace({ name: "brief", consistency, storage: "disk", partitions: 1 });
+      const made = node.createKeyspace({ name: "brief", consistency, storage: "disk", partitions: 3 });
       await outcomeOf(cluster, "it is made", made);
       await pass(cluster, 1_000);
       const { id } = await made;
-      await outcomeOf(cluster, "its split has begun", node.splitKeyspace("brief", 4));
+      await outcomeOf(cluster, "its split has begun", node.splitKeyspace("brief", 6));
       const clients = Promise.all(
         cluster.nodes.flatMap((sim) => PIPELINES.map((lines) => keepAsking(cluster, sim, id, lines))),
       );
-      await until(cluster, "they take over", () => node.keyspaceByName("brief")?.partitions === 4);
+      await until(cluster, "they take over", () => node.keyspaceByName("brief")?.partitions === 6);
       assert.equal(await outcomeOf(cluster, "it is dropped", node.dropKeyspace("brief")), undefined);
       await outcomeOf(cluster, "all are told", clients);
       const others = (await clients).flat().filter(({ code }) => code === "NOT_READY");
@@ -53,3 +54,18 @@ for (const consistency of ["strong", "eventual"] as const) {
     }
   });
 }
+
+test("a drop succeeds also when another keyspace gets the name before its node has looked", async () => {
+  const cluster = await startedCluster({ partitions: 1, storage: "model" });
+  const [first, second] = cluster.nodes.map(({ node }) => node!);
+  for (let distanceMs = 0; distanceMs < 4; distanceMs += 1) {
+    const wanted = { name: `k${distanceMs}`, consistency: "strong", storage: "disk", partitions: 1 } as const;
+    await outcomeOf(cluster, "it is made", first.createKeyspace(wanted));
+    await pass(cluster, 500);
+    cluster.world.network.setDistance(cluster.nodes[0].id, cluster.nodes[1].id, distanceMs);
+    const dropped = second.dropKeyspace(wanted.name).catch(String);
+    await until(cluster, "it is gone", () => first.keyspaceByName(wanted.name) === undefined);
+    await outcomeOf(cluster, "it is made anew", first.createKeyspace(wanted));
+    assert.equal(await outcomeOf(cluster, "the drop is answered", dropped), undefined);
+  }
+});

@@ -29,6 +29,9 @@ export type RestoredKeyspace = Pick<
   readonly number: number;
 };
 
+export const restoreGivenUp = (): MinikeyError =>
+  new MinikeyError("CONFLICT", "the restore was given up: start it again");
+
 /** No name that anybody can give. */
 const hiddenName = (name: string): string => `${name}:restored`;
 
@@ -51,8 +54,10 @@ export function withRestoring(
   const names = new Set(wanted.map(({ name }) => name));
   if (names.size < wanted.length)
     throw new MinikeyError("BAD_REQUEST", "two keyspaces would get the same name");
-  // Whoever restores the same anew does not wait for one that was interrupted.
-  const rest = withoutRestores(map, (earlier) => names.has(earlier.name));
+  // Whoever restores the same anew does not wait for one that was interrupted. All of that goes: it would show a part of its backup.
+  const isOverlapping = ({ restore: earlier }: { readonly restore: string }) =>
+    restoredBy(map, earlier).some(({ restoring }) => names.has(restoring?.name ?? ""));
+  const rest = withoutRestores(map, isOverlapping);
   const keyspaces = [...rest.keyspaces];
   let nextKeyspace = rest.nextKeyspace;
   for (const { number, ...keyspace } of wanted) {
@@ -110,7 +115,7 @@ function requireReplaceable(
 /** All that the restore has filled is shown, at once. Throws `MinikeyError` when it cannot be any more. */
 export function withRestored(map: ClusterMap, restore: string): ClusterMap {
   const restored = restoredBy(map, restore);
-  if (restored.length === 0) throw new MinikeyError("CONFLICT", "the restore was given up: start it again");
+  if (restored.length === 0) throw restoreGivenUp();
   // Those whose numbers are free come first: one that needs another is not to take theirs.
   const taken = numbersIn(map);
   const isDisplaced = ({ restoring }: Keyspace) => Number(taken.has(restoring?.number ?? 0));

@@ -23,7 +23,7 @@ import type { ReadGuarantee } from "../../protocol/levels.js";
 import { answer } from "../../protocol/pending.js";
 import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
-import { MOVED, type MovedCommand } from "../moved-commands.js";
+import type { MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import type { Awaited } from "../turn-work.js";
 import { type SentBatch, WritePlaces } from "../writes/write-places.js";
@@ -115,7 +115,7 @@ export class PartitionReader implements BatchPlaces {
     context: RequestContext | undefined,
   ): void {
     if (this.#isLeaving) {
-      answer(sink, context, "read", MOVED);
+      answer(sink, context, "read", this.#host.refusalOf(this.group));
       return;
     }
     // A stale read needs no leader: what its connection was told of counts only once it is applied here.

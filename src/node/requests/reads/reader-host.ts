@@ -2,6 +2,7 @@
 
 import type { Reply } from "../../../commands/reply.js";
 import type { Bytes, Key } from "../../../core/bytes.js";
+import type { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import { type Preloader } from "../../../ports/preloader.js";
 import type { RequestContext } from "../../protocol/database.js";
@@ -32,6 +33,8 @@ export interface ReaderHost<Reader> extends RequestClockHost {
   sendReads(group: GroupId, request: number, guarantee: ReadGuarantee, commands: Bytes): Sending;
   /** True while this node knows that the group has no leader, and for longer than a fail-over takes. */
   isLost(group: GroupId): boolean;
+  /** Why the partition takes no more: `MOVED` only while others have taken over from it. */
+  refusalOf(group: GroupId): MinikeyError;
   newRequest(reader: Reader): number;
   /** Has the leader purge a key if its time has come by its clock, then calls `done`. */
   purgeKey(group: GroupId, key: Key, done: (reply: Reply) => void): void;

@@ -22,7 +22,7 @@ import { type AppliedBatch, isCutShort } from "../../partition/partition-machine
 import type { ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
 import { type Refusal, refusalError } from "../../protocol/refusal.js";
-import { MOVED, type MovedCommand } from "../moved-commands.js";
+import type { MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import { BatchBuilder } from "./batch-builder.js";
 import { ClosedSessions } from "./closed-sessions.js";
@@ -175,7 +175,7 @@ export class PartitionWriter {
   }
 
   #refusalOfMore(): MinikeyError | undefined {
-    if (this.#isLeaving) return MOVED;
+    if (this.#isLeaving) return this.#host.refusalOf(this.group);
     if (this.#cut.sizeBytes + this.#inFlightBytes + this.#building.sizeBytes <= WAITING_BYTES_MAX)
       return undefined;
     return new MinikeyError("OVERLOADED", "too many writes are waiting for this partition");

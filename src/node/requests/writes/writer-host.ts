@@ -1,5 +1,6 @@
 /** What a partition's writer needs of its node. */
 import type { Bytes } from "../../../core/bytes.js";
+import type { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import type { Sending } from "../../protocol/refusal.js";
 import type { GroupReplica } from "../../replication/group-replica.js";
@@ -30,4 +31,6 @@ export interface WriterHost<Writer> extends RequestClockHost {
   wakeWriterAfter(writer: Writer, delayMs: number): void;
   sessionOpened(session: number, writer: Writer): void;
   sessionClosed(session: number): void;
+  /** As `ReaderHost` has it. */
+  refusalOf(group: GroupId): MinikeyError;
 }

@@ -101,6 +101,28 @@ test("a write at any moment of a restore's end either has it refused, or builds 
   assert.equal(ends.size, 2);
 });
 
+test("a restore whose last step is so late that writes go on looks at the keyspace again", async (t) => {
+  const one = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  await ask(one, one.nodes[0], ["RPUSH", "jobs", "old"]);
+  const { manifest, pieces } = await backupOf(one);
+  const cluster = await startedCluster({ nodes: 3, partitions: 2, storage: "model" });
+  const begun = backupsOf(cluster).restore(manifest.keyspaces);
+  await outcomeOf(cluster, "it has begun", begun);
+  const writing = await begun;
+  await outcomeOf(cluster, "it is sent", writing.put(pieces[0].keyspace, pieces[0].records));
+  const changes = t.mock.method(MapEditor.prototype, "update").mock;
+  changes.mockImplementationOnce(async function (this: MapEditor, make) {
+    await new Promise<void>((goOn) => {
+      cluster.world.schedule(6_000, goOn);
+    });
+    await this.update(make);
+  });
+  const finished = writing.finish().catch(String);
+  await pass(cluster, 5_000);
+  assert.equal(await ask(cluster, cluster.nodes[1], ["RPUSH", "jobs", "new"]), 1);
+  assert.match(String(await outcomeOf(cluster, "it is over", finished)), /has 1 key/);
+});
+
 test("a write that is not held back in the last moments of a long restore stays, over the backup's value, too", async (t) => {
   const one = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
   for (let i = 0; i < 50; i += 1) await ask(one, one.nodes[0], ["MSET", "k0", "backup", "other", "backup"]);

@@ -17,6 +17,7 @@ import { nodeId } from "../../../../src/core/ids.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { Restore } from "../../../../src/node/backup/restore.js";
 import { type ClusterMap, foundingMap } from "../../../../src/node/cluster/map/cluster-map.js";
+import { withoutRestores } from "../../../../src/node/cluster/map/restore-map.js";
 import { RESTORE_PUT } from "../../../../src/node/partition/restore-command.js";
 import type { ReplySink } from "../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../src/platform/clock.js";
@@ -47,6 +48,7 @@ async function begunRestore(
   consistency: "strong" | "eventual",
   write: (args: Args, sink: ReplySink) => void,
   clock: Clock = systemClock(),
+  byOthers = (map: ClusterMap): ClusterMap => map,
 ): Promise<Restore> {
   let map: ClusterMap = MAP;
   const restore = new Restore(
@@ -56,7 +58,7 @@ async function begunRestore(
       random: { id48: () => 1 },
       map: () => map,
       changeMap: async (make) => {
-        map = make(map);
+        map = byOthers(make(map));
       },
       awayNodes: () => [],
       olderNodes: () => [],
@@ -94,6 +96,14 @@ for (const consistency of ["strong", "eventual"] as const) {
     assert(most > 1 && most <= 4, `${most} values of 4 MiB were under way at once`);
   });
 }
+
+test("a restore that another has ended before its node has looked says so at once", async () => {
+  const ended = (map: ClusterMap) => withoutRestores(map, () => true);
+  await assert.rejects(
+    begunRestore("strong", () => assert.fail(), new HandClock(), ended),
+    /was given up/,
+  );
+});
 
 const PARTS = 4;
 

@@ -91,6 +91,12 @@ test("a restore that begins anew ends the one before, and what nobody carries ou
   );
 });
 
+test("all of it, so that no part of its backup is shown", () => {
+  const first = withRestoring(MAP, [keyspace("cart", 1), keyspace("sessions", 2)], "r1", N1);
+  const second = withRestoring(first, [keyspace("cart", 1)], "r2", N2);
+  assert.throws(() => withRestored(second, "r1"), /the restore was given up/);
+});
+
 test("a keyspace that has come since the restore began stays as it is", () => {
   const begun = withRestoring(MAP, [keyspace("cart", 1)], "r1", N1);
   const [other] = withRestoring(MAP, [keyspace("other", 1)], "r2", N1).keyspaces.slice(-1);

@@ -7,6 +7,7 @@ import { keyspaceId } from "../../../../../src/core/ids.js";
 import { PURGE } from "../../../../../src/node/partition/node-commands.js";
 import { ContextOrder } from "../../../../../src/node/protocol/context-order.js";
 import type { RequestContext } from "../../../../../src/node/protocol/database.js";
+import { keyspaceDropped } from "../../../../../src/node/protocol/refusal.js";
 import { PartitionReader } from "../../../../../src/node/requests/reads/partition-reader.js";
 import { batchOf, commandEntry, GROUP, readOf } from "../../partition/partition-fixture.js";
 import { snapshotAt } from "../../replication/lone-replica.js";
@@ -577,4 +578,11 @@ test("another node's late answer is not taken once a later read is asked of the 
   host.onRemoteResult(1, [bytesReply("2")]);
   await confirmReads(replica, 1);
   assert.deepEqual([first, second], [["1"], ["1"]]);
+});
+
+test("a read during a handover is refused as its node says: the keyspace may have been dropped since", (t) => {
+  const host = new ScriptedHost();
+  t.mock.method(host, "refusalOf", keyspaceDropped);
+  host.reader.beginHandover();
+  assert.equal(codeOf(host.get("a")), "KEYSPACE_NOT_FOUND");
 });

@@ -15,6 +15,7 @@ import type { ReadGuarantee } from "../../../../../src/node/protocol/levels.js";
 import type { Sending } from "../../../../../src/node/protocol/refusal.js";
 import type { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import type { WantedReply } from "../../../../../src/node/requests/long-replies/long-reply-fetcher.js";
+import { MOVED } from "../../../../../src/node/requests/moved-commands.js";
 import { LaggingReplicas } from "../../../../../src/node/requests/reads/lagging-replicas.js";
 import { PartitionReader } from "../../../../../src/node/requests/reads/partition-reader.js";
 import type { ReaderHost } from "../../../../../src/node/requests/reads/reader-host.js";
@@ -38,6 +39,7 @@ interface Asked {
 }
 
 export class ScriptedHost implements ReaderHost<PartitionReader> {
+  readonly refusalOf = () => MOVED;
   readonly requestTimeoutMs = TIMEOUT_MS;
   readonly deadlines = { isOver: () => true };
   readonly lulls = { onLockMet: () => undefined };

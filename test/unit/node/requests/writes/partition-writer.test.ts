@@ -6,6 +6,7 @@ import { COMMANDS } from "../../../../../src/commands/table.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
 import { allocBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
+import { keyspaceDropped } from "../../../../../src/node/protocol/refusal.js";
 import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
 import { codesOf, ScriptedHost, type Sent, TIMEOUT_MS } from "./writer-fixture.js";
 
@@ -506,6 +507,14 @@ test("an overdue write keeps up a handover for a request's time at most", () => 
   assert(!host.writer.hasLeft);
   host.at(2 * TIMEOUT_MS);
   assert(host.writer.hasLeft);
+});
+
+test("a write during a handover is refused as its node says: the keyspace may have been dropped since", (t) => {
+  const host = new ScriptedHost();
+  const dropped = keyspaceDropped();
+  t.mock.method(host, "refusalOf", () => dropped);
+  host.writer.beginHandover();
+  assert.deepEqual(host.send("a"), [dropped]);
 });
 
 test("large replies that no later write acknowledges get one empty batch, and small ones none", () => {

@@ -16,6 +16,7 @@ import {
 } from "../../../../../src/node/partition/batch.js";
 import type { AppliedBatch } from "../../../../../src/node/partition/partition-machine.js";
 import type { Sending } from "../../../../../src/node/protocol/refusal.js";
+import { MOVED } from "../../../../../src/node/requests/moved-commands.js";
 import { PartitionWriter } from "../../../../../src/node/requests/writes/partition-writer.js";
 import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
 import { type WriterHost } from "../../../../../src/node/requests/writes/writer-host.js";
@@ -41,6 +42,7 @@ function keysOf(batch: Bytes): string[] {
 }
 
 export class ScriptedHost implements WriterHost<PartitionWriter> {
+  readonly refusalOf = () => MOVED;
   readonly writtenElsewhere = new Set<number>();
   readonly laggingReplicas = {
     noteWrittenElsewhere: (group: number) => void this.writtenElsewhere.add(group),
