@@ -108,10 +108,14 @@ async function untilEmpty(channel: Channel, id: string): Promise<void> {
   });
   let shown: number | undefined;
   let shownMs = performance.now();
+  let wasDraining = false;
   for (;;) {
     const node = (await readNodes(channel)).find((one) => one.id === id);
     // The node that was asked may follow the map a moment later.
     if (node === undefined || (node.draining && node.replicas === 0)) break;
+    if (wasDraining && !node.draining)
+      throw new ExitError(`${id} is no longer being drained: that was cancelled`);
+    wasDraining = node.draining;
     const nowMs = performance.now();
     if (node.replicas !== shown) {
       note(`${id}: ${node.replicas} ${node.replicas === 1 ? "replica" : "replicas"} to move`);

@@ -95,7 +95,8 @@ function readSingleQuoted(line: string, start: number): Word | undefined {
   return undefined;
 }
 
-const isSpace = (character: string): boolean => /\s/.test(character);
+/** Of ASCII, and the byte order mark of a piped file: a no-break space may be a part of a key. */
+const isSpace = (character: string): boolean => /[\t-\r \ufeff]/.test(character);
 
 /** A word as the shell reads it back: bare when that is safe, else in double quotes. */
 export function quoteWord(text: string): string {

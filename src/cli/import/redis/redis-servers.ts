@@ -23,15 +23,16 @@ export interface RedisUrl {
   readonly database: number;
 }
 
-/** Of `redis://user:password@host:port/db`. */
+/** Of `redis://user:password@host:port/db`; or with `?db=`, as some clients have it. */
 export function parseRedisUrl(text: string): RedisUrl {
-  const { address, tls, username, password, keyspace = "0" } = parseAddressOrUrl(text);
+  const { address, tls, username, password, keyspace: path } = parseAddressOrUrl(text);
+  const { port, searchParams } = new URL(text);
+  const keyspace = path ?? searchParams.get("db") ?? "0";
   if (!/^\d{1,5}$/.test(keyspace)) {
     throw usageError(
       `a database of Redis is a number, as redis://host:6379/1, and not ${JSON.stringify(keyspace)}`,
     );
   }
-  const { port } = new URL(text);
   return {
     address: port === "" ? { host: address.host, port: REDIS_PORT } : address,
     isEncrypted: tls === true,

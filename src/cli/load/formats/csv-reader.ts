@@ -54,6 +54,10 @@ export class CsvReader implements RecordReader {
     return this.#rows.line;
   }
 
+  get hasGivenUp(): boolean {
+    return this.#rows.hasGivenUp;
+  }
+
   push(chunk: Uint8Array): void {
     this.#rows.push(chunk);
   }

@@ -5,7 +5,7 @@
  * A row that is wrong ends with its line, so that the next one is read: a library that looks for the closing quote
  * instead loses rows without a word.
  */
-import { NOT_UTF8, TextLines } from "./text-lines.js";
+import { NOT_CLOSED, NOT_UTF8, TextLines } from "./text-lines.js";
 
 export const DELIMITERS = [",", ";", "\t"] as const;
 export type Delimiter = (typeof DELIMITERS)[number];
@@ -13,7 +13,6 @@ export type Delimiter = (typeof DELIMITERS)[number];
 const CR = 0x0d;
 /** Characters of a row: no larger one could be stored. */
 const ROW_LENGTH_MAX = 16 * 1024 * 1024;
-const NOT_CLOSED = "the quote that opens here is never closed, so no line behind it was read";
 
 export class CsvRows {
   /** The line on which the row begins. */
@@ -34,6 +33,10 @@ export class CsvRows {
   constructor(delimiter: Delimiter, isSpaced = false) {
     this.#delimiter = delimiter;
     this.#isSpaced = isSpaced;
+  }
+
+  get hasGivenUp(): boolean {
+    return this.problem === NOT_CLOSED;
   }
 
   push(chunk: Uint8Array): void {

@@ -7,7 +7,7 @@ import { RECORD_STRING } from "../../../codec/record-batch.js";
 import { EMPTY_BYTES, utf8ToBytes } from "../../../core/bytes.js";
 import type { RecordReader } from "./reader.js";
 import { type BadLine, keyProblem, type LoadRecord, recordOf } from "./records.js";
-import { NOT_UTF8, TextLines, TOO_LONG } from "./text-lines.js";
+import { NOT_CLOSED, NOT_UTF8, TextLines, TOO_LONG } from "./text-lines.js";
 
 export const ENV_LINE = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=\s*/;
 const VALUE_LENGTH_MAX = 1024 * 1024;
@@ -26,6 +26,10 @@ export class EnvReader implements RecordReader {
   #problem: string | undefined;
   #isAtEnd = false;
 
+  get hasGivenUp(): boolean {
+    return this.#problem === NOT_CLOSED;
+  }
+
   push(chunk: Uint8Array): void {
     this.#lines.push(chunk);
   }
@@ -38,7 +42,7 @@ export class EnvReader implements RecordReader {
   next(): boolean {
     while (this.#lines.next()) if (this.#takeLine()) return true;
     if (!this.#isAtEnd || this.#problem !== OPEN) return false;
-    this.#problem = "the quote that opens here is never closed, so no line behind it was read";
+    this.#problem = NOT_CLOSED;
     return true;
   }
 
@@ -83,7 +87,8 @@ export class EnvReader implements RecordReader {
     const trouble = keyProblem(name.length);
     if (trouble !== undefined) return this.#refuse(trouble);
     const rest = text.slice(head.length);
-    const value = valueOf(rest);
+    // Right behind the `=`, as inside a value, a shell takes `#` for a sign.
+    const value = head.endsWith("=") && rest.startsWith("#") ? undefined : valueOf(rest);
     if (value === undefined) {
       const isQuoted = /^["'`]/.test(rest);
       return this.#refuse(

@@ -29,6 +29,10 @@ export class JsonReader implements RecordReader {
     return this.#parser.record;
   }
 
+  get hasGivenUp(): boolean {
+    return this.#isCutOff;
+  }
+
   push(chunk: Uint8Array): void {
     this.#splitter.push(chunk);
   }

@@ -65,7 +65,8 @@ function tell(name: string, head: Head, lines: readonly HeadLine[], wishes: Wish
   if (format === "records" && (beginsRecord(text) || areRecords(head, lines.slice(first + 1))))
     return RECORDS;
   const texts = lines.slice(first).map((line) => line.text);
-  if (texts.filter((line) => ENV_LINE.test(line)).length * 2 > texts.length && ENV_LINE.test(text))
+  const entries = texts.filter((line) => !COMMENT.test(line));
+  if (entries.filter((line) => ENV_LINE.test(line)).length * 2 > entries.length && ENV_LINE.test(text))
     return ENV;
   // Of pairs, the first has its colon before anything that could be a quoted cell.
   const isPair = /^[^"]+:/.test(text);

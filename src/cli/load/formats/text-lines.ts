@@ -4,6 +4,7 @@ import { LineSplitter } from "./line-splitter.js";
 
 /** The largest item that a command can write, of 128 MiB, in base64, and its key. */
 export const LINE_BYTES_MAX = 192 * 1024 * 1024;
+export const NOT_CLOSED = "the quote that opens here is never closed, so no line behind it was read";
 export const NOT_UTF8 = "not UTF-8";
 export const TOO_LONG = "the line is too long for a record";
 

@@ -496,3 +496,30 @@ test("an append-only file does not empty a keyspace", async () => {
   assert.equal((await load(["-", "--from-line", "3", "--connect", server.address], input)).status, 0);
   assert.deepEqual(await client.mget(["mine", "b"]), ["1", "1"]);
 });
+
+test("a quote or an array that is never closed is told also from a later line on", async () => {
+  const { address } = await startServer();
+  for (const [format, input] of [
+    ["csv", 'key,value\na,1\nb,2\nc,"open\nd,4\n'],
+    ["env", 'A=1\nB=2\nC=3\nD="open\nE=4\n'],
+    [
+      "json",
+      '[{"key":"a","value":1},\n{"key":"b","value":1},\n{"key":"c","value":{\n\n{"key":"d","value":1}]\n',
+    ],
+  ]) {
+    const { status, err } = await load(
+      ["-", "--format", format, "--from-line", "7", "--connect", address],
+      input,
+    );
+    assert.equal(status, 1, format);
+    assert.match(err, /never closed|ends before/);
+  }
+});
+
+test("a .env is known among many comments, and a value that begins with # is not taken for empty", async () => {
+  const { address } = await startServer();
+  const input = "URL=postgres://db\n# one\n# two\n# three\nCOLOR=#ff0000\nEMPTY= # a comment\n";
+  const { out, err } = await load(["-", "--connect", address], input);
+  assert.match(out, /^loaded 2 records \(0 replaced, 1 failed\)/);
+  assert.match(err, /:5: put the value in quotes/);
+});

@@ -46,3 +46,8 @@ test("what quoteText and quoteWord write, splitWords reads back", () => {
     { examples: [["\u0000"], ["\u0080"], ["\u009f"]] },
   );
 });
+
+test("spaces beyond ASCII belong to their word, and a byte order mark does not", () => {
+  const key = "user\u00a01\u3000a";
+  assert.deepEqual(words(`\ufeffDEL ${key}`), ["DEL", Buffer.from(key).toString("latin1")]);
+});
