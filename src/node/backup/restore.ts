@@ -8,7 +8,7 @@
 
 import type { BackedUpKeyspace } from "../../codec/backup-file.js";
 import { type BackedUpRecord, isFirstRecord, readBackupRecords } from "../../codec/backup-records.js";
-import type { Reply } from "../../commands/reply.js";
+import { OK, type Reply } from "../../commands/reply.js";
 import { type Args, makeArgs } from "../../commands/types.js";
 import { allEnded } from "../../core/all-ended.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
@@ -210,9 +210,12 @@ export class Restore {
   async #holdWritesToReplaced({ keyspace }: Filled, held: HeldWrites[]): Promise<void> {
     const replaced = this.#replacedBy(keyspace);
     if (replaced === undefined) return;
-    const hold = async (): Promise<Reply> => held.push(await this.#host.holdWrites(replaced.id));
     await this.#insist((sink) => {
-      hold().then(sink.onReply, (error: unknown) => sink.onReply(asReply(error)));
+      const onHeld = (writes: HeldWrites): void => {
+        held.push(writes);
+        sink.onReply(OK);
+      };
+      this.#host.holdWrites(replaced.id).then(onHeld, (error: unknown) => sink.onReply(asReply(error)));
     });
   }
 
