@@ -89,8 +89,8 @@ export interface PutCondition {
 
 /** This library's options by the names that other libraries of Redis have for them, in lower case. */
 const OWN_OPTIONS: ReadonlyMap<string, keyof PutCondition> = new Map([
-  ...["nx", "xx", "condition"].map((name) => [name, "onlyIf"] as const),
-  ...["ex", "px", "exat", "pxat", "keepttl", "ttl", "expiration"].map((name) => [name, "ttlMs"] as const),
+  ...["nx", "xx"].map((name) => [name, "onlyIf"] as const),
+  ...["ex", "px", "exat", "pxat", "keepttl", "ttl"].map((name) => [name, "ttlMs"] as const),
 ]);
 
 /** Not what `wanted && value` leaves where it is not wanted. */
@@ -102,12 +102,12 @@ function checkCondition(condition: PutCondition): void {
     throw badCondition(`options: expected an object, got ${inspect(condition)}`);
   for (const name in condition) {
     const own = OWN_OPTIONS.get(name.toLowerCase());
-    if (own !== undefined && !(own in condition) && isGiven(Reflect.get(condition, name)))
+    if (own !== undefined && condition[own] === undefined && isGiven(Reflect.get(condition, name)))
       throw badCondition(`options: there is no ${name}, but ${own}`);
   }
   const { ttlMs, onlyIf } = condition;
   if (ttlMs !== undefined && ttlMs <= 0) throw badCondition(`ttlMs: expected more than 0, got ${ttlMs}`);
-  if (isGiven(onlyIf) && onlyIf !== "absent" && typeof onlyIf !== "object")
+  if (onlyIf === null || (isGiven(onlyIf) && onlyIf !== "absent" && typeof onlyIf !== "object"))
     throw badCondition(`onlyIf: expected "absent" or { version }, got ${inspect(onlyIf)}`);
 }
 

@@ -146,10 +146,11 @@ export class LoadRun {
 
   /** False when no more are to be read. */
   async #takeAll(reader: RecordReader): Promise<boolean> {
+    const { keyspace, fromLine } = this.#options;
     while (reader.next()) {
       if (this.#isInterrupted || this.#writer.failure !== undefined) return false;
-      if (this.#options.keyspace !== undefined) this.#onlyDatabase ??= databaseOf(reader);
-      if (reader.line >= this.#options.fromLine || reader.hasGivenUp === true) {
+      if (keyspace !== undefined) this.#onlyDatabase ??= databaseOf(reader);
+      if (reader.line >= fromLine || reader.hides?.(fromLine) === true) {
         const found = reader.read();
         if (found !== "blank") this.#notePlace(found === "record" ? reader.record : undefined);
         if (found === "bad") {

@@ -9,6 +9,11 @@
 
 const ESCAPES: Readonly<Record<string, number | undefined>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };
 
+/** Of ASCII, and the byte order mark of a piped file: a no-break space may be a part of a key. */
+const SPACES = String.raw`\t-\r \ufeff`;
+const SPACE = new RegExp(`[${SPACES}]`);
+const NAME_AND_REST = new RegExp(`^[${SPACES}]*([^${SPACES}]*)[${SPACES}]*(.*?)[${SPACES}]*$`, "s");
+
 export type SplitLine =
   | { readonly kind: "words"; readonly words: readonly Buffer[] }
   /** `column` counts from 1. */
@@ -29,7 +34,7 @@ export function splitWords(line: string): SplitLine {
 
 /** A line's first word in upper case, and what follows it as it was typed, without the space around it. */
 export function splitName(line: string): { readonly name: string; readonly rest: string } {
-  const [, word, rest] = /^\s*(\S*)\s*(.*?)\s*$/s.exec(line) as unknown as [string, string, string];
+  const [, word, rest] = NAME_AND_REST.exec(line) as unknown as [string, string, string];
   return { name: word.toUpperCase(), rest };
 }
 
@@ -95,8 +100,7 @@ function readSingleQuoted(line: string, start: number): Word | undefined {
   return undefined;
 }
 
-/** Of ASCII, and the byte order mark of a piped file: a no-break space may be a part of a key. */
-const isSpace = (character: string): boolean => /[\t-\r \ufeff]/.test(character);
+const isSpace = (character: string): boolean => SPACE.test(character);
 
 /** A word as the shell reads it back: bare when that is safe, else in double quotes. */
 export function quoteWord(text: string): string {

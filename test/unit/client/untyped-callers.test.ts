@@ -27,6 +27,8 @@ test("a condition or an expiry that is not understood writes nothing", async (t)
   for (const options of [
     { onlyIf: 7 },
     { onlyIf: "present" },
+    { onlyIf: null },
+    { NX: true, onlyIf: undefined },
     "EX",
     5_000,
     { NX: true, ttlMs: 5_000 },
@@ -40,7 +42,7 @@ test("a condition or an expiry that is not understood writes nothing", async (t)
     { onlyIf: 0 },
     { ttl: undefined },
     { ttl: 5, ttlMs: 5_000 },
-    { label: "mine" },
+    { condition: "new" },
   ])
     assert.equal(await client.set("other", "v", options as never), true);
 });

@@ -51,8 +51,8 @@ export class AofReader implements RecordReader {
     return this.#snapshot.isAofBase;
   }
 
-  get hasGivenUp(): boolean {
-    return this.#isInSnapshot === true ? this.#snapshot.hasGivenUp : this.#found instanceof AofError;
+  hides(): boolean {
+    return this.#isInSnapshot === true ? this.#snapshot.hides() : this.#found instanceof AofError;
   }
 
   push(chunk: Uint8Array): void {

@@ -54,8 +54,8 @@ export class CsvReader implements RecordReader {
     return this.#rows.line;
   }
 
-  get hasGivenUp(): boolean {
-    return this.#rows.hasGivenUp;
+  hides(line: number): boolean {
+    return this.#rows.hides(line);
   }
 
   push(chunk: Uint8Array): void {

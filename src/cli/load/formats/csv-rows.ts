@@ -35,8 +35,9 @@ export class CsvRows {
     this.#isSpaced = isSpaced;
   }
 
-  get hasGivenUp(): boolean {
-    return this.problem === NOT_CLOSED;
+  /** As `RecordReader` has it. */
+  hides(line: number): boolean {
+    return this.problem !== undefined && this.#lines.number >= line;
   }
 
   push(chunk: Uint8Array): void {

@@ -26,8 +26,8 @@ export class EnvReader implements RecordReader {
   #problem: string | undefined;
   #isAtEnd = false;
 
-  get hasGivenUp(): boolean {
-    return this.#problem === NOT_CLOSED;
+  hides(line: number): boolean {
+    return this.#lines.number >= line && (this.#problem !== undefined || this.read() === "bad");
   }
 
   push(chunk: Uint8Array): void {

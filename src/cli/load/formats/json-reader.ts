@@ -29,7 +29,7 @@ export class JsonReader implements RecordReader {
     return this.#parser.record;
   }
 
-  get hasGivenUp(): boolean {
+  hides(): boolean {
     return this.#isCutOff;
   }
 

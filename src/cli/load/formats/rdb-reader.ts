@@ -83,7 +83,7 @@ export class RdbReader implements RecordReader {
     }
   }
 
-  get hasGivenUp(): boolean {
+  hides(): boolean {
     return this.#found instanceof RdbError;
   }
 

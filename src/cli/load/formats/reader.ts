@@ -18,8 +18,8 @@ export interface RecordReader {
   finish(): void;
   next(): boolean;
   read(): "record" | "blank" | "bad" | "command";
-  /** `next` went to a fault behind which nothing can be read. */
-  readonly hasGivenUp?: boolean;
+  /** Whether `next` went to a fault because of which that later line is not read. */
+  hides?(line: number): boolean;
   /** Which of the databases by number the record belongs to; absent where there are none. */
   readonly database?: number;
   /** Of the last `read` that found one: a command to be carried out again. */

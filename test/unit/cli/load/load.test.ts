@@ -497,10 +497,12 @@ test("an append-only file does not empty a keyspace", async () => {
   assert.deepEqual(await client.mget(["mine", "b"]), ["1", "1"]);
 });
 
-test("a quote or an array that is never closed is told also from a later line on", async () => {
+test("a quote or an array that is left open is told also from a later line on, which it hides", async () => {
   const { address } = await startServer();
   for (const [format, input] of [
     ["csv", 'key,value\na,1\nb,2\nc,"open\nd,4\n'],
+    ["csv", 'key,value\na,1\nb,2\nc,"open\nd,"4"\ne,5\n'],
+    ["env", 'A=1\nB=2\nC=3\nD="open\nE="4"\nF=5\n'],
     ["env", 'A=1\nB=2\nC=3\nD="open\nE=4\n'],
     [
       "json",
@@ -508,11 +510,11 @@ test("a quote or an array that is never closed is told also from a later line on
     ],
   ]) {
     const { status, err } = await load(
-      ["-", "--format", format, "--from-line", "7", "--connect", address],
+      ["-", "--format", format, "--from-line", "5", "--connect", address],
       input,
     );
     assert.equal(status, 1, format);
-    assert.match(err, /never closed|ends before/);
+    assert.match(err, /never closed|ends before|closing quote/);
   }
 });
 
