@@ -35,7 +35,7 @@ test("a node that can split eventual keyspaces alone holds up the split of a str
       },
       editor: {
         update: async (change: (map: ClusterMap) => ClusterMap) => {
-          map = await Promise.resolve(change(map));
+          map = { ...(await Promise.resolve(change(map))), epoch: map.epoch + 1 };
         },
       },
     },
