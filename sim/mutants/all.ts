@@ -8,6 +8,7 @@ import { LANE_MUTANTS } from "./lane-mutants.js";
 import { MOVE_MUTANTS } from "./move-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { NODE_MUTANTS } from "./node-mutants.js";
+import { OPERATOR_MUTANTS } from "./operator-mutants.js";
 import { OVERLAP_MUTANTS } from "./overlap-mutants.js";
 import { PUBSUB_MUTANTS } from "./pubsub-mutants.js";
 import { RAFT_MUTANTS } from "./raft-mutants.js";
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVE_MUTANTS,
   ...SPLIT_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...OPERATOR_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...STALE_READ_MUTANTS,
   ...LANE_MUTANTS,

@@ -122,6 +122,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       workloads: ["backups", "transactions", "registers", "splits"],
     },
   },
+  operators: {
+    about: "drops, creates, splits and restores of one keyspace race, while it is in use and processes die",
+    options: { workloads: ["operators"], faults: ["crash", "stop", "pause", "delay"], durationMs: 5_000 },
+  },
   joins: {
     about: "nodes join while processes die, disks are lost and networks break",
     options: {

@@ -26,6 +26,7 @@ import { Levels } from "./levels.js";
 import { LibraryMethods } from "./library.js";
 import { Listings } from "./listings.js";
 import { Messages } from "./messages.js";
+import { Operators } from "./operators/operators.js";
 import { Overlaps } from "./overlaps.js";
 import { OwnWrites } from "./own-writes.js";
 import { Paces } from "./paces.js";
@@ -135,5 +136,6 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
+  { name: "operators", isSpecial: true, make: (settings) => new Operators(replicasMin(settings)) },
   { name: "paces", isSpecial: true, make: () => new Paces() },
 ];

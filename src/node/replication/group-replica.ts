@@ -289,6 +289,10 @@ export class GroupReplica {
 
   /** Calls `ready` once everything that was committed when this was called has been applied here. */
   awaitReadable(ready: ReadReady): void {
+    if (this.#isClosed) {
+      ready(false);
+      return;
+    }
     const context = this.#nextRead;
     this.#nextRead += 1;
     this.#unconfirmed.set(context, ready);

@@ -1,0 +1,35 @@
+/** Mistakes that show only when one operator's command meets another's, or a client's. */
+import type { Attack, Mutant } from "./mutant.js";
+
+const RACES: Attack = {
+  scenario: "operators",
+  options: { storage: "model", nodes: 3, faults: [] },
+  seedsMax: 100,
+};
+
+export const OPERATOR_MUTANTS: readonly Mutant[] = [
+  {
+    name: "dropped-keyspace-hands-over",
+    mistake: "The old partitions of a split are routed to although their keyspace is dropped.",
+    file: "src/node/cluster/router.ts",
+    text: "of withoutOrphans(map).keyspaces",
+    replacement: "of (void withoutOrphans, map.keyspaces)",
+    attack: RACES,
+  },
+  {
+    name: "drop-waits-for-name",
+    mistake: "A drop waits until no keyspace has the name, which another may have at once.",
+    file: "src/node/cluster/keyspaces.ts",
+    text: "reconciler.map.epoch >= epoch || undefined",
+    replacement: "(epoch > 0 && this.#parts.router.keyspaceByName(name) === undefined) || undefined",
+    attack: RACES,
+  },
+  {
+    name: "restore-holds-no-writes",
+    mistake: "A keyspace that was empty a moment ago is replaced, while writes to it go on.",
+    file: "src/node/backup/restore.ts",
+    text: "await allEnded(this.#filled.map(async (filled) => await this.#holdWritesToReplaced(filled, held)));",
+    replacement: "void allEnded, this.#holdWritesToReplaced;",
+    attack: RACES,
+  },
+];
