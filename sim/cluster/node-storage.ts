@@ -92,7 +92,7 @@ async function openModel(node: NodeDisk, settings: OpeningSettings, world: World
     await preparing.syncDirectory("");
     durable.wipe();
   };
-  const prepared = await prepare(node, preparing, settings, world);
+  const prepared = await prepare(node, preparing, settings, world, async () => undefined);
   return {
     ...prepared,
     disk: disk.of(process),
@@ -116,13 +116,13 @@ async function openFiles(node: NodeDisk, settings: OpeningSettings, world: World
     await removeTree(directory);
     if (directory === DISK_DIRECTORY) durable.wipe();
   };
-  const prepared = await prepare(node, preparing, settings, world);
-  const { log, report } = await openLog(disk, LOG_DIRECTORY, {
-    random,
-    onFailure,
-    clock,
-    segmentBytes: SEGMENT_BYTES,
+  const options = { random, onFailure, segmentBytes: SEGMENT_BYTES };
+  const prepared = await prepare(node, preparing, settings, world, async () => {
+    const { log: empty } = await openLog(preparing, LOG_DIRECTORY, options);
+    await empty.close();
   });
+  const mustExist = prepared.identity.stage === "formed";
+  const { log, report } = await openLog(disk, LOG_DIRECTORY, { ...options, clock, mustExist });
   const openMemory = async (directory: string) =>
     inspected(await openMemoryEngine({ disk, directory, clock, logger }));
   const diskEngine =
@@ -137,6 +137,7 @@ async function prepare(
   disk: Disk,
   { founders, join, rebuild, random, process, logger }: OpeningSettings,
   world: World,
+  beginLog: () => Promise<void>,
 ): Promise<PreparedDirectory> {
   return await prepareDirectory({
     id,
@@ -156,6 +157,7 @@ async function prepare(
     },
     // A start without a slow disk is one event: that peers are strangers the node finds out later.
     meetCluster: async () => undefined,
+    beginLog,
   });
 }
 

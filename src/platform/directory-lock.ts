@@ -28,14 +28,15 @@ const HOLDER_ANSWER_MS = 500;
 /**
  * Locks a directory that exists for this process. Rejects with `MinikeyError` `DATA_IN_USE`, which names the
  * directory and the process that holds it; a second lock within one process is refused too.
+ *
+ * @param name of the lock's file: locks of other names in the same directory have nothing to do with this one
  */
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
+export async function lockDirectory(directory: string, name = LOCK_FILE): Promise<DirectoryLock> {
   const { dev, ino } = await fs.promises.stat(directory, { bigint: true });
-  const file = path.join(directory, LOCK_FILE);
-  if (process.platform === "linux") return lockByAddress(directory, file, `\0minikeydb-${dev}-${ino}`);
-  if (process.platform === "win32") {
-    return lockByAddress(directory, file, `\\\\.\\pipe\\minikeydb-${dev}-${ino}`);
-  }
+  const file = path.join(directory, name);
+  const address = `minikeydb-${dev}-${ino}${name === LOCK_FILE ? "" : `-${name}`}`;
+  if (process.platform === "linux") return lockByAddress(directory, file, `\0${address}`);
+  if (process.platform === "win32") return lockByAddress(directory, file, `\\\\.\\pipe\\${address}`);
   return lockByFile(directory, file);
 }
 

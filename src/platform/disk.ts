@@ -60,8 +60,13 @@ class SystemDisk implements Disk {
     return call((done) => fs.unlink(this.#resolve(file), done));
   }
 
-  removeTree(directory: string): Promise<void> {
-    return call((done) => fs.rm(this.#resolve(directory), { recursive: true, force: true }, done));
+  async removeTree(directory: string): Promise<void> {
+    const names = await this.list(directory);
+    for (const name of names) {
+      const entry = this.#resolve(`${directory}/${name}`);
+      await call((done) => fs.rm(entry, { recursive: true, force: true }, done));
+    }
+    if (names.length > 0) await this.syncDirectory(directory);
   }
 
   syncDirectory(directory: string): Promise<void> {

@@ -20,7 +20,7 @@ export interface Disk {
   list(directory: string): Promise<string[]>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Removes a directory and all in it; nothing when it does not exist. */
+  /** Removes all that is in a directory; nothing when it does not exist. A link or a mount point in its place stays. */
   removeTree(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
 }

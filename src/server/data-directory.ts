@@ -13,6 +13,8 @@
  *   formed, rebuilt        goes on, as formed       goes on: it was done, and the option was only left there
  *   damaged                refused                  rebuilt, once a cluster knows this node, whose name is given
  *
+ * A formed identity has a log, which is made first: a member without one has forgotten its votes and what it acknowledged.
+ *
  * A rebuild is: the cluster's consent (node/cluster/formation/rebuild.ts), then a fresh identity of that cluster, then the data
  * removed. Killed anywhere after the consent, the next start finds a fresh directory that goes back to its cluster,
  * with the option or without.
@@ -67,6 +69,8 @@ export interface DirectorySettings {
   readonly transportOf: (identity: Identity) => Transport;
   /** Rejects with `WRONG_CLUSTER` when a member's peers are of another cluster: nothing has been changed then. */
   readonly meetCluster: (member: Identity, known: KnownMembers) => Promise<void>;
+  /** Makes an empty log. */
+  readonly beginLog: () => Promise<void>;
 }
 
 type Founder = Omit<KnownMember, "number">;
@@ -87,9 +91,11 @@ const FIRST_ID: NodeId = nodeId("n1");
  */
 export async function prepareDirectory(settings: DirectorySettings): Promise<PreparedDirectory> {
   const { disk, logger, rebuild } = settings;
-  const found = await readOwnIdentity(settings);
-  const newcomer = newcomerOf(settings, found);
+  const stored = await readOwnIdentity(settings);
+  const newcomer = newcomerOf(settings, stored);
   if (newcomer !== undefined) return await enterCluster(settings, newcomer);
+  // A `--join` that came to nothing has left it without a name.
+  const found = stored !== "damaged" && stored?.nodeId === "" ? undefined : stored;
   const known = await knownMembers(settings, found);
   if (rebuild) requirePeers(known);
   const prepared = (identity: Identity): PreparedDirectory => ({ identity, known });
@@ -144,6 +150,7 @@ async function enterCluster(settings: DirectorySettings, fresh: Identity): Promi
   );
   const { clusterId, memberNumber, incarnation, known } = joined;
   await writeKnownMembers(disk, clusterId, known);
+  await settings.beginLog();
   const identity: Identity = {
     ...fresh,
     nodeId: nodeId(joined.id),
@@ -162,7 +169,8 @@ async function knownMembers(
   settings: DirectorySettings,
   found: Identity | "damaged" | undefined,
 ): Promise<KnownMembers> {
-  const { address, disk, founders, id = FIRST_ID, join } = settings;
+  const { address, disk, founders, join } = settings;
+  const id = settings.id ?? (found === "damaged" ? undefined : found?.nodeId) ?? FIRST_ID;
   const named = foundersOf(founders ?? [{ id, address }]);
   if (found === undefined || (found !== "damaged" && found.clusterId === "")) {
     if (named.members.some((member) => member.id === id)) return named;

@@ -301,16 +301,21 @@ async function openDirectory(
       const { clusterId } = member;
       await meetCluster({ clusterId, peers, join: settings.join }, { clock: parts.clock, transport });
     },
+    async beginLog() {
+      const { random, disk } = parts;
+      const { log } = await openLog(disk, LOG_DIRECTORY, { random, onFailure: onFatal });
+      await log.close();
+    },
   };
   const prepared = await prepareDirectory(directory);
   try {
-    return { ...prepared, storage: await openStorage(settings, parts, onFatal) };
+    return { ...prepared, storage: await openStorage(settings, parts, prepared.identity, onFatal) };
   } catch (error) {
     // What `--rebuild` fetched the last time has been damaged since.
     const isDamaged = error instanceof MinikeyError && error.code === "DATA_CORRUPT";
     if (!isDamaged || !settings.rebuild) throw error;
     const rebuilt = await rebuildAgain(directory, prepared);
-    return { ...rebuilt, storage: await openStorage(settings, parts, onFatal) };
+    return { ...rebuilt, storage: await openStorage(settings, parts, rebuilt.identity, onFatal) };
   }
 }
 
@@ -318,6 +323,7 @@ async function openDirectory(
 async function openStorage(
   { dataDir, logger }: NodeSettings,
   { clock, random, disk, measures }: OpenParts,
+  { stage }: Identity,
   onFailure: (error: unknown) => void,
 ): Promise<Storage> {
   const opened: { close(): Promise<void> }[] = [];
@@ -328,6 +334,7 @@ async function openStorage(
       random,
       clock,
       onFailure,
+      mustExist: stage === "formed",
       onWritten: measures.onLogWritten,
       onFull: (file) =>
         logger.warn("the disk is full: writes go on while the log's current segment has room", { file }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join, relative } from "node:path";
 import { test } from "node:test";
@@ -248,6 +248,37 @@ test("a damaged log is named with file and offset, nothing is served, and --rebu
     }
     assert.equal(await third.call("GET", "while-away"), "1");
     assert.equal(await incarnation(), before + 1);
+  });
+});
+
+for (const lost of [["wal"], ["wal", "disk", "memory"]]) {
+  test(`a member without ${lost.join(", ")} does not vote as if it knew what it has promised: it is rebuilt`, async () => {
+    await inCluster(async (cluster: Cluster) => {
+      await (await cluster.resp("n1")).call("SET", "before", "1");
+      await cluster.kill("n3");
+      for (const name of lost)
+        rmSync(join(cluster.node("n3").dataDir, name), { recursive: true, force: true });
+      cluster.startNode("n3");
+      await waitFor("n3 refuses", () => /the log is missing.*--rebuild/.test(cluster.node("n3").lifeLog));
+      assert.equal((await cluster.node("n3").exited).code, 1);
+
+      cluster.startNode("n3", ["--rebuild"]);
+      await cluster.waitReady(["n3"]);
+      assert.equal(await (await cluster.resp("n3")).call("GET", "before"), "1");
+    });
+  });
+}
+
+test("a link in the place of the log's directory is followed from the first start on", async (t) => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const elsewhere = makeTempDir(t);
+    const { dataDir } = cluster.node("n1");
+    await cluster.stop("n1");
+    cluster.wipe("n1");
+    mkdirSync(dataDir, { recursive: true });
+    symlinkSync(elsewhere, join(dataDir, "wal"));
+    await cluster.restart("n1");
+    assert.notDeepEqual(readdirSync(elsewhere), []);
   });
 });
 

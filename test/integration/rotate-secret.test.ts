@@ -1,8 +1,9 @@
 /** Another secret for a running cluster: clients notice nothing, and a node that was away gets it when it returns. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { chownSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { makeSecret } from "../../src/server/peer-security/cluster-secret.js";
 import type { Cluster } from "../support/cluster.js";
 import { withCluster } from "../support/cluster.js";
 import { runMinikey } from "../support/run-minikey.js";
@@ -48,12 +49,14 @@ test("a running cluster gets another secret, also its node that was away", async
 
     await cluster.stop("n3");
     const stopWriting = keepWriting(cluster);
-    const rotation = runMinikey([
+    const rotate = [
       ...["secret", "--rotate", "--cluster-secret-file", cluster.secretFile],
       ...["--connect", cluster.addresses.slice(0, 2).join(",")],
-    ]);
+    ];
+    const rotation = runMinikey(rotate);
     await waitFor("the change has begun", async () => (await statusOf(cluster)).changing === 1);
     assert.equal(readFileSync(cluster.secretFile, "utf8").trim().split("\n").length, 2);
+    assert.match((await runMinikey(rotate)).err, /another --rotate is at work/);
     cluster.startNode("n3", ["--cluster-secret-file", copy]);
     const { status, err } = await rotation;
     assert.equal(status, 0, err);
@@ -66,6 +69,15 @@ test("a running cluster gets another secret, also its node that was away", async
     assert.notEqual(current, old);
     assert.deepEqual(others, []);
     await cluster.waitReady();
+
+    // A start with a wrong file costs nothing of what the node has learnt.
+    const wrong = join(makeTempDir(t), "secret");
+    writeFileSync(wrong, makeSecret(), { mode: 0o600 });
+    await cluster.stop("n1");
+    cluster.startNode("n1", ["--cluster-secret-file", wrong]);
+    await waitFor("n1 is refused", () =>
+      cluster.node("n1").lifeLog.includes("its secret is not this node's"),
+    );
 
     // With the old file each, as no one has copied the new one.
     for (const id of cluster.ids) {
@@ -82,5 +94,21 @@ test("a running cluster gets another secret, also its node that was away", async
     );
     await cluster.stop("n2");
     await cluster.restart("n2");
+  });
+});
+
+test("root leaves the file to the user who had it", {
+  skip: process.getuid?.() !== 0 && "needs root",
+}, async (t) => {
+  await withCluster({}, async (cluster) => {
+    const nobody = 65_534;
+    const file = join(makeTempDir(t), "secret");
+    writeFileSync(file, readFileSync(cluster.secretFile), { mode: 0o600 });
+    chownSync(file, nobody, nobody);
+    await waitFor("all have the first secret", async () => (await statusOf(cluster)).id !== null);
+    const rotate = ["secret", "--rotate", "--cluster-secret-file", file, "--connect", cluster.addresses[0]];
+    const { status, err } = await runMinikey(rotate);
+    assert.equal(status, 0, err);
+    assert.deepEqual([statSync(file).uid, statSync(file).gid], [nobody, nobody]);
   });
 });

@@ -81,6 +81,20 @@ test("a first password is asked for by every node, and a node that is cut off st
   });
 });
 
+test("a node that has answered a change of users goes by it after a crash, also without the others", async () => {
+  await withCluster({ partitions: 1 }, async (cluster) => {
+    assert.equal(await ask(await open(cluster, "n1"), "ACL SETUSER default >secret"), "+OK");
+    await cluster.killAll();
+    cluster.startNode("n1");
+    const answer = await waitFor("n1 to know its users", async () => {
+      const connection = await open(cluster, "n1").catch(() => undefined);
+      const said = connection && (await ask(connection, "ACL WHOAMI"));
+      return said !== undefined && !said.startsWith("-LOADING") && said;
+    });
+    assert.match(String(answer), /^-NOAUTH/);
+  });
+});
+
 test("a program that runs the node itself needs no password, and gives another when the last one is lost", async () => {
   const environment = { MINIKEY_PASSWORD: "forgotten" };
   await withCluster({ nodes: 1, partitions: 4, environment }, async (cluster) => {

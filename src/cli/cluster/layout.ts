@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { SHAPE_LIMITS } from "../../server/config/node-config.js";
 import { CLUSTER_FILE, IDENTITY_FILE, lockDirectory, SECRET_FILE } from "../../server/directory-files.js";
 import { asDiskFull } from "../../server/full-disk.js";
 import { makeSecret } from "../../server/peer-security/cluster-secret.js";
@@ -45,6 +46,8 @@ export async function resolveShape(dataDir: string, wanted: Partial<Shape>): Pro
     const replicas = wanted.replicas ?? Math.min(nodes, 3);
     if (nodes > NODES_MAX) throw usageError(`--nodes ${nodes}: at most ${NODES_MAX} on one machine`);
     if (replicas > nodes) throw usageError(`--replicas ${replicas} needs as many nodes; --nodes is ${nodes}`);
+    requireWithin("replicas", replicas);
+    requireWithin("partitions", wanted.partitions);
     return { nodes, replicas, partitions: wanted.partitions };
   }
   for (const name of ["nodes", "replicas", "partitions"] as const) {
@@ -56,6 +59,11 @@ export async function resolveShape(dataDir: string, wanted: Partial<Shape>): Pro
     );
   }
   return stored;
+}
+
+/** What the nodes would refuse must not be written down: no later start could put it right. */
+function requireWithin(name: keyof typeof SHAPE_LIMITS, count = 1): void {
+  if (count > SHAPE_LIMITS[name]) throw usageError(`--${name} ${count}: at most ${SHAPE_LIMITS[name]}`);
 }
 
 /** Who starts a cluster where a single node has its data looks for that, and would find an empty database. */

@@ -35,6 +35,14 @@ export async function rotateSecret(flags: RotateFlags): Promise<void> {
   const endpoints = await readEndpoints(flags);
   requirePrivate(endpoints);
   const store = await openStore(flags.clusterSecretFile);
+  try {
+    await rotate(endpoints, store);
+  } finally {
+    await store.close();
+  }
+}
+
+async function rotate(endpoints: Endpoints, store: SecretStore): Promise<void> {
   const channel = await endpoints.openReady({ timeoutMs: TIMEOUT_MS });
   try {
     const before = await readStatus(channel);
@@ -95,7 +103,7 @@ async function untilChanged(channel: Channel, before: string | null): Promise<St
       sinceMs = Number.POSITIVE_INFINITY;
       note(
         `waiting for ${status.missing.join(", ")}: the old secret stays until all nodes have the new one. ` +
-          "Ctrl-C ends the waiting, not the change; run this again to see its end",
+          "Ctrl-C ends the waiting, not the change; run this again to wait on, or after its end for yet another secret",
       );
     }
     await delay(LOOK_AGAIN_MS);

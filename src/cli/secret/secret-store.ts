@@ -1,8 +1,9 @@
 /** Where the secret lies that is to be changed: in a file, which is then written anew, or in a variable. */
 import { existsSync } from "node:fs";
-import { realpath, rename, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { SECRET_FILE } from "../../server/directory-files.js";
+import { chown, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { MinikeyError } from "../../core/errors.js";
+import { lockDirectory, SECRET_FILE } from "../../server/directory-files.js";
 import { expandHome } from "../../server/home-path.js";
 import { formatSecret } from "../../server/peer-security/cluster-secret.js";
 import { readSecrets } from "../../server/peer-security/configured-secrets.js";
@@ -15,10 +16,13 @@ export interface SecretStore {
   readonly secrets: readonly Buffer[];
   /** The newest first. */
   save(secrets: readonly Buffer[]): Promise<void>;
+  close(): Promise<void>;
 }
 
 /** Where `minikey cluster` keeps it, unless told otherwise. */
 const LOCAL_FILE = join("data", SECRET_FILE);
+/** Beside the file, while it is being changed. */
+const LOCK_FILE = "rotation.lock";
 
 /** @param given the file on the command line, or of the environment */
 export async function openStore(given = ""): Promise<SecretStore> {
@@ -28,8 +32,26 @@ export async function openStore(given = ""): Promise<SecretStore> {
   if (given === "" && !existsSync(file)) {
     throw usageError("--rotate needs the secret that the cluster has: --cluster-secret-file FILE");
   }
-  const secrets = await readSecrets({ clusterSecretFile: file, clusterSecret: undefined });
-  return { place: file, secrets, save: (next) => replaceFile(file, next) };
+  const read = () => readSecrets({ clusterSecretFile: file, clusterSecret: undefined });
+  // What is wrong with the file is said first; what counts is what it holds under the lock.
+  await read();
+  const close = await lockBeside(file);
+  return { place: file, secrets: await read(), save: (next) => replaceFile(file, next), close };
+}
+
+/** Of two changes at once, the refused one would write the other's secret out of the file. Resolves with the release. */
+async function lockBeside(file: string): Promise<() => Promise<void>> {
+  try {
+    const directory = dirname(await realpath(file));
+    const lock = await lockDirectory(directory, LOCK_FILE);
+    return async () => {
+      await rm(join(directory, LOCK_FILE), { force: true });
+      await lock.release();
+    };
+  } catch (error) {
+    const isHeld = error instanceof MinikeyError && error.code === "DATA_IN_USE";
+    throw isHeld ? new ExitError(`another --rotate is at work on ${file}`) : cannotWrite(file, error);
+  }
 }
 
 async function openVariable(clusterSecret: string): Promise<SecretStore> {
@@ -39,16 +61,23 @@ async function openVariable(clusterSecret: string): Promise<SecretStore> {
     if (!isPrinted) printSecret(formatSecret(newest));
     isPrinted = true;
   };
-  return { place: "MINIKEY_CLUSTER_SECRET", secrets, save };
+  return { place: "MINIKEY_CLUSTER_SECRET", secrets, save, close: async () => undefined };
 }
 
 async function replaceFile(path: string, secrets: readonly Buffer[]): Promise<void> {
   try {
     const target = await realpath(path);
     const text = secrets.map((secret) => `${formatSecret(secret)}\n`).join("");
+    const { uid, gid } = await stat(target);
+    await rm(`${target}.new`, { force: true });
     await writeFile(`${target}.new`, text, { mode: 0o600, flush: true });
+    // Else a node that does not run as root could not read it at its next start.
+    if (process.getuid?.() === 0) await chown(`${target}.new`, uid, gid);
     await rename(`${target}.new`, target);
   } catch (error) {
-    throw new ExitError(`cannot write ${path}: ${(error as Error).message}`);
+    throw cannotWrite(path, error);
   }
 }
+
+const cannotWrite = (path: string, error: unknown): ExitError =>
+  new ExitError(`cannot write ${path}: ${(error as Error).message}`);

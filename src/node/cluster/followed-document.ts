@@ -1,6 +1,6 @@
 /**
  * A document of the metadata group that every node follows, as it follows the map: a change holds on the node that was
- * asked when it returns, and on the others as soon as they have applied it.
+ * asked when it returns, also after a crash, and on the others as soon as they have applied it.
  */
 import { MinikeyError } from "../../core/errors.js";
 import type { Clock } from "../../ports/clock.js";
@@ -16,6 +16,8 @@ export class FollowedDocument implements SharedDocument {
   readonly #listeners: (() => void)[] = [];
   #version = 0;
   #text: string | undefined = undefined;
+  /** The version that a restart would have. */
+  #keptVersion = 0;
 
   constructor(document: MetadataDocument, clock: Clock, timeoutMs: number) {
     this.#document = document;
@@ -40,13 +42,18 @@ export class FollowedDocument implements SharedDocument {
   onApplied(): void {
     const own = this.#document.own;
     if (own === undefined || own.version === this.#version) return;
-    this.#version = own.version;
+    const { version } = own;
+    this.#version = version;
     this.#text = textOf(own);
+    this.#document.whenOwnIsKept(() => {
+      this.#keptVersion = version;
+    });
     for (const listener of this.#listeners) listener();
   }
 
   async catchUp(): Promise<void> {
-    await this.#reach(await this.#document.readNewest((entry) => entry?.version ?? 0));
+    const version = await this.#document.readNewest((entry) => entry?.version ?? 0);
+    await this.#until(() => this.#version >= version);
   }
 
   async update(make: (text: string | undefined) => Promise<string | undefined>): Promise<void> {
@@ -58,16 +65,15 @@ export class FollowedDocument implements SharedDocument {
       if (next === undefined) return;
       const version = await this.#document.tryWrite(next, newest?.version ?? 0);
       if (version !== undefined) {
-        await this.#reach(version);
+        await this.#until(() => this.#keptVersion >= version);
         return;
       }
     }
   }
 
-  /** Versions grow with every write. */
-  async #reach(version: number): Promise<void> {
+  async #until(isReached: () => boolean): Promise<void> {
     const giveUpMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    while (this.#version < version) {
+    while (!isReached()) {
       if (this.#clock.monotonicMs() > giveUpMs) throw notSeen();
       await new Promise<void>((resolve) => {
         this.#clock.after(LOOK_AGAIN_MS, resolve);

@@ -61,6 +61,11 @@ export class MetadataDocument {
     return this.#groups.get(META_GROUP)?.machine.view.get(this.#key);
   }
 
+  /** Calls `run` once a restart of this node would have `own` again, also without the others. */
+  whenOwnIsKept(run: () => void): void {
+    this.#groups.get(META_GROUP)?.whenCommitIsRecorded(run);
+  }
+
   /** What `take` makes of the newest one, whose bytes are valid during its call; undefined when there is none. */
   async readNewest<T>(take: (entry: DocumentEntry | undefined) => T): Promise<T> {
     return await new Promise<T>((resolve, reject) => {

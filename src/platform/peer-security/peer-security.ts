@@ -67,18 +67,13 @@ export class PeerSecurity implements PeerTrust {
 
   constructor(options: PeerSecurityOptions) {
     const { key, isRequired, learnt = NOTHING_LEARNT, keep = doNothing, isLocal } = options;
-    const told = options.secrets.map((secret) => new SecretKeys(secret));
-    const renewed = learnt.secrets.map((secret) => new SecretKeys(secret));
-    const known = [learnt.provedId, ...learnt.replacedIds, ...renewed.map(({ id }) => id)];
-    // What this node is told may be from before a change. Anything else is newer than all that was learnt.
-    const isOld = known.includes(told[0].id);
-    this.#secrets = isOld ? unique([...renewed, ...told]) : told;
-    this.#learnt = isOld ? learnt : NOTHING_LEARNT;
+    this.#secrets = acceptedOf(options.secrets, learnt);
+    this.#learnt = learnt;
     this.nodeKey = key;
     this.#isRequired = isRequired || learnt.provedId !== undefined;
     this.#keep = keep;
     this.isLocal = isLocal;
-    this.#provedId = this.#learnt.provedId;
+    this.#provedId = learnt.provedId;
     this.#dropBefore(this.#provedId);
   }
 
@@ -218,6 +213,18 @@ export class PeerSecurity implements PeerTrust {
 }
 
 const OLD_SECRET = "its secret is not accepted any more: the cluster has another one";
+
+/**
+ * What a node is told may be from before a change: it stands for what was learnt since. Anything else is newer than all
+ * of that, and alone in the place of all of it.
+ */
+function acceptedOf(secrets: readonly Uint8Array[], learnt: LearntSecrets): SecretKeys[] {
+  const told = secrets.map((secret) => new SecretKeys(secret));
+  const renewed = learnt.secrets.map((secret) => new SecretKeys(secret));
+  const known = [learnt.provedId, ...learnt.replacedIds, ...renewed.map(({ id }) => id)];
+  const firstOld = told.findIndex(({ id }) => known.includes(id));
+  return firstOld < 0 ? told : unique(told.toSpliced(firstOld, 0, ...renewed));
+}
 
 function unique(secrets: readonly SecretKeys[]): SecretKeys[] {
   return secrets.filter(({ id }, i) => secrets.findIndex((secret) => secret.id === id) === i);

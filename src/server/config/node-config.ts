@@ -5,6 +5,9 @@
  * Importing this costs nothing: no validator, no YAML.
  */
 
+/** Of the keyspace that a new cluster begins with. */
+export const SHAPE_LIMITS = { replicas: 15, partitions: 4096 } as const;
+
 /** 0 for any free port. */
 export type PortSetting = number | "off";
 
@@ -242,13 +245,13 @@ export const OPTIONS: { readonly [K in OptionKey]: OptionSpec<NodeConfig[K]> } =
     help: "where the node is, as rack1: copies are kept in different zones; every start needs it",
   },
   replicas: {
-    kind: { type: "count", min: 1, max: 15 },
+    kind: { type: "count", min: 1, max: SHAPE_LIMITS.replicas },
     placeholder: "<n>",
     default: 3,
     help: "copies of every key in a new cluster",
   },
   partitions: {
-    kind: { type: "count", min: 1, max: 4096 },
+    kind: { type: "count", min: 1, max: SHAPE_LIMITS.partitions },
     placeholder: "<n>",
     default: 12,
     help: "parts that a new cluster's keys are divided into",

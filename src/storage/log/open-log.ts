@@ -32,6 +32,9 @@ export async function openLog(
     const ledger = new Ledger();
     const replay = new LedgerReplay(ledger);
     const scan = await scanLog(readers, replay);
+    if (options.mustExist === true && scan.segments.length === 0) {
+      throw new MinikeyError("DATA_CORRUPT", `the log is missing: ${directory} holds none of its files`);
+    }
     const groups = await loadGroups(scan, ledger);
     await proveDurable(scan);
     // An open file keeps its room, which a full disk needs for the next one.

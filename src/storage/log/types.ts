@@ -54,6 +54,8 @@ export interface LogOptions {
   readonly clock?: Clock;
   /** A segment's size at most; a log begins with smaller ones. Default 64 MiB. */
   readonly segmentBytes?: number;
+  /** One was made before: where there is none, it is lost, and no new one is made. */
+  readonly mustExist?: boolean;
 }
 
 export interface WriteAheadLog {

@@ -53,6 +53,11 @@ describe("a node whose cluster changes its secret", () => {
     assert.deepEqual(accepted(life.start(NEW)), [NEW], "told the new one");
     assert.deepEqual(accepted(life.start(LATER)), [LATER], "told one that it cannot know");
     assert.deepEqual(accepted(life.start(LATER, NEW)), [NEW, LATER], "changed by files");
+    assert.deepEqual(
+      accepted(life.start(LATER, OLD)),
+      [NEW, LATER],
+      "changed in a file of before the change",
+    );
   });
 
   it("follows several changes", async () => {

@@ -12,25 +12,31 @@ import { type DirectorySettings, prepareDirectory } from "../../../src/server/da
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {} };
 
-async function prepare(
-  files: Map<string, Bytes>,
-  settings: Partial<DirectorySettings> = {},
-): Promise<Identity> {
-  const { identity } = await prepareDirectory({
+function settingsOf(
+  settings: Partial<DirectorySettings> & Pick<DirectorySettings, "disk">,
+): DirectorySettings {
+  return {
     id: nodeId("n1"),
     dataDir: "data",
     founders: [{ id: nodeId("n1"), address: "n1:1" }],
     join: [],
     address: "n1:1",
     rebuild: false,
-    disk: new MapDisk(files),
     random: new SeededRandom(1),
     clock: systemClock(),
     logger: quiet,
     transportOf: () => assert.fail("nobody is asked"),
     meetCluster: async () => undefined,
+    beginLog: () => assert.fail("no cluster is entered"),
     ...settings,
-  });
+  };
+}
+
+async function prepare(
+  files: Map<string, Bytes>,
+  settings: Partial<DirectorySettings> = {},
+): Promise<Identity> {
+  const { identity } = await prepareDirectory(settingsOf({ disk: new MapDisk(files), ...settings }));
   return identity;
 }
 
@@ -60,6 +66,21 @@ test("a node that has its data beside other nodes' goes on", async () => {
   files.set("n1/identity.json", latin1ToBytes("{}"));
   assert.equal((await prepare(files)).disk, disk);
 });
+
+for (const [left, name] of [
+  ["", "n1"],
+  ["n2", "n2"],
+] as const) {
+  test(`after a --join that came to nothing, a node started alone is ${name}, and waits for nobody`, async () => {
+    const disk = new MapDisk(new Map<string, Bytes>());
+    const fresh = { clusterId: "", memberNumber: 0, incarnation: 0, disk: "d", stage: "fresh" } as const;
+    await writeIdentity(disk, { ...fresh, nodeId: nodeId(left) });
+    const { identity, known } = await prepareDirectory(
+      settingsOf({ disk, id: undefined, founders: undefined }),
+    );
+    assert.deepEqual([identity.nodeId, known.members.map(({ id }) => id)], [name, [name]]);
+  });
+}
 
 test("an empty directory becomes that of a new node", async () => {
   const files = new Map<string, Bytes>();

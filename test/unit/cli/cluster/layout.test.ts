@@ -25,6 +25,8 @@ test("a new cluster has three nodes with three replicas, or what the flags say",
     partitions: 8,
   });
   await assert.rejects(resolveShape(dir, { nodes: 2, replicas: 3 }), { exitStatus: 2 });
+  await assert.rejects(resolveShape(dir, { partitions: 5_000 }), /--partitions 5000: at most 4096/);
+  await assert.rejects(resolveShape(dir, { nodes: 16, replicas: 16 }), /--replicas 16: at most 15/);
 });
 
 test("a second start goes on with what is stored, and refuses to be told otherwise", async (t) => {
