@@ -466,6 +466,15 @@ class FlushKeys implements FanOut {
   }
 }
 
+/** What several replicas answer to one `SCANPART`, as one answer: all their keys, up to where the slowest has come. */
+export function mergedPages(pages: readonly Reply[]): Reply {
+  const keys = new Set(pages.flatMap((page) => listOf(listOf(page)[0]).map(keyOf)));
+  const ends = pages.flatMap((page) => listOf(page)[1] ?? []).map(keyOf);
+  const end = ends.toSorted().at(0);
+  const reached = [...keys].filter((key) => end === undefined || key <= end);
+  return [reached.map(keyReply), end === undefined ? null : keyReply(end)];
+}
+
 /** Of an answer to a removal: something may be gone. */
 const hasRemoved = (answer: Reply): boolean =>
   !(answer instanceof MinikeyError) || answer.outcome === "unknown";

@@ -96,8 +96,8 @@ class Share {
   open = 0;
   /** Has taken this node's writes, and its answer is waited for. */
   taker: NodeId | undefined;
-  /** Some replica has too much to do. */
-  isBusy = false;
+  /** Replicas that have too much to do, or no room for their answer: perhaps for those of other shares. */
+  busy: NodeId[] = [];
   /** Some replica knows another view. */
   isBehind = false;
 
@@ -221,7 +221,7 @@ export class LevelRead {
       this.#fail(answerTooLarge());
       return;
     }
-    if (outcome === BUSY) share.isBusy = true;
+    if (outcome === BUSY) share.busy.push(from);
     if (outcome === MOVED) share.isBehind = true;
     if (answer === undefined) this.#ask(share);
     else share.answers.set(from, answer);
@@ -237,11 +237,27 @@ export class LevelRead {
 
   /** When the answers that may still come are too few. */
   #giveUpIfShort(share: Share): void {
-    const { answers, open, needed, replicas, isBusy, isBehind } = share;
+    const { answers, open, needed, replicas, busy, isBehind } = share;
     if (this.#isOver(share) || answers.size + open >= needed) return;
     const isPassing = isBehind || this.#parts.host.isMoving(share.group);
     if (isPassing && this.#startAgain(share.group)) return;
+    const isBusy = busy.length > 0;
+    if (isBusy && this.#askAgain(share)) return;
     this.#fail(isBusy ? tooMuchToDo() : tooFewAnswered(this.#reading.level, replicas, answers.size));
+  }
+
+  /** Those that were busy, in a moment; the answers so far are kept. False when there is no time left. */
+  #askAgain(share: Share): boolean {
+    const { busy } = share;
+    const again = () => {
+      share.open -= busy.length;
+      for (const node of busy) share.asked.delete(node);
+      this.#ask(share);
+    };
+    if (!this.#parts.retryQueue.waitForRoom(share.group, this.#reading.deadlineMs, again)) return false;
+    share.busy = [];
+    share.open += busy.length;
+    return true;
   }
 
   /** In a moment, with the map as it is then. False when there is no time left. */

@@ -97,7 +97,10 @@ export class LevelWrite {
 
   #write(replica: CommandReplica, spec: CommandSpec, args: Args): void {
     const level = this.#level;
-    replica.write(spec, args, (reply, number) => {
+    const { given } = replica;
+    replica.write(spec, args, (reply, own) => {
+      // What changes nothing may have found the work of an earlier try, which too few replicas have yet.
+      const number = own === 0 ? given : own;
       if (number === 0 || level === "one" || reply instanceof MinikeyError) {
         this.#done(reply);
         return;

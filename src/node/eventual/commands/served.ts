@@ -46,6 +46,7 @@ import {
 import type { PartitionCommands } from "./partition-commands.js";
 import type { PeerRequests } from "./peer-requests.js";
 import { RUN_VALUE_BYTES_MAX } from "./run-on-replica.js";
+import { UnsentReplies } from "./unsent-replies.js";
 
 type Here = Pick<PartitionCommands, "runTogetherHere" | "writeHere">;
 
@@ -53,11 +54,13 @@ export class ServedRequests {
   readonly #host: EventualHost;
   readonly #requests: PeerRequests;
   readonly #here: Here;
+  readonly #unsent: UnsentReplies;
 
   constructor(host: EventualHost, requests: PeerRequests, here: Here) {
     this.#host = host;
     this.#requests = requests;
     this.#here = here;
+    this.#unsent = new UnsentReplies(host);
   }
 
   /** Throws `MinikeyError` for what cannot be meant. */
@@ -110,7 +113,7 @@ export class ServedRequests {
     const terms = { level, deadlineMs: this.#host.clock.monotonicMs() + leftMs, waitsForRoom: false };
     this.#here.writeHere(group, spec, args, terms, (reply) => {
       const isBusy = reply instanceof MinikeyError && reply.code === "OVERLOADED";
-      this.#send(from, group, encodeRan(request, reply, isBusy ? BUSY : DONE));
+      this.#answerWrite(from, group, encodeRan(request, reply, isBusy ? BUSY : DONE));
     });
   }
 
@@ -118,7 +121,7 @@ export class ServedRequests {
     const { request, commands } = readRunOfSeveral(reader);
     const route = this.#host.routeOf(group);
     const answer = (reply: Reply, outcome: typeof DONE | Refused) =>
-      this.#send(from, group, encodeRan(request, reply, outcome));
+      this.#answerWrite(from, group, encodeRan(request, reply, outcome));
     if (route === undefined || this.#completeReplica(group) === undefined) {
       answer(null, this.#whyNotHere(group));
       return;
@@ -187,6 +190,10 @@ export class ServedRequests {
   /** False while long answers are on their way: whoever asked is told so, may ask another, and will ask again. */
   #hasRoom(to: NodeId, valueBytes: number): boolean {
     return this.#host.transport.hasRoom(to, valueBytes);
+  }
+
+  #answerWrite(to: NodeId, group: GroupId, body: Bytes): void {
+    this.#unsent.send(to, encodeEventualFrame("request", group, body));
   }
 
   /** False when it cannot be sent: whoever waits for it has a time for that. */

@@ -15,6 +15,7 @@ import { MOVED } from "../../requests/moved-commands.js";
 import type { EventualHost } from "../parts.js";
 import { type CommandParts, levelsOf } from "./command-parts.js";
 import { runFanOut } from "./fan-out-runner.js";
+import { LevelKeys } from "./level-keys.js";
 import type { OnFetched } from "./level-read.js";
 import type { PartitionCommands } from "./partition-commands.js";
 import type { RecordReads } from "./record-reads.js";
@@ -130,7 +131,10 @@ export class WideCommands {
       const part = COMMANDS.lookup(words.bytes, words.start(0), words.end(0));
       assert(part !== undefined, "a part of a command is in the table");
       const group = groupIn(route.keyspace, partition);
-      this.#partitions.ask(part, words, group, route, (reply) => answered(retainReply(reply)));
+      const { write: level } = levelsOf(route);
+      if (spec.access === "write" && part.access === "read" && level !== "one")
+        new LevelKeys(this.#parts, { spec: part, args: words, group, level }, answered).start();
+      else this.#partitions.ask(part, words, group, route, (reply) => answered(retainReply(reply)));
     }).then(finish, (error: unknown) => finish(asReply(error)));
   }
 }

@@ -109,3 +109,13 @@ test("records that waited while their partition was split are refused when they 
   assert.match(String(apart.answers), /the records lie in several partitions/);
   assert.deepEqual(alone.answers, [1]);
 });
+
+test("what a write has taken away waits for room on the line", async () => {
+  const peers = await Peers.start([{}, { hasReplica: false }]);
+  const [n1, n2] = peers.nodes;
+  const value = "x".repeat(1_000);
+  await n1.ask(["SET", "k", value]);
+  peers.full.add("n1>n2");
+  peers.world.schedule(300, () => peers.full.clear());
+  assert.equal(await n2.ask(["GETDEL", "k"]), value);
+});

@@ -127,6 +127,17 @@ test("replicas that have no room for their answers are busy, not absent", async 
   assert(refused instanceof MinikeyError && refused.code === "OVERLOADED", String(refused));
 });
 
+test("replicas that had no room for their answers are asked again", async () => {
+  const peers = await three();
+  const [n1, n2] = peers.nodes;
+  await n2.ask(["SET", "k", "x".repeat(1_000)]);
+  await n1.ask(["GET", "k"], ALL);
+  await peers.pass(50);
+  for (const way of ["n2>n1", "n3>n1"]) peers.full.add(way);
+  peers.world.schedule(300, () => peers.full.clear());
+  assert.equal(await n1.ask(["STRLEN", "k"], ALL), 1_000);
+});
+
 test("a replica that is not complete counts for nothing, wherever it is", async () => {
   const peers = await Peers.start([{}, { isFounder: false }, { isFounder: false }]);
   const [n1, n2] = peers.nodes;

@@ -67,6 +67,33 @@ test("a write that not enough replicas have in time says how many have it, and s
   assert.equal(await ask(cluster, second, ["GET", "key"], levels), "new");
 });
 
+test("a write that finds its work done by an earlier try is not answered before enough replicas have that", async () => {
+  const { cluster, keyspace } = await eventualCluster(3);
+  const [first, second, third] = cluster.nodes;
+  const quorum = { keyspace, writeLevel: "quorum" } as const;
+  await ask(cluster, first, ["SET", "key", "v", "EX", "1000"], { keyspace, writeLevel: "all" });
+  for (const other of [second, third]) cluster.world.network.setDistance(first.id, other.id, 200);
+  await ask(cluster, first, ["PERSIST", "key"], { keyspace });
+  assert.equal(await ask(cluster, first, ["PERSIST", "key"], quorum), 0);
+  cluster.crash(first);
+  assert.equal(await ask(cluster, second, ["TTL", "key"], { keyspace, readLevel: "quorum" }), -1);
+});
+
+test("FLUSHDB at quorum removes what was written at quorum, also through a replica that lacks it", async () => {
+  const { cluster, keyspace } = await eventualCluster(3, { storage: "files" }, 1);
+  const [first, second, third] = cluster.nodes;
+  const quorum = { keyspace, writeLevel: "quorum" } as const;
+  const pairs = (prefix: string) => Array.from({ length: 2_500 }, (_, i) => [`${i}${prefix}`, "v"]).flat();
+  await ask(cluster, first, ["MSET", ...pairs("everywhere")], { keyspace, writeLevel: "all" });
+  cluster.world.network.cut(first.id, third.id);
+  await ask(cluster, first, ["MSET", ...pairs("missed")], quorum);
+  // More than the clocks differ.
+  await pass(cluster, 500);
+  assert.equal(await ask(cluster, third, ["DBSIZE"], { keyspace }), 2_500);
+  assert.equal(await ask(cluster, third, ["FLUSHDB"], quorum), "OK");
+  assert.equal(await ask(cluster, second, ["DBSIZE"], { keyspace }), 0);
+});
+
 test("a read at quorum is of the newest that a majority has, and puts its own replica right", async () => {
   const { cluster, keyspace } = await eventualCluster(3);
   const [first, , third] = cluster.nodes;
