@@ -88,7 +88,7 @@ export interface PutCondition {
 }
 
 /** This library's options by the names that other libraries of Redis have for them, in lower case. */
-const OWN_OPTIONS: ReadonlyMap<string, keyof PutCondition> = new Map([
+const OPTION_BY_FOREIGN_NAME: ReadonlyMap<string, keyof PutCondition> = new Map([
   ...["nx", "xx"].map((name) => [name, "onlyIf"] as const),
   ...["ex", "px", "exat", "pxat", "keepttl", "ttl"].map((name) => [name, "ttlMs"] as const),
 ]);
@@ -101,7 +101,7 @@ function checkCondition(condition: PutCondition): void {
   if (typeof condition !== "object" && isGiven(condition))
     throw badCondition(`options: expected an object, got ${inspect(condition)}`);
   for (const name in condition) {
-    const own = OWN_OPTIONS.get(name.toLowerCase());
+    const own = OPTION_BY_FOREIGN_NAME.get(name.toLowerCase());
     if (own !== undefined && condition[own] === undefined && isGiven(Reflect.get(condition, name)))
       throw badCondition(`options: there is no ${name}, but ${own}`);
   }

@@ -111,3 +111,7 @@ export class MinikeyError extends Error {
     return this.code === "SCRIPT_ERROR" ? text : `${ERROR_CLASSES[this.code].resp} ${text}`;
   }
 }
+
+/** For whoever asks what can be done twice: another try may not meet this error. */
+export const mayPass = (error: unknown): boolean =>
+  error instanceof MinikeyError && (error.retryable || error.outcome === "unknown");

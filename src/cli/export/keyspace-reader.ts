@@ -11,7 +11,7 @@ import { expectArray, expectNumber, expectText } from "../../client/values.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { sortedLeaf } from "../../collections/items.js";
 import type { Bytes } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { MinikeyError, mayPass } from "../../core/errors.js";
 import { isCollection, type ValueType } from "../../core/value-types.js";
 import { slotOfBytes } from "../../sharding/slots.js";
 import { Target, type TargetOptions } from "../load/target.js";
@@ -162,8 +162,7 @@ export class KeyspaceReader {
       try {
         return await requestOf(channel, args, { timeoutMs: this.#timeoutMs });
       } catch (error) {
-        const mayHelp = error instanceof MinikeyError && (error.retryable || error.outcome === "unknown");
-        if (!mayHelp || performance.now() >= deadlineMs) throw error;
+        if (!mayPass(error) || performance.now() >= deadlineMs) throw error;
       }
       await sleep(RETRY_AFTER_MS);
     }

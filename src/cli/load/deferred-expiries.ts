@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { requestOf } from "../../client/request.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { type Bytes, type Key, latin1ToBytes } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { MinikeyError, mayPass } from "../../core/errors.js";
 import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
 import { expiryWordOf, withoutComparison } from "./expiry-word.js";
 import type { LoadRecord } from "./formats/records.js";
@@ -143,15 +143,12 @@ export class DeferredExpiries {
       try {
         return await requestOf(channel, args);
       } catch (error) {
-        const mayHelp = error instanceof MinikeyError && mayPass(error);
-        if (!mayHelp || performance.now() >= deadlineMs) throw error;
+        if (!mayPass(error) || performance.now() >= deadlineMs) throw error;
       }
       await sleep(RETRY_AFTER_MS);
     }
   }
 }
-
-const mayPass = ({ retryable, outcome }: MinikeyError): boolean => retryable || outcome === "unknown";
 
 /** An expiry goes with its value to another key. Deleted keys are forgotten, which bounds the memory. */
 function followKeys(name: string, words: readonly Bytes[], keys: Set<Key>): void {

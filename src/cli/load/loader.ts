@@ -14,7 +14,7 @@ import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { RECORD_JSON } from "../../codec/record-batch.js";
 import { piecesOf } from "../../commands/collections/fill-size.js";
 import type { Bytes } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { MinikeyError, mayPass } from "../../core/errors.js";
 import { slotOfBytes } from "../../sharding/slots.js";
 import {
   CHANGED_MEANWHILE,
@@ -179,7 +179,7 @@ export class Loader {
       batch.refusal = reply;
       setTimeout(() => this.#send(partition, batch), RETRY_AFTER_MS);
       return;
-    } else if (reply.retryable || reply.outcome === "unknown") {
+    } else if (mayPass(reply)) {
       // The last attempt had no time left for an answer; what the cluster said before is the reason.
       this.#fail(batch, batch.refusal ?? reply);
     } else if (reply.code === "OUT_OF_MEMORY") {

@@ -12,7 +12,7 @@ import { OK, type Reply } from "../../commands/reply.js";
 import { type Args, makeArgs } from "../../commands/types.js";
 import { allEnded } from "../../core/all-ended.js";
 import { type Bytes, EMPTY_BYTES } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
+import { MinikeyError, mayPass } from "../../core/errors.js";
 import { type GroupId, groupOf, type KeyspaceId, type NodeId, partitionId } from "../../core/ids.js";
 import { majorityOf } from "../../eventual/membership.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
@@ -330,8 +330,7 @@ export class Restore {
     for (;;) {
       const reply = await this.#attempt(step, giveUpMs);
       if (!(reply instanceof MinikeyError)) return reply;
-      const isWorthAnother = reply.retryable || reply.outcome === "unknown";
-      if (!isWorthAnother || this.#isOver || clock.monotonicMs() >= giveUpMs) throw reply;
+      if (!mayPass(reply) || this.#isOver || clock.monotonicMs() >= giveUpMs) throw reply;
       const mayBeUnderWay = reply.outcome === "unknown";
       if (mayBeUnderWay) backoffMs = Math.min(backoffMs + RETRY_MS * (1 + weight), BACKOFF_MS_MAX);
       await this.#pause(mayBeUnderWay ? backoffMs : RETRY_MS);

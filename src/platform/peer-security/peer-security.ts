@@ -221,8 +221,8 @@ const OLD_SECRET = "its secret is not accepted any more: the cluster has another
 function acceptedOf(secrets: readonly Uint8Array[], learnt: LearntSecrets): SecretKeys[] {
   const told = secrets.map((secret) => new SecretKeys(secret));
   const renewed = learnt.secrets.map((secret) => new SecretKeys(secret));
-  const known = [learnt.provedId, ...learnt.replacedIds, ...renewed.map(({ id }) => id)];
-  const firstOld = told.findIndex(({ id }) => known.includes(id));
+  const known = new Set([learnt.provedId, ...learnt.replacedIds, ...renewed.map(({ id }) => id)]);
+  const firstOld = told.findIndex(({ id }) => known.has(id));
   return firstOld < 0 ? told : unique(told.toSpliced(firstOld, 0, ...renewed));
 }
 

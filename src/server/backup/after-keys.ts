@@ -1,5 +1,5 @@
 /** Steps of a restore that follow the keys. These are there by then, so that the restore cannot be started again. */
-import { MinikeyError } from "../../core/errors.js";
+import { MinikeyError, mayPass } from "../../core/errors.js";
 
 const TRIES = 5;
 
@@ -15,8 +15,7 @@ export async function restoreAfterKeys(
       return;
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
-      const isWorthAnother = error.retryable || error.outcome === "unknown";
-      if (isWorthAnother && tries < TRIES) continue;
+      if (mayPass(error) && tries < TRIES) continue;
       const problem = `all keys are restored, but perhaps not ${what}: ${error.message}`;
       throw new MinikeyError(error.code, `${problem}; ${advice}`);
     }

@@ -12,7 +12,7 @@ import { requestOf } from "../../../client/request.js";
 import { expectArray, expectBytes, expectNumber, expectText } from "../../../client/values.js";
 import type { Argument, WireReply } from "../../../client/wire.js";
 import { asBytes } from "../../../core/bytes.js";
-import { MinikeyError } from "../../../core/errors.js";
+import { MinikeyError, mayPass } from "../../../core/errors.js";
 import { isCollection } from "../../../core/value-types.js";
 import { GroupSize } from "../../export/group-size.js";
 import type { Entry } from "../../export/keyspace-reader.js";
@@ -158,7 +158,7 @@ export class RedisSource implements Source {
       if (!(answer instanceof MinikeyError)) continue;
       if (answer.code === "WRONG_TYPE") return "other";
       if (this.#isMissed(answer) || isGone(answer)) return undefined;
-      if (answer.retryable || answer.outcome === "unknown") throw answer;
+      if (mayPass(answer)) throw answer;
       return { key, reason: answer.message };
     }
     const expiresAtMs = this.#momentOf(expectNumber(expiry));

@@ -14,7 +14,7 @@
  *   already, its leader finishes by itself.
  * - The choice is the same whoever makes it: without a leader no log grows.
  */
-import { MinikeyError } from "../../../core/errors.js";
+import { MinikeyError, mayPass } from "../../../core/errors.js";
 import { groupOf, keyspaceOf, META_GROUP, type NodeId, partitionId, partitionOf } from "../../../core/ids.js";
 import { shorten } from "../../../core/text.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -235,8 +235,7 @@ export class Recovery implements RecoveryControl {
       try {
         if (await isDone()) return true;
       } catch (error) {
-        const isForNow = error instanceof MinikeyError && (error.retryable || error.outcome === "unknown");
-        if (!isForNow || isLate) throw error;
+        if (!mayPass(error) || isLate) throw error;
       }
       if (isLate) return false;
       await new Promise<void>((resolve) => {
