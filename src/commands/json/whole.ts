@@ -11,7 +11,7 @@ import {
   setValue,
   wholeText,
 } from "../../document/json-edit.js";
-import { mergePatch } from "../../document/json-merge.js";
+import { MergePatch } from "../../document/json-merge.js";
 import type { JsonPath } from "../../document/json-path.js";
 import type { DocumentWork } from "../../document/json-work.js";
 import { syntaxError } from "../errors.js";
@@ -92,16 +92,17 @@ function runMerge(view: KeyValueView, args: Args): Reply {
 
 function newDocument(path: JsonPath, patch: JsonText): JsonText {
   if (!isRoot(path)) throw notAtRoot();
-  return wholeText(mergePatch(undefined, patch));
+  return wholeText(new MergePatch(patch).applyTo(undefined));
 }
 
 function merged(document: JsonText, path: JsonPath, patch: JsonText): JsonText | undefined {
   const patchDepth = depthOf(patch);
+  const merge = new MergePatch(patch);
   const { text, results } = editPlaces(document, path, (value, depth) => {
     checkDepth(depth + patchDepth);
-    return { text: mergePatch(value, patch), result: undefined };
+    return { text: merge.applyTo(value), result: undefined };
   });
-  return results.length > 0 ? text : addField(document, path, wholeText(mergePatch(undefined, patch)));
+  return results.length > 0 ? text : addField(document, path, wholeText(merge.applyTo(undefined)));
 }
 
 // --- JSON.DEL, JSON.CLEAR ---
