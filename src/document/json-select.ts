@@ -5,19 +5,16 @@
  * order of the document, or that in which a union lists names or positions. A place may be matched twice.
  */
 import type { Bytes } from "../core/bytes.js";
-import { decodeString } from "./field-name.js";
 import {
   CLOSE_BRACE,
   CLOSE_BRACKET,
   COMMA,
-  kindAt,
   OPEN_BRACE,
   OPEN_BRACKET,
-  parseStored,
   skipString,
   skipValue,
 } from "./json-bytes.js";
-import { isEqualJson } from "./json-equal.js";
+import { isEqual, readValue, sizeOf, type Value } from "./json-equal.js";
 import type { Comparison, Filter, Operand } from "./json-filter.js";
 import type { JsonPath, Selector, Step } from "./json-path.js";
 import { DocumentWork } from "./json-work.js";
@@ -75,6 +72,7 @@ class Selection {
           for (const some of selected) for (const match of some) next.push(match);
         } else this.#apply(place, step.selector, next);
       }
+      if (next.length === 0) return next;
       places = next;
     }
     return places;
@@ -233,6 +231,8 @@ class Selection {
   /** True when any value of the left side compares so with any of the right; `!=` when none is equal. */
   #compare(by: Comparison, lefts: readonly Value[], rights: readonly Value[]): boolean {
     if (by === "!=") return !this.#compare("==", lefts, rights);
+    // Only pairs are counted, and there may be very many on the left.
+    if (rights.length === 0) return false;
     for (const left of lefts) {
       for (const right of rights) {
         this.#work.visit(1);
@@ -255,19 +255,7 @@ class Selection {
   #valueAt(start: number, end: number): Value {
     this.#work.pass(end - start);
     this.#work.visit(VALUE_PLACES);
-    switch (kindAt(this.#bytes, start)) {
-      case "text":
-        return decodeString(this.#bytes, start, end);
-      case "number":
-        return Number(this.#bytes.latin1Slice(start, end));
-      case "boolean":
-        return end - start === "true".length;
-      case "null":
-        return null;
-      case "object":
-      case "array":
-        return new Container(parseStored(this.#bytes, start, end), end - start);
-    }
+    return readValue(this.#bytes, start, end);
   }
 }
 
@@ -287,24 +275,6 @@ function pushSlice(
   for (let i = first; i < last; i += step) out.push(members[i]);
 }
 
-/** What is compared: an object or list only for being equal. */
-type Value = string | number | boolean | null | Container;
-
-class Container {
-  readonly value: unknown;
-  readonly sizeBytes: number;
-  constructor(value: unknown, sizeBytes: number) {
-    this.value = value;
-    this.sizeBytes = sizeBytes;
-  }
-}
-
-/** What comparing with it may cost. */
-function sizeOf(value: Value): number {
-  if (typeof value === "string") return value.length;
-  return value instanceof Container ? value.sizeBytes : 0;
-}
-
 function compare(by: Exclude<Comparison, "!=">, left: Value, right: Value): boolean {
   switch (by) {
     case "==":
@@ -321,13 +291,6 @@ function compare(by: Exclude<Comparison, "!=">, left: Value, right: Value): bool
 }
 
 const isOrdered = (value: Value): boolean => typeof value === "number" || typeof value === "string";
-
-function isEqual(left: Value, right: Value): boolean {
-  if (left instanceof Container && right instanceof Container) {
-    return isEqualJson(left.value, right.value);
-  }
-  return left === right;
-}
 
 function isBefore(left: Value, right: Value): boolean {
   if (typeof left === "number" && typeof right === "number") return left < right;

@@ -1,16 +1,9 @@
 /** `JSON.ARRAPPEND`, `ARRINSERT`, `ARRPOP`, `ARRTRIM`, `ARRINDEX`, `ARRLEN`: lists, "arrays" in RedisJSON. */
 import { type Bytes, concatBytes, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
-import {
-  COMMA,
-  countMembers,
-  kindAt,
-  OPEN_BRACKET,
-  parseStored,
-  skipValue,
-} from "../../document/json-bytes.js";
+import { COMMA, countMembers, kindAt, OPEN_BRACKET, skipValue } from "../../document/json-bytes.js";
 import { checkDepth, depthOf, type JsonText, type ValueEdit, viewOf } from "../../document/json-edit.js";
-import { isEqualJson } from "../../document/json-equal.js";
+import { isEqual, readValue, type Value } from "../../document/json-equal.js";
 import { type JsonPath, LEGACY_ROOT } from "../../document/json-path.js";
 import { joinTexts } from "../../document/json-splice.js";
 import { elementAt } from "../../document/lookup.js";
@@ -172,7 +165,7 @@ function runTrim(view: KeyValueView, args: Args): Reply {
 // --- ARRINDEX, ARRLEN ---
 
 /** The first position from `start` up to `stop` (0: the end) that holds `value`; −1 for none. */
-function indexOf({ bytes, start: open, end }: JsonText, value: unknown, start: number, stop: number): number {
+function indexOf({ bytes, start: open, end }: JsonText, value: Value, start: number, stop: number): number {
   const length = countMembers(bytes, open, end);
   if (length === 0) return -1;
   const first = clamped(start, length);
@@ -180,7 +173,7 @@ function indexOf({ bytes, start: open, end }: JsonText, value: unknown, start: n
   let at = elementAt(bytes, open, end, first);
   for (let i = first; i < last; i += 1) {
     const valueEnd = skipValue(bytes, at, end);
-    if (isEqualJson(parseStored(bytes, at, valueEnd), value)) return i;
+    if (isEqual(readValue(bytes, at, valueEnd), value)) return i;
     at = valueEnd + 1;
   }
   return -1;
@@ -188,7 +181,8 @@ function indexOf({ bytes, start: open, end }: JsonText, value: unknown, start: n
 
 function runIndex(view: KeyValueView, args: Args): Reply {
   const path = pathArg(args, 2);
-  const value = parseStored(args.bytes, args.start(3), args.end(3));
+  const text = canonicalArg(args, 3);
+  const value = readValue(text.bytes, text.start, text.end);
   const start = args.count > 4 ? numberArg(args, 4) : 0;
   const stop = args.count > 5 ? numberArg(args, 5) : 0;
   const document = documentAt(view, args.key(1));

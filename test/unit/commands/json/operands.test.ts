@@ -61,3 +61,21 @@ test("a patch is read once for all places", () => {
   assert.equal(replyInOnePass(list('{"a":1}'), "JSON.MERGE", "$[*]", object("null")), "+OK");
   assert.equal(replyInOnePass(list("1"), "JSON.MERGE", "$[*]", `{"a":${object("null")}}`), "+OK");
 });
+
+test("a filter compares small objects with a large one without going through that", () => {
+  assert.equal(replyInOnePass(`{"l":${list("{}")},"big":${object("1")}}`, "JSON.DEL", "$.l[?(@==$.big)]"), 0);
+});
+
+test("JSON.ARRINDEX compares small objects with a large one without going through that", () => {
+  assert.deepEqual(replyInOnePass(list("{}"), "JSON.ARRINDEX", "$", object("1")), [-1]);
+});
+
+test("objects are equal however they are spelled", () => {
+  const document = '[{"a":[1],"b":"x"},{"a":[1],"b":",{"}]';
+  const value = '{ "b": [0, 0], "\\u0061": [1.0], "b": "\\u002c\\u007b" }';
+  assert.deepEqual(replyInOnePass(document, "JSON.ARRINDEX", "$", value), [1]);
+});
+
+test("a filter does not go through many values to compare them with none", () => {
+  assert.equal(replyInOnePass(list("1"), "JSON.DEL", "$[?($[*]==@.x)]"), 0);
+});
