@@ -12,6 +12,8 @@ const INTEGER = /^-?\d+$/;
 const UINT64_MAX = 2n ** 64n - 1n;
 /** Characters of the longest of them, with its sign. */
 const LENGTH_MAX = String(INT64_MIN).length;
+/** A double holds every integer of so many digits. */
+const EXACT_DIGITS = 15;
 
 export type NumberKind = "integer" | "number";
 
@@ -22,19 +24,26 @@ export function numberKind(bytes: Bytes, start: number, end: number): NumberKind
 
 export type Arithmetic = "add" | "multiply";
 
-/** `left` and `right` are JSON numbers. Throws `OUT_OF_RANGE`, with RedisJSON's text, for a result that is neither. */
-export function calculate(by: Arithmetic, left: string, right: string): string {
-  const a = integerOf(left);
-  const b = integerOf(right);
-  if (a !== undefined && b !== undefined) {
-    const result = by === "add" ? a + b : a * b;
-    if (result < INT64_MIN || result > INT64_MAX) throw new MinikeyError("OUT_OF_RANGE", "numeric overflow");
-    return result.toString();
-  }
-  const result = by === "add" ? Number(left) + Number(right) : Number(left) * Number(right);
-  if (!Number.isFinite(result)) throw new MinikeyError("OUT_OF_RANGE", "result is not a number");
-  return doubleText(result);
+/**
+ * What adds `operand` to a number, or multiplies by it; both are JSON numbers, and the operand is read once. That
+ * throws `OUT_OF_RANGE`, with RedisJSON's text, for a result that is neither.
+ */
+export function calculator(by: Arithmetic, operand: string): (number: string) => string {
+  const integer = integerOf(operand);
+  const double = Number(operand);
+  return (number) => {
+    const result = by === "add" ? Number(number) + double : Number(number) * double;
+    if (integer === undefined) return doubleText(result);
+    if (isShortInteger(number) && isShortInteger(operand) && Number.isSafeInteger(result))
+      return String(result);
+    const other = integerOf(number);
+    if (other === undefined) return doubleText(result);
+    return integerText(by === "add" ? other + integer : other * integer);
+  };
 }
+
+/** Whether the text is an integer so short that a double holds it exactly. */
+export const isShortInteger = (text: string): boolean => text.length <= EXACT_DIGITS && INTEGER.test(text);
 
 /** The integer within 64 bits, with a sign, that the text is. */
 export const integerOf = (text: string): bigint | undefined => wholeNumber(text, INT64_MAX);
@@ -46,7 +55,13 @@ function wholeNumber(text: string, max: bigint): bigint | undefined {
   return value >= INT64_MIN && value <= max ? value : undefined;
 }
 
+function integerText(value: bigint): string {
+  if (value < INT64_MIN || value > INT64_MAX) throw new MinikeyError("OUT_OF_RANGE", "numeric overflow");
+  return value.toString();
+}
+
 function doubleText(value: number): string {
+  if (!Number.isFinite(value)) throw new MinikeyError("OUT_OF_RANGE", "result is not a number");
   if (Object.is(value, -0)) return "-0.0";
   const text = String(value);
   return INTEGER.test(text) ? `${text}.0` : text;

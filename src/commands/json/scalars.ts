@@ -5,7 +5,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { decodeString } from "../../document/field-name.js";
 import { kindAt } from "../../document/json-bytes.js";
 import type { JsonText, ValueEdit } from "../../document/json-edit.js";
-import { type Arithmetic, calculate, integerOf } from "../../document/json-number.js";
+import { type Arithmetic, calculator, integerOf, isShortInteger } from "../../document/json-number.js";
 import { type JsonPath, LEGACY_ROOT } from "../../document/json-path.js";
 import { wrongArity } from "../errors.js";
 import { refusedEventually, WOULD_LOSE } from "../eventual.js";
@@ -46,10 +46,10 @@ const calculation =
   (by: Arithmetic) =>
   (view: KeyValueView, args: Args): Reply => {
     const path = pathArg(args, 2);
-    const operand = numberArg(args, 3);
+    const calculate = calculator(by, numberArg(args, 3));
     const results = editDocument(view, args, path, ({ bytes, start, end }): ValueEdit<string | null> => {
       if (kindAt(bytes, start) !== "number") return UNTOUCHED;
-      const text = calculate(by, bytes.latin1Slice(start, end), operand);
+      const text = calculate(bytes.latin1Slice(start, end));
       return { text: latin1ToBytes(text), result: text };
     });
     const resp3 = results.map((text) => (text === null ? null : numberReply(text)));
@@ -60,6 +60,7 @@ const calculation =
   };
 
 function numberReply(text: string): Reply {
+  if (isShortInteger(text)) return Number(text);
   const integer = integerOf(text);
   if (integer === undefined) return new DoubleReply(Number(text));
   const number = Number(integer);

@@ -79,3 +79,9 @@ test("objects are equal however they are spelled", () => {
 test("a filter does not go through many values to compare them with none", () => {
   assert.equal(replyInOnePass(list("1"), "JSON.DEL", "$[?($[*]==@.x)]"), 0);
 });
+
+test("a number is parsed once for all places", () => {
+  const one = `1.${"0".repeat(10_000)}`;
+  assert.equal(replyInOnePass(list("3"), "JSON.NUMINCRBY", "$[*]", one), list("4.0"));
+  assert.equal(replyInOnePass(list("3"), "JSON.NUMMULTBY", "$[*]", one), list("3.0"));
+});
