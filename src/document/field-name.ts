@@ -12,6 +12,9 @@ export interface NameMatcher {
   matches(bytes: Bytes, start: number, end: number): boolean;
 }
 
+/** The longest spelling of one UTF-16 unit: `\u0061`. */
+const ESCAPE_BYTES_MAX = 6;
+
 export class FieldName implements NameMatcher {
   readonly text: string;
   /** Every character is one byte, and stands for itself: the text is the name as a document's text has it. */
@@ -27,6 +30,7 @@ export class FieldName implements NameMatcher {
 
   matches(bytes: Bytes, start: number, end: number): boolean {
     const length = end - start - 2;
+    if (length > ESCAPE_BYTES_MAX * this.text.length) return false;
     // An escape is longer than what it stands for, so only a longer string can be this name by another spelling.
     if (this.#isAscii) {
       const { text } = this;

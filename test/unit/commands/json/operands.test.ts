@@ -85,3 +85,8 @@ test("a number is parsed once for all places", () => {
   assert.equal(replyInOnePass(list("3"), "JSON.NUMINCRBY", "$[*]", one), list("4.0"));
   assert.equal(replyInOnePass(list("3"), "JSON.NUMMULTBY", "$[*]", one), list("3.0"));
 });
+
+test("a name that is too long to be the one asked for is not decoded", () => {
+  assert.equal(replyInOnePass(`{"\\n${"x".repeat(10_000)}":1}`, "JSON.DEL", `$..${list('"a"')}`), 0);
+  assert.equal(replyInOnePass('{"\\ud83d\\ude00\\u0061":1}', "JSON.GET", '$["😀a"]'), "[1]");
+});
