@@ -13,6 +13,7 @@ import {
   skipString,
 } from "./json-bytes.js";
 import type { JsonText } from "./json-edit.js";
+import { TextWriter } from "./json-writer.js";
 
 /** Each as bytes, one character a byte; all empty for the compact text. */
 export interface Layout {
@@ -29,16 +30,24 @@ export const REPLY_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Compact text laid out. Throws `VALUE_TOO_LARGE` when that takes more than 64 MiB. */
 export function layOut({ bytes, start, end }: JsonText, { indent, newline, space }: Layout): Bytes {
-  const parts: string[] = [];
+  const writer = new TextWriter();
+  const spaceText = latin1ToBytes(space);
+  /** What begins a line, by its depth. */
+  const lineStarts: Bytes[] = [];
   let depth = 0;
   let runStart = start;
   let at = start;
   let addedBytes = 0;
+  const insertAt = (next: number, text: Bytes): void => {
+    writer.write(bytes, runStart, next);
+    writer.write(text);
+    runStart = next;
+  };
   const lineAt = (next: number): void => {
     addedBytes += newline.length + indent.length * depth + space.length;
     if (addedBytes > REPLY_BYTES_MAX) throw replyTooLarge();
-    parts.push(bytes.latin1Slice(runStart, next), newline, indent.repeat(depth));
-    runStart = next;
+    lineStarts[depth] ??= latin1ToBytes(newline + indent.repeat(depth));
+    insertAt(next, lineStarts[depth]);
   };
   while (at < end) {
     const byte = bytes[at];
@@ -56,16 +65,15 @@ export function layOut({ bytes, start, end }: JsonText, { indent, newline, space
     } else if (byte === COMMA) {
       lineAt(at);
     } else if (byte === COLON) {
-      parts.push(bytes.latin1Slice(runStart, at), space);
-      runStart = at;
+      insertAt(at, spaceText);
     } else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) {
       depth -= 1;
       if (depth < 0) throw noDocument();
       lineAt(at - 1);
     }
   }
-  parts.push(bytes.latin1Slice(runStart, end));
-  return latin1ToBytes(parts.join(""));
+  writer.write(bytes, runStart, end);
+  return writer.take();
 }
 
 export const replyTooLarge = (): MinikeyError =>

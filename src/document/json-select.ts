@@ -67,7 +67,7 @@ class Selection {
       for (const place of places) {
         if (step.isRecursive) {
           this.#work.pass(place.end - place.start);
-          const selected: Place[][] = [];
+          const selected: (readonly Place[])[] = [];
           this.#descend(place.start, place.end, place.depth, step.selector, selected);
           for (const some of selected) for (const match of some) next.push(match);
         } else this.#apply(place, step.selector, next);
@@ -139,14 +139,13 @@ class Selection {
    * As {@link #apply}, for the value at `start` and for all that lies in it, an item of `out` for each object and
    * list; returns where the value ends. Every byte is passed once, however deep: what is deeper tells where it ends.
    */
-  #descend(start: number, end: number, depth: number, selector: Selector, out: Place[][]): number {
+  #descend(start: number, end: number, depth: number, selector: Selector, out: (readonly Place[])[]): number {
     const bytes = this.#bytes;
     const opener = bytes[start];
     if (opener !== OPEN_BRACE && opener !== OPEN_BRACKET) return skipValue(bytes, start, end);
     const members: Place[] = [];
     // What matches here comes before what matches deeper, and is known after it.
-    const selected: Place[] = [];
-    out.push(selected);
+    const slot = out.push(NO_PLACES) - 1;
     let at = start + 1;
     while (!isCloser(bytes[at])) {
       this.#work.visit(1);
@@ -156,7 +155,10 @@ class Selection {
       members.push({ memberStart, start: valueStart, end: valueEnd, depth: depth + 1 });
       at = bytes[valueEnd] === COMMA ? valueEnd + 1 : valueEnd;
     }
+    const selected: Place[] = [];
     this.#choose(selector, opener === OPEN_BRACE, members, selected);
+    // There may be millions, and a copy has no spare room.
+    if (selected.length > 0) out[slot] = selected.slice();
     return at + 1;
   }
 
@@ -258,6 +260,8 @@ class Selection {
     return readValue(this.#bytes, start, end);
   }
 }
+
+const NO_PLACES: readonly Place[] = [];
 
 /** Reading a value takes as long as looking at so many places. */
 const VALUE_PLACES = 3;
