@@ -8,8 +8,8 @@ import { MinikeyError } from "../core/errors.js";
 import { CLOSE_BRACE, CLOSE_BRACKET, OPEN_BRACE, OPEN_BRACKET, QUOTE, skipString } from "./json-bytes.js";
 import { isSinglePlace, type JsonPath } from "./json-path.js";
 import { type Place, selectPlaces } from "./json-select.js";
-import { type Edit, outermost, removals, spliceText } from "./json-splice.js";
-import { checkDocumentBytes, DocumentWork } from "./json-work.js";
+import { type Edit, EditStack, outermost, removals, spliceText } from "./json-splice.js";
+import { DocumentWork } from "./json-work.js";
 
 /** Canonical JSON text: `bytes[start, end)`. */
 export interface JsonText {
@@ -49,46 +49,21 @@ export function editPlaces<Result>(
   const { bytes, start, end } = document;
   const work = new DocumentWork(end - start);
   const places = selectPlaces(bytes, start, end, path, work);
-  const order = places.map((_, i) => i).toSorted((a, b) => places[b].start - places[a].start || a - b);
-  const results = Array.from<Result>({ length: places.length });
-  /** In falling order: the edits inside of the next value are the last ones. */
-  const edits: Edit[] = [];
-  /** Of what is in `edits`: the document is going to be no smaller. */
-  let sizeBytes = 0;
-  const push = (edit: Edit): void => {
-    edits.push(edit);
-    sizeBytes += edit.text.length;
-    checkDocumentBytes(sizeBytes);
-    work.pass(edit.text.length);
-  };
+  const order = places.map((_, i) => i).sort((a, b) => places[b].start - places[a].start || a - b);
+  const results = places.map((): Result | undefined => undefined);
+  const edits = new EditStack(bytes, places.length);
   for (const i of order) {
     const place = places[i];
-    const inner: Edit[] = [];
-    for (let last = edits.at(-1); last !== undefined && last.start < place.end; last = edits.at(-1)) {
-      inner.push(last);
-      edits.pop();
-      sizeBytes -= last.text.length;
-    }
-    const { text: before, isEdited } = withInner(bytes, place, inner);
-    const { text, result } = edit(before, place.depth);
+    const edited = edits.pop(place.start, place.end);
+    const before = edited === undefined ? { bytes, start: place.start, end: place.end } : wholeText(edited);
+    const { text = edited, result } = edit(before, place.depth);
     results[i] = result;
-    if (text !== undefined) push({ start: place.start, end: place.end, text });
-    else if (isEdited) push({ start: place.start, end: place.end, text: viewOf(before) });
+    if (text === undefined) continue;
+    edits.push(place.start, place.end, text);
+    work.pass(text.length);
   }
-  if (edits.length === 0) return { text: undefined, results };
-  return { text: wholeText(spliceText(bytes, start, end, edits)), results };
-}
-
-/** The value at `place` with the edits made in it so far. */
-function withInner(
-  bytes: Bytes,
-  { start, end }: Place,
-  inner: readonly Edit[],
-): { text: JsonText; isEdited: boolean } {
-  if (inner.length === 0) return { text: { bytes, start, end }, isEdited: false };
-  const whole = inner.find((edit) => edit.start === start && edit.end === end);
-  const text = whole?.text ?? spliceText(bytes, start, end, inner);
-  return { text: wholeText(text), isEdited: true };
+  const text = edits.pop(start, end);
+  return { text: text === undefined ? undefined : wholeText(text), results: results as Result[] };
 }
 
 // --- Setting ---

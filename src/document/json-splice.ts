@@ -9,6 +9,7 @@ import { allocOwnBytes, type Bytes, copyInto, EMPTY_BYTES, latin1ToBytes } from 
 import { COMMA } from "./json-bytes.js";
 import type { Place } from "./json-select.js";
 import { checkDocumentBytes } from "./json-work.js";
+import { TextWriter } from "./json-writer.js";
 
 /** `[start, end)` becomes `text`. */
 export interface Edit {
@@ -38,6 +39,72 @@ export function spliceText(bytes: Bytes, start: number, end: number, edits: read
   }
   copyInto(result, to, bytes, from, end);
   return result;
+}
+
+/**
+ * Edits of one text that are made from its end to its start, none in another. There may be millions, so none is an
+ * object: their texts lie in one buffer, and their bounds in lists of numbers.
+ */
+export class EditStack {
+  readonly #bytes: Bytes;
+  readonly #texts = new TextWriter();
+  readonly #starts: Uint32Array;
+  readonly #ends: Uint32Array;
+  /** The text of edit i is `[#textStarts[i], #textStarts[i + 1])` of the texts. */
+  readonly #textStarts: Uint32Array;
+  #count = 0;
+
+  /** For up to `countMax` edits of `bytes` at a time. */
+  constructor(bytes: Bytes, countMax: number) {
+    this.#bytes = bytes;
+    this.#starts = new Uint32Array(countMax);
+    this.#ends = new Uint32Array(countMax);
+    this.#textStarts = new Uint32Array(countMax + 1);
+  }
+
+  /** `[start, end)`, which lies before all other edits, becomes `text`. Throws as {@link spliceText} does. */
+  push(start: number, end: number, text: Bytes): void {
+    assert(!this.#hasEditBefore(this.#count, end), "edits of a document do not overlap");
+    checkDocumentBytes(this.#texts.length + text.length);
+    this.#texts.write(text);
+    this.#starts[this.#count] = start;
+    this.#ends[this.#count] = end;
+    this.#count += 1;
+    this.#textStarts[this.#count] = this.#texts.length;
+  }
+
+  /**
+   * Takes off the edits in `[start, end)`, before which there are none. That text with them made, as of
+   * {@link spliceText}; undefined when it has no edits.
+   */
+  pop(start: number, end: number): Bytes | undefined {
+    let left = this.#count;
+    let keptBytes = end - start;
+    for (; this.#hasEditBefore(left, end); left -= 1)
+      keptBytes -= this.#ends[left - 1] - this.#starts[left - 1];
+    if (left === this.#count) return undefined;
+    const sizeBytes = keptBytes + this.#texts.length - this.#textStarts[left];
+    checkDocumentBytes(sizeBytes);
+    const result = allocOwnBytes(sizeBytes);
+    let from = start;
+    let to = 0;
+    for (let i = this.#count - 1; i >= left; i -= 1) {
+      copyInto(result, to, this.#bytes, from, this.#starts[i]);
+      to += this.#starts[i] - from;
+      copyInto(result, to, this.#texts.bytes, this.#textStarts[i], this.#textStarts[i + 1]);
+      to += this.#textStarts[i + 1] - this.#textStarts[i];
+      from = this.#ends[i];
+    }
+    copyInto(result, to, this.#bytes, from, end);
+    this.#count = left;
+    this.#texts.truncate(this.#textStarts[left]);
+    return result;
+  }
+
+  /** Whether any of the first `count` edits begins before `at`. */
+  #hasEditBefore(count: number, at: number): boolean {
+    return count > 0 && this.#starts[count - 1] < at;
+  }
 }
 
 /** Each place once and none that lies in another, in the order of the document. */
