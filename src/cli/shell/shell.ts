@@ -17,7 +17,8 @@ import {
   WRITE_LEVELS,
   type WriteLevel,
 } from "../../client/wire.js";
-import { OK } from "../../commands/reply.js";
+import { wrongArity } from "../../commands/errors.js";
+import { OK, Status } from "../../commands/reply.js";
 import {
   answerInRefusedBlock,
   answerTransactionCommand,
@@ -48,6 +49,7 @@ export interface ShellOptions {
 }
 
 const COMPLETION_TIMEOUT_MS = 1_000;
+const RESET = new Status("RESET");
 const NOTHING: ShellResult = { kind: "nothing" };
 /** Of lines that ask no node. */
 const OWN_NAMES: ReadonlySet<string> = new Set(["", "EXIT", "QUIT", "HELP", "?"]);
@@ -154,14 +156,14 @@ export class Shell {
       if (refusal !== undefined) return { kind: "reply", reply: refusal };
       if (name === "QUERY") return await runQuery(this.#ask, rest);
       if (name === "COMPUTE") return await runCompute(this.#ask, rest);
-      return await this.#executeWords(name, line);
+      return await this.#executeWords(line);
     } catch (error) {
       if (error instanceof MinikeyError) return { kind: "reply", reply: error };
       throw error;
     }
   }
 
-  /** Nobody waits for the command under way any more: it asks for nothing else. */
+  /** Nobody waits for the command under way any more: it asks for nothing else, and changes no keyspace or login. */
   giveUp(): void {
     this.#givenUp += 1;
   }
@@ -203,15 +205,16 @@ export class Shell {
     return reply === undefined || reply instanceof MinikeyError ? reply : OK;
   }
 
-  async #executeWords(name: string, line: string): Promise<ShellResult> {
+  async #executeWords(line: string): Promise<ShellResult> {
     const split = splitWords(line);
     if (split.kind === "unbalanced") {
       throw new MinikeyError("SYNTAX", `unbalanced quotes in the word at column ${split.column}`);
     }
     const { words } = split;
+    if (words.length === 0) return NOTHING;
+    // Without its quotes, as a node reads it.
+    const name = words[0].toString().toUpperCase();
     switch (name) {
-      case "":
-        return NOTHING;
       case "EXIT":
       case "QUIT":
         return { kind: "exit" };
@@ -220,6 +223,8 @@ export class Shell {
         return { kind: "text", text: helpText(words[1]?.toString()) };
       case "SELECT":
         return { kind: "reply", reply: await this.#select(words) };
+      case "RESET":
+        return { kind: "reply", reply: await this.#reset(words) };
       case "AUTH":
       case "HELLO":
         return await this.#greet(name, words);
@@ -249,7 +254,6 @@ export class Shell {
     const { reply, warning } = await this.#answerTo(name, words);
     if (reply instanceof MinikeyError) return { kind: "reply", reply, warning };
     if (name === "CONSISTENCY") this.#noteLevel(words);
-    if (name === "RESET") await this.#reset();
     return { kind: "reply", reply, warning };
   }
 
@@ -276,9 +280,7 @@ export class Shell {
   }
 
   async #select(words: readonly Buffer[]): Promise<WireReply> {
-    if (words.length !== 2) {
-      throw new MinikeyError("WRONG_ARITY", "wrong number of arguments for 'select' command");
-    }
+    if (words.length !== 2) throw wrongArity("select");
     await this.#switchTo(words[1].toString());
     return OK;
   }
@@ -291,30 +293,39 @@ export class Shell {
     return await this.#send(name, words);
   }
 
-  async #reset(): Promise<void> {
+  async #reset(words: readonly Buffer[]): Promise<WireReply> {
+    if (words.length !== 1) throw wrongArity("reset");
+    await this.#switchTo(undefined, this.#options.endpoints);
     this.#sender.isInRefusedBlock = false;
     this.#readLevel = undefined;
     this.#writeLevel = undefined;
-    await this.#switchTo(undefined, this.#options.endpoints);
+    return RESET;
   }
 
-  /** Moves to a channel of the keyspace; stays where it is when there is none, or the login is refused. */
+  /**
+   * Moves to a channel of the keyspace. Throws and stays where it is when there is none, when the login is refused, or
+   * when the command is given up meanwhile: the prompt has named the old keyspace by then.
+   */
   async #switchTo(keyspace: string | undefined, endpoints = this.#endpoints): Promise<void> {
+    const command = this.#givenUp;
     const channel = endpoints.open(connectionOf(this.#options.timeoutMs, keyspace));
     let watch: ServerWatch | undefined;
     try {
       await channel.ready();
       watch = await this.#openWatch(endpoints, keyspace);
+      if (command !== this.#givenUp) throw new MinikeyError("STOPPING", "the command was given up");
     } catch (error) {
-      await channel.close();
+      await Promise.all([channel.close(), watch?.close()]);
       throw error;
     }
-    await this.close();
+    // Nothing is waited for between the check and the move.
+    const closed = this.close();
     this.#channel = channel;
     this.#endpoints = endpoints;
     this.#replicas = new ReplicaReport(endpoints, keyspace);
     this.#watch = watch;
     this.#keyspace = nameOf(keyspace);
+    await closed;
   }
 
   async #openWatch(endpoints: Endpoints, keyspace: string | undefined): Promise<ServerWatch | undefined> {

@@ -67,6 +67,30 @@ test("MULTI is refused with all up to EXEC, and so is WATCH: the shell connects 
   assert.equal(await run(shell, "SET a 1"), "OK");
 });
 
+test("SELECT, AUTH and RESET that are given up leave keyspace and login as they were", async () => {
+  const shell = await openShell((await startServer()).address);
+  for (const line of ["KEYSPACE CREATE cart", "SELECT cart", "SET where cart"]) await run(shell, line);
+  for (const line of ["SELECT 0", "RESET", "AUTH default any", "HELLO 3 AUTH default any"]) {
+    const { endpoints } = shell;
+    const late = shell.execute(line);
+    shell.giveUp();
+    await late;
+    assert.equal(shell.keyspace, "cart", line);
+    assert.equal(shell.endpoints, endpoints, line);
+    assert.equal(await run(shell, "GET where"), '"cart"', line);
+  }
+  assert.match(await run(shell, "RESET now"), /wrong number of arguments for 'reset'/);
+  assert.equal(await run(shell, "RESET"), "RESET");
+  assert.equal(await run(shell, "GET where"), "NOT FOUND");
+});
+
+test("the prompt follows a SELECT in quotes", async () => {
+  const shell = await openShell((await startServer()).address);
+  await run(shell, "KEYSPACE CREATE cart");
+  assert.equal(await run(shell, '"select" cart'), "OK");
+  assert.equal(shell.keyspace, "cart");
+});
+
 test("CLIENT REPLY is refused: every line has its answer", async () => {
   const shell = await openShell((await startServer()).address);
   assert.match(await run(shell, "client reply off"), /CLIENT REPLY is not supported/);
