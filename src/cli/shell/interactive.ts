@@ -1,6 +1,6 @@
 /**
- * The shell at a terminal: prompt, history, Tab. Ctrl-C clears the line, or stops waiting for an answer;
- * Ctrl-D leaves.
+ * The shell at a terminal: prompt, history, Tab. Ctrl-C drops all that was typed and not yet begun, and stops waiting
+ * for an answer; Ctrl-D leaves.
  */
 import { createInterface, type Interface } from "node:readline/promises";
 import type { Readable, Writable } from "node:stream";
@@ -102,11 +102,11 @@ class LineLoop {
   }
 
   async #runLine(line: string): Promise<void> {
-    await this.#options.history.add(line);
     const interrupted = new Promise<"interrupted">((resolve) => {
       this.#interrupt = (): void => resolve("interrupted");
     });
-    const result = await Promise.race([this.#shell.execute(line), interrupted]);
+    const done = Promise.all([this.#shell.execute(line), this.#options.history.add(line)]);
+    const result = await Promise.race([done.then(([answer]) => answer), interrupted]);
     this.#interrupt = undefined;
     if (result === "interrupted") {
       this.#shell.giveUp();
@@ -126,15 +126,13 @@ class LineLoop {
   }
 
   #onInterrupt(): void {
-    if (this.#interrupt !== undefined) {
-      this.#print("^C");
-      this.#interrupt();
-      return;
-    }
+    // They may count on the command before them.
+    this.#waiting.length = 0;
     this.#terminal.write(null, { ctrl: true, name: "e" });
-    this.#options.output.write("^C\n");
-    this.#terminal.write(null, { ctrl: true, name: "u" });
-    this.#prompt();
+    this.#print("^C");
+    if (this.#terminal.line !== "") this.#terminal.write(null, { ctrl: true, name: "u" });
+    if (this.#isBusy) this.#interrupt?.();
+    else this.#prompt();
   }
 
   #prompt(): void {

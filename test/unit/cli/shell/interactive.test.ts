@@ -100,6 +100,35 @@ test("Ctrl-C stops waiting for an answer that does not come, and says what that 
   await terminal.ended;
 });
 
+test("Ctrl-C drops the lines that wait behind the command, and what is typed of the next", async (t) => {
+  let answer: (reply: string) => void = () => {};
+  const late = new Promise<string>((resolve) => {
+    answer = resolve;
+  });
+  const node = await ScriptedNode.start((command) => (command === "strlen a" ? late : "+fine\r\n"));
+  t.after(() => node.stop());
+  const terminal = await openTerminal(t, join(makeTempDir(t), "history"), node.address);
+  terminal.type("strlen a\rping dropped\rping unfinished");
+  await waitFor("the command is on its way", () => node.received.length === 1);
+  terminal.type("\u0003");
+  await terminal.sees("may or may not have been carried out");
+  answer(":1\r\n");
+  terminal.type("ping last\r");
+  terminal.end();
+  await terminal.ended;
+  assert.deepEqual(node.received, ["strlen a", "ping last"]);
+});
+
+test("Ctrl-C that comes with the line stops waiting for it, too", async (t) => {
+  const node = await ScriptedNode.start(() => SILENCE);
+  t.after(() => node.stop());
+  const terminal = await openTerminal(t, join(makeTempDir(t), "history"), node.address);
+  terminal.type("set a 1\r\u0003");
+  await terminal.sees("(no longer waiting");
+  terminal.end();
+  await terminal.ended;
+});
+
 test("Tab completes the only key that fits", async (t) => {
   const terminal = await openTerminal(t, join(makeTempDir(t), "history"));
   terminal.type("set city:vila v\r");
