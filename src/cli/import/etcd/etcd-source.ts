@@ -3,7 +3,8 @@
  * another walk follows.
  *
  * A lease becomes the moment at which it ends. Leases that are kept alive end later with each look, without any change of
- * their keys' revision: that is why a copy looks at every key again, and compares.
+ * their keys' revision: that is why a copy looks at every key again, and compares. A lease is told as it is now, not at
+ * the revision: a key whose lease has ended is read again, since it may have been given another.
  */
 import { asBytes, type Bytes } from "../../../core/bytes.js";
 import type { Entry } from "../../export/keyspace-reader.js";
@@ -20,7 +21,9 @@ const PAGE_BYTES = 8 * 1024 * 1024;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 /** A lease is told in whole seconds, and the answer takes a while. */
 const LEASE_TOLERANCE_MS = 2_000;
-const LEASES_AT_ONCE = 32;
+const CALLS_AT_ONCE = 32;
+/** For the end of a lease that is over. */
+const ENDED = -1;
 
 interface KeyValue {
   readonly key: Bytes;
@@ -108,8 +111,13 @@ export class EtcdSource implements Source {
 
   async #range(first: Buffer, end: Buffer, more: Fields, bytesMax?: number): Promise<Fields> {
     const range = { key: first.toString("base64"), range_end: end.toString("base64"), ...more };
+    return await this.#call("kv/range", range, bytesMax);
+  }
+
+  /** Of etcd's refusals only that of a compacted revision stays an `EtcdError`; the others fail with one line. */
+  async #call(path: string, body: Fields, bytesMax?: number): Promise<Fields> {
     try {
-      return await this.#gateway.call("kv/range", range, bytesMax);
+      return await this.#gateway.call(path, body, bytesMax);
     } catch (error) {
       if (!(error instanceof EtcdError) || error.isCompacted) throw error;
       throw new ExitError(`${this.name}: ${explained(error)}`);
@@ -118,25 +126,33 @@ export class EtcdSource implements Source {
 
   async #withMoments(page: readonly KeyValue[]): Promise<Entry[]> {
     const leases = [...new Set(page.map(({ lease }) => lease))].filter((lease) => !this.#leases.has(lease));
-    for (let start = 0; start < leases.length; start += LEASES_AT_ONCE) {
-      const some = leases.slice(start, start + LEASES_AT_ONCE);
-      const ends = await Promise.all(some.map((lease) => this.#endOf(lease)));
-      for (const [i, lease] of some.entries()) this.#leases.set(lease, ends[i]);
+    await inBatches(leases, async (lease) => this.#leases.set(lease, await this.#endOf(lease)));
+    const entries: Entry[] = [];
+    const ended: KeyValue[] = [];
+    for (const keyValue of page) {
+      const { key, value, lease } = keyValue;
+      const expiresAtMs = this.#leases.get(lease) ?? 0;
+      if (expiresAtMs === ENDED) ended.push(keyValue);
+      else entries.push({ key, value, type: "string", expiresAtMs });
     }
-    return page
-      .map(({ key, value, lease }) => {
-        const expiresAtMs = this.#leases.get(lease) ?? 0;
-        return { key, value, type: "string" as const, expiresAtMs };
-      })
-      .filter(({ expiresAtMs }) => expiresAtMs >= 0);
+    if (ended.length === 0) return entries;
+    const handedOver = await inBatches(ended, (keyValue) => this.#withOtherLease(keyValue));
+    return [...entries, ...(await this.#withMoments(handedOver.flat()))];
   }
 
-  /** 0 for never, -1 when it has ended. */
+  /** The key as it is now; nothing when it is gone, or about to go with the lease that it had. */
+  async #withOtherLease({ key, lease }: KeyValue): Promise<KeyValue[]> {
+    const now = keyValuesOf(await this.#range(Buffer.from(key), behindKey(key), {}));
+    return now.filter((keyValue) => keyValue.lease !== lease);
+  }
+
+  /** 0 for never, or `ENDED`. */
   async #endOf(lease: string): Promise<number> {
     if (lease === "0") return 0;
-    const answer = await this.#gateway.call("lease/timetolive", { ID: lease });
+    const answer = await this.#call("lease/timetolive", { ID: lease });
+    // Rounded down: a lease in its last second has 0, one that has ended -1.
     const seconds = Number(answer["TTL"] ?? 0);
-    return seconds > 0 ? Date.now() + seconds * 1_000 : -1;
+    return seconds < 0 ? ENDED : Date.now() + Math.max(seconds, 1) * 1_000;
   }
 
   async wasWhole(): Promise<boolean> {
@@ -170,6 +186,18 @@ export class EtcdSource implements Source {
   async close(): Promise<void> {
     await Promise.resolve();
   }
+}
+
+/** What `ask` gives for each item, in their order; so many are asked at once. */
+async function inBatches<Item, Answer>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Answer>,
+): Promise<Answer[]> {
+  const answers: Answer[] = [];
+  for (let start = 0; start < items.length; start += CALLS_AT_ONCE) {
+    answers.push(...(await Promise.all(items.slice(start, start + CALLS_AT_ONCE).map(ask))));
+  }
+  return answers;
 }
 
 const keyValuesOf = (answer: Fields): KeyValue[] =>

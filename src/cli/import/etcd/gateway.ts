@@ -57,8 +57,8 @@ export class EtcdGateway {
     if (!hasPort) url.port = ETCD_PORT;
     this.name = url.host;
     this.#base = `${url.protocol}//${url.host}/v3`;
-    const password = decodeURIComponent(url.password) || process.env["MINIKEY_SOURCE_PASSWORD"];
-    if (url.username !== "") this.#login = { name: decodeURIComponent(url.username), password };
+    const password = decoded(url.password) || process.env["MINIKEY_SOURCE_PASSWORD"];
+    if (url.username !== "") this.#login = { name: decoded(url.username), password };
     this.#timeoutMs = timeoutMs;
   }
 
@@ -107,6 +107,17 @@ export class EtcdGateway {
       );
     }
     throw new EtcdError(answer["message"], Number(answer["code"] ?? 2));
+  }
+}
+
+/** A part of the login. The error does not repeat it. */
+function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    throw usageError(
+      "expected http://user:password@host:port, with signs such as @ / # and % as %40 %2F %23 %25",
+    );
   }
 }
 
