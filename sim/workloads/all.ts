@@ -48,6 +48,8 @@ import type { SimWorkload } from "./workload.js";
 export interface WorkloadSettings {
   readonly replicas: number;
   readonly mayLoseData: boolean;
+  /** That are to strike. */
+  readonly faults: readonly unknown[];
 }
 
 export interface WorkloadKind {
@@ -136,6 +138,10 @@ export const ALL_WORKLOADS: readonly WorkloadKind[] = [
   },
   { name: "keyspaces", make: (settings) => new Keyspaces(replicasMin(settings)) },
   { name: "replica-counts", isSpecial: true, make: (settings) => new ReplicaCounts(replicasMin(settings)) },
-  { name: "operators", isSpecial: true, make: (settings) => new Operators(replicasMin(settings)) },
+  {
+    name: "operators",
+    isSpecial: true,
+    make: (settings) => new Operators(replicasMin(settings), settings.faults.length === 0),
+  },
   { name: "paces", isSpecial: true, make: () => new Paces() },
 ];

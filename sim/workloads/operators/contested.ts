@@ -7,8 +7,9 @@ import { isPublic } from "../../../src/node/cluster/map/split-map.js";
 export const NAME = "contested";
 /** Keys that are always written together, to their generation's number. */
 export const MARKS = ["m0", "m1", "m2", "m3"];
+export const COUNTER = "count";
 /** What they are in the backup that is restored. */
-export const RESTORED_MARK = "restored";
+export const RESTORED = { mark: "restored", count: 1_000_000 } as const;
 
 export const contestedIn = (map: ClusterMap | undefined): Keyspace | undefined =>
   map?.keyspaces.find((keyspace) => keyspace.name === NAME && isPublic(keyspace));
@@ -16,8 +17,8 @@ export const contestedIn = (map: ClusterMap | undefined): Keyspace | undefined =
 /** Its first id: splits and restores give it others. */
 export const generationOf = ({ former, id }: Keyspace): KeyspaceId => former?.[0].id ?? id;
 
-/** Writes to these are rare, so that a restore often finds them empty. */
-export const isQuiet = (keyspace: Keyspace): boolean => generationOf(keyspace) % 3 === 0;
+/** These are written to only while a restore is under way, and seldom: it often finds them empty. */
+export const isQuiet = (keyspace: Keyspace): boolean => generationOf(keyspace) % 2 === 0;
 
 /** Whoever loses a race is refused, and not told of a mistake of the node. */
 export const isNodesMistake = (error: unknown): boolean =>

@@ -8,25 +8,28 @@ import { writeBackupRecord } from "../../../src/codec/backup-records.js";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { keyspaceOf, META_GROUP } from "../../../src/core/ids.js";
+import type { ClusterMap } from "../../../src/node/cluster/map/cluster-map.js";
 import type { MinikeyNode } from "../../../src/node/node.js";
+import { isRefused } from "../../cluster/client.js";
 import type { SimCluster } from "../../cluster/cluster.js";
 import type { SimProcess } from "../../world/world.js";
 import type { SimLoad, SimWorkload } from "../workload.js";
-import { contestedIn, isNodesMistake, isQuiet, MARKS, NAME, RESTORED_MARK } from "./contested.js";
+import { COUNTER, contestedIn, isNodesMistake, isQuiet, MARKS, NAME, RESTORED } from "./contested.js";
 import { Tenants } from "./tenants.js";
 
 const OPERATORS = 2;
 const PARTITIONS_MAX = 6;
-const LOOK_EVERY_MS = 2;
+const LOOK_EVERY_MS = 1;
 const PAUSE_MS_MAX = 600;
 /** Of the changes of the map, those at which an operator acts at once. */
-const PROMPT_SHARE = 0.3;
+const PROMPT_SHARE = 0.35;
 const CLEAN_LIMIT_MS = 30_000;
 
 type Action = "create" | "drop" | "split" | "cancel" | "alter" | "backup" | "restore";
 
 const WHILE_WRITTEN: readonly Action[] = ["split", "split", "split", "drop", "cancel", "alter", "backup"];
 const WHILE_QUIET: readonly Action[] = ["restore", "restore", "restore", "drop", "split"];
+const AT_A_TAKEOVER: readonly Action[] = ["drop", "drop", "drop", "cancel", "alter", "backup", "restore"];
 
 type Shape = Omit<BackedUpKeyspace, "number" | "revision">;
 
@@ -35,15 +38,18 @@ export class Operators implements SimWorkload {
   readonly property = "operators may race";
   /** Fewer replicas than nodes may be lost with a disk. */
   readonly #replicasMin: number;
+  /** No fault strikes in this life: everybody is told what has become of a request. */
+  readonly #isCalm: boolean;
   /** What was asked of a process, and is not answered. */
   readonly #open = new Set<{ readonly process: SimProcess }>();
 
-  constructor(replicasMin: number) {
+  constructor(replicasMin: number, isCalm: boolean) {
     this.#replicasMin = replicasMin;
+    this.#isCalm = isCalm;
   }
 
   start(load: SimLoad): void {
-    new Tenants(load).start();
+    new Tenants(load, this.#isCalm).start();
     for (let i = 0; i < OPERATORS; i += 1) this.#watch(load);
   }
 
@@ -68,9 +74,7 @@ export class Operators implements SimWorkload {
     const { random, trace } = cluster.world;
     const { id, node, process } = random.pick(cluster.nodes);
     if (node === undefined || process === undefined) return;
-    const keyspace = contestedIn(cluster.newestMap);
-    const action =
-      keyspace === undefined ? "create" : random.pick(isQuiet(keyspace) ? WHILE_QUIET : WHILE_WRITTEN);
+    const action = random.pick(actionsAt(cluster.newestMap));
     const request = { process };
     const onOver = (outcome: string) => {
       this.#open.delete(request);
@@ -83,7 +87,8 @@ export class Operators implements SimWorkload {
         () => onOver("done"),
         (error: unknown) => {
           onOver(String(error));
-          expect(!isNodesMistake(error) || !process.isAlive, `${action} on ${id}: ${String(error)}`);
+          const isWrong = isNodesMistake(error) || (this.#isCalm && !isRefused(error));
+          expect(!isWrong || !process.isAlive, `${action} on ${id}: ${String(error)}`);
         },
       );
     });
@@ -135,6 +140,13 @@ export class Operators implements SimWorkload {
   }
 }
 
+function actionsAt(map: ClusterMap | undefined): readonly Action[] {
+  const keyspace = contestedIn(map);
+  if (keyspace === undefined) return ["create"];
+  if (map?.keyspaces.some(({ hidden }) => hidden === "replaced") === true) return AT_A_TAKEOVER;
+  return isQuiet(keyspace) ? WHILE_QUIET : WHILE_WRITTEN;
+}
+
 async function backUp(node: MinikeyNode): Promise<void> {
   const reading = await node.backups.take(NAME);
   try {
@@ -145,10 +157,20 @@ async function backUp(node: MinikeyNode): Promise<void> {
 }
 
 async function restore(node: MinikeyNode, shape: Shape): Promise<void> {
-  const bytes = latin1ToBytes(RESTORED_MARK);
-  const value = { type: "string", version: 1, expiresAtMs: 0, bytes, start: 0, end: bytes.length } as const;
   const records = new ByteWriter();
-  for (const key of MARKS) writeBackupRecord(records, key, value);
+  const write = (key: string, text: string) => {
+    const bytes = latin1ToBytes(text);
+    writeBackupRecord(records, key, {
+      type: "string",
+      version: 1,
+      expiresAtMs: 0,
+      bytes,
+      start: 0,
+      end: bytes.length,
+    });
+  };
+  write(COUNTER, `${RESTORED.count}`);
+  for (const key of MARKS) write(key, RESTORED.mark);
   const writing = await node.backups.restore([{ ...shape, number: 1, revision: 1 }]);
   try {
     await writing.put(0, records.toBytes());

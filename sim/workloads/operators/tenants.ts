@@ -4,27 +4,29 @@ import type { Keyspace } from "../../../src/node/cluster/map/cluster-map.js";
 import { type Answer, newContext } from "../../cluster/client.js";
 import type { SimNode } from "../../cluster/cluster.js";
 import type { SimLoad } from "../workload.js";
-import { contestedIn, generationOf, isNodesMistake, isQuiet, MARKS, RESTORED_MARK } from "./contested.js";
+import { COUNTER, contestedIn, generationOf, isNodesMistake, isQuiet, MARKS, RESTORED } from "./contested.js";
 
 const CONNECTIONS_A_NODE = 2;
 const PIPELINES_A_CONNECTION = 8;
-const PAUSE_MS_MAX = 30;
-/** Of the connections to a quiet generation. */
-const WRITING_SHARE = 0.03;
+const PAUSE_MS_MAX = 20;
+/** Of the pipelines to a quiet generation that is being restored. */
+const COUNTING_SHARE = 0.15;
 
-const READ_MARKS = ["MGET", ...MARKS];
-const COUNT = ["INCR", "count"];
+const READ_MARKS = ["MGET", COUNTER, ...MARKS];
+const COUNT = ["INCR", COUNTER];
 const LOOKS = [READ_MARKS, READ_MARKS, ["DBSIZE"], ["KEYS", "*"], ["SCAN", "0"], ["EXISTS", ...MARKS]];
 
 type Send = (words: readonly string[]) => Promise<Answer>;
 
 export class Tenants {
   readonly #load: SimLoad;
+  readonly #isCalm: boolean;
   /** By generation, the highest count that anybody was told. */
   readonly #counts = new Map<KeyspaceId, number>();
 
-  constructor(load: SimLoad) {
+  constructor(load: SimLoad, isCalm: boolean) {
     this.#load = load;
+    this.#isCalm = isCalm;
   }
 
   start(): void {
@@ -57,10 +59,11 @@ export class Tenants {
       });
     const generation = generationOf(keyspace);
     const mark = ["MSET", ...MARKS.flatMap((key) => [key, `${generation}`])];
-    const writes = !isQuiet(keyspace) || world.random.chance(WRITING_SHARE);
-    const commands = writes ? [...LOOKS, mark, mark, COUNT, COUNT] : LOOKS;
+    const commands = isQuiet(keyspace) ? LOOKS : [...LOOKS, mark, mark, COUNT, COUNT];
     for (let i = 0; i < PIPELINES_A_CONNECTION && sim.node === node && !this.#load.isOver(); i += 1) {
       const pipeline = Array.from({ length: 1 + world.random.below(3) }, () => world.random.pick(commands));
+      const isRestored = node?.clusterMap.keyspaces.some(({ hidden }) => hidden === "restoring") === true;
+      if (isRestored && world.random.chance(COUNTING_SHARE)) pipeline.unshift(COUNT);
       await Promise.all(pipeline.map((words) => this.#ask(send, words, generation)));
       await this.#pause();
     }
@@ -76,9 +79,11 @@ export class Tenants {
       expect(answer > floor, `${text}, after ${floor}`);
       this.#counts.set(generation, Math.max(answer, this.#counts.get(generation) ?? 0));
     } else if (words === READ_MARKS && Array.isArray(answer)) {
-      const [first] = answer as readonly unknown[];
-      const isOwn = first === null || first === `${generation}` || first === RESTORED_MARK;
-      expect(isOwn && answer.every((mark) => mark === first), text);
+      const [count, first, ...others] = answer as readonly unknown[];
+      const isOwn = first === null || first === `${generation}` || first === RESTORED.mark;
+      expect(isOwn && others.every((mark) => mark === first), text);
+      // A restore whose node dies or stalls may lose a value to a write (docs/backup.md).
+      if (first === RESTORED.mark && this.#isCalm) expect(Number(count) >= RESTORED.count, text);
     }
   }
 

@@ -102,7 +102,7 @@ export class Restore {
   #underWayBytes = 0;
   #onRoom: () => void = () => undefined;
   #failure: unknown;
-  #isOver = false;
+  #stage: "filling" | "shown" | "aborted" = "filling";
 
   /** `onOver`: what it may have left in the map is nobody's any more. */
   constructor(host: RestoreHost, onOver: () => void) {
@@ -180,7 +180,7 @@ export class Restore {
         return isInTime ? withRestored(this.#requireKept(now), this.id) : now;
       });
       if (!isInTime) return false;
-      this.#isOver = true;
+      this.#stage = "shown";
       this.#onOver();
       await this.#until(() => restoredBy(map(), this.id).length === 0 || undefined, NOT_FOLLOWING);
       await Promise.all(held.map(async (writes) => await writes.untilSealed()));
@@ -192,8 +192,8 @@ export class Restore {
 
   /** Removes what is there of it. Harmless when it is over. */
   async abort(): Promise<void> {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#stage !== "filling") return;
+    this.#stage = "aborted";
     this.#failure ??= new MinikeyError("CONFLICT", "the restore was given up");
     try {
       await this.#host.changeMap((map) => withoutRestores(map, ({ restore }) => restore === this.id));
@@ -264,7 +264,7 @@ export class Restore {
     this.#gatheredBytes -= records.length;
     const args = makeArgs([RESTORE_PUT.name, `${revision}`, records]);
     const group = groupOf(keyspace.id, partitionId(partition));
-    while (this.#host.isPressed() && !this.#isOver) await this.#pause(RETRY_MS);
+    while (this.#host.isPressed() && this.#stage === "filling") await this.#pause(RETRY_MS);
     const write = async () => {
       await this.#insist(
         (sink) => this.#host.writeOwn(group, RESTORE_PUT, args, "majority", sink),
@@ -330,7 +330,7 @@ export class Restore {
     for (;;) {
       const reply = await this.#attempt(step, giveUpMs);
       if (!(reply instanceof MinikeyError)) return reply;
-      if (!mayPass(reply) || this.#isOver || clock.monotonicMs() >= giveUpMs) throw reply;
+      if (!mayPass(reply) || this.#stage === "aborted" || clock.monotonicMs() >= giveUpMs) throw reply;
       const mayBeUnderWay = reply.outcome === "unknown";
       if (mayBeUnderWay) backoffMs = Math.min(backoffMs + RETRY_MS * (1 + weight), BACKOFF_MS_MAX);
       await this.#pause(mayBeUnderWay ? backoffMs : RETRY_MS);

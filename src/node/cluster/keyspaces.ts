@@ -1,5 +1,6 @@
 /** Making and dropping keyspaces: the map is changed, and then this node is waited for to follow it. */
 
+import { assert } from "../../core/assert.js";
 import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupOf, type NodeId, partitionId } from "../../core/ids.js";
 import type { Database, KeyspaceInfo } from "../protocol/database.js";
@@ -60,8 +61,12 @@ export class Keyspaces {
       partitions: options.partitions ?? partitions,
     };
     const rules = await this.#makingRules();
-    await reconciler.editor.update((map) => addKeyspace(map, wanted, rules()));
-    return await this.#until(() => this.#openedHere(options.name));
+    let next = reconciler.map;
+    await reconciler.editor.update((map) => (next = addKeyspace(map, wanted, rules())));
+    const made = next.keyspaces.find(({ name }) => name === options.name);
+    assert(made !== undefined, "the map has the keyspace that was added");
+    await this.#until(() => this.#isOpenOrGone(made) || undefined);
+    return keyspaceInfo(made);
   }
 
   /** Resolves once this node knows a keyspace of the number, which is made if there is none. */
@@ -127,18 +132,16 @@ export class Keyspaces {
     if (this.#parts.reconciler.map.epoch === 0) throw notJoined();
   }
 
-  /** The keyspace, once all replicas of it are open that this node is to hold. */
-  #openedHere(name: string): KeyspaceInfo | undefined {
-    const { self, router } = this.#parts;
-    const keyspace = router.keyspaceByName(name);
-    if (keyspace === undefined) return undefined;
-    const isOpened = keyspace.placement.every(
-      (nodes, i) => !nodes.includes(self) || this.#parts.isOpen(groupOf(keyspace.id, partitionId(i))),
+  /** All replicas of it are open that this node is to hold; or somebody has dropped it already. */
+  #isOpenOrGone({ id }: Keyspace): boolean {
+    const { self, reconciler, router, isOpen } = this.#parts;
+    const keyspace = router.keyspaceById(id);
+    if (keyspace === undefined) return reconciler.map.nextKeyspace > id;
+    return keyspace.placement.every(
+      (nodes, i) => !nodes.includes(self) || isOpen(groupOf(keyspace.id, partitionId(i))),
     );
-    return isOpened ? keyspaceInfo(keyspace) : undefined;
   }
 
-  /** What `get` gives once it gives something: this node follows the map a moment after it changed. */
   async #until<T>(get: () => T | undefined, tooLate = notSeen): Promise<T> {
     const { clock, requestTimeoutMs } = this.#parts;
     const giveUpMs = clock.monotonicMs() + requestTimeoutMs;
