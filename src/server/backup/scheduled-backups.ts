@@ -3,7 +3,7 @@
  * it dies another. Each knows from the shared schedule when the last one was taken.
  */
 import { readdir, stat, unlink } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
 import type { BackupReading } from "../../node/protocol/backup-control.js";
 import type { Database } from "../../node/protocol/database.js";
@@ -71,7 +71,7 @@ export class ScheduledBackups {
       const last = { ...(await this.#write(directory)), node };
       // A backup takes long: what is to be kept may have changed since it began.
       const current = await noteResult(database.backups.schedule, schedule, { last });
-      if (current !== undefined) await removeOld(directory, current.keep, Date.now());
+      if (current !== undefined) await removeOld(last.file, current.keep, Date.now());
       logger.info("a backup is taken", last);
     } catch (error) {
       if (this.#isStopped) return;
@@ -130,11 +130,12 @@ export function dueMs({ everySeconds, last, failure }: BackupSchedule): number {
     : Math.max(next, failure.atMs + Math.max(RETRY_MS_MIN, RETRY_PART * everyMs));
 }
 
-/** All but the newest `keep`, which their names tell. */
-async function removeOld(directory: string, keep: number, nowMs: number): Promise<void> {
+/** All but `keep`, up to the file `newest`. Their names tell their age: one that a wrong clock has named later counts for nothing. */
+async function removeOld(newest: string, keep: number, nowMs: number): Promise<void> {
+  const directory = dirname(newest);
   const names = await readdir(directory);
   const old = names
-    .filter((name) => NAME.test(name))
+    .filter((name) => NAME.test(name) && name <= basename(newest))
     .toSorted()
     .slice(0, -keep);
   for (const name of old) await unlink(join(directory, name));

@@ -23,7 +23,8 @@ const EMPTY = { clusterId: "c", version: "0", keyspaces: [] };
 test("the node whose turn it is takes a backup, keeps the newest, and says what went wrong", async (t) => {
   const directory = makeTempDir(t);
   const old = ["20200101T000000Z", "20210101T000000Z"].map((stamp) => `minikey-${stamp}.backup`);
-  for (const name of [...old, "notes"]) writeFileSync(join(directory, name), "");
+  const ofWrongClock = ["20370101T000000Z", "20380101T000000Z"].map((stamp) => `minikey-${stamp}.backup`);
+  for (const name of [...old, ...ofWrongClock, "notes"]) writeFileSync(join(directory, name), "");
   const schedule = new MemoryDocument();
   let isKeeper = false;
   const backups: BackupControl = {
@@ -56,10 +57,11 @@ test("the node whose turn it is takes a backup, keeps the newest, and says what 
   await setSchedule(schedule, { directory, everySeconds: 60, keep: 2 });
   await waitFor("a backup is there", () => scheduleIn(schedule)?.last !== undefined);
   assert.equal(scheduleIn(schedule)?.last?.file, join(directory, "minikey-20260102T030405Z.backup"));
-  await waitFor("the oldest is gone", () => readdirSync(directory).length === 4);
+  await waitFor("the oldest is gone", () => readdirSync(directory).length === 6);
   assert.deepEqual(readdirSync(directory).toSorted(), [
     old[1],
     "minikey-20260102T030405Z.backup",
+    ...ofWrongClock,
     "none",
     "notes",
   ]);
