@@ -298,8 +298,7 @@ async function openDirectory(
     async meetCluster(member: Identity, known: KnownMembers) {
       const transport = transportOf(member);
       const peers = peersOf(member.nodeId, known);
-      const { clusterId } = member;
-      await meetCluster({ clusterId, peers, join: settings.join }, { clock: parts.clock, transport });
+      await meetCluster({ ...member, peers, join: settings.join }, { clock: parts.clock, transport });
     },
     async beginLog() {
       const { random, disk } = parts;

@@ -48,6 +48,21 @@ test("one node that is left of three takes writes again, and the lost ones are r
   });
 });
 
+test("lost nodes that come back together serve nothing, also in a cluster without a secret", async () => {
+  await withCluster({ nodes: 3, partitions: 1, isSecured: false }, async (cluster) => {
+    const lost = ["n2", "n3"];
+    await Promise.all(lost.map(async (id) => await cluster.kill(id)));
+    const recover = ["node", "recover", ...lost, "--force", "--connect", cluster.addresses[0]];
+    await waitFor("they are given up", async () => (await runMinikey(recover)).status === 0);
+    for (const id of lost) cluster.startNode(id);
+    for (const id of lost) {
+      assert.equal((await cluster.node(id).exited).code, 1);
+      assert.match(cluster.node(id).lifeLog, /was removed from the cluster/);
+      assert.doesNotMatch(cluster.node(id).lifeLog, /is up/);
+    }
+  });
+});
+
 /** Has lost two of its nodes. */
 class LostDatabase extends MemoryDatabase {
   readonly givenUp: NodeId[] = [];
