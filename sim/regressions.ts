@@ -242,10 +242,4 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a false alarm: a member that moves in a small sorted set counted as two writes (checks/state-safety)",
   },
-  {
-    seed: 111,
-    scenario: "operators",
-    durationMs: 5_000,
-    about: "a backup waited for ever for a partition that was dropped as it was captured (node/replication)",
-  },
 ];

@@ -4,16 +4,17 @@ import type { Attack, Mutant } from "./mutant.js";
 const RACES: Attack = {
   scenario: "operators",
   options: { storage: "model", nodes: 3, faults: [] },
-  seedsMax: 100,
+  seedsMax: 60,
 };
 
 export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     name: "dropped-keyspace-hands-over",
-    mistake: "The old partitions of a split are routed to although their keyspace is dropped.",
+    mistake:
+      "The old partitions of a split say that commands have moved, although their keyspace is dropped.",
     file: "src/node/cluster/router.ts",
-    text: "of withoutOrphans(map).keyspaces",
-    replacement: "of (void withoutOrphans, map.keyspaces)",
+    text: "return this.#byFormerId.has(id);",
+    replacement: 'return this.#byFormerId.has(id) || this.#keyspaces[id]?.hidden === "replaced";',
     attack: RACES,
   },
   {

@@ -35,6 +35,7 @@ for (const name of [
   "clocks-ahead",
   "congestion",
   "messages",
+  "operators",
   "budgets",
   "budgets-splits",
   "compressed",

@@ -7,11 +7,11 @@ import type { BackedUpKeyspace } from "../../../src/codec/backup-file.js";
 import { writeBackupRecord } from "../../../src/codec/backup-records.js";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
-import { keyspaceOf, META_GROUP } from "../../../src/core/ids.js";
+import { type GroupId, keyspaceOf, META_GROUP } from "../../../src/core/ids.js";
 import type { ClusterMap } from "../../../src/node/cluster/map/cluster-map.js";
 import type { MinikeyNode } from "../../../src/node/node.js";
 import { isRefused } from "../../cluster/client.js";
-import type { SimCluster } from "../../cluster/cluster.js";
+import type { SimCluster, SimNode } from "../../cluster/cluster.js";
 import type { SimProcess } from "../../world/world.js";
 import type { SimLoad, SimWorkload } from "../workload.js";
 import { COUNTER, contestedIn, isNodesMistake, isQuiet, MARKS, NAME, RESTORED } from "./contested.js";
@@ -130,15 +130,19 @@ export class Operators implements SimWorkload {
   async check({ cluster }: SimLoad): Promise<void> {
     const isInMap = (id: number) => cluster.newestMap?.keyspaces.some((keyspace) => keyspace.id === id);
     const left = () =>
-      cluster.nodes.flatMap(({ durable: { log, stores } }) =>
-        [...log.keys(), ...stores.disk.keys(), ...stores.memory.keys()].filter(
-          (group) => group !== META_GROUP && isInMap(keyspaceOf(group)) !== true,
-        ),
-      );
+      cluster.nodes
+        .flatMap(groupsOf)
+        .filter((group) => group !== META_GROUP && isInMap(keyspaceOf(group)) !== true);
     const isClean = await cluster.world.run(CLEAN_LIMIT_MS, () => left().length === 0);
     assert(isClean, `groups of keyspaces that are no more are left: ${left().join(" ")}`);
   }
 }
+
+/** On the modelled disks, or open in an engine. */
+const groupsOf = ({ durable: { log, stores }, diskEngine, memoryEngine }: SimNode): GroupId[] =>
+  [log, stores.disk, stores.memory, diskEngine?.groups, memoryEngine?.groups].flatMap((held) => [
+    ...(held?.keys() ?? []),
+  ]);
 
 function actionsAt(map: ClusterMap | undefined): readonly Action[] {
   const keyspace = contestedIn(map);

@@ -30,6 +30,14 @@ async function install(replica: LoneReplica, { meta, first, rest }: SnapshotChun
   replica.snapshotChunk(meta.term, meta, offset, first.subarray(0, 0), true);
 }
 
+test("who waits to read on a replica that is closed is told that it cannot", async () => {
+  const { group } = await new LoneReplica().start();
+  await group.close();
+  const told: boolean[] = [];
+  group.awaitReadable((isConfirmed) => told.push(isConfirmed));
+  assert.deepEqual(told, [false]);
+});
+
 test("a snapshot is installed, and the log goes on behind it", async () => {
   const replica = await new LoneReplica().start();
   await install(replica, await snapshotAt(5));
