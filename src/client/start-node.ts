@@ -2,7 +2,6 @@
  * `startNode`: a node inside the program. Alone it is a one-node cluster that opens no port, in the program's own thread;
  * with peers, or with ports for clients, it has a thread of its own.
  */
-import { resolve } from "node:path";
 import { MinikeyError } from "../core/errors.js";
 import { nodeId } from "../core/ids.js";
 import type { NodeConfig } from "../server/config/node-config.js";
@@ -10,6 +9,7 @@ import { Client } from "./client.js";
 import { DirectChannel } from "./direct-channel.js";
 import { Holds } from "./holds.js";
 import { LOG_LEVELS, type LogLevel, type LogLine, type LogWish, openProgramLogger } from "./log-lines.js";
+import { type Paths, resolvePaths } from "./start-options.js";
 
 /**
  * What makes the node a member of a cluster, or lets others in: the flags of `minikey start`, by their names in the
@@ -70,8 +70,11 @@ export async function startNode(options: StartNodeOptions): Promise<EmbeddedNode
   if (logLevel !== undefined && !LOG_LEVELS.includes(logLevel)) {
     throw new MinikeyError("BAD_CONFIG", `logLevel: expected ${LOG_LEVELS.join(", ")}, got ${logLevel}`);
   }
+  // Before the first `await`, during which the program goes on.
+  const paths = resolvePaths(options);
   const names = Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [name]));
-  return (await isMember(options.dataDir, names)) ? await startMember(options) : await startAlone(options);
+  const start = (await isMember(paths.dataDir, names)) ? startMember : startAlone;
+  return await start(options, paths);
 }
 
 /** By the options, or as the directory is that of a member, which knows the others. */
@@ -84,13 +87,13 @@ async function isMember(dataDir: string, names: readonly string[]): Promise<bool
   return (await countMembers(dataDir)) > 1;
 }
 
-async function startAlone(options: StartNodeOptions): Promise<EmbeddedNode> {
+async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promise<EmbeddedNode> {
   // A program that only connects does not load a storage engine.
   const { EmbeddedCommands, openEmbeddedNode } = await import("../server/embedded.js");
   const valueBytesMax = options.maxValueSizeBytes ?? 8 * 1024 * 1024;
   const opened = await openEmbeddedNode({
     id: nodeId("n1"),
-    dataDir: options.dataDir,
+    dataDir,
     partitions: options.partitions ?? 12,
     valueBytesMax,
     logger: await openProgramLogger(logWishOf(options), options.onLog),
@@ -105,12 +108,11 @@ async function startAlone(options: StartNodeOptions): Promise<EmbeddedNode> {
 }
 
 /** A node with peers must not stand still when the program does. */
-async function startMember(options: StartNodeOptions): Promise<EmbeddedNode> {
+async function startMember(options: StartNodeOptions, paths: Paths): Promise<EmbeddedNode> {
   const { startInThread } = await import("./thread/start-thread.js");
   const { onLog, onFatal, logLevel: _, ...others } = options;
   return await startInThread({
-    // The program may change its directory later.
-    node: { ...others, dataDir: resolve(options.dataDir) },
+    node: { ...others, ...paths },
     log: logWishOf(options),
     onLog,
     onFatal: onFatal ?? throwLater,

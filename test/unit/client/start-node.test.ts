@@ -1,0 +1,64 @@
+/** The life of a node in a program: what it starts with, what it does by itself, and what is left when it has ended. */
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { promisify } from "node:util";
+import type { EmbeddedNode, StartNodeOptions } from "../../../src/client/index.js";
+import { AuthorityFiles } from "../../support/certificate-files.js";
+import { startNode } from "../../support/library.js";
+import { makeTempDir } from "../../support/temp-dir.js";
+import { PATIENCE_MS } from "../../support/wait.js";
+
+const WAYS = [
+  ["alone", {}],
+  ["as a member", { id: "n1" }],
+] as const;
+
+/** Stopped after the test, unless that has done so. */
+async function start(t: TestContext, options: Partial<StartNodeOptions> = {}): Promise<EmbeddedNode> {
+  const node = await startNode({ partitions: 1, ...options, dataDir: options.dataDir ?? makeTempDir(t) });
+  t.after(() => node.stop());
+  return node;
+}
+
+/** What a program prints that has `startNode`, runs in `cwd` behind the shell's commands `limits`, and ends by itself. */
+async function printedBy(source: string, cwd: string, limits = ""): Promise<string> {
+  const library = JSON.stringify(new URL("../../support/library.js", import.meta.url));
+  const program = `import { startNode } from ${library};\n${source}`;
+  const args = ["-c", `${limits} exec "$0" "$@"`, process.execPath, "--input-type=module", "--eval", program];
+  const options = { cwd, timeout: PATIENCE_MS, killSignal: "SIGKILL" } as const;
+  return (await promisify(execFile)("sh", args, options)).stdout.trim();
+}
+
+for (const [way, options] of WAYS) {
+  test(`${way}, dataDir is where it was at the call, wherever the program goes then`, async (t) => {
+    const root = makeTempDir(t);
+    mkdirSync(join(root, "other"));
+    const source = `
+      const starting = startNode({ dataDir: "data", partitions: 1, ...${JSON.stringify(options)} });
+      process.chdir("other");
+      const node = await starting;
+      await node.client().put("k", "v");
+      await node.stop();`;
+    await printedBy(source, root);
+    assert.deepEqual(readdirSync(join(root, "other")), []);
+    assert.equal(await (await start(t, { dataDir: join(root, "data") })).client().get("k"), "v");
+  });
+}
+
+test("the files of a member are where they were at the call, too", async (t) => {
+  const root = makeTempDir(t);
+  mkdirSync(join(root, "other"));
+  new AuthorityFiles(root).issue("node");
+  writeFileSync(join(root, "password"), "secret");
+  const source = `
+    const files = { tlsCert: "node.crt", tlsKey: "node.key", tlsCa: "authority.crt", passwordFile: "password" };
+    const starting = startNode({ dataDir: "data", partitions: 1, ...files });
+    process.chdir("other");
+    await (await starting).stop();
+    console.log("stopped");`;
+  assert.equal(await printedBy(source, root), "stopped");
+});
