@@ -9,7 +9,7 @@ import { Client } from "./client.js";
 import { DirectChannel } from "./direct-channel.js";
 import { Holds } from "./holds.js";
 import { LOG_LEVELS, type LogLevel, type LogLine, type LogWish, openProgramLogger } from "./log-lines.js";
-import { type Paths, resolvePaths } from "./start-options.js";
+import { checkPartitions, checkValueBytesMax, type Paths, resolvePaths } from "./start-options.js";
 
 /**
  * What makes the node a member of a cluster, or lets others in: the flags of `minikey start`, by their names in the
@@ -22,7 +22,7 @@ export type MemberOptions = Partial<
 export interface StartNodeOptions extends MemberOptions {
   /** Where the data is; made when it is missing. One process at a time. */
   readonly dataDir: string;
-  /** Partitions of a new database. 12 when absent. */
+  /** Partitions of a new database, 1 to 4,096. 12 when absent. */
   readonly partitions?: number;
   /** 8 MiB when absent. */
   readonly maxValueSizeBytes?: number;
@@ -90,11 +90,13 @@ async function isMember(dataDir: string, names: readonly string[]): Promise<bool
 async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promise<EmbeddedNode> {
   // A program that only connects does not load a storage engine.
   const { EmbeddedCommands, openEmbeddedNode } = await import("../server/embedded.js");
-  const valueBytesMax = options.maxValueSizeBytes ?? 8 * 1024 * 1024;
+  const { countMembers } = await import("../server/data-directory.js");
+  const partitions = checkPartitions(options.partitions, (await countMembers(dataDir)) === 0);
+  const valueBytesMax = checkValueBytesMax(options.maxValueSizeBytes);
   const opened = await openEmbeddedNode({
     id: nodeId("n1"),
     dataDir,
-    partitions: options.partitions ?? 12,
+    partitions,
     valueBytesMax,
     logger: await openProgramLogger(logWishOf(options), options.onLog),
     onFatal: options.onFatal ?? throwLater,

@@ -30,6 +30,7 @@ export interface EmbeddedSettings {
   readonly partitions: number;
   readonly valueBytesMax: number;
   readonly logger: Logger;
+  /** Not before the node has started: until then a failure rejects. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -39,11 +40,12 @@ const READY_POLL_MS = 5;
 /** Resolves once the node answers. Rejects as `openNode` does. */
 export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<OpenNode> {
   let failure: unknown;
+  let isStarted = false;
   const opened = await openNode({
     ...settings,
     onFatal: (error) => {
       failure = error;
-      settings.onFatal(error);
+      if (isStarted) settings.onFatal(error);
     },
     founders: [{ id: settings.id, address: "" }],
     join: [],
@@ -58,16 +60,17 @@ export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<Open
   });
   try {
     await opened.start();
-    while (!opened.node.status().ready) {
-      if (failure !== undefined) throw failure;
+    while (!opened.node.status().ready && failure === undefined) {
       await new Promise<void>((resolve) => {
         opened.clock.after(READY_POLL_MS, resolve);
       });
     }
+    if (failure !== undefined) throw failure;
   } catch (error) {
     await opened.stop();
     throw error;
   }
+  isStarted = true;
   return opened;
 }
 

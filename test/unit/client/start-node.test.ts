@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
@@ -61,4 +61,28 @@ test("the files of a member are where they were at the call, too", async (t) => 
     await (await starting).stop();
     console.log("stopped");`;
   assert.equal(await printedBy(source, root), "stopped");
+});
+
+test("a number that no database can have is refused before anything is written", async (t) => {
+  const root = makeTempDir(t);
+  const source = `
+    const wrong = { maxValueSizeBytes: [0, -1, NaN, "large"], partitions: ["4", 0, -1, NaN, 2.5, 4097] };
+    for (const [name, values] of Object.entries(wrong)) {
+      for (const value of values) {
+        const error = await startNode({ dataDir: "data", [name]: value }).then((node) => node.stop(), (error) => error);
+        if (error?.code !== "BAD_CONFIG" || !error.message.startsWith(name)) console.log(name, value, error);
+      }
+    }`;
+  assert.equal(await printedBy(source, root), "");
+  assert.equal(existsSync(join(root, "data")), false);
+});
+
+test("a database that exists opens whatever partitions says, and with any limit of a byte or more", async (t) => {
+  const dataDir = makeTempDir(t);
+  await (await start(t, { dataDir })).stop();
+  for (const maxValueSizeBytes of [100, 2 ** 30, Number.POSITIVE_INFINITY, "2048" as unknown as number]) {
+    const node = await start(t, { dataDir, partitions: Number.NaN, maxValueSizeBytes });
+    assert.equal(await node.client().put("k", "v"), true);
+    await node.stop();
+  }
 });

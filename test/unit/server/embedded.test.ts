@@ -1,0 +1,27 @@
+/** A node without peers and ports, when its start or its stop fails. */
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { nodeId } from "../../../src/core/ids.js";
+import { GroupManager } from "../../../src/node/cluster/group-manager.js";
+import { silentLogger } from "../../../src/platform/logger.js";
+import { type EmbeddedSettings, openEmbeddedNode } from "../../../src/server/embedded.js";
+import { makeTempDir } from "../../support/temp-dir.js";
+
+function settingsFor(t: TestContext): EmbeddedSettings {
+  const shape = { partitions: 1, valueBytesMax: 1024 };
+  return {
+    id: nodeId("n1"),
+    ...shape,
+    dataDir: makeTempDir(t),
+    logger: silentLogger,
+    onFatal: assert.ifError,
+  };
+}
+
+test("a failure during the start is told by the rejection alone", async (t) => {
+  const onFatal = t.mock.fn();
+  t.mock.method(GroupManager.prototype, "follow", () => Promise.reject(new Error("broken")));
+  await assert.rejects(openEmbeddedNode({ ...settingsFor(t), onFatal }), /broken/);
+  assert.equal(onFatal.mock.callCount(), 0);
+});
