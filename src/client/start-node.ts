@@ -3,7 +3,6 @@
  * with peers, or with ports for clients, it has a thread of its own.
  */
 import { MinikeyError } from "../core/errors.js";
-import { nodeId } from "../core/ids.js";
 import type { NodeConfig } from "../server/config/node-config.js";
 import { Client } from "./client.js";
 import { DirectChannel } from "./direct-channel.js";
@@ -94,7 +93,6 @@ async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promis
   const partitions = checkPartitions(options.partitions, (await countMembers(dataDir)) === 0);
   const valueBytesMax = checkValueBytesMax(options.maxValueSizeBytes);
   const opened = await openEmbeddedNode({
-    id: nodeId("n1"),
     dataDir,
     partitions,
     valueBytesMax,

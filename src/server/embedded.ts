@@ -4,7 +4,6 @@ import { hasArity } from "../commands/check.js";
 import { wrongArity } from "../commands/errors.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
-import type { NodeId } from "../core/ids.js";
 import { StepQueue } from "../core/step-queue.js";
 import type { RequestContext } from "../node/protocol/database.js";
 import { inOrderOf } from "../node/protocol/same-order.js";
@@ -25,7 +24,6 @@ import { Session } from "./resp/session.js";
 import { VERSION } from "./version.js";
 
 export interface EmbeddedSettings {
-  readonly id: NodeId;
   readonly dataDir: string;
   readonly partitions: number;
   readonly valueBytesMax: number;
@@ -47,7 +45,9 @@ export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<Open
       failure = error;
       if (isStarted) settings.onFatal(error);
     },
-    founders: [{ id: settings.id, address: "" }],
+    // A directory that exists knows the name of its node.
+    id: undefined,
+    founders: undefined,
     join: [],
     listen: undefined,
     advertise: "",

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { DEFAULT_VALUE_BYTES_MAX } from "../../src/commands/check.js";
 import { COMMANDS } from "../../src/commands/table.js";
-import { nodeId } from "../../src/core/ids.js";
 import { silentLogger } from "../../src/platform/logger.js";
 import { openEmbeddedNode } from "../../src/server/embedded.js";
 import { startRespServer } from "../../src/server/resp/server.js";
@@ -102,7 +101,6 @@ describe("keyspace notifications, compared with those of redis-server", { skip: 
     const limits = { valueBytesMax: DEFAULT_VALUE_BYTES_MAX };
     const logger = silentLogger;
     const opened = await openEmbeddedNode({
-      id: nodeId("n1"),
       dataDir,
       partitions: 4,
       ...limits,

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../sim/cluster/client.js";
 import { makeArgs } from "../../src/commands/types.js";
-import { nodeId } from "../../src/core/ids.js";
 import { CacheWatch } from "../../src/platform/lmdb/preload/cache-watch.js";
 import { PreloadQueue } from "../../src/platform/lmdb/preload/preload-queue.js";
 import { openEmbeddedNode } from "../../src/server/embedded.js";
@@ -10,7 +9,7 @@ import { LogRecorder } from "../support/log-recorder.js";
 import { makeTempDir } from "../support/temp-dir.js";
 
 test("a real node asks its disk engine to preload", async (t) => {
-  const settings = { id: nodeId("n1"), dataDir: makeTempDir(t), partitions: 1, valueBytesMax: 2 ** 20 };
+  const settings = { dataDir: makeTempDir(t), partitions: 1, valueBytesMax: 2 ** 20 };
   const opened = await openEmbeddedNode({ ...settings, logger: new LogRecorder(), onFatal: assert.ifError });
   t.mock.getter(CacheWatch.prototype, "isCold", () => true);
   const preloads = t.mock.method(PreloadQueue.prototype, "preload").mock;

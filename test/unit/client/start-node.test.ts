@@ -86,3 +86,14 @@ test("a database that exists opens whatever partitions says, and with any limit 
     await node.stop();
   }
 });
+
+test("the directory of a single node opens without its name", async (t) => {
+  const dataDir = makeTempDir(t);
+  const named = await start(t, { dataDir, id: "app1", password: "lost" });
+  await named.client().put("k", "v");
+  await named.stop();
+  const alone = await start(t, { dataDir });
+  assert.equal(await alone.client().command("ACL", "SETUSER", "default", "resetpass", ">newer"), "OK");
+  await alone.stop();
+  assert.equal(await (await start(t, { dataDir, id: "app1" })).client().get("k"), "v");
+});

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { nodeId } from "../../../src/core/ids.js";
 import { GroupManager } from "../../../src/node/cluster/group-manager.js";
 import { silentLogger } from "../../../src/platform/logger.js";
 import { type EmbeddedSettings, openEmbeddedNode } from "../../../src/server/embedded.js";
@@ -10,13 +9,7 @@ import { makeTempDir } from "../../support/temp-dir.js";
 
 function settingsFor(t: TestContext): EmbeddedSettings {
   const shape = { partitions: 1, valueBytesMax: 1024 };
-  return {
-    id: nodeId("n1"),
-    ...shape,
-    dataDir: makeTempDir(t),
-    logger: silentLogger,
-    onFatal: assert.ifError,
-  };
+  return { ...shape, dataDir: makeTempDir(t), logger: silentLogger, onFatal: assert.ifError };
 }
 
 test("a failure during the start is told by the rejection alone", async (t) => {
