@@ -11,7 +11,7 @@ export class SharedConnections {
   readonly #open: (keyspace: Keyspace) => FailoverChannel;
   readonly #connections = new Map<string, FailoverChannel>();
   /** Why no more are opened. */
-  #abandonedFor: MinikeyError | undefined;
+  #refusal: MinikeyError | undefined;
 
   constructor(open: (keyspace: Keyspace) => FailoverChannel) {
     this.#open = open;
@@ -22,7 +22,7 @@ export class SharedConnections {
     let connection = this.#connections.get(name);
     if (connection === undefined) {
       connection = this.#open(keyspace);
-      if (this.#abandonedFor !== undefined) connection.abandon(this.#abandonedFor);
+      if (this.#refusal !== undefined) connection.abandon(this.#refusal);
       this.#connections.set(name, connection);
     }
     return connection;
@@ -42,12 +42,13 @@ export class SharedConnections {
 
   /** Resolves when all that was asked is answered; what comes later is refused. */
   async close(refusal: MinikeyError): Promise<void> {
+    this.#refusal ??= refusal;
     await Promise.all([...this.#connections.values()].map((connection) => connection.close(refusal)));
   }
 
   /** Answers everything with `reason`, now and from now on. */
   abandon(reason: MinikeyError): void {
-    this.#abandonedFor = reason;
+    this.#refusal = reason;
     for (const connection of this.#connections.values()) connection.abandon(reason);
   }
 }

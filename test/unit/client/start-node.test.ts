@@ -47,6 +47,15 @@ for (const [way, options] of WAYS) {
     assert.deepEqual(readdirSync(join(root, "other")), []);
     assert.equal(await (await start(t, { dataDir: join(root, "data") })).client().get("k"), "v");
   });
+
+  test(`${way}, a call after stop() is refused, also in a keyspace that was not used before`, async (t) => {
+    const node = await start(t, options);
+    const db = node.client();
+    const earlier = db.put("k", "v");
+    const stopped = node.stop();
+    await assert.rejects(db.keyspace(7).put("k", "late"), { code: "STOPPING", outcome: "not-applied" });
+    await Promise.all([earlier, stopped]);
+  });
 }
 
 test("the files of a member are where they were at the call, too", async (t) => {
