@@ -19,6 +19,21 @@ export interface LogWish {
   readonly isForProgram: boolean;
 }
 
+/** `onLog` for the node to call, which logs in the middle of its work: what is thrown costs the line, and is told once. */
+export function guardOnLog(onLog: ((line: LogLine) => void) | undefined): typeof onLog {
+  if (onLog === undefined) return undefined;
+  let hasWarned = false;
+  return (line) => {
+    try {
+      onLog(line);
+    } catch (error) {
+      if (!hasWarned)
+        process.emitWarning(`onLog has thrown, and lines of minikeydb's log are lost: ${String(error)}`);
+      hasWarned = true;
+    }
+  };
+}
+
 /** Silent where nobody wishes for lines. */
 export async function openProgramLogger(
   wish: LogWish | undefined,

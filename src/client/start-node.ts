@@ -7,7 +7,14 @@ import type { NodeConfig } from "../server/config/node-config.js";
 import { Client } from "./client.js";
 import { DirectChannel } from "./direct-channel.js";
 import { Holds } from "./holds.js";
-import { LOG_LEVELS, type LogLevel, type LogLine, type LogWish, openProgramLogger } from "./log-lines.js";
+import {
+  guardOnLog,
+  LOG_LEVELS,
+  type LogLevel,
+  type LogLine,
+  type LogWish,
+  openProgramLogger,
+} from "./log-lines.js";
 import { checkPartitions, checkValueBytesMax, type Paths, resolvePaths } from "./start-options.js";
 
 /**
@@ -96,7 +103,7 @@ async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promis
     dataDir,
     partitions,
     valueBytesMax,
-    logger: await openProgramLogger(logWishOf(options), options.onLog),
+    logger: await openProgramLogger(logWishOf(options), guardOnLog(options.onLog)),
     onFatal: options.onFatal ?? throwLater,
   });
   const local = new EmbeddedCommands(opened, valueBytesMax);
@@ -114,7 +121,7 @@ async function startMember(options: StartNodeOptions, paths: Paths): Promise<Emb
   return await startInThread({
     node: { ...others, ...paths },
     log: logWishOf(options),
-    onLog,
+    onLog: guardOnLog(onLog),
     onFatal: onFatal ?? throwLater,
   });
 }

@@ -48,6 +48,16 @@ for (const [way, options] of WAYS) {
     assert.equal(await (await start(t, { dataDir: join(root, "data") })).client().get("k"), "v");
   });
 
+  test(`${way}, an onLog that throws costs its lines and one warning, and the node stops`, async (t) => {
+    const source = `
+      process.on("warning", ({ message }) => console.log(message));
+      const options = { dataDir: "data", partitions: 1, ...${JSON.stringify(options)} };
+      const node = await startNode({ ...options, onLog: () => { throw new Error("write after end"); } });
+      await node.stop();
+      await (await startNode(options)).stop();`;
+    assert.match(await printedBy(source, makeTempDir(t)), /^onLog has thrown.*write after end$/);
+  });
+
   test(`${way}, a call after stop() is refused, also in a keyspace that was not used before`, async (t) => {
     const node = await start(t, options);
     const db = node.client();
