@@ -130,10 +130,17 @@ async function lockAndOpen(settings: NodeSettings): Promise<Omit<OpenNode, "star
   try {
     const parts = { clock: systemClock(), random: systemRandom(), disk };
     const measures = new StorageMeasures(settings.dataDir);
-    const node = await assemble(settings, { ...parts, measures });
+    const { node, storage } = await assemble(settings, { ...parts, measures });
     const stop = async () => {
-      await node.stop();
-      await lock.release();
+      try {
+        await node.stop();
+      } catch (error) {
+        // Nothing may write any more when the lock is given up.
+        await closeStorage(storage);
+        throw error;
+      } finally {
+        await lock.release();
+      }
     };
     return { node, clock: parts.clock, storage: measures, stop };
   } catch (error) {
@@ -198,7 +205,10 @@ interface OpenParts {
   readonly measures: StorageMeasures;
 }
 
-async function assemble(settings: NodeSettings, parts: OpenParts): Promise<MinikeyNode> {
+async function assemble(
+  settings: NodeSettings,
+  parts: OpenParts,
+): Promise<{ node: MinikeyNode; storage: Storage }> {
   const { clock, random, disk, measures } = parts;
   const { logger } = settings;
   const onFatal = onlyOnce((error) => settings.onFatal(withAdvice(error, settings)));
@@ -211,7 +221,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
   const others = known.members.filter(({ id }) => id !== identity.nodeId).map(({ address }) => address);
   const memoryBytesMax = settings.memoryBytesMax ?? memoryKeyspacesBytesMax(settings.advertise, others);
   measures.memoryBytesMax = memoryBytesMax;
-  return new MinikeyNode(
+  const node = new MinikeyNode(
     identity,
     {
       known,
@@ -258,6 +268,7 @@ async function assemble(settings: NodeSettings, parts: OpenParts): Promise<Minik
       onCheckpoint: measures.onCheckpoint,
     },
   );
+  return { node, storage };
 }
 
 /** Undefined for a node without peers, or without a secret. */
@@ -348,6 +359,11 @@ async function openStorage(
     for (const part of opened.toReversed()) await part.close();
     throw error;
   }
+}
+
+/** As far as it goes, behind a failure that is told. */
+async function closeStorage({ log, diskEngine, memoryEngine }: Storage): Promise<void> {
+  for (const part of [log, diskEngine, memoryEngine]) await part.close().catch(() => undefined);
 }
 
 function onlyOnce(handler: (error: unknown) => void): (error: unknown) => void {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { GroupManager } from "../../../src/node/cluster/group-manager.js";
+import { Checkpoints } from "../../../src/node/replication/checkpoints.js";
 import { silentLogger } from "../../../src/platform/logger.js";
 import { type EmbeddedSettings, openEmbeddedNode } from "../../../src/server/embedded.js";
 import { makeTempDir } from "../../support/temp-dir.js";
@@ -17,4 +18,13 @@ test("a failure during the start is told by the rejection alone", async (t) => {
   t.mock.method(GroupManager.prototype, "follow", () => Promise.reject(new Error("broken")));
   await assert.rejects(openEmbeddedNode({ ...settingsFor(t), onFatal }), /broken/);
   assert.equal(onFatal.mock.callCount(), 0);
+});
+
+test("a stop that fails closes the storage and frees the directory", async (t) => {
+  const settings = settingsFor(t);
+  const opened = await openEmbeddedNode(settings);
+  const checkpoint = t.mock.method(Checkpoints.prototype, "now", () => Promise.reject(new Error("broken")));
+  await assert.rejects(opened.stop(), /broken/);
+  checkpoint.mock.restore();
+  await (await openEmbeddedNode(settings)).stop();
 });
