@@ -10,10 +10,9 @@ export class Holds {
     this.#open.add(over);
   }
 
-  /** Calls `stopNode` when no call is held back; without any, before this returns. */
-  async stop(stopNode: () => Promise<void>): Promise<void> {
+  /** Resolves when no call is held back. */
+  async stop(): Promise<void> {
     this.isStopping = true;
     while (this.#open.size > 0) await Promise.all(this.#open);
-    await stopNode();
   }
 }

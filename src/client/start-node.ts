@@ -110,7 +110,7 @@ async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promis
   const holds = new Holds();
   return {
     client: () => new Client(new DirectChannel(opened.node, local, holds)),
-    stop: () => holds.stop(() => opened.stop()),
+    stop: () => opened.stop(() => holds.stop().then(() => local.close())),
   };
 }
 

@@ -91,15 +91,17 @@ const OF_CONNECTIONS: ReadonlySet<string> = new Set([
 export class EmbeddedCommands {
   readonly #commands: LocalCommands;
   readonly #access: ClusterAccess;
+  readonly #transfers: Transfers;
 
   constructor({ node, clock }: OpenNode, valueBytesMax: number) {
     const measures = new Measures(clock);
     // The program is trusted: nothing that it asks for is held against this.
     this.#access = accessTo({ database: node, clock, logger: silentLogger });
+    this.#transfers = new Transfers(node, clock);
     this.#commands = new LocalCommands({
       database: node,
       access: this.#access,
-      transfers: new Transfers(node, clock),
+      transfers: this.#transfers,
       clock,
       subscriptions: {
         pubsub: node.pubsub,
@@ -139,5 +141,10 @@ export class EmbeddedCommands {
     session.principal = this.#access.program;
     Object.assign(session.context, inOrderOf(context, context));
     return this.#commands.run({ ...withoutConnection(session), awaitEarlier }, spec, args);
+  }
+
+  /** Ends the backups and restores that were left open, which needs the node. */
+  async close(): Promise<void> {
+    await this.#transfers.close();
   }
 }

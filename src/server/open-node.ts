@@ -44,6 +44,7 @@ import {
 } from "./data-directory.js";
 import { asDiskFull } from "./full-disk.js";
 import { StorageMeasures } from "./metrics/storage-measures.js";
+import { NodeLife } from "./node-life.js";
 import { openSecurity } from "./peer-security/credentials.js";
 
 export interface NodeSettings {
@@ -109,7 +110,8 @@ export interface OpenNode {
   readonly storage: StorageMeasures;
   /** Brings the node into its cluster. Rejects as `openNode` does. */
   readonly start: () => Promise<void>;
-  readonly stop: () => Promise<void>;
+  /** As `NodeLife` has it. The directory is free afterwards, also when this rejects. */
+  readonly stop: NodeLife["stop"];
 }
 
 /**
@@ -120,18 +122,32 @@ export async function openNode(settings: NodeSettings): Promise<OpenNode> {
   const advise = (error: unknown): never => {
     throw withAdvice(error, settings);
   };
-  const opened = await lockAndOpen(settings).catch(advise);
-  return { ...opened, start: async () => await opened.node.start().catch(advise) };
+  // Storage can fail while it is opened, when there is no life to tell yet.
+  let tellLife: (() => void) | undefined = undefined;
+  const onFatal = (error: unknown): void => {
+    tellLife?.();
+    settings.onFatal(error);
+  };
+  const { close, ...opened } = await lockAndOpen({ ...settings, onFatal }).catch(advise);
+  const life = new NodeLife({ ...opened, logger: settings.logger, close });
+  tellLife = () => life.onFatal();
+  return {
+    ...opened,
+    start: async () => await life.start().catch(advise),
+    stop: (endClients) => life.stop(endClients),
+  };
 }
 
-async function lockAndOpen(settings: NodeSettings): Promise<Omit<OpenNode, "start">> {
+type LockedNode = Omit<OpenNode, "start" | "stop"> & { readonly close: () => Promise<void> };
+
+async function lockAndOpen(settings: NodeSettings): Promise<LockedNode> {
   const disk = await openDataDirectory(settings.dataDir);
   const lock = await lockFor(settings.dataDir, disk);
   try {
     const parts = { clock: systemClock(), random: systemRandom(), disk };
     const measures = new StorageMeasures(settings.dataDir);
     const { node, storage } = await assemble(settings, { ...parts, measures });
-    const stop = async () => {
+    const close = async () => {
       try {
         await node.stop();
       } catch (error) {
@@ -142,7 +158,7 @@ async function lockAndOpen(settings: NodeSettings): Promise<Omit<OpenNode, "star
         await lock.release();
       }
     };
-    return { node, clock: parts.clock, storage: measures, stop };
+    return { node, clock: parts.clock, storage: measures, close };
   } catch (error) {
     await lock.release();
     throw error;

@@ -15,7 +15,6 @@ import type { ClusterAccess } from "./access/cluster-access.js";
 import { readFirstPassword } from "./access/first-password.js";
 import { accessTo } from "./access-to.js";
 import { Advertised } from "./advertised.js";
-import { ScheduledBackups } from "./backup/scheduled-backups.js";
 import { ClientLimit, clientsPossible } from "./client-limit.js";
 import { type NodeConfig, PEER_PORT } from "./config/node-config.js";
 import { countMembers } from "./data-directory.js";
@@ -56,8 +55,6 @@ const REQUEST_TIMEOUT_MS = 2_500;
  * the leader for as long as they wait, less what its answer needs.
  */
 const PROGRAM_REQUEST_TIMEOUT_MS = 9_000;
-/** For so long after a node was told to stop, slow scripts may come to their end: as long as other clients have to leave. */
-const LAST_SCRIPTS_MS = 2_000;
 
 /**
  * Resolves once the node is a member of its cluster. `onFatal` is called when it cannot go on: the process should
@@ -135,25 +132,20 @@ export async function startServer(
           limits,
           measures: { requests, slowLog, latency, resp: new ServerStats() },
         });
-  const backups = new ScheduledBackups({ database: node, clock, logger });
   const servers: { leave?(): Promise<void>; stop(): Promise<void> }[] =
-    program === undefined ? [backups] : [backups, program];
-  const stopAll = async () => {
+    program === undefined ? [] : [program];
+  const stopServers = async () => {
     access.stop();
     eventLoop.stop();
     await Promise.all(servers.map(async (server) => await server.stop()));
     tls?.stop();
-    await opened.stop();
   };
   const leave = async () => {
     // Clients are answered until they have left: so what they ask for meanwhile finds its leaders elsewhere.
     await node.handOver();
     await Promise.all(servers.map(async (server) => await server.leave?.()));
   };
-  const stop = async () => {
-    const cancel = clock.after(LAST_SCRIPTS_MS, () => node.scripts?.stopSlowRuns());
-    await leave().then(stopAll).finally(cancel);
-  };
+  const stop = () => opened.stop(() => leave().then(stopServers));
   let respConnections: Connections | undefined;
   try {
     const respPort = await listen(config.respPort, async (port) => {
@@ -178,7 +170,6 @@ export async function startServer(
     await opened.start();
     lastAnswers.onStarted();
     access.start(() => node.status().epoch > 0);
-    backups.start();
     return {
       id: node.status().nodeId,
       respPort,
@@ -187,7 +178,7 @@ export async function startServer(
       stop,
     };
   } catch (error) {
-    await stopAll();
+    await opened.stop(stopServers);
     throw error;
   }
 

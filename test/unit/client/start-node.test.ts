@@ -10,7 +10,7 @@ import type { EmbeddedNode, StartNodeOptions } from "../../../src/client/index.j
 import { AuthorityFiles } from "../../support/certificate-files.js";
 import { startNode } from "../../support/library.js";
 import { makeTempDir } from "../../support/temp-dir.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { PATIENCE_MS, waitFor } from "../../support/wait.js";
 
 const WAYS = [
   ["alone", {}],
@@ -115,4 +115,30 @@ test("the directory of a single node opens without its name", async (t) => {
   assert.equal(await alone.client().command("ACL", "SETUSER", "default", "resetpass", ">newer"), "OK");
   await alone.stop();
   assert.equal(await (await start(t, { dataDir, id: "app1" })).client().get("k"), "v");
+});
+
+test("a node that is alone takes the backups of its schedule", async (t) => {
+  const backups = makeTempDir(t);
+  const node = await start(t);
+  await node.client().command("BACKUP", "SCHEDULE", backups, 60, 3);
+  await waitFor("a backup is taken", () => readdirSync(backups).some((name) => name.endsWith(".backup")));
+});
+
+test("a backup that was begun and not ended leaves no timer behind stop()", async (t) => {
+  const source = `
+    const node = await startNode({ dataDir: "data", partitions: 1 });
+    await node.client().command("BACKUP", "START");
+    await node.stop();
+    console.log(process.getActiveResourcesInfo().includes("Timeout"));
+    process.exit();`;
+  assert.equal(await printedBy(source, makeTempDir(t)), "false");
+});
+
+test("stop() ends a slow script, also one that other calls wait behind", async (t) => {
+  const node = await start(t);
+  const db = node.client();
+  const script = assert.rejects(db.command("EVAL", "while true do end", 0), {
+    message: /the node is stopping: the script was stopped/,
+  });
+  await Promise.all([script, db.command("FLUSHALL"), node.stop()]);
 });
