@@ -26,7 +26,6 @@ import { MinikeyError } from "../core/errors.js";
 import { keyspaceId } from "../core/ids.js";
 import { Queue } from "../core/queue.js";
 import { type Database, type ReplySink, type RequestContext } from "../node/protocol/database.js";
-import { nodeStopping } from "../node/protocol/refusal.js";
 import { selectNumber } from "../node/protocol/select-number.js";
 import { unknownCommand } from "../server/resp/bad-requests.js";
 import { Forwarded, type Outbox } from "../server/resp/forwarded.js";
@@ -96,14 +95,21 @@ export class DirectChannel implements Channel {
     this.#context = { keyspace: keyspaceId(0), readLevel: "default", writeLevel: "default" };
   }
 
+  /** Why no new call is taken. */
+  get #refusal(): MinikeyError | undefined {
+    return this.#isClosed ? clientClosed() : this.#holds.refusal;
+  }
+
   listen(channel: string, onMessage: OnMessage): Promise<StopListening> {
-    if (!this.#isClosed && this.#holds.isStopping) return Promise.reject(nodeStopping());
+    const refusal = this.#refusal;
+    if (refusal !== undefined) return Promise.reject(refusal);
     return this.#listening.listen(channel, onMessage);
   }
 
   submit(request: WireRequest): void {
-    if (this.#isClosed || this.#holds.isStopping) {
-      request.onReply(this.#isClosed ? clientClosed() : nodeStopping());
+    const refusal = this.#refusal;
+    if (refusal !== undefined) {
+      request.onReply(refusal);
       return;
     }
     this.#open += 1;
@@ -194,6 +200,7 @@ export class DirectChannel implements Channel {
 
   async ready(): Promise<void> {
     if (this.#isClosed) throw clientClosed();
+    if (this.#holds.failure !== undefined) throw this.#holds.failure;
     await Promise.resolve();
   }
 

@@ -99,15 +99,19 @@ async function startAlone(options: StartNodeOptions, { dataDir }: Paths): Promis
   const { countMembers } = await import("../server/data-directory.js");
   const partitions = checkPartitions(options.partitions, (await countMembers(dataDir)) === 0);
   const valueBytesMax = checkValueBytesMax(options.maxValueSizeBytes);
+  const onFatal = options.onFatal ?? throwLater;
+  const holds = new Holds();
   const opened = await openEmbeddedNode({
     dataDir,
     partitions,
     valueBytesMax,
     logger: await openProgramLogger(logWishOf(options), guardOnLog(options.onLog)),
-    onFatal: options.onFatal ?? throwLater,
+    onFatal: (error) => {
+      holds.fail(error);
+      onFatal(error);
+    },
   });
   const local = new EmbeddedCommands(opened, valueBytesMax);
-  const holds = new Holds();
   return {
     client: () => new Client(new DirectChannel(opened.node, local, holds)),
     stop: () => opened.stop(() => holds.stop().then(() => local.close())),

@@ -142,3 +142,19 @@ test("stop() ends a slow script, also one that other calls wait behind", async (
   });
   await Promise.all([script, db.command("FLUSHALL"), node.stop()]);
 });
+
+test("after onFatal every call of a node that is alone rejects, and stop() frees the directory", async (t) => {
+  const source = `
+    import { randomBytes } from "node:crypto";
+    let failure;
+    const node = await startNode({ dataDir: "data", partitions: 1, onFatal: (error) => (failure = error) });
+    const db = node.client();
+    for (let i = 0; failure === undefined; i += 1) await db.put("k" + i, randomBytes(1e6)).catch(() => {});
+    const calls = [db.get("none"), db.put("k", "v"), db.ping(), db.ready(), db.subscribe("news", () => {})];
+    for (const { reason } of await Promise.allSettled(calls)) console.log(reason?.code, reason?.outcome);
+    await node.stop().catch(() => {});
+    const again = await startNode({ dataDir: "data", onFatal() {} }).then((node) => node.stop(), (error) => error);
+    if (again?.code === "DATA_IN_USE") console.log(again.message);`;
+  const printed = await printedBy(source, makeTempDir(t), "trap '' XFSZ; ulimit -f 140000;");
+  assert.deepEqual(printed.split("\n"), Array(5).fill("DISK_FAILED not-applied"));
+});
