@@ -87,6 +87,12 @@ export function decodeDump(dump: Bytes, textBytesMax: number): Bytes | DumpProbl
   return decodeText(dump, 1, footer, textBytesMax) ?? "malformed";
 }
 
+/** How long a compressed text says that it is; 0 for any other dump. Only the head is read, and the checksum is not. */
+export function inflatedBytesOf(dump: Bytes): number {
+  if (dump[0] !== TYPE_TEXT || dump[1] !== COMPRESSED) return 0;
+  return decodeInflatedLength(dump, 2, dump.length - FOOTER_BYTES)?.value ?? 0;
+}
+
 /** What fills `dump[start, end)`; undefined when it does not. */
 function decodeText(
   dump: Bytes,
@@ -113,19 +119,31 @@ function decodeCompressed(
   end: number,
   textBytesMax: number,
 ): Bytes | "too large" | undefined {
+  const original = decodeInflatedLength(dump, start, end);
+  if (original === undefined) return undefined;
+  if (original.value > textBytesMax) return "too large";
+  return decompressLzf(dump.subarray(original.next, end), original.value);
+}
+
+interface Length {
+  readonly value: number;
+  /** Where what follows it begins. */
+  readonly next: number;
+}
+
+/** The second of a compressed text's two lengths; undefined when they cannot be right. */
+function decodeInflatedLength(dump: Bytes, start: number, end: number): Length | undefined {
   const compressed = decodeLength(dump, start, end);
   const original = compressed && decodeLength(dump, compressed.next, end);
   if (compressed === undefined || original === undefined) return undefined;
   if (original.next + compressed.value !== end) return undefined;
   // LZF makes no text more than 264 times as short: no more memory is taken for one that claims it.
-  if (original.value > LZF_RATIO_MAX * compressed.value) return undefined;
-  if (original.value > textBytesMax) return "too large";
-  return decompressLzf(dump.subarray(original.next, end), original.value);
+  return original.value > LZF_RATIO_MAX * compressed.value ? undefined : original;
 }
 
 const LZF_RATIO_MAX = 264;
 
-function decodeLength(dump: Bytes, at: number, end: number): { value: number; next: number } | undefined {
+function decodeLength(dump: Bytes, at: number, end: number): Length | undefined {
   const first = dump[at];
   const size = first < LENGTH_14_BITS ? 1 : first < LENGTH_32_BITS ? 2 : first === LENGTH_32_BITS ? 5 : 9;
   if (at + size > end || first > LENGTH_64_BITS) return undefined;

@@ -3,6 +3,7 @@
  * was refused on the way, so that EXEC does nothing. Source: Redis 7.0, `multi.c` and `processCommand` in `server.c`.
  */
 
+import { inflatedBytesOf } from "../../codec/redis-dump.js";
 import { hasArity } from "../../commands/check.js";
 import { DERIVED_COMMANDS } from "../../commands/derived/table.js";
 import { unknownSubcommand, unsupported, wrongArity } from "../../commands/errors.js";
@@ -107,7 +108,6 @@ export class ClientTransaction {
   queue(spec: CommandSpec, args: Args, selected: Selected): Reply {
     const refusal = this.#refusalOf(spec, args, selected);
     if (refusal !== undefined) return this.refuse(refusal);
-    this.#queuedBytes += args.bytesUsed;
     const copyOf = this.queuedCount < POOLED_COMMANDS_MAX ? pooledCopy : copyBytes;
     this.#commands?.push({ spec, args: copyArgs(args, copyOf) });
     return QUEUED;
@@ -123,7 +123,9 @@ export class ClientTransaction {
     const why = whyOutside(spec, args, selected);
     if (why !== undefined) return unsupported(`${spec.name} inside MULTI`, why);
     if ((this.#commands?.length ?? 0) >= COMMANDS_MAX) return tooMuch(`${COMMANDS_MAX} commands`);
-    if (this.#queuedBytes + args.bytesUsed > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
+    const queuedBytes = this.#queuedBytes + bytesInExec(spec, args);
+    if (queuedBytes > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
+    this.#queuedBytes = queuedBytes;
     return spec.routing === "local" ? this.#countIfDear(spec) : undefined;
   }
 
@@ -209,6 +211,13 @@ export class ClientTransaction {
     this.#watchedIn = new Set();
     this.#hasWatchFailed = false;
   }
+}
+
+/** EXEC inflates the payloads of all `RESTORE`s at once. */
+function bytesInExec({ name, routing }: CommandSpec, args: Args): number {
+  if (routing !== "local" || !name.startsWith("RESTORE")) return args.bytesUsed;
+  const dump = args.bytes.subarray(args.start(3), args.end(3));
+  return args.bytesUsed + Math.max(0, inflatedBytesOf(dump) - dump.length);
 }
 
 function mistakeInSubcommand({ name }: CommandSpec, args: Args, all: Subcommands): MinikeyError | undefined {

@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { COMMANDS } from "../../../../src/commands/table.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { keyspaceId } from "../../../../src/core/ids.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { type RespServer, startRespServer } from "../../../../src/server/resp/server.js";
 import { ClientTransaction } from "../../../../src/server/resp/transaction.js";
+import { compressedDump } from "../../../support/compressed-dump.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
@@ -258,6 +261,20 @@ describe("MULTI", () => {
 
   it("takes WAITAOF", async () => {
     assert.equal((await repliesTo("MULTI", "WAITAOF 1 0 0", "EXEC"))[2], "*1\r\n*2\r\n:1\r\n:0\r\n");
+  });
+
+  it("counts a compressed payload of RESTORE as long as its value", () => {
+    // A little more than 1 MiB each.
+    const { dump } = compressedDump(4_000);
+    for (const name of ["RESTORE", "RESTORE-ASKING"]) {
+      const transaction = new ClientTransaction(new Map());
+      const args = makeArgs([name, "k", "0", dump]);
+      const restore = () => transaction.queue(COMMANDS.byName(name)!, args, { keyspace: keyspaceId(0) });
+      transaction.begin();
+      for (let i = 0; i < 63; i += 1) assert.ok(!(restore() instanceof MinikeyError));
+      assert.match((restore() as MinikeyError).message, /^more than 64 MiB cannot wait for EXEC/);
+      assert.throws(() => transaction.end(), /previous errors/);
+    }
   });
 
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
