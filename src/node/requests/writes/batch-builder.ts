@@ -1,12 +1,26 @@
 /** The writes to one partition that gather for its next batch (partition-writer.ts). */
 import { ByteWriter } from "../../../codec/byte-writer.js";
+import { FRAME_BYTES_MAX } from "../../../codec/frame.js";
 import { encodeCommand } from "../../../commands/encoding.js";
 import type { Args } from "../../../commands/types.js";
 import { BATCH_WEIGHT_MAX } from "../../../commands/weight.js";
+import { MinikeyError } from "../../../core/errors.js";
 import { type BatchLevel, makeBatch } from "../../partition/batch.js";
 import { type Batch, type Command, newBatch } from "./write-batch.js";
 
-const BATCH_BYTES_MAX = 1024 * 1024;
+const MIB = 1024 * 1024;
+const BATCH_BYTES_MAX = MIB;
+/** The rest of a frame is for headers, and for what has gathered before the command. */
+const COMMAND_BYTES_MAX = FRAME_BYTES_MAX - 2 * BATCH_BYTES_MAX;
+/** Of the varint in front of an argument that fits a frame. */
+const LENGTH_BYTES_MAX = 4;
+
+/** Of a command that no frame can carry: its batch would never be sent, and all later numbers would wait for it. */
+export function refusalOfSize(sizeBytes: number, argumentCount: number): MinikeyError | undefined {
+  if (sizeBytes + LENGTH_BYTES_MAX * argumentCount <= COMMAND_BYTES_MAX) return undefined;
+  const problem = `nothing is carried out: a write takes at most ${COMMAND_BYTES_MAX / MIB} MiB in the log`;
+  return new MinikeyError("VALUE_TOO_LARGE", problem);
+}
 
 export class BatchBuilder {
   readonly #encoded = new ByteWriter(16 * 1024);

@@ -24,7 +24,7 @@ import { answer } from "../../protocol/pending.js";
 import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
-import { BatchBuilder } from "./batch-builder.js";
+import { BatchBuilder, refusalOfSize } from "./batch-builder.js";
 import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
@@ -143,13 +143,14 @@ export class PartitionWriter {
     sink: ReplySink,
     context: RequestContext | undefined,
   ): void {
-    const refusal = this.#refusalOfMore();
+    const sizeBytes = args.bytesUsed;
+    const refusal = refusalOfSize(sizeBytes, args.count) ?? this.#refusalOfMore();
     if (refusal !== undefined) {
       answer(sink, context, "write", refusal);
       return;
     }
     const weight = this.#weights.weigh(opcode, args);
-    this.#makeRoom(args.bytesUsed, weight, level);
+    this.#makeRoom(sizeBytes, weight, level);
     this.#add(opcode, args, weight, new Command(sink, context));
     context?.order?.noteWrite(this.group, this.#places.given);
     if (this.#building.isFull) this.#cutBatch();

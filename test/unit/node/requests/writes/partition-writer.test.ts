@@ -1,6 +1,7 @@
 /** The origin's side of writes, against a host that does what each test says: what is sent, and who is told what. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FRAME_BYTES_MAX } from "../../../../../src/codec/frame.js";
 import { OK, type Reply, Slice } from "../../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../../src/commands/table.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
@@ -26,6 +27,19 @@ test("what is submitted in one turn is one batch, and the next turn's is the nex
   assert.deepEqual([first, second], [[OK, OK], [OK]]);
   assert.equal(host.writer.pending, 0);
   assert(host.writer.isIdle);
+});
+
+test("a command that fits no frame is refused and takes no number, and later writes go on", () => {
+  const host = new ScriptedHost();
+  const partBytes = FRAME_BYTES_MAX / 64;
+  const args = makeArgs(["RPUSH", "k", allocBytes(partBytes)]);
+  for (let i = 1; i < 64; i += 1) args.push(args.start(2), args.end(2));
+  const answers: Reply[] = [];
+  const sink = { onReply: (reply: Reply) => answers.push(reply) };
+  host.writer.submit(COMMANDS.byName("RPUSH")!.opcode, args, "majority", sink, undefined);
+  assert.deepEqual(codesOf(answers), ["VALUE_TOO_LARGE"]);
+  host.send("a");
+  assert.deepEqual([host.last.sequence, host.last.keys], [1, ["a"]]);
 });
 
 test("another level starts another batch", () => {
