@@ -38,10 +38,14 @@ export interface Transaction {
 const COMMANDS_MAX = 262_144;
 /** Their arguments together: as much as one command may bring. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** Of commands that may take milliseconds each on the node that is asked. */
+/** Of commands and subcommands that may take milliseconds each on the node that is asked, however short their replies are. */
 const DEAR_COMMANDS = [
   { names: ["INFO", "SCRIPT"], countMax: 1_024 },
   { names: ["LCS"], countMax: 64 },
+  { names: ["CLIENT KILL", "CLIENT LIST"], countMax: 1_024 },
+  { names: ["COMMAND DOCS", "COMMAND LIST"], countMax: 1_024 },
+  { names: ["CONFIG"], countMax: 1_024 },
+  { names: ["PUBSUB CHANNELS", "PUBSUB SHARDCHANNELS"], countMax: 256 },
 ];
 const WATCHED_MAX = 65_536;
 /** A pooled copy keeps some kilobytes of others alive, for as long as the client takes to send EXEC. */
@@ -126,12 +130,14 @@ export class ClientTransaction {
     const queuedBytes = this.#queuedBytes + bytesInExec(spec, args);
     if (queuedBytes > BYTES_MAX) return tooMuch(`${BYTES_MAX / 1024 / 1024} MiB`);
     this.#queuedBytes = queuedBytes;
-    return spec.routing === "local" ? this.#countIfDear(spec) : undefined;
+    return spec.routing === "local" ? this.#countIfDear(spec, args) : undefined;
   }
 
   /** The refusal of one too many. */
-  #countIfDear({ name }: CommandSpec): MinikeyError | undefined {
-    const at = DEAR_COMMANDS.findIndex(({ names }) => names.includes(name));
+  #countIfDear({ name }: CommandSpec, args: Args): MinikeyError | undefined {
+    const hasSubcommand = args.count > 1 && this.#subcommands.has(name);
+    const fullName = hasSubcommand ? `${name} ${args.text(1).toUpperCase()}` : name;
+    const at = DEAR_COMMANDS.findIndex(({ names }) => names.includes(name) || names.includes(fullName));
     if (at === -1) return undefined;
     const { names, countMax } = DEAR_COMMANDS[at];
     this.#dearCounts[at] += 1;

@@ -19,6 +19,7 @@ import { describeClient } from "./client-list.js";
 import { type Evaluation, QueuedEvaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
 import { publishIn } from "./pubsub-commands.js";
+import { ReportBudget } from "./report-budget.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
 import type { Client, LocalServices } from "./services.js";
 
@@ -61,6 +62,7 @@ export class Execution {
   readonly #rules: AdmissionRules;
   readonly #answers: Answer[] = [];
   #infos: Map<QueuedCommand, Reply> | undefined;
+  #reports: ReportBudget | undefined;
   #bundled = 0;
   #mayWrite = false;
 
@@ -123,7 +125,8 @@ export class Execution {
     if (derivation !== undefined) return this.#bundleAll(derivation);
     if (spec.name.endsWith("PUBLISH")) return { publication: publicationOf(queued) };
     this.hasLocalCommands = true;
-    return { make: () => this.#runLocal(services, client, queued) };
+    const reports = (this.#reports ??= new ReportBudget());
+    return { make: () => reports.answer(queued, () => this.#runLocal(services, client, queued)) };
   }
 
   #bundleAll(derivation: Derivation): Answer {

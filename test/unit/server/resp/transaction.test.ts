@@ -277,6 +277,39 @@ describe("MULTI", () => {
     }
   });
 
+  it("leaves out the node's reports beyond 64 MiB, and carries out all else", async () => {
+    const reports = Array.from({ length: 200 }, () => "COMMAND");
+    const lines = ["MULTI", ...reports, "CLIENT LIST", "CLIENT SETNAME late", "INCR n", "ECHO LIST", "EXEC"];
+    const [reply, name] = (await repliesTo(...lines, "CLIENT GETNAME")).slice(-2);
+    const leftOut = "-ERR the node has reported more than 64 MiB in this transaction already\r\n";
+    const end = `${leftOut}${leftOut}${OK}:1\r\n$4\r\nLIST\r\n`;
+    assert.match(reply.slice(0, 20), /^\*204\r\n\*\d+\r\n/);
+    assert.equal(reply.slice(-end.length), end);
+    assert.equal(name, "$4\r\nlate\r\n");
+  });
+
+  for (const [line, countMax] of [
+    ["CLIENT list ID 999999", 1_024],
+    ["CLIENT KILL ID 999999", 1_024],
+    ["COMMAND LIST FILTERBY PATTERN none", 1_024],
+    ["CONFIG GET none*", 1_024],
+    ["PUBSUB CHANNELS none*", 256],
+  ] as const) {
+    it(`holds ${countMax} of ${line}, which searches much to answer little`, async () => {
+      const replies = await repliesTo("MULTI", ...Array.from({ length: countMax + 1 }, () => line), "EXEC");
+      assert.equal(replies[countMax], QUEUED);
+      assert.match(replies[countMax + 1], /^-ERR more than \d+ of .* cannot wait for EXEC/);
+      assert.equal(replies.at(-1), ABORTED);
+    });
+  }
+
+  it("answers thousands of the node's cheap commands", async () => {
+    const cheap = ["PUBSUB NUMSUB c", "CLIENT ID", "COMMAND INFO get", "TIME"];
+    const replies = await repliesTo("MULTI", ...Array.from({ length: 2_000 }, () => cheap).flat(), "EXEC");
+    assert.match(replies.at(-1)!.slice(0, 10), /^\*8000\r\n/);
+    assert.equal(replies.at(-1)!.includes("-ERR"), false);
+  });
+
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
     const connection = await open();
     await say(connection, "MULTI");
