@@ -14,6 +14,7 @@ import { atOnce, repeat, visitAll, type Work } from "../core/work.js";
 import { childAt, childBefore } from "./children.js";
 import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
+import { LargePages } from "./large-pages.js";
 import {
   behindChild,
   behindItem,
@@ -107,6 +108,10 @@ export class EditableTree extends Tree {
   readonly #droppedTrees: number[] = [];
   /** By level, the page that was read last: what is sought is mostly changed next. */
   readonly #atHand: PageAtHand[] = [];
+  /** Searches that go to and fro between large items must not fetch them each time. */
+  readonly #peeked = new LargePages({ read: (page) => this.#pages.peek(page) });
+  /** The same for walks, whose leaves last longer. */
+  #walked: LargePages | undefined;
   /** The latest `seek`: a `put` of its key mostly follows. */
   #sought: { readonly key: Span; readonly spot: Spot } | undefined;
 
@@ -133,12 +138,13 @@ export class EditableTree extends Tree {
     if (changed !== undefined) return changed;
     const { start, end } = this.#fetch(page).stored;
     // A single item may have megabytes: it gets a copy of its own here only to be changed.
-    return end - start > PAGE_BYTES_MAX ? super.leafOf(page) : this.#copyOf(page);
+    if (end - start <= PAGE_BYTES_MAX) return this.#copyOf(page);
+    return (this.#walked ??= new LargePages(this.#pages)).read(page);
   }
 
   #fetch(page: number): PageAtHand {
     for (const known of this.#atHand) if (known?.page === page) return known;
-    const fetched = { page, stored: this.#pages.peek(page), copy: undefined };
+    const fetched = { page, stored: this.#peeked.read(page), copy: undefined };
     this.#atHand[levelOf(fetched.stored)] = fetched;
     return fetched;
   }

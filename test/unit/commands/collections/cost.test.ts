@@ -42,3 +42,22 @@ for (const [adding, { item, commands }] of Object.entries(KINDS)) {
     }
   });
 }
+
+const LARGE = "x".repeat(100_000);
+const ABSENT = listOf(200, (i) => `absent${i}`);
+
+for (const [removing, absent, ...additions] of [
+  ["XDEL", listOf(200, (i) => `${i % 2 === 0 ? 2 : 6}-${i}`), `XADD k 1 f ${LARGE}`, `XADD k 5 f ${LARGE}`],
+  ["SREM", ABSENT, `SADD k a${LARGE} b${LARGE} c${LARGE}`],
+  ["HDEL", ABSENT, `HSET k a ${LARGE} b ${LARGE} c ${LARGE}`],
+  ["ZREM", ABSENT, `ZADD k 1 a${LARGE} 2 b${LARGE} 3 c${LARGE}`],
+] as const) {
+  test(`${removing} of many that are absent reads no large item again and again`, (t) => {
+    const database = new MemoryDatabase({ clock: systemClock() });
+    for (const line of additions) database.execute(argsOf(...line.split(" ")));
+    const reads = t.mock.method(MemoryPages.prototype, "read").mock;
+    assert.equal(database.execute(argsOf(removing, "k", ...absent)), 0);
+    const large = reads.calls.filter(({ result }) => result!.end > LARGE.length);
+    assert.ok(large.length <= 4, `${large.length} reads of large pages`);
+  });
+}
