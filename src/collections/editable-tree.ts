@@ -70,7 +70,10 @@ const APPENDED_BYTES_MAX = 896;
 export const areJoined = (leftBytes: number, rightBytes: number): boolean =>
   Math.min(leftBytes, rightBytes) <= SMALL_BYTES && leftBytes + rightBytes <= JOINED_BYTES_MAX;
 
-/** Such a root is spread over pages by whoever opens it for a change. That uses up numbers, also if nothing is changed then. */
+/**
+ * Such a root is spread over pages by whoever opens it for a change, unless it is one item. That uses up numbers, also if nothing
+ * is changed then.
+ */
 export const isCutUpOnOpening = (root: NodeBytes): boolean =>
   isLeaf(root) && root.end - root.start > PAGE_BYTES_MAX;
 
@@ -119,9 +122,12 @@ export class EditableTree extends Tree {
     super(shape, root, pages);
     this.#pages = pages;
     const { bytes, start, end } = root;
-    const isWhole = isCutUpOnOpening(root);
-    this.#top = isWhole ? EditNode.copyOf(EMPTY_ROOT) : EditNode.copyOf(root, pages.allocate);
-    if (isWhole) this.append({ bytes, start: start + LEVEL_BYTES, end });
+    if (!isCutUpOnOpening(root)) this.#top = EditNode.copyOf(root, pages.allocate);
+    else if (behindItem(bytes, start + LEVEL_BYTES, shape) === end) this.#top = EditNode.copyOf(root);
+    else {
+      this.#top = EditNode.copyOf(EMPTY_ROOT);
+      this.append({ bytes, start: start + LEVEL_BYTES, end });
+    }
   }
 
   override get root(): NodeBytes {

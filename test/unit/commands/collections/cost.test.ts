@@ -1,6 +1,7 @@
 /** What a command costs hardly grows with its collection: counted in pages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { EditableTree } from "../../../../src/collections/editable-tree.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { argsOf } from "../../../support/commands.js";
@@ -61,3 +62,12 @@ for (const [removing, absent, ...additions] of [
     assert.ok(large.length <= 4, `${large.length} reads of large pages`);
   });
 }
+
+test("a collection of one large item is not built anew by a write", (t) => {
+  const database = new MemoryDatabase({ clock: systemClock() });
+  const run = (line: string) => database.execute(argsOf(...line.split(" ")));
+  for (const line of ["SADD s", "HSET h f", "ZADD z 1", "RPUSH l"]) run(`${line} ${LARGE}`);
+  const builds = t.mock.method(EditableTree.prototype, "appending").mock;
+  for (const line of ["SREM s q", "HDEL h q", "ZREM z q", "LREM l 1 q"]) assert.equal(run(line), 0, line);
+  assert.equal(builds.callCount(), 0);
+});
