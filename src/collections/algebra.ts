@@ -3,7 +3,8 @@
  * them, and scores are put together in the order of the sources. Source: Redis 7.0, `t_zset.c`.
  */
 import { MinikeyError } from "../core/errors.js";
-import { LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { countUpTo, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { checkGatheredBytes } from "./byte-strings.js";
 import { MemberTable } from "./member-table.js";
 import { Members } from "./members.js";
 import { countOf, type Span } from "./node.js";
@@ -19,6 +20,8 @@ const SEARCHED_MEMBERS_MAX = 1_000_000;
 /** One search in a tree takes about as long as putting so many short members into a table. */
 const MEMBERS_A_SEARCH = 8;
 const SHORT_MEMBER_BYTES_MAX = 128;
+/** With more sources to take from it, a difference is better put into a table than gone through for each. */
+const SIFTING_SOURCES_MAX = 3;
 
 /** Infinity times 0, and infinity less infinity, are 0. */
 const orZero = (value: number): number => (Number.isNaN(value) ? 0 : value);
@@ -102,10 +105,95 @@ export function* union(sources: readonly Source[], aggregate: Aggregate = "SUM")
 export const intersection = (sources: readonly Source[], aggregate: Aggregate = "SUM"): Work<Members> =>
   sift(sources, (own, found) => (found === undefined ? undefined : together(aggregate, own, found)));
 
-export const difference = ([first, ...others]: readonly Source[]): Work<Members> =>
-  sift([first, ...others.filter(({ size }) => size > 0)], (own, found) =>
-    found === undefined ? own : undefined,
-  );
+export function* difference([first, ...rest]: readonly Source[]): Work<Members> {
+  const others = rest.filter(({ size }) => size > 0);
+  const isSifted = others.length <= SIFTING_SOURCES_MAX || first.size > UNION_MEMBERS_MAX;
+  if (isSifted) return yield* sift([first, ...others], unlessFound);
+  // Only what the second source leaves counts towards the limit of gathered bytes.
+  const remainder = yield* Remainder.of(yield* sift([first, others[0]], unlessFound));
+  for (const other of others.slice(1)) {
+    yield* remainder.subtract(other);
+    yield;
+  }
+  return yield* remainder.members();
+}
+
+const unlessFound = (own: number, found: number | undefined): number | undefined =>
+  found === undefined ? own : undefined;
+
+/** Members from which many sources are taken, each at a cost that goes by its own size at most: Redis's second algorithm. */
+class Remainder {
+  readonly #table: MemberTable;
+  /** By a member's number: 1 when a source has it. */
+  readonly #isGone: Uint8Array;
+  /** In order, the numbers of those that stay, and of some that have gone. */
+  #numbers: number[] = [];
+  #count: number;
+
+  private constructor(count: number) {
+    this.#table = new MemberTable(count);
+    this.#isGone = new Uint8Array(count);
+    this.#count = count;
+  }
+
+  static *of(members: Members): Work<Remainder> {
+    const remainder = new Remainder(members.length);
+    const table = remainder.#table;
+    yield* table.reserve(members.length);
+    yield* members.each(
+      (member, score) => remainder.#numbers.push(table.add(member, score)),
+      LIGHT_ITEMS_A_STEP,
+    );
+    return remainder;
+  }
+
+  /** Throws `VALUE_TOO_LARGE` exactly where `sift` would: all replicas must refuse the same commands. */
+  *subtract(source: Source): Work {
+    const isLimited = source.isWorthTable(this.#count);
+    if (!isLimited && MEMBERS_A_SEARCH * source.size > this.#count) return yield* this.#searchIn(source);
+    let sizeBytes = 0;
+    yield* source.each((member) => {
+      sizeBytes += member.end - member.start;
+      if (isLimited) checkGatheredBytes(sizeBytes);
+      const number = this.#table.find(member);
+      if (number >= 0) this.#remove(number);
+      return true;
+    });
+  }
+
+  *#searchIn(source: Source): Work {
+    const { names } = this.#table.members;
+    const staying: number[] = [];
+    yield* this.#eachStaying((number) => {
+      if (source.scoreOf(names.at(number)) === undefined) staying.push(number);
+      else this.#remove(number);
+    }, TREE_ITEMS_A_STEP);
+    this.#numbers = staying;
+  }
+
+  #remove(number: number): void {
+    if (this.#isGone[number] === 0) this.#count -= 1;
+    this.#isGone[number] = 1;
+  }
+
+  #eachStaying(visit: (number: number) => void, membersAStep: number): Work {
+    const numbers = this.#numbers;
+    const visitAt = (i: number): void => {
+      if (this.#isGone[numbers[i]] === 0) visit(numbers[i]);
+    };
+    return countUpTo(numbers.length, visitAt, membersAStep);
+  }
+
+  *members(): Work<Members> {
+    const all = this.#table.members;
+    const staying = new Members(this.#count);
+    yield* this.#eachStaying(
+      (number) => staying.add(all.names.at(number), all.scoreAt(number)),
+      LIGHT_ITEMS_A_STEP,
+    );
+    return staying;
+  }
+}
 
 /** The members of the first source, through each of the others. `scoreOf`: undefined for one that goes. */
 function* sift(

@@ -1,6 +1,7 @@
 /** Unions, intersections and differences of collections in pages: of like sizes, which go into tables, and of unlike ones. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Members } from "../../../../src/collections/members.js";
 import { Tree } from "../../../../src/collections/tree.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { argsOf, plain } from "../../../support/commands.js";
@@ -26,6 +27,8 @@ const CHOICES: readonly (readonly Name[])[] = [
   ["b", "a", "few"],
   ["a", "none", "b"],
   ["a", "a"],
+  ["a", "few", "few", "b", "none", "few"],
+  ["few", "b", "b", "b", "a"],
 ];
 
 function filled(type: "set" | "zset") {
@@ -80,6 +83,20 @@ for (const [type, letter] of [
     assert.deepEqual(counted("a", "b", "LIMIT", "5")[0], 5);
     assert(seeks.callCount() >= 5 && seeks.callCount() < 100);
     assert.equal(counted("a", "b", "LIMIT", "1500")[0], 1_000);
+  });
+
+  test(`${letter}DIFF goes through its first key a few times, however many others there are`, (t) => {
+    const run = filled(type);
+    const others = Array.from({ length: 40 }, (_, i) => `other${i}`);
+    for (const [i, key] of others.entries()) {
+      // Long members are in no table.
+      const members = [`${2 * i}`, "long".padEnd(i % 2 === 0 ? 0 : 600)];
+      run(`${letter}ADD`, key, ...members.flatMap((member) => (type === "set" ? [member] : ["1", member])));
+    }
+    const adds = t.mock.method(Members.prototype, "add").mock;
+    const keys = type === "set" ? ["a", ...others] : ["41", "a", ...others];
+    assert.equal(run(`${letter}DIFFSTORE`, "out", ...keys), 2_960);
+    assert(adds.callCount() < 5 * 3_000, `${adds.callCount()} members were copied`);
   });
 
   test(`${letter}INTERCARD puts no long members into a table`, (t) => {
