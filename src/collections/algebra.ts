@@ -129,6 +129,7 @@ class Remainder {
   /** In order, the numbers of those that stay, and of some that have gone. */
   #numbers: number[] = [];
   #count: number;
+  #longestBytes = 0;
 
   private constructor(count: number) {
     this.#table = new MemberTable(count);
@@ -140,10 +141,10 @@ class Remainder {
     const remainder = new Remainder(members.length);
     const table = remainder.#table;
     yield* table.reserve(members.length);
-    yield* members.each(
-      (member, score) => remainder.#numbers.push(table.add(member, score)),
-      LIGHT_ITEMS_A_STEP,
-    );
+    yield* members.each((member, score) => {
+      remainder.#numbers.push(table.add(member, score));
+      remainder.#longestBytes = Math.max(remainder.#longestBytes, member.end - member.start);
+    }, LIGHT_ITEMS_A_STEP);
     return remainder;
   }
 
@@ -155,7 +156,8 @@ class Remainder {
     yield* source.each((member) => {
       sizeBytes += member.end - member.start;
       if (isLimited) checkGatheredBytes(sizeBytes);
-      const number = this.#table.find(member);
+      // To find a member is to hash all its bytes.
+      const number = member.end - member.start > this.#longestBytes ? -1 : this.#table.find(member);
       if (number >= 0) this.#remove(number);
       return true;
     });

@@ -61,12 +61,8 @@ class SystemDisk implements Disk {
   }
 
   async removeTree(directory: string): Promise<void> {
-    const names = await this.list(directory);
-    for (const name of names) {
-      const entry = this.#resolve(`${directory}/${name}`);
-      await call((done) => fs.rm(entry, { recursive: true, force: true }, done));
-    }
-    if (names.length > 0) await this.syncDirectory(directory);
+    if ((await this.list(directory)).length === 0) return;
+    await call((done) => fs.rm(this.#resolve(directory), { recursive: true, force: true }, done));
   }
 
   syncDirectory(directory: string): Promise<void> {

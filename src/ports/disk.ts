@@ -20,7 +20,7 @@ export interface Disk {
   list(directory: string): Promise<string[]>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Removes all that is in a directory; nothing when it does not exist. A link or a mount point in its place stays. */
+  /** Removes a directory and all in it, of a link only the link. Nothing when it is empty or does not exist. */
   removeTree(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
 }

@@ -4,7 +4,9 @@ import { hasArity } from "../commands/check.js";
 import { wrongArity } from "../commands/errors.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
+import { pause } from "../core/pause.js";
 import { StepQueue } from "../core/step-queue.js";
+import { within } from "../core/within.js";
 import type { RequestContext } from "../node/protocol/database.js";
 import { inOrderOf } from "../node/protocol/same-order.js";
 import { silentLogger } from "../platform/logger.js";
@@ -34,6 +36,8 @@ export interface EmbeddedSettings {
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const READY_POLL_MS = 5;
+/** For the stop behind a start that has failed: it waits for that start, which may never end. */
+const FAILED_STOP_MS = 3_000;
 
 /** Resolves once the node answers. Rejects as `openNode` does. */
 export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<OpenNode> {
@@ -59,19 +63,25 @@ export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<Open
     secrets: [],
   });
   try {
-    await opened.start();
-    while (!opened.node.status().ready && failure === undefined) {
-      await new Promise<void>((resolve) => {
-        opened.clock.after(READY_POLL_MS, resolve);
-      });
-    }
-    if (failure !== undefined) throw failure;
+    await untilReady(opened, () => failure);
   } catch (error) {
-    await opened.stop();
+    await within(opened.clock, FAILED_STOP_MS, opened.stop());
     throw error;
   }
   isStarted = true;
   return opened;
+}
+
+/** A start may wait for ever for a disk that has failed. */
+async function untilReady({ node, clock, start }: OpenNode, failure: () => unknown): Promise<void> {
+  const started = start().then(() => true);
+  for (;;) {
+    const hasStarted = await within(clock, READY_POLL_MS, started);
+    if (failure() !== undefined) throw failure();
+    if (hasStarted !== true) continue;
+    if (node.status().ready) return;
+    await pause(clock, READY_POLL_MS);
+  }
 }
 
 /** About a connection, of which there is none here. */

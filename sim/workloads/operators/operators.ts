@@ -139,10 +139,10 @@ export class Operators implements SimWorkload {
 }
 
 /** On the modelled disks, or open in an engine. */
-const groupsOf = ({ durable: { log, stores }, diskEngine, memoryEngine }: SimNode): GroupId[] =>
-  [log, stores.disk, stores.memory, diskEngine?.groups, memoryEngine?.groups].flatMap((held) => [
-    ...(held?.keys() ?? []),
-  ]);
+function groupsOf({ durable: { log, stores }, diskEngine, memoryEngine }: SimNode): GroupId[] {
+  const places = [log, stores.disk, stores.memory, diskEngine?.groups, memoryEngine?.groups];
+  return places.flatMap((held) => Array.from(held?.keys() ?? []));
+}
 
 function actionsAt(map: ClusterMap | undefined): readonly Action[] {
   const keyspace = contestedIn(map);

@@ -50,7 +50,9 @@ async function lockBeside(file: string): Promise<() => Promise<void>> {
     };
   } catch (error) {
     const isHeld = error instanceof MinikeyError && error.code === "DATA_IN_USE";
-    throw isHeld ? new ExitError(`another --rotate is at work on ${file}`) : cannotWrite(file, error);
+    throw isHeld
+      ? new ExitError(`another --rotate is at work in the directory of ${file}`)
+      : cannotWrite(file, error);
   }
 }
 

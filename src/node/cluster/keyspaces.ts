@@ -134,11 +134,11 @@ export class Keyspaces {
 
   /** All replicas of it are open that this node is to hold; or somebody has dropped it already. */
   #isOpenOrGone({ id }: Keyspace): boolean {
-    const { self, reconciler, router, isOpen } = this.#parts;
+    const { self, reconciler, router } = this.#parts;
     const keyspace = router.keyspaceById(id);
     if (keyspace === undefined) return reconciler.map.nextKeyspace > id;
     return keyspace.placement.every(
-      (nodes, i) => !nodes.includes(self) || isOpen(groupOf(keyspace.id, partitionId(i))),
+      (nodes, i) => !nodes.includes(self) || this.#parts.isOpen(groupOf(keyspace.id, partitionId(i))),
     );
   }
 

@@ -243,7 +243,8 @@ export class LevelRead {
     if (isPassing && this.#startAgain(share.group)) return;
     const isBusy = busy.length > 0;
     if (isBusy && this.#askAgain(share)) return;
-    this.#fail(isBusy ? tooMuchToDo() : tooFewAnswered(this.#reading.level, replicas, answers.size));
+    if (this.#parts.retryQueue.isClosed) this.#fail(nodeStopping());
+    else this.#fail(isBusy ? tooMuchToDo() : tooFewAnswered(this.#reading.level, replicas, answers.size));
   }
 
   /** Those that were busy, in a moment; the answers so far are kept. False when there is no time left. */
