@@ -14,6 +14,7 @@ import { Readmission } from "./cluster/formation/readmission.js";
 import { isRemoved } from "./cluster/map/members.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import type { Membership } from "./cluster/membership.js";
+import type { OutdatedData } from "./cluster/outdated-data.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
 import { EventualNode } from "./eventual/eventual-node.js";
 import type { Latches } from "./latches/latches.js";
@@ -35,6 +36,7 @@ export interface PeerMessagesParts {
   readonly peers: PeerRegistry;
   readonly reconciler: MapReconciler;
   readonly readmission: Readmission;
+  readonly outdated: OutdatedData;
   readonly groups: Groups;
   readonly requests: Requests;
   readonly eventual: EventualNode;
@@ -61,8 +63,8 @@ export class PeerMessages implements TransportEvents {
   }
 
   onFrame(from: NodeId, bytes: Bytes): void {
-    const { peers, eventual, requests, logger, membership, isStopped } = this.#parts;
-    if (isStopped() || membership.isGivenUp(from)) return;
+    const { peers, eventual, requests, logger, membership, outdated, isStopped } = this.#parts;
+    if (isStopped() || outdated.isProven || membership.isGivenUp(from)) return;
     this.#parts.abandoned.onHeard(from);
     try {
       const frame = decodeFrame(bytes);
@@ -133,7 +135,7 @@ export class PeerMessages implements TransportEvents {
   }
 
   #onMessage(from: NodeId, id: GroupId, message: Message): void {
-    const { groups, reconciler, readmission, peers } = this.#parts;
+    const { groups, outdated, reconciler, readmission, peers } = this.#parts;
     const group = groups.get(id);
     // A message to an earlier replica of this node is not for this one.
     if (group === undefined || message.to !== group.replica) return;
@@ -148,6 +150,7 @@ export class PeerMessages implements TransportEvents {
     else if (!this.#mustDrop(message)) {
       if (message.type === "read-index") groups.reserve.onAsked(from);
       else groups.reserve.onMessage(group, message);
+      if (message.type === "heartbeat") outdated.onHeartbeat(from, id, message.commit, group.core.lastIndex);
       group.step(message);
     }
   }

@@ -37,13 +37,9 @@ export function onAppend(replica: Replica, append: Append): void {
 
 export function onHeartbeat(replica: Replica, heartbeat: Heartbeat): void {
   const { lastIndex } = replica.log;
+  // A leader commits for a follower only what that one has acknowledged.
   if (heartbeat.commit > lastIndex) {
-    // A leader commits for a follower only what that one has acknowledged.
-    const advice = "if this node's data directory is an older copy, start it with --rebuild";
-    requirePossible(
-      false,
-      `a heartbeat commits ${heartbeat.commit}, the log ends at ${lastIndex}: ${advice}`,
-    );
+    requirePossible(false, `a heartbeat commits ${heartbeat.commit}, the log ends at ${lastIndex}`);
   }
   followLeader(replica, heartbeat.from);
   advanceCommit(replica, heartbeat.commit);

@@ -11,6 +11,7 @@
  *   fresh, forming         goes on; no data yet     the same
  *   formed                 goes on                  rebuilt, once the cluster can do without it
  *   formed, rebuilt        goes on, as formed       goes on: it was done, and the option was only left there
+ *   formed, outdated       refused                  rebuilt, as formed
  *   damaged                refused                  rebuilt, once a cluster knows this node, whose name is given
  *
  * A formed identity has a log, which is made first: a member without one has forgotten its votes and what it acknowledged.
@@ -35,6 +36,7 @@ import {
   readKnownMembers,
   writeKnownMembers,
 } from "../node/cluster/known-members.js";
+import { isMarkedOutdated, outdatedError, removeOutdatedMark } from "../node/cluster/outdated-data.js";
 import { openDisk } from "../platform/disk.js";
 import type { Clock } from "../ports/clock.js";
 import type { Disk } from "../ports/disk.js";
@@ -104,7 +106,9 @@ export async function prepareDirectory(settings: DirectorySettings): Promise<Pre
     return prepared(await rebuildDirectory(settings, known, undefined));
   }
   if (found === undefined) return prepared(await emptyDirectory(settings, newIdentity(settings, "")));
-  if (rebuild && found.stage === "formed" && found.rebuilt !== true) {
+  const isOutdated = await isMarkedOutdated(disk, found);
+  if (isOutdated && !rebuild) throw outdatedError();
+  if (rebuild && found.stage === "formed" && (found.rebuilt !== true || isOutdated)) {
     return prepared(await rebuildDirectory(settings, known, found));
   }
   if (found.stage === "formed") await settings.meetCluster(found, known);
@@ -361,6 +365,7 @@ async function emptyDirectory({ disk }: DirectorySettings, identity: Identity): 
 
 async function removeData(disk: Disk): Promise<void> {
   for (const directory of DATA_DIRECTORIES) await disk.removeTree(directory);
+  await removeOutdatedMark(disk);
   await disk.syncDirectory("");
 }
 

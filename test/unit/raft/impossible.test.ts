@@ -54,7 +54,7 @@ function refuses(raft: Raft, message: Message, problem: RegExp): void {
 }
 
 test("a heartbeat that commits what is not there is refused", () => {
-  refuses(replica(), heartbeat(5), /commits 5, the log ends at 4: .*older copy.*--rebuild/);
+  refuses(replica(), heartbeat(5), /commits 5, the log ends at 4/);
 });
 
 test("a second leader of a term is refused, by a follower and by the leader itself", () => {

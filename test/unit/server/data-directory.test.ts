@@ -122,6 +122,23 @@ test("a node that is rebuilt without being named goes by the name in its directo
   assert.equal(await rebuildThird(() => undefined), "Error: greets others as n3");
 });
 
+test("the mark of outdated data holds for the disk that it names, also where --rebuild was left on the command line", async () => {
+  const start = async (marked: string, rebuild: boolean): Promise<string> => {
+    const files = new Map([["outdated", latin1ToBytes(marked)]]);
+    const disk = new MapDisk(files);
+    const member = { nodeId: nodeId("n1"), clusterId: "C", memberNumber: 1, incarnation: 2 };
+    await writeIdentity(disk, { ...member, disk: "second", stage: "formed", rebuilt: true });
+    const members = ["n1", "n2"].map((id, i) => ({ id: nodeId(id), number: i + 1, address: `${id}:1` }));
+    await writeKnownMembers(disk, "C", { founders: 2, members });
+    const transportOf = () => assert.fail("asks to be rebuilt");
+    return await prepare(files, { rebuild, transportOf }).then(() => "it has started", String);
+  };
+  assert.match(await start("second", false), /lacks writes that it has acknowledged/);
+  assert.match(await start("second", true), /asks to be rebuilt/);
+  assert.equal(await start("first", false), "it has started");
+  assert.equal(await start("first", true), "it has started");
+});
+
 test("a damaged directory that nobody names is not rebuilt as another node's", async () => {
   const reason = await rebuildThird((files) => files.set("identity.json", latin1ToBytes("{")));
   assert.match(reason, /identity\.json is damaged.*--id/);
