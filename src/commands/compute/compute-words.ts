@@ -29,6 +29,8 @@ const UNIT_LENGTH = "RADIANS".length;
 /** What a formula cannot end with. */
 const UNFINISHED = /[-+*/^(,]$/;
 const SHOWN_MAX = 40;
+/** More than the longest formula has variables. */
+const BINDINGS_MAX = 2_048;
 
 /** `parts` are the arguments behind the command's name. Throws `SYNTAX`, which names what is wrong. */
 export function parseCompute(parts: readonly string[]): ComputeRequest {
@@ -40,6 +42,7 @@ export function parseCompute(parts: readonly string[]): ComputeRequest {
     let keyword = "WHERE";
     words.next !== undefined && (keyword === "WHERE" || isWord(words.next, "AND"));
   ) {
+    if (bindings.length === BINDINGS_MAX) throw syntax(`more than ${BINDINGS_MAX} variables are bound`);
     words.take();
     bindings.push(binding(words, keyword));
     keyword = "AND";
@@ -122,6 +125,7 @@ class Words {
   /** Where the next word begins in its argument. */
   #at = 0;
   #end = 0;
+  #isFirstOfPart = true;
   /** The next word; undefined at the end. */
   next: string | undefined;
 
@@ -140,10 +144,9 @@ class Words {
 
   /** The next argument with all that is in it, or, inside an argument, the next word. */
   takeWhole(): string | undefined {
+    if (this.next === undefined) return undefined;
+    if (!this.#isFirstOfPart) return this.take();
     const part = this.#parts[this.#part];
-    if (this.next === undefined || part.slice(0, this.#at).trim() !== "") {
-      return this.next === undefined ? undefined : this.take();
-    }
     this.#part += 1;
     this.#at = 0;
     this.#find();
@@ -159,6 +162,7 @@ class Words {
       let end = start + 1;
       while (end < part.length && !isBlank(part.charCodeAt(end))) end += 1;
       this.next = part.slice(start, end);
+      this.#isFirstOfPart = this.#at === 0;
       this.#at = start;
       this.#end = end;
       return;

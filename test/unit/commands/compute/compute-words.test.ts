@@ -113,6 +113,16 @@ describe("the words of COMPUTE", () => {
     assert.equal(words(""), " |  | radians");
   });
 
+  it("bind no more variables than a formula can have, and go through blanks once", (t) => {
+    const text = (count: number) =>
+      `${" ".repeat(1e6)}x WHERE x=QUERY a${" AND x=QUERY a".repeat(count - 1)}`;
+    const slices = t.mock.method(String.prototype, "slice").mock;
+    assert.equal(parseCompute([text(2_048)]).bindings.length, 2_048);
+    slices.restore();
+    assert.ok(slices.calls.every(({ result = "" }) => result.length < 100));
+    refuses([text(2_049)], "more than 2048 variables are bound");
+  });
+
   it("are refused with what is wrong and where", () => {
     const bound = ["x", "WHERE", "x", "=", "QUERY", "a.b"];
     refuses(["x", "WHERE"], "name = QUERY path must follow WHERE");
