@@ -127,8 +127,10 @@ export interface EventRecorder {
 /** A part of a command, for a staged view above what the parts before it have written. It may be run several times. */
 export interface CommandSlice {
   readonly run: (view: KeyValueView) => Reply;
-  /** In place of `run`, when a script in it is slow. Absent where there is none. */
+  /** In place of `run`, when a script in it is slow, or it is heavy. Absent where neither can be. */
   readonly steps?: ((view: KeyValueView) => Work<Reply>) | undefined;
+  /** Whether the data makes it too much for one turn. */
+  readonly isHeavyOn?: (view: WeighedView) => boolean;
   /** About how many arguments it goes through. */
   readonly work: number;
   /** It may want keys that the command has not named. */

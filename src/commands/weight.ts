@@ -8,6 +8,7 @@ import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
 import { ITEM_WEIGHT } from "./stepwise.js";
 import { COMMANDS } from "./table.js";
+import { DocumentWalks } from "./transactions/document-walks.js";
 import { longReadItems } from "./transactions/long-reads.js";
 import { bundleOf, readWatched } from "./transactions/transact.js";
 import { Args, type CommandSpec, type WeighedView } from "./types.js";
@@ -65,12 +66,14 @@ const mayUncoverWork = ({ name }: CommandSpec): boolean =>
 
 function weightOfBundleOn(view: WeighedView | undefined, args: Args): number {
   let known = view;
+  const walks = view && new DocumentWalks(view);
   return weightOfBundle(args, (spec, own) => {
     const weight = weightOn(known, spec, own);
-    if (spec === undefined || known === undefined) return weight;
-    const shown = longReadItems(known, spec, own);
+    if (spec === undefined) return weight;
+    const walked = walks?.weigh({ spec, args: own }) ?? 0;
+    const shown = known === undefined ? 0 : longReadItems(known, spec, own);
     if (mayUncoverWork(spec)) known = undefined;
-    return weight + ITEM_WEIGHT.shown * shown;
+    return weight + walked + ITEM_WEIGHT.shown * shown;
   });
 }
 

@@ -35,8 +35,10 @@ import {
   type LastingView,
   type Slices,
   type Steps,
+  type WeighedView,
 } from "../types.js";
-import { type BundledCommand, planLookups, workOf } from "./bundle.js";
+import { type BundledCommand, planLookups, TURN_WORK, workOf } from "./bundle.js";
+import { weightOfWalks } from "./document-walks.js";
 import { longReadItems, readLong } from "./long-reads.js";
 import { StagedView } from "./staged-view.js";
 
@@ -133,8 +135,9 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
     const roomBytes = REPLY_BYTES_MAX - replyBytes;
     const findsKeys = commands.some(({ spec }) => spec.isStaged);
     const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
-    const steps = findsKeys ? (view: KeyValueView) => eachInSteps(view, commands, roomBytes) : undefined;
-    const own = yield { run, steps, work, findsKeys };
+    const steps = (view: KeyValueView) => eachInSteps(view, commands, roomBytes);
+    const isHeavyOn = (view: WeighedView) => weightOfWalks(view, commands) > TURN_WORK;
+    const own = yield { run, steps, isHeavyOn, work, findsKeys };
     if (!Array.isArray(own)) throw own;
     replyBytes += sizeOf(own);
     replies.push(...own);

@@ -44,15 +44,16 @@ export async function runLong(
   let turnWork = TURN_WORK;
   let next = slices.next();
   while (next.done !== true) {
-    const { run, steps, work, findsKeys } = next.value;
+    const { run, steps, isHeavyOn, work, findsKeys } = next.value;
     if (turnWork >= TURN_WORK || stage.isTurnOver) {
       await stage.nextTurn();
       turnWork = 0;
     }
     if (stage.isSplit) return undefined;
     const slowSteps = steps && ((view: StagedView) => checked(steps(view), () => checkStep(view)));
+    const stepsOn = (view: StagedView) => (isHeavyOn?.(view) === true ? slowSteps?.(view) : undefined);
     const step: Step = {
-      transaction: { run, slowSteps, findsKeys },
+      transaction: { run, stepsOn, slowSteps, findsKeys },
       keys: [],
       listed: member.listed,
       reply: null,

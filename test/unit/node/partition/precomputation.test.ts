@@ -357,6 +357,19 @@ test("a transaction within the partition is precomputed, whatever becomes of it"
   assert.match(String(apply(["TRANSACT", ...tooMuch])[0]), /more than 64 MiB/);
 });
 
+test("so is one that goes through a large document again and again, a stored one or its own", async () => {
+  const apply = await allWays();
+  const document = JSON.stringify({ text: "x".repeat(300_000), n: 1 });
+  const edits = Array.from({ length: 10 }, () => ["JSON.NUMINCRBY", "doc", "$.n", "0"]);
+  const queries = Array.from({ length: 10 }, () => ["QUERY", "doc.n"]);
+  const ones = queries.map(() => "1");
+  assert.deepEqual(apply(multi(["JSON.SET", "doc", "$", document], ...queries)), [["OK", ...ones], true]);
+  assert.deepEqual(apply(multi(...queries)), [ones, true]);
+  assert.deepEqual(apply(multi(...edits)), [edits.map(() => "[1]"), true]);
+  assert.deepEqual(apply(multi(["JSON.SET", "doc", "$", '{"n":1}'])), [["OK"], false]);
+  assert.deepEqual(apply(multi(...queries)), [ones, false]);
+});
+
 test("a transaction that reads more than 16 MiB is carried out at once", async () => {
   const apply = await allWays();
   const keys = items((i) => `large ${i}`, 17);

@@ -11,6 +11,7 @@ import { StagedView } from "../../../../../src/commands/transactions/staged-view
 import { pause } from "../../../../../src/core/pause.js";
 import { KV_FIELD } from "../../../../../src/node/partition/field-command.js";
 import { Transactions } from "../../../../../src/node/partition/transactions.js";
+import { HeavyRuns } from "../../../../../src/node/requests/transactions/heavy-runs.js";
 import {
   type Commit,
   TransactionCommits,
@@ -67,6 +68,19 @@ test("a long transaction is carried out once, by the node that was asked, and a 
   assert.equal(await ask(cluster, cluster.nodes[2], ["GET", A]), String(COUNT));
   assert.equal(writes.callCount(), COUNT);
   assert.ok(most <= TURN_WORK / 2, `${most} commands in one turn`);
+});
+
+test("its slices that go through a large document again and again are carried out in steps, and no others", async (t) => {
+  const cluster = await startedCluster();
+  const document = JSON.stringify({ text: "x".repeat(200_000), n: 0 });
+  assert.equal(await ask(cluster, cluster.nodes[0], ["JSON.SET", A, "$", document]), "OK");
+  const edits = times(100, (i) => ["JSON.SET", A, "$.n", `${i}`]);
+  const writes = t.mock.method(StagedView.prototype, "set").mock;
+  const steps = t.mock.method(HeavyRuns.prototype, "run").mock;
+  const outcome = begin(cluster, multi([...edits, ...counting(B)]));
+  await until(cluster, "it is answered", () => outcome.isOver);
+  assert.deepEqual(outcome.reply, [...edits.map(() => "OK"), ...times(COUNT, (i) => i + 1)]);
+  assert.deepEqual([writes.callCount(), steps.callCount()], [100 + COUNT, 3]);
 });
 
 test("nobody sees a part of it, nothing that others write meanwhile is lost, and its second try locks the keys", async (t) => {

@@ -1,0 +1,38 @@
+/**
+ * A short command may go through all of a large document, and a transaction may have hundreds of them. It is then carried
+ * out in steps, a command at a time (docs/adr/0041).
+ */
+import type { WeighedView } from "../types.js";
+import { type BundledCommand, possibleKeys } from "./bundle.js";
+
+/** So much of a document takes as long as an argument. */
+const WALKED_BYTES_A_WEIGHT = 2 * 1024;
+
+/** Weighs the commands of one transaction, in their order, before any of them is carried out. */
+export class DocumentWalks {
+  readonly #view: WeighedView;
+  /** The data does not show a document that an earlier command brings. */
+  #broughtBytes = 0;
+
+  constructor(view: WeighedView) {
+    this.#view = view;
+  }
+
+  /** What documents add to the command's weight (weight.ts). Throws as `possibleKeys` and the view do. */
+  weigh({ spec, args }: BundledCommand): number {
+    if (spec.group !== "json" && spec.query === undefined) return 0;
+    let storedBytes = 0;
+    for (const key of possibleKeys(spec, args)) {
+      const entry = this.#view.get(key);
+      if (entry?.type === "json") storedBytes += entry.end - entry.start;
+    }
+    const walkedBytes = Math.max(storedBytes, this.#broughtBytes);
+    this.#broughtBytes = Math.max(this.#broughtBytes, args.bytesUsed);
+    return Math.floor(walkedBytes / WALKED_BYTES_A_WEIGHT);
+  }
+}
+
+export function weightOfWalks(view: WeighedView, commands: readonly BundledCommand[]): number {
+  const walks = new DocumentWalks(view);
+  return commands.reduce((sum, command) => sum + walks.weigh(command), 0);
+}
