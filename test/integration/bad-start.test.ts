@@ -269,41 +269,52 @@ for (const lost of [["wal"], ["wal", "disk", "memory"]]) {
   });
 }
 
-test("an older copy of a data directory ends its node, stays refused while no leader could tell, and is rebuilt", async (t) => {
-  await inCluster(async (cluster: Cluster) => {
-    const { dataDir } = cluster.node("n3");
-    const copy = makeTempDir(t);
-    const keys = Array.from({ length: 40 }, (_, i) => `key${i}`);
-    await cluster.kill("n3");
-    cpSync(dataDir, copy, { recursive: true });
-    cluster.startNode("n3");
-    await cluster.waitReady(["n3"]);
-    const client = await cluster.resp("n1");
-    await client.call("CONSISTENCY", "WRITE", "all");
-    for (const key of keys) assert.equal(await client.call("SET", key, "new"), "OK");
-    await cluster.kill("n3");
-    rmSync(dataDir, { recursive: true });
-    cpSync(copy, dataDir, { recursive: true });
-
-    const isRefused = async (evidence: string): Promise<void> => {
+for (const consistency of ["strong", "eventual"]) {
+  test(`an older copy of a data directory ends its node, stays refused, and is rebuilt: ${consistency}`, async (t) => {
+    await inCluster(async (cluster: Cluster) => {
+      const { dataDir } = cluster.node("n3");
+      const copy = makeTempDir(t);
+      const keys = Array.from({ length: 40 }, (_, i) => `key${i}`);
+      const connectTo = async (node: string) => {
+        const client = await cluster.resp(node);
+        assert.equal(await client.call("SELECT", "1"), "OK");
+        return client;
+      };
+      await (await cluster.resp("n3")).call("KEYSPACE", "CREATE", "kept", "CONSISTENCY", consistency);
+      await (await connectTo("n3")).call("SET", "before", "1");
+      await cluster.kill("n3");
+      cpSync(dataDir, copy, { recursive: true });
       cluster.startNode("n3");
-      const said = new RegExp(`lacks writes that it has acknowledged \\(${evidence}.*older copy.*--rebuild`);
-      await waitFor("n3 ends", () => said.test(cluster.node("n3").lifeLog));
-      assert.equal((await cluster.node("n3").exited).code, 1);
-    };
-    await isRefused("n[12] knows of entry");
-    await cluster.kill("n1");
-    await isRefused("the file 'outdated'");
+      await cluster.waitReady(["n3"]);
+      const client = await connectTo("n3");
+      await client.call("CONSISTENCY", "WRITE", "all");
+      for (const key of keys) assert.equal(await client.call("SET", key, "new"), "OK");
+      await cluster.kill("n3");
+      rmSync(dataDir, { recursive: true });
+      cpSync(copy, dataDir, { recursive: true });
 
-    cluster.startNode("n1");
-    cluster.startNode("n3", ["--rebuild"]);
-    await cluster.waitReady();
-    assert(!readdirSync(dataDir).includes("outdated"));
-    await cluster.kill("n2");
-    const third = await cluster.resp("n3");
-    for (const key of keys) assert.equal(await third.call("GET", key), "new");
+      const isRefused = async (evidence: string): Promise<void> => {
+        cluster.startNode("n3");
+        const said = new RegExp(
+          `lacks writes that it has acknowledged \\(${evidence}.*older copy.*--rebuild`,
+        );
+        await waitFor("n3 ends", () => said.test(cluster.node("n3").lifeLog));
+        assert.equal((await cluster.node("n3").exited).code, 1);
+      };
+      await isRefused("n[12] knows of");
+      await cluster.kill("n1");
+      await isRefused("the file 'outdated'");
+
+      cluster.startNode("n1");
+      cluster.startNode("n3", ["--rebuild"]);
+      await cluster.waitReady();
+      assert(!readdirSync(dataDir).includes("outdated"));
+      await cluster.kill("n2");
+      const third = await connectTo("n3");
+      for (const key of keys) assert.equal(await third.call("GET", key), "new");
+    });
   });
-});
+}
 
 test("a link in the place of the log's directory is followed from the first start on", async (t) => {
   await withCluster({ nodes: 1 }, async (cluster) => {

@@ -5,6 +5,7 @@
 
 import { ByteReader } from "../../../codec/byte-reader.js";
 import type { Bytes } from "../../../core/bytes.js";
+import { MinikeyError } from "../../../core/errors.js";
 import {
   type GroupId,
   type KeyspaceId,
@@ -14,12 +15,14 @@ import {
   type ReplicaId,
 } from "../../../core/ids.js";
 import type { Membership } from "../../../eventual/membership.js";
-import { decodeSync, encodeSync, type SyncMessage } from "../../../eventual/sync-message.js";
+import { decodeSync, encodeSync, type Standing, type SyncMessage } from "../../../eventual/sync-message.js";
+import { LAST_NUMBER } from "../../../eventual/version-vector.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { Congestion } from "../../cluster/congestion.js";
+import type { OutdatedData } from "../../cluster/outdated-data.js";
 import type { BackgroundWork, Step } from "../../pacing/background-work.js";
 import { BulkGate } from "../../pacing/bulk-gate.js";
 import type { EventualLevel } from "../../protocol/levels.js";
@@ -55,6 +58,7 @@ export interface LinksParts {
   readonly clock: Clock;
   readonly background: BackgroundWork;
   readonly congestion: Pick<Congestion, "graceMs">;
+  readonly outdated: Pick<OutdatedData, "onClaim">;
   readonly random: Random;
   readonly logger: Logger;
   readonly transport: Transport;
@@ -179,7 +183,24 @@ export class EventualLinks implements LinkHost, Copies {
     if (links === undefined || frame.to !== links.replica.self) return;
     if (this.#parts.nodeOf(frame.from) !== from) return;
     this.#followMap();
+    if ("standing" in frame.message) this.#requireOwnWrites(from, links, frame.message.standing);
     links.onMessage(frame.from, frame.message, body.length);
+  }
+
+  /** A vector with more of this replica's writes than it has made would count as a copy of the next ones. */
+  #requireOwnWrites(from: NodeId, links: PartitionLinks, { vector }: Standing): void {
+    const { given, group, self } = links.replica;
+    const claimed = vector.get(self);
+    // The other knows that this replica is gone.
+    if (claimed >= LAST_NUMBER) return;
+    this.#parts.outdated.onClaim(from, group, claimed, given);
+    if (claimed <= given) return;
+    // It is to say so again before this replica's writes have come that far.
+    links.tellAll(true);
+    throw new MinikeyError(
+      "PROTOCOL",
+      `a vector has ${claimed} writes of this replica, which has made ${given}`,
+    );
   }
 
   onUp(node: NodeId): void {
