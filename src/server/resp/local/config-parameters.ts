@@ -65,22 +65,22 @@ function inRange(value: bigint, min: number, max: number | string): Parsed {
   return { problem: `argument must be between ${min} and ${max} inclusive` };
 }
 
-const UNITS: Readonly<Record<string, bigint>> = {
-  "": 1n,
-  b: 1n,
-  k: 1_000n,
-  kb: 1_024n,
-  m: 1_000_000n,
-  mb: 1_048_576n,
-  g: 1_000_000_000n,
-  gb: 1_073_741_824n,
-};
+const UNITS: ReadonlyMap<string, bigint> = new Map([
+  ["", 1n],
+  ["b", 1n],
+  ["k", 1_000n],
+  ["kb", 1_024n],
+  ["m", 1_000_000n],
+  ["mb", 1_048_576n],
+  ["g", 1_000_000_000n],
+  ["gb", 1_073_741_824n],
+]);
 
 /** `100mb`, in bytes. */
 const memory = (min = 0, max = "18446744073709551615"): Kind => ({
   parse: (text) => {
     const [, digits, unit] = /^([0-9]+)([a-z]*)$/i.exec(text) ?? [];
-    const factor = digits === undefined ? undefined : UNITS[unit.toLowerCase()];
+    const factor = digits === undefined ? undefined : UNITS.get(unit.toLowerCase());
     if (factor === undefined) return { problem: "argument must be a memory value" };
     return inRange(BigInt(digits) * factor, min, max);
   },

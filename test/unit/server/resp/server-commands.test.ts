@@ -204,6 +204,12 @@ test("ACL LOG numbers its entries, and says when each was made and last counted"
   assert.ok(beforeMs - 1_000 <= first && first <= second && second <= last);
 });
 
+test("CONFIG SET takes no name that every object has for a unit", async () => {
+  const { ask } = await connect(await startServer());
+  assert.match(String(await ask("CONFIG SET maxmemory 1constructor")), /must be a memory value/);
+  assert.equal(await ask("CONFIG SET maxmemory 0GB"), "OK");
+});
+
 test("ACL LOG keeps as many entries as acllog-max-len says", async () => {
   const { ask } = await connect(await startServer());
   assert.deepEqual(await ask("CONFIG GET acllog-max-len"), ["acllog-max-len", "128"]);
