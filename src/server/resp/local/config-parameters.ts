@@ -53,9 +53,15 @@ const oneOf = (...values: string[]): Kind => ({
   },
 });
 
+/** The time to read a `BigInt` grows faster than its digits: millions of them would hold the node for seconds. */
+const NUMBER_LENGTH_MAX = 128;
+
+const matchNumber = (pattern: RegExp, text: string): RegExpExecArray | null =>
+  text.length > NUMBER_LENGTH_MAX ? null : pattern.exec(text);
+
 const integer = (min: number, max: number | string): Kind => ({
   parse: (text) => {
-    if (!/^-?[0-9]+$/.test(text)) return { problem: "argument couldn't be parsed into an integer" };
+    if (!matchNumber(/^-?[0-9]+$/, text)) return { problem: "argument couldn't be parsed into an integer" };
     return inRange(BigInt(text), min, max);
   },
 });
@@ -79,7 +85,7 @@ const UNITS: ReadonlyMap<string, bigint> = new Map([
 /** `100mb`, in bytes. */
 const memory = (min = 0, max = "18446744073709551615"): Kind => ({
   parse: (text) => {
-    const [, digits, unit] = /^([0-9]+)([a-z]*)$/i.exec(text) ?? [];
+    const [, digits, unit] = matchNumber(/^([0-9]+)([a-z]*)$/i, text) ?? [];
     const factor = digits === undefined ? undefined : UNITS.get(unit.toLowerCase());
     if (factor === undefined) return { problem: "argument must be a memory value" };
     return inRange(BigInt(digits) * factor, min, max);

@@ -210,6 +210,13 @@ test("CONFIG SET takes no name that every object has for a unit", async () => {
   assert.equal(await ask("CONFIG SET maxmemory 0GB"), "OK");
 });
 
+test("CONFIG SET does not read a number that is far too long", async () => {
+  const { ask } = await connect(await startServer());
+  const digits = "9".repeat(1_000);
+  assert.match(String(await ask(`CONFIG SET timeout ${digits}`)), /couldn't be parsed into an integer/);
+  assert.match(String(await ask(`CONFIG SET maxmemory ${digits}kb`)), /must be a memory value/);
+});
+
 test("ACL LOG keeps as many entries as acllog-max-len says", async () => {
   const { ask } = await connect(await startServer());
   assert.deepEqual(await ask("CONFIG GET acllog-max-len"), ["acllog-max-len", "128"]);
