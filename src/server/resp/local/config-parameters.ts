@@ -218,7 +218,15 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
     },
   ],
   ["replica-read-only", fixed(YES_OR_NO, "no", ANY_WRITE)],
-  ["requirepass", fixed(TEXT, "", "passwords are set by ACL SETUSER default >PASSWORD")],
+  [
+    "requirepass",
+    {
+      ...fixed(TEXT, "", "passwords are set by ACL SETUSER default >PASSWORD"),
+      // It reads as empty beside a password, too: only a verifier of that is kept.
+      problemWith: ({ access }) =>
+        access.needsPassword ? "the password is removed by ACL SETUSER default on nopass" : undefined,
+    },
+  ],
   ["save", fixed(TEXT, "", ALL_ON_DISK)],
   // The old name of `replica-read-only`, which clients ask for.
   ["slave-read-only", fixed(YES_OR_NO, "no", ANY_WRITE)],

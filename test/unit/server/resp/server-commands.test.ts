@@ -217,6 +217,17 @@ test("CONFIG SET does not read a number that is far too long", async () => {
   assert.match(String(await ask(`CONFIG SET maxmemory ${digits}kb`)), /must be a memory value/);
 });
 
+test("CONFIG SET requirepass does not claim to have removed a password", async () => {
+  const { ask } = await connect(await startServer());
+  const remove = () => ask("CONFIG SET requirepass ");
+  assert.equal(await remove(), "OK");
+  assert.equal(await ask("ACL SETUSER default >secret"), "OK");
+  assert.equal(await ask("AUTH secret"), "OK");
+  assert.match(String(await remove()), /removed by ACL SETUSER default on nopass/);
+  assert.equal(await ask("ACL SETUSER default on nopass"), "OK");
+  assert.equal(await remove(), "OK");
+});
+
 test("ACL LOG keeps as many entries as acllog-max-len says", async () => {
   const { ask } = await connect(await startServer());
   assert.deepEqual(await ask("CONFIG GET acllog-max-len"), ["acllog-max-len", "128"]);
