@@ -4,7 +4,7 @@
  */
 
 import { Command, CommanderError } from "commander";
-import { variableInstead } from "../server/config/node-config.js";
+import { VARIABLE_PREFIX, variableInstead } from "../server/config/node-config.js";
 import { VERSION } from "../server/version.js";
 import { reportFailure } from "./failure.js";
 import { type OutputOf, watchOutput } from "./lost-output.js";
@@ -56,6 +56,7 @@ const importAndStart: RunStart = async (flags) => (await import("./start/start-c
 /** Runs `minikey` with these arguments and sets the process's exit status; never rejects. */
 export async function run(args: readonly string[], runStart = importAndStart): Promise<void> {
   watchOutput(outputOf(args[0] ?? ""));
+  unsetEmptyVariables(process.env);
   const program = buildProgram(runStart);
   try {
     await program.parseAsync(args, { from: "user" });
@@ -65,6 +66,17 @@ export async function run(args: readonly string[], runStart = importAndStart): P
       process.exitCode = error.exitCode === 0 ? 0 : 2;
       explainSecretFlag(error);
     } else reportFailure(error);
+  }
+}
+
+/**
+ * Compose files pass on what is not set as empty, and commander would take that for a value. An empty `MINIKEY_HISTORY`
+ * has a meaning: no history is kept.
+ */
+function unsetEmptyVariables(environment: NodeJS.ProcessEnv): void {
+  for (const [name, value] of Object.entries(environment)) {
+    if (value === "" && name.startsWith(VARIABLE_PREFIX) && name !== "MINIKEY_HISTORY")
+      delete environment[name];
   }
 }
 

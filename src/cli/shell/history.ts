@@ -23,10 +23,12 @@ const SECRET =
 export class History {
   readonly #path: string;
   readonly #onTrouble: (message: string) => void;
-  #isBroken = false;
+  #isOff: boolean;
 
+  /** With an empty `path` nothing is kept. */
   constructor(path: string, onTrouble: (message: string) => void) {
     this.#path = path;
+    this.#isOff = path === "";
     this.#onTrouble = onTrouble;
   }
 
@@ -48,7 +50,7 @@ export class History {
   }
 
   async add(line: string): Promise<void> {
-    if (this.#isBroken || line.trim() === "" || isSecret(line)) return;
+    if (this.#isOff || line.trim() === "" || isSecret(line)) return;
     await this.#attempt(() => appendFile(this.#path, `${line}\n`, { mode: 0o600 }));
   }
 
@@ -61,7 +63,7 @@ export class History {
   }
 
   #give(error: unknown): void {
-    if (!this.#isBroken) this.#onTrouble(`no history: ${(error as Error).message}`);
-    this.#isBroken = true;
+    if (!this.#isOff) this.#onTrouble(`no history: ${(error as Error).message}`);
+    this.#isOff = true;
   }
 }

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { splitAddresses } from "../../../src/cli/connection.js";
 import { describeFailure, ExitError } from "../../../src/cli/failure.js";
 import { buildProgram } from "../../../src/cli/program.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { minikeyPath } from "../../support/repository.js";
+import { makeTempDir } from "../../support/temp-dir.js";
 
 interface Ended {
   readonly status: number | null;
@@ -72,6 +74,18 @@ test("a data directory that is a file is named, and the node does not start", ()
     [status, stderr],
     [2, `minikey: cannot make the data directory ${minikeyPath}: a file of that name is in the way\n`],
   );
+});
+
+test("an empty variable counts as not set", (t) => {
+  // Both commands end at the default of --data, before they listen anywhere.
+  const cwd = makeTempDir(t);
+  writeFileSync(join(cwd, "data"), "");
+  const empty = { MINIKEY_CONFIG: "", MINIKEY_DATA: "", MINIKEY_LOG_LEVEL: "", MINIKEY_RESP_PORT: "" };
+  const options = { cwd, env: { ...process.env, ...empty }, encoding: "utf8", timeout: 30_000 } as const;
+  for (const command of ["start", "cluster"]) {
+    const { stderr } = spawnSync(process.execPath, [minikeyPath, command], options);
+    assert.match(stderr, /data\b.*(?:a file of that name is in the way|not a directory)/, command);
+  }
 });
 
 test("every subcommand describes itself and its flags", () => {

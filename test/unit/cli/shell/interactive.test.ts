@@ -185,3 +185,9 @@ test("a history that cannot be written is said once, and the shell goes on", asy
   assert.equal(troubles.length, 1);
   assert.match(troubles[0], /^no history: /);
 });
+
+test("a history with an empty path keeps nothing, and does not complain", async () => {
+  const history = new History("", assert.fail);
+  await history.add("get a");
+  assert.deepEqual(await history.load(), []);
+});
