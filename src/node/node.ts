@@ -251,7 +251,7 @@ export class MinikeyNode implements Database {
   }
 
   get expiredKeys(): number {
-    return this.#core.requests.expiredKeys;
+    return this.#core.requests.expiredKeys + this.#core.eventual.replicas.expiredKeys;
   }
 
   readonly nowMs = (): number => this.#core.time.nowMs();

@@ -215,13 +215,13 @@ function lagOf({ groups, view }: StatusSource, { group, member, replica, leader 
 /** What monitoring reads of the groups here. */
 export function measure(
   groups: Pick<Groups, "all" | "electionsWon" | "formerElections">,
-  eventual: { all(): Iterable<{ readonly group: GroupId; readonly store: Pick<GroupStore, "count"> }> },
+  eventual: { all(): Iterable<{ readonly group: GroupId; readonly state: { readonly live: number } }> },
 ): NodeMeasures {
   const replicas: ReplicaMeasures[] = [];
   const keys = new Map<KeyspaceId, number>();
   const elections = new Map(groups.formerElections);
-  const addKeys = (keyspace: KeyspaceId, store: Pick<GroupStore, "count">): void => {
-    keys.set(keyspace, (keys.get(keyspace) ?? 0) + store.count("data"));
+  const addKeys = (keyspace: KeyspaceId, count: number): void => {
+    keys.set(keyspace, (keys.get(keyspace) ?? 0) + count);
   };
   let metadata: NodeMeasures["metadata"];
   for (const { id, core, isLeader, store } of groups.all()) {
@@ -233,8 +233,8 @@ export function measure(
     const keyspace = keyspaceOf(id);
     replicas.push({ keyspace, term });
     elections.set(keyspace, (elections.get(keyspace) ?? 0) + groups.electionsWon(id));
-    if (isLeader) addKeys(keyspace, store);
+    if (isLeader) addKeys(keyspace, store.count("data"));
   }
-  for (const { group, store } of eventual.all()) addKeys(keyspaceOf(group), store);
+  for (const { group, state } of eventual.all()) addKeys(keyspaceOf(group), state.live);
   return { replicas, metadata, keys, elections };
 }

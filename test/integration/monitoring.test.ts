@@ -44,6 +44,8 @@ async function checkAll(t: TestContext, cluster: Cluster): Promise<void> {
   assert.equal(status, 0, err);
   await client.call("SET", "a", "1");
   await client.call("GET", "a");
+  assert.equal(await client.call("SELECT", "1"), "OK");
+  await client.call("SET", "b", "1");
 
   const texts = await Promise.all(
     cluster.nodes.map(async ({ id }) => await (await fetch(`${cluster.http(id)}/metrics`)).text()),
@@ -57,6 +59,11 @@ async function checkAll(t: TestContext, cluster: Cluster): Promise<void> {
   const queries = panelQueries();
   assert.ok(queries.length > 20);
   for (const query of queries) await findsSeries(prometheus, query);
+  const keys = queries.find((query) => query.includes("(minikeydb_keys)"));
+  await waitFor(
+    "one key in each keyspace",
+    async () => (await prometheus.query(`(${keys}) == 1`)).length === 2,
+  );
 
   const rules = await waitFor("all rules have run", async () => {
     const all = await prometheus.rules();

@@ -243,8 +243,8 @@ export interface NodeMeasures {
   /** By keyspace, how often a replica here was elected leader since the node was started. */
   readonly elections: ReadonlyMap<KeyspaceId, number>;
   /**
-   * Keys by keyspace in the partitions that this node answers for: leads, or in an eventual keyspace holds. Deletions and
-   * expired keys count there while they are kept.
+   * Keys by keyspace in the partitions that this node answers for: leads, or in an eventual keyspace holds. Tombstones do
+   * not count; an expired key does until it is removed.
    */
   readonly keys: ReadonlyMap<KeyspaceId, number>;
 }

@@ -91,6 +91,13 @@ const CLUSTER_METRICS: readonly Metric[] = [
     read: single(({ status }) => status.epoch),
   },
   {
+    name: "keyspace_partitions",
+    type: "gauge",
+    help: "Partitions that the keyspace has in the whole cluster.",
+    labels: KEYSPACE,
+    read: ({ status }) => status.keyspaces.map(({ name, partitions }) => [{ keyspace: name }, partitions]),
+  },
+  {
     name: "partitions",
     type: "gauge",
     help: "Partitions that this node has a replica of, by its role.",
@@ -158,7 +165,7 @@ const CLUSTER_METRICS: readonly Metric[] = [
   {
     name: "expired_keys_total",
     type: "counter",
-    help: "Keys that this node has had removed because their time had come.",
+    help: "Keys that this node has had removed because their time had come; in an eventual keyspace every replica counts its own.",
     read: single(({ database }) => database.expiredKeys),
   },
   {

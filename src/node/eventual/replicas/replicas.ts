@@ -49,6 +49,8 @@ export class EventualReplicas implements ReplicaHost {
   readonly hintsMax: number;
   readonly merges: MergePace;
   readonly preloading: Preloading | undefined;
+  /** Removed by this process from its own replicas, because their time had come. */
+  expiredKeys = 0;
   readonly #parts: ReplicasParts;
   readonly #replicas = new Map<GroupId, EventualReplica>();
   readonly #pace: LogPace;
@@ -142,7 +144,10 @@ export class EventualReplicas implements ReplicaHost {
       this.#expiryReads.get(replica) ?? new StepReads(replica, "expiry", () => this.#tidySoon(replica));
     this.#expiryReads.set(replica, reads);
     const countMax = reads.admit(EXPIRED_AT_ONCE, (count) => state.expiredKeys(nowMs, count));
-    return countMax > 0 && state.expire(nowMs, countMax) === countMax;
+    if (countMax === 0) return false;
+    const count = state.expire(nowMs, countMax);
+    this.expiredKeys += count;
+    return count === countMax;
   }
 
   onCheckpointed(): void {
