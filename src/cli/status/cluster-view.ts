@@ -188,18 +188,22 @@ function sightingsOf(partition: PartitionView, views: readonly NodeView[]) {
   );
 }
 
-/** Each replica as its own node sees it, or else another; its lag is what the others that answer know it to miss. */
+/**
+ * Each replica as its own node sees it, or else another. Its lag is what it misses of the writes of the others that answer:
+ * unknown when one of them cannot tell, as the sum of the rest would be too low.
+ */
 function togetherPartition(partition: PartitionView, views: readonly NodeView[]): PartitionView {
   const sightings = sightingsOf(partition, views);
+  const holders = new Set([...partition.replicas.map(({ node }) => node), ...(partition.leaving ?? [])]);
   const replicas = partition.replicas.map(({ node, role }) => {
     const seen = sightings.flatMap(({ view, one }) =>
       one.replicas
         .filter((replica) => replica.node === node)
         .map((replica) => ({ by: view.nodeId, role: replica.role, lag: replica.lag })),
     );
-    const known = seen.filter((one) => one.lag >= 0);
+    const lags = seen.filter(({ by, lag }) => lag >= 0 || holders.has(by)).map(({ lag }) => lag);
     const best = seen.find(({ by }) => by === node) ?? seen.find((one) => one.role === "learner");
-    const lag = known.length === 0 ? -1 : known.reduce((sum, one) => sum + one.lag, 0);
+    const lag = lags.length === 0 || lags.includes(-1) ? -1 : lags.reduce((sum, one) => sum + one, 0);
     return { node, role: best?.role ?? role, lag };
   });
   return { ...partition, replicas };

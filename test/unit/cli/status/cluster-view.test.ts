@@ -123,6 +123,20 @@ test("in an eventual keyspace a replica lacks what all others miss of their writ
   );
 });
 
+test("a replica's lag is unknown when another that answers cannot tell its share", () => {
+  const views = [
+    eventualView("n1", [0, 2, -1]),
+    eventualView("n2", [5, 0, 4]),
+    eventualView("n3", [1, 0, 0]),
+  ];
+  // A node without a replica knows nothing, and has no share.
+  const merged = mergeViews([...views, eventualView("n4", [-1, -1, -1])]);
+  assert.deepEqual(
+    merged.nodes.map(({ lag }) => lag),
+    [6, 2, undefined],
+  );
+});
+
 test("a node that is up lacks nothing that is known when no other replica of its partition answers", () => {
   const merged = mergeViews([eventualView("n1", [0, -1, -1])]);
   assert.deepEqual(
