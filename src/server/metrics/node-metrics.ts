@@ -23,7 +23,7 @@ function byKeyspace<T extends { readonly keyspace: KeyspaceId }>(
   };
 }
 
-const counted = (counts: (scrape: Scrape) => ReadonlyMap<KeyspaceId, number>): ByKeyspace =>
+const counted = (counts: (scrape: Scrape) => Iterable<readonly [KeyspaceId, number]>): ByKeyspace =>
   byKeyspace(
     (scrape) => Array.from(counts(scrape), ([keyspace, count]) => ({ keyspace, count })),
     ({ count }) => count,
@@ -59,6 +59,10 @@ const lagOf = ({ leader, replicas }: PartitionInfo, { status }: Scrape): number 
 
 const isStrong = ({ status }: Scrape, keyspace: KeyspaceId): boolean =>
   status.keyspaces.find(({ id }) => id === keyspace)?.consistency === "strong";
+
+/** Partitions that others have taken over from keep a copy of the keys for a while. */
+const presentKeys = ({ node, status }: Scrape) =>
+  [...node.keys].filter(([keyspace]) => status.keyspaces.some(({ id }) => id === keyspace));
 
 const CLUSTER_METRICS: readonly Metric[] = [
   {
@@ -160,7 +164,7 @@ const CLUSTER_METRICS: readonly Metric[] = [
     type: "gauge",
     help: "Keys in the partitions that this node leads; in an eventual keyspace, in those that it holds.",
     labels: KEYSPACE,
-    read: counted(({ node }) => node.keys),
+    read: counted(presentKeys),
   },
   {
     name: "expired_keys_total",

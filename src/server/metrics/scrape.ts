@@ -30,10 +30,20 @@ export interface Scrape {
 
 export async function scrape(database: Database, measures: Measures): Promise<Scrape> {
   const sizes = await measures.storage?.sizes();
-  const nameOf = (keyspace: KeyspaceId) => database.keyspaceById(keyspace)?.name;
   const status = database.status();
+  const names = namesIn(status);
+  const nameOf = (keyspace: KeyspaceId) => names.get(keyspace);
   const requests = sumRequests(measures.requests.all(), nameOf);
   return { database, status, node: database.measures(), measures, sizes, requests, nameOf };
+}
+
+/** Also by former ids. A keyspace that a split or a restore fills is not in the status until it takes over. */
+function namesIn({ keyspaces }: ClusterStatus): ReadonlyMap<KeyspaceId, string> {
+  return new Map(
+    keyspaces.flatMap(({ id, formerIds = [], name }) =>
+      [id, ...formerIds].map((one) => [one, name] as const),
+    ),
+  );
 }
 
 type NameOf = Scrape["nameOf"];
