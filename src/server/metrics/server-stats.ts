@@ -16,6 +16,8 @@ export class ServerStats {
   /** Keys that reads looked for, and that were there or not. */
   keyspaceHits = 0;
   keyspaceMisses = 0;
+  /** The database counts these since its start: so many it had at the last `reset`. */
+  expiredKeysAtReset = 0;
   /** As of the last `sample`. */
   commandsPerSecond = 0;
   inputBytesPerSecond = 0;
@@ -28,7 +30,8 @@ export class ServerStats {
   }
 
   /** Everything that is counted begins at 0, as `CONFIG RESETSTAT` wants it. */
-  reset(): void {
+  reset(expiredKeys: number): void {
+    this.expiredKeysAtReset = expiredKeys;
     this.commands = 0;
     this.connectionsReceived = 0;
     this.rejectedConnections = 0;

@@ -104,8 +104,8 @@ function checkSetting(services: LocalServices, name: string, { parameter, text }
 
 // --- The others ---
 
-const resetStatistics: LocalHandler = ({ stats, requests }) => {
-  stats.reset();
+const resetStatistics: LocalHandler = ({ database, stats, requests }) => {
+  stats.reset(database.expiredKeys);
   requests.reset();
   return OK;
 };

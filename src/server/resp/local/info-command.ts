@@ -115,7 +115,7 @@ function statistics(services: LocalServices): Line[] {
     ["instantaneous_input_kbps", (stats.inputBytesPerSecond / BYTES_PER_KILOBYTE).toFixed(2)],
     ["instantaneous_output_kbps", (stats.outputBytesPerSecond / BYTES_PER_KILOBYTE).toFixed(2)],
     ["rejected_connections", stats.rejectedConnections],
-    ["expired_keys", services.database.expiredKeys],
+    ["expired_keys", services.database.expiredKeys - stats.expiredKeysAtReset],
     ["evicted_keys", 0],
     ["evicted_clients", stats.evictedClients],
     ["keyspace_hits", stats.keyspaceHits],

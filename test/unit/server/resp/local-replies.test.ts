@@ -346,7 +346,9 @@ for (const protocol of [2, 3] as const) {
         ["8", "7", "4"],
       );
       await plain("CONFIG RESETSTAT");
-      assert.equal(linesOf(await plain("INFO stats")).get("keyspace_hits"), "0");
+      database.expiredKeys += 1;
+      const anew = linesOf(await plain("INFO stats"));
+      assert.deepEqual([anew.get("keyspace_hits"), anew.get("expired_keys")], ["0", "1"]);
       const memory = linesOf(await plain("INFO memory"));
       const sizes = ["used_memory", "used_memory_peak", "total_system_memory"].map((name) =>
         Number(memory.get(name)),
