@@ -69,16 +69,22 @@ export function askArgs(
   args: Args,
   terms?: ReplyTerms,
 ): Promise<Reply> {
-  demandRoom(services);
-  const onAnswer = countCommand(services, demand(services, request, args, context), args, context);
+  const spec = demand(services, request, args, context);
+  demandRoom(services, spec, context);
+  const onAnswer = countCommand(services, spec, args, context);
   return executeArgs(services.database, context, args, onAnswer, terms);
 }
 
 /** For one more request to the data; throws `OVERLOADED`. */
-export function demandRoom({ database, limits }: HttpServices): void {
-  if (database.pendingRequests >= limits.pendingRequestsMax) {
-    throw new MinikeyError("OVERLOADED", "the node has too many requests under way; try again");
-  }
+export function demandRoom(
+  { database, limits, requests }: HttpServices,
+  spec: CommandSpec,
+  { keyspace }: RequestContext,
+): void {
+  if (database.pendingRequests < limits.pendingRequestsMax) return;
+  const refusal = new MinikeyError("OVERLOADED", "the node has too many requests under way; try again");
+  requests.onRefused(requests.of(spec, keyspace), refusal);
+  throw refusal;
 }
 
 /** A command begins now; what is returned is to be told its reply, errors included. */

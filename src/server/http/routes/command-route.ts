@@ -132,8 +132,8 @@ async function carryOut(
   const boundBytes = family === "write" || family === "other" ? undefined : bytesMax;
   if (spec.routing !== "local")
     return await askArgs(services, request, context, args, { bytesMax: boundBytes, keepsLongLists: true });
-  if (family !== "other") demandRoom(services);
   demand(services, request, args, context);
+  if (family !== "other") demandRoom(services, spec, context);
   if (!hasArity(spec, args.count)) throw wrongArity(spec.name.toLowerCase());
   const principal = services.logins.principalOf(request);
   const client = { from: request.socket.remoteAddress ?? "", principal, context };

@@ -43,6 +43,17 @@ describe("/metrics", () => {
     assert.equal(series.get('minikeydb_node_info{node="n1",version="0.0.0"}'), 1);
   });
 
+  it("counts a request that finds the node overloaded as the server's error", async (t) => {
+    const { send, database } = await startHarness(t);
+    database.pendingRequests = 65_536;
+    assert.equal((await send("GET", "/kv/a")).status, 429);
+    const series = seriesIn((await send("GET", "/metrics")).text);
+    assert.equal(
+      series.get('minikeydb_requests_total{keyspace="default",family="read",outcome="server_error"}'),
+      1,
+    );
+  });
+
   it("counts scripts and restores as their keyspace's, and commands of the node as nobody's", async (t) => {
     const clock = systemClock();
     const { send } = await startHarness(t, { database: new MemoryDatabase({ clock }), clock });
