@@ -2,6 +2,7 @@
  * Makes a node's configuration, once, from its sources: a flag wins over the environment, that over the file,
  * that over the default. All that is wrong is told at once, each with its source, its name and what was expected.
  */
+import { inspect } from "node:util";
 import { hostAndPort } from "../../core/address.js";
 import { MinikeyError } from "../../core/errors.js";
 import { shorten } from "../../core/text.js";
@@ -156,7 +157,12 @@ function homeOf(source: string, path: string, problems: string[]): string {
 const SHOWN_LENGTH_MAX = 100;
 
 function shown(value: unknown): string {
-  return shorten(JSON.stringify(value) ?? String(value), SHOWN_LENGTH_MAX);
+  try {
+    return shorten(JSON.stringify(value) ?? String(value), SHOWN_LENGTH_MAX);
+  } catch {
+    // JSON has no text for a `bigint`, or for what contains itself, as YAML's `&a [*a]`.
+    return shorten(inspect(value, { breakLength: Number.POSITIVE_INFINITY }), SHOWN_LENGTH_MAX);
+  }
 }
 
 /** What no option can know alone. */

@@ -517,3 +517,8 @@ describe("options that must fit together", () => {
     assert.deepEqual(await problems({ flags }), ["--id: n3 is not in --cluster (n1, n2)"]);
   });
 });
+
+it("names an option whose value contains itself", async (t) => {
+  const config = await writeConfig(t, "join: &a [*a]\n");
+  assert.match((await problems({ flags: { config } })).join(), /^join in .*: expected .*Circular/);
+});
