@@ -13,6 +13,18 @@ import type { StartFlags } from "../start/start-command.js";
 
 export type RunStart = (flags: StartFlags) => Promise<void>;
 
+/** Commander takes whatever follows for the value: `--data $UNSET --rebuild` would make a directory `--rebuild`. */
+function refuseFlagAsValue(command: Command): void {
+  const flags = new Set(command.options.map(({ long }) => long));
+  for (const option of command.options) {
+    const value: unknown = command.getOptionValue(option.attributeName());
+    const isTyped = command.getOptionValueSource(option.attributeName()) === "cli";
+    if (isTyped && typeof value === "string" && flags.has(value.split("=")[0])) {
+      command.error(`error: option '${option.flags}' argument missing`);
+    }
+  }
+}
+
 export function addStart(program: Command, runStart: RunStart): void {
   const start = program
     .command("start")
@@ -32,7 +44,7 @@ export function addStart(program: Command, runStart: RunStart): void {
     start.addOption(new Option(flags, shown === undefined ? help : `${help} (default: ${shown})`));
   }
   start.addOption(new Option("--stop-with-parent").hideHelp());
-  start.action(runStart);
+  start.hook("preAction", refuseFlagAsValue).action(runStart);
 }
 
 export function addCluster(program: Command): void {
@@ -68,5 +80,6 @@ export function addCluster(program: Command): void {
     )
     .addOption(new Option("--log-level <level>", "of the nodes").env("MINIKEY_LOG_LEVEL"))
     .addOption(jsonOption())
+    .hook("preAction", refuseFlagAsValue)
     .action(async (flags: ClusterFlags) => (await import("../cluster/cluster-command.js")).runCluster(flags));
 }

@@ -30,6 +30,7 @@ test("wrong usage ends with status 2 and a suggestion, on stderr", () => {
     [["keyspace", "create", "a", "--storage", "tape"], /Allowed choices are disk, memory/],
     [["status", "too", "many"], /too many arguments/],
     [["start", "--resp-port", "x"], /--resp-port/],
+    [["start", "--data", "--rebuild", "--resp-port", "x"], /option '--data <dir>' argument missing/],
     [[], /Usage: minikey/],
   ] as const) {
     const { status, stdout, stderr } = minikey(...args);
