@@ -35,6 +35,7 @@ export interface Parameter {
 }
 
 const INT32_MAX = 2 ** 31 - 1;
+const INT64_MAX = 2n ** 63n - 1n;
 
 const TEXT: Kind = { parse: (value) => ({ value }) };
 
@@ -59,14 +60,14 @@ const NUMBER_LENGTH_MAX = 128;
 const matchNumber = (pattern: RegExp, text: string): RegExpExecArray | null =>
   text.length > NUMBER_LENGTH_MAX ? null : pattern.exec(text);
 
-const integer = (min: number, max: number | string): Kind => ({
+const integer = (min: number, max: number | bigint): Kind => ({
   parse: (text) => {
     if (!matchNumber(/^-?[0-9]+$/, text)) return { problem: "argument couldn't be parsed into an integer" };
     return inRange(BigInt(text), min, max);
   },
 });
 
-function inRange(value: bigint, min: number, max: number | string): Parsed {
+function inRange(value: bigint, min: number, max: number | bigint): Parsed {
   if (value >= BigInt(min) && value <= BigInt(max)) return { value: `${value}` };
   return { problem: `argument must be between ${min} and ${max} inclusive` };
 }
@@ -83,7 +84,7 @@ const UNITS: ReadonlyMap<string, bigint> = new Map([
 ]);
 
 /** `100mb`, in bytes. */
-const memory = (min = 0, max = "18446744073709551615"): Kind => ({
+const memory = (min = 0, max = 2n ** 64n - 1n): Kind => ({
   parse: (text) => {
     const [, digits, unit] = matchNumber(/^([0-9]+)([a-z]*)$/i, text) ?? [];
     const factor = digits === undefined ? undefined : UNITS.get(unit.toLowerCase());
@@ -129,6 +130,9 @@ const immutable = (value: Parameter["value"]): Parameter => ({
   isImmutable: true,
 });
 
+/** The greatest value, which stands for "no limit", is rounded up as a `number`: `CONFIG SET` would not take that back. */
+const showInteger = (value: number): string => `${value > INT64_MAX ? INT64_MAX : BigInt(value)}`;
+
 /** A number that holds until the node ends. */
 const settable = (
   kind: Kind,
@@ -136,7 +140,7 @@ const settable = (
   set: (services: LocalServices, value: number) => void,
 ): Parameter => ({
   kind,
-  value: (services) => `${value(services)}`,
+  value: (services) => showInteger(value(services)),
   why: AT_START,
   set: (services, text) => set(services, Number(text)),
   isImmutable: false,
@@ -154,7 +158,7 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   [
     "acllog-max-len",
     settable(
-      integer(0, "9223372036854775807"),
+      integer(0, INT64_MAX),
       ({ access }) => access.denials.lengthMax,
       ({ access }, length) => {
         access.denials.lengthMax = length;
@@ -172,7 +176,7 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   [
     "latency-monitor-threshold",
     settable(
-      integer(0, "9223372036854775807"),
+      integer(0, INT64_MAX),
       ({ latency }) => latency.thresholdMs,
       ({ latency }, thresholdMs) => {
         latency.thresholdMs = thresholdMs;
@@ -204,10 +208,7 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
     },
   ],
   ["port", chosen(integer(0, 65_535), (services) => `${services.port()}`)],
-  [
-    "proto-max-bulk-len",
-    chosen(memory(1_048_576, "9223372036854775807"), ({ valueBytesMax }) => `${valueBytesMax}`),
-  ],
+  ["proto-max-bulk-len", chosen(memory(1_048_576, INT64_MAX), ({ valueBytesMax }) => `${valueBytesMax}`)],
   // MinikeyDB's own.
   [
     "rebalance-pace",
@@ -233,7 +234,7 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   [
     "slowlog-log-slower-than",
     settable(
-      integer(-1, "9223372036854775807"),
+      integer(-1, INT64_MAX),
       ({ slowLog }) => slowLog.slowerThanUs,
       ({ slowLog }, durationUs) => {
         slowLog.slowerThanUs = durationUs;
@@ -243,7 +244,7 @@ export const CONFIG_PARAMETERS: ReadonlyMap<string, Parameter> = new Map<string,
   [
     "slowlog-max-len",
     settable(
-      integer(0, "9223372036854775807"),
+      integer(0, INT64_MAX),
       ({ slowLog }) => slowLog.lengthMax,
       ({ slowLog }, length) => {
         slowLog.lengthMax = length;

@@ -228,6 +228,12 @@ test("CONFIG SET requirepass does not claim to have removed a password", async (
   assert.equal(await remove(), "OK");
 });
 
+test("CONFIG GET gives the greatest integer back as it was set", async () => {
+  const { ask } = await connect(await startServer());
+  assert.equal(await ask("CONFIG SET slowlog-max-len 9223372036854775807"), "OK");
+  assert.deepEqual(await ask("CONFIG GET slowlog-max-len"), ["slowlog-max-len", "9223372036854775807"]);
+});
+
 test("ACL LOG keeps as many entries as acllog-max-len says", async () => {
   const { ask } = await connect(await startServer());
   assert.deepEqual(await ask("CONFIG GET acllog-max-len"), ["acllog-max-len", "128"]);
