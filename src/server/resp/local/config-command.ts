@@ -110,8 +110,12 @@ const resetStatistics: LocalHandler = ({ database, stats, requests }) => {
   return OK;
 };
 
+/** It begins with Redis's words, which tools look for. */
 const rewrite: LocalHandler = () => {
-  throw new MinikeyError("UNSUPPORTED", "The server is running without a config file");
+  throw new MinikeyError(
+    "UNSUPPORTED",
+    "The server is running without a config file that it may write: that of --config is only read",
+  );
 };
 
 export const configCommand = container("CONFIG", {
