@@ -282,10 +282,10 @@ for (const consistency of ["strong", "eventual"]) {
       };
       await (await cluster.resp("n3")).call("KEYSPACE", "CREATE", "kept", "CONSISTENCY", consistency);
       await (await connectTo("n3")).call("SET", "before", "1");
-      await cluster.kill("n3");
+      // As a snapshot of its machine. A restart would add to every log, and not only that of the keyspace would show the gap.
+      cluster.pause("n3");
       cpSync(dataDir, copy, { recursive: true });
-      cluster.startNode("n3");
-      await cluster.waitReady(["n3"]);
+      cluster.resume("n3");
       const client = await connectTo("n3");
       await client.call("CONSISTENCY", "WRITE", "all");
       for (const key of keys) assert.equal(await client.call("SET", key, "new"), "OK");
