@@ -113,10 +113,11 @@ export class LogVersions {
 
   /**
    * The latest that may have been written, as far as is known. Whoever has yet to speak does not lower it: nodes would be
-   * said to be able to go back that are not.
+   * said to be able to go back that are not. Nor does an older node that another has taken for upgraded, as it was away.
    */
   get inUse(): number {
-    return Math.min(...this.#host.map().members.map((node) => this.#toldBy(node) ?? LOG_VERSION), this.own);
+    const told = this.#host.map().members.map((node) => this.#toldBy(node) ?? LOG_VERSION);
+    return Math.max(this.#usable, Math.min(...told, this.own));
   }
 
   /** False for the moment after this node's start in which the others have yet to say what they run. */

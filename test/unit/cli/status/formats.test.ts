@@ -13,6 +13,7 @@ test("status says until when nodes can go back to the version before", () => {
   );
   assert.match(says({ inUse: 1, older: ["n2"], held: true }), /can go back until `minikey upgrade finish`/);
   assert.match(says({ inUse: 1, held: true }), /all nodes run the new version, and can go back until/);
+  assert.match(says({ older: ["n3"] }), /n3 still to come.*no node can go back/);
   assert.match(says({ held: true }), /back from later versions to this one/);
   assert.match(says({ inUse: 1 }), /ends when all nodes are up/);
 });
@@ -22,4 +23,6 @@ test("of what several nodes say, that of the latest version counts, and who know
   const earlier = { ...UPGRADED, inUse: 2, known: 2 };
   assert.equal(mergeFormats([undefined, undefined]), undefined);
   assert.equal(mergeFormats([undefined, earlier, UPGRADED, held]), held);
+  const missing = { ...UPGRADED, older: ["n3"] };
+  assert.equal(mergeFormats([UPGRADED, missing]), missing);
 });

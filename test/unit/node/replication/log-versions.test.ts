@@ -94,6 +94,15 @@ test("a node that has said nothing holds up no command that another lets its cli
   assert.equal(versions.mayClientsUse(COLLECTIONS), false, "what it says counts");
 });
 
+test("nobody can go back once another node has taken an older one that is away for upgraded", () => {
+  const { versions } = threeNodes();
+  versions.onTold(PEER, LOG_VERSION);
+  versions.onTold(AWAY, undefined);
+  assert.equal(versions.inUse, 1);
+  versions.onNews({ logVersionUsable: LOG_VERSION });
+  assert.deepEqual([versions.inUse, versions.earlier], [LOG_VERSION, [AWAY]]);
+});
+
 test("a node that has been alone since its start does not take those that connect for upgraded", () => {
   const { state, versions } = threeNodes();
   state.up = [];
