@@ -1,5 +1,6 @@
 /** A line as words, with the quotes of redis-cli: `SET "a b" 'it\'s'`. */
 import type { Word } from "../parts/api.js";
+import { encode, toWord } from "../parts/bytes.js";
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\u0007" };
 
@@ -8,7 +9,7 @@ export function wordsOf(line: string): readonly Word[] {
   const words: Word[] = [];
   let at = 0;
   while (at < line.length) {
-    if (/\s/.test(line[at])) {
+    if (SPACE.test(line[at])) {
       at += 1;
       continue;
     }
@@ -17,7 +18,7 @@ export function wordsOf(line: string): readonly Word[] {
     const token = (isQuoted ? (quote === '"' ? DOUBLE : SINGLE) : BARE).exec(line.slice(at))?.[0];
     if (token === undefined) throw new Error("A quote is not closed.");
     at += token.length;
-    if (isQuoted && at < line.length && !/\s/.test(line[at]))
+    if (isQuoted && at < line.length && !SPACE.test(line[at]))
       throw new Error("After a closing quote comes a space.");
     if (!isQuoted) words.push(token);
     else
@@ -28,24 +29,21 @@ export function wordsOf(line: string): readonly Word[] {
   return words;
 }
 
+/** Of ASCII only: a no-break space may be a part of a key. */
+const SPACE = /[\t-\r ]/;
+const BARE = /^[^\t-\r ]+/;
 const DOUBLE = /^"(?:[^"\\]|\\.)*"/s;
-const SINGLE = /^'(?:[^'\\]|\\.)*'/s;
-const BARE = /^\S+/;
+/** A backslash escapes nothing but the quote. */
+const SINGLE = /^'(?:[^'\\]|\\'|\\(?!'))*'/;
+
+/** A byte, another escape, or plain text. One pass from the left, so that an escaped backslash begins no escape. */
+const PIECES = /\\x([\da-fA-F]{2})|\\(.)|[^\\]+/gsu;
 
 /** `\xff` stands for a byte, and what is then no text is sent as bytes. */
 function doubleQuoted(text: string): Word {
-  if (!/\\x[89a-f][\da-f]/i.test(text)) return unescape(text);
-  const bytes = text
-    .split(/(\\x[\da-f]{2})/i)
-    .map((part) =>
-      /^\\x/i.test(part)
-        ? String.fromCharCode(Number.parseInt(part.slice(2), 16))
-        : String.fromCharCode(...new TextEncoder().encode(unescape(part))),
-    );
-  return { base64: btoa(bytes.join("")) };
+  const bytes = [...text.matchAll(PIECES)].flatMap(([plain, hex, escaped]) => {
+    if (hex !== undefined) return [Number.parseInt(hex, 16)];
+    return [...encode(escaped === undefined ? plain : (ESCAPES[escaped] ?? escaped))];
+  });
+  return toWord(Uint8Array.from(bytes));
 }
-
-const unescape = (text: string): string =>
-  text.replaceAll(/\\(?:x([\da-f]{2})|(.))/gis, (_, hex?: string, one = "") =>
-    hex === undefined ? (ESCAPES[one] ?? one) : String.fromCharCode(Number.parseInt(hex, 16)),
-  );

@@ -1,6 +1,7 @@
 /** Keys as the pages read, list, write and delete them. */
 import type { ListAnswer, PutAnswer } from "../../server/http/schemas/schemas.js";
 import { getJson, inPieces, JSON_HEADERS, runCommand, runCommands, send } from "../parts/api.js";
+import { encode, fromBase64, toBase64 } from "../parts/bytes.js";
 import { isText, type KeyName } from "./key-name.js";
 
 export interface Stored {
@@ -91,19 +92,6 @@ async function readByCommand(keyspace: string, key: KeyName): Promise<Stored | u
     bytes: isText(value) ? encode(value) : fromBase64(value.base64),
     ttlSeconds: expiresAtMs === 0 ? undefined : Math.max(0, (expiresAtMs - Date.now()) / 1000),
   };
-}
-
-export const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
-
-const fromBase64 = (text: string): Uint8Array<ArrayBuffer> =>
-  Uint8Array.from(atob(text), (one) => one.charCodeAt(0));
-
-/** In pieces: a call takes only so many arguments. */
-function toBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 8192)
-    text += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  return btoa(text);
 }
 
 // --- Listings ---

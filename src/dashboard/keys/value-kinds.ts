@@ -1,8 +1,9 @@
 /**
  * The forms in which a text or a document can be seen and changed. Values made of items have tables: `collections/`.
  */
+import { encode } from "../parts/bytes.js";
 import { compact, layOut, problemOf } from "./json-text.js";
-import { encode, type Stored } from "./store.js";
+import type { Stored } from "./store.js";
 
 export interface ValueKind {
   readonly name: string;

@@ -6,8 +6,8 @@ import { wordsOf } from "../../../src/dashboard/console/words.js";
 import { difference } from "../../../src/dashboard/keys/difference.js";
 import { draftOf, isChanged, rebase, showAs, ttlOf } from "../../../src/dashboard/keys/draft.js";
 import { layOut, problemOf } from "../../../src/dashboard/keys/json-text.js";
-import { encode } from "../../../src/dashboard/keys/store.js";
 import { VALUE_KINDS } from "../../../src/dashboard/keys/value-kinds.js";
+import { encode } from "../../../src/dashboard/parts/bytes.js";
 
 describe("a document's text", () => {
   it("is laid out without a change to any value", () => {
@@ -100,6 +100,19 @@ describe("a line of the console", () => {
     assert.deepEqual(wordsOf('SET "\\xffä"'), ["SET", { base64: "/8Ok" }]);
     assert.throws(() => wordsOf('GET "a'), /not closed/);
     assert.throws(() => wordsOf('GET "a"b'), /comes a space/);
+  });
+
+  it("reads escapes from the left, as redis-cli does", () => {
+    const lines = [
+      [String.raw`"\\x41"`, String.raw`\x41`],
+      [String.raw`"\\xff"`, String.raw`\xff`],
+      [String.raw`"\\x41\xff"`, { base64: btoa("\\x41\xff") }],
+      [String.raw`"\xzz\xff"`, { base64: btoa("xzz\xff") }],
+      [String.raw`"\X41\😀"`, "X41😀"],
+      [String.raw`'a\\'b'`, String.raw`a\'b`],
+      ["a\u00a0b", "a\u00a0b"],
+    ] as const;
+    for (const [line, word] of lines) assert.deepEqual(wordsOf(line), [word], line);
   });
 });
 
