@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { array, constantFrom, jsonValue, property, assert as prove } from "fast-check";
 import { countsIn, ratesBetween } from "../../../src/dashboard/cluster/samples.js";
+import { remember } from "../../../src/dashboard/console/history.js";
 import { wordsOf } from "../../../src/dashboard/console/words.js";
 import { difference } from "../../../src/dashboard/keys/difference.js";
 import { draftOf, isChanged, rebase, showAs, ttlOf } from "../../../src/dashboard/keys/draft.js";
@@ -113,6 +114,20 @@ describe("a line of the console", () => {
       ["a\u00a0b", "a\u00a0b"],
     ] as const;
     for (const [line, word] of lines) assert.deepEqual(wordsOf(line), [word], line);
+  });
+
+  it("is not remembered when it may hold a password, however it is quoted", () => {
+    const secrets = [
+      '"ACL" SETUSER ada >secret',
+      "acl 'setuser' ada >secret",
+      String.raw`"\x41UTH" secret`,
+      '"AUTH" "secret',
+      'MIGRATE host 6379 "" 0 1000 AUTH secret KEYS a',
+      'migrate host 6379 a 0 1000 "auth2" ada secret',
+    ];
+    for (const line of secrets) assert.deepEqual(remember([], line), [], line);
+    for (const line of ["GET auth", "ACL LIST", "MIGRATE host 6379 author 0 1000"])
+      assert.deepEqual(remember([], line), [line]);
   });
 });
 
