@@ -4,38 +4,16 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Dialog, Page, Route } from "playwright-core";
-import { type Cluster, clusterOfFile, withCluster } from "../support/cluster.js";
-import { dashboardOfFile } from "../support/dashboard.js";
+import { clusterOfFile, withCluster } from "../support/cluster.js";
+import { command, dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
 
-const { skip, open } = dashboardOfFile();
+const { skip, visit } = dashboardOfFile();
 const PARTITIONS = 3;
 /** Two copies, so that one of three nodes can be emptied. */
 const onCluster = clusterOfFile({ replicas: 2, partitions: PARTITIONS });
 const MIB = 1024 * 1024;
 const PHONE = { viewport: { width: 390, height: 800 } };
-
-/** The page with what a user does to it, and a client of the same node. */
-async function visit(cluster: Cluster, hash: string, options = {}) {
-  const { page, finish } = await open(cluster, hash, options);
-  const click = (name: string, within: Pick<Page, "getByRole"> = page) =>
-    within.getByRole("button", { name, exact: true }).click();
-  const dialog = page.getByRole("dialog");
-  return {
-    ...{ page, finish, click, dialog },
-    goTo: (next: string) => page.goto(`${cluster.http("n1")}/${next}`),
-    sees: (text: string | RegExp) => page.getByText(text).first().waitFor(),
-    row: (name: string | RegExp) => page.getByRole("row", { name }),
-    confirm: async (action: string) => {
-      await click(action, dialog);
-      await dialog.waitFor({ state: "detached" });
-    },
-    save: async () => {
-      await click("Review changes");
-      await click("Save");
-    },
-  };
-}
 
 const isWide = (page: Page) => page.evaluate("document.documentElement.scrollWidth > innerWidth");
 
@@ -58,19 +36,6 @@ async function holdNext(page: Page, url: string | RegExp): Promise<() => Promise
   await page.evaluate("void (AbortSignal.timeout = () => new AbortController().signal)");
   await page.route(url, (route) => held.push(route), { times: 1 });
   return () => waitFor(`a request to ${url}`, () => held[0]);
-}
-
-async function command(
-  cluster: Cluster,
-  ...words: readonly (string | { base64: string })[]
-): Promise<unknown> {
-  const init = { method: "POST", headers: { "content-type": "application/json" } };
-  const response = await fetch(`${cluster.http("n1")}/command`, {
-    ...init,
-    body: JSON.stringify({ command: words }),
-  });
-  assert.equal(response.status, 200);
-  return ((await response.json()) as { reply: unknown }).reply;
 }
 
 test("a field or a score that somebody else has changed is not overwritten, nor removed", {

@@ -4,10 +4,10 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clusterOfFile, withCluster } from "../support/cluster.js";
-import { barriers, dashboardOfFile } from "../support/dashboard.js";
+import { barriers, command, dashboardOfFile } from "../support/dashboard.js";
 import { waitFor } from "../support/wait.js";
 
-const { skip, open } = dashboardOfFile();
+const { skip, open, visit } = dashboardOfFile();
 const onCluster = clusterOfFile();
 const SLOW_MS = 1_000;
 const TEXT = '<img src=x onerror="document.title=1">';
@@ -232,10 +232,10 @@ test("the console carries out commands, and remembers them", { skip }, async () 
     const { page, finish } = await open(cluster, "#console");
     const line = page.getByLabel("Command", { exact: true });
     const log = page.getByRole("log");
-    const run = async (command: string) => {
-      await line.fill(command);
+    const run = async (typed: string) => {
+      await line.fill(typed);
       await line.press("Enter");
-      await log.getByRole("heading", { name: command }).waitFor();
+      await log.getByRole("heading", { name: typed }).waitFor();
     };
     await run('SET greeting "hello there"');
     await run('JSON.SET person $ {"name":"Ada"}');
@@ -253,6 +253,68 @@ test("the console carries out commands, and remembers them", { skip }, async () 
     await line.fill("getr");
     await line.fill("getrange ");
     await page.getByText(/^GETRANGE: /).waitFor();
+    await finish();
+  });
+});
+
+test("a new user takes no other's place, and a change undoes nobody else's", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const setUser = (...rules: string[]) => command(cluster, "ACL", "SETUSER", "bob", ...rules);
+    const bob = () => command(cluster, "ACL", "GETUSER", "bob") as Promise<Record<string, unknown> | null>;
+    await setUser("on", ">first", "~app:*", "db=0", "+get", "+set", "+del");
+    const first = await bob();
+    const { finish, click, confirm, dialog, row, sees } = await visit(cluster, "#users");
+    await click("New…");
+    await dialog.getByLabel("Name").fill("bob");
+    await dialog.getByLabel("Password").fill("other");
+    await click("Make it");
+    await sees("There is a user bob already.");
+    assert.deepEqual(await bob(), first);
+    await confirm("Cancel");
+
+    await click("Change…", row(/^bob /));
+    await setUser("-del");
+    await dialog.getByLabel("New password").fill("second");
+    await confirm("Change it");
+    assert.equal((await bob())?.commands, "-@all +get +set -del");
+    assert.notDeepEqual((await bob())?.passwords, first?.passwords);
+
+    await click("Change…", row(/^bob /));
+    await setUser("-set");
+    await dialog.getByLabel("Rules").fill("~shop:* +get +set");
+    await click("Change it");
+    await sees("Somebody else has changed these rules meanwhile");
+    await confirm("Cancel");
+    await click("Change…", row(/^bob .* -set/));
+    await dialog.getByLabel("Rules").fill("~shop:* +get");
+    await confirm("Change it");
+    assert.deepEqual([(await bob())?.keys, (await bob())?.databases], ["~shop:*", undefined]);
+
+    await click("Change…", row(/^bob /));
+    await command(cluster, "ACL", "DELUSER", "bob");
+    await click("Change it");
+    await sees("Somebody else has deleted bob meanwhile");
+    assert.equal(await bob(), null);
+    await finish();
+  });
+});
+
+test("a user's pattern that is not UTF-8 is shown, and outlives a change of the rules", {
+  skip,
+}, async () => {
+  await onCluster(async (cluster) => {
+    const pattern = { base64: btoa('~\xff"\\*') };
+    await command(cluster, "ACL", "SETUSER", "zoë", pattern, "&né\u00a0e");
+    const user = async () => (await command(cluster, "ACL", "GETUSER", "zoë")) as Record<string, unknown>;
+    const { finish, click, confirm, dialog, row } = await visit(cluster, "#users");
+    await click("Change…", row(/^zoë /));
+    const rules = dialog.getByLabel("Rules");
+    const shown = await rules.inputValue();
+    assert.equal(shown, '"~\\xff\\"\\\\*" resetchannels &né\u00a0e -@all');
+    await rules.fill(`${shown} +get`);
+    await confirm("Change it");
+    const { keys, channels, commands } = await user();
+    assert.deepEqual([keys, channels, commands], [pattern, "&né\u00a0e", "-@all +get"]);
     await finish();
   });
 });

@@ -22,6 +22,8 @@ export function dashboardOfFile() {
   return {
     skip,
     open: (cluster: Cluster, hash = "", options: PageOptions = {}) => open(browser, cluster, hash, options),
+    visit: async (cluster: Cluster, hash: string, options: PageOptions = {}) =>
+      withActions(cluster, await open(browser, cluster, hash, options)),
   };
 }
 
@@ -47,6 +49,41 @@ async function open(browser: Browser, cluster: Cluster, hash: string, options: P
       );
     },
   };
+}
+
+/** The page with what a user does to it. */
+function withActions(cluster: Cluster, { page, finish }: Opened) {
+  const click = (name: string, within: Pick<Page, "getByRole"> = page) =>
+    within.getByRole("button", { name, exact: true }).click();
+  const dialog = page.getByRole("dialog");
+  return {
+    ...{ page, finish, click, dialog },
+    goTo: (next: string) => page.goto(`${cluster.http("n1")}/${next}`),
+    sees: (text: string | RegExp) => page.getByText(text).first().waitFor(),
+    row: (name: string | RegExp) => page.getByRole("row", { name }),
+    confirm: async (action: string) => {
+      await click(action, dialog);
+      await dialog.waitFor({ state: "detached" });
+    },
+    save: async () => {
+      await click("Review changes");
+      await click("Save");
+    },
+  };
+}
+
+/** Over HTTP, where words and replies may be any bytes. */
+export async function command(
+  cluster: Cluster,
+  ...words: readonly (string | { base64: string })[]
+): Promise<unknown> {
+  const init = { method: "POST", headers: { "content-type": "application/json" } };
+  const response = await fetch(`${cluster.http("n1")}/command`, {
+    ...init,
+    body: JSON.stringify({ command: words }),
+  });
+  assert.equal(response.status, 200);
+  return ((await response.json()) as { reply: unknown }).reply;
 }
 
 interface Barriers {

@@ -3,31 +3,14 @@ import { explain, runCommand } from "../parts/api.js";
 import { type Question, useDialog } from "../parts/dialog.js";
 import { usePolled } from "../parts/poll.js";
 import { Table } from "../parts/table.js";
+import { begin } from "../parts/task.js";
+import { changeUser, createUser, listUsers, type User } from "./users.js";
 
 const USERS_MS = 10_000;
 
-interface User {
-  readonly name: string;
-  readonly isOn: boolean;
-  readonly needsPassword: boolean;
-  /** What it may do, in Redis's rules. */
-  readonly rights: string;
-}
-
-/** A line of `ACL LIST`: `user alice on #4bc2… ~app:* +@read`. */
-function userOf(line: string): User {
-  const [, name, ...rules] = line.split(" ");
-  return {
-    name,
-    isOn: rules.includes("on"),
-    needsPassword: !rules.includes("nopass"),
-    rights: rules.filter((rule) => !/^(?:on|off|nopass|sanitize-payload|#.*)$/.test(rule)).join(" "),
-  };
-}
-
 async function askUsers(): Promise<{ readonly users: readonly User[]; readonly self: string }> {
-  const [lines, self] = await Promise.all([runCommand(["ACL", "LIST"]), runCommand(["ACL", "WHOAMI"])]);
-  return { users: (lines as readonly string[]).map(userOf), self: self as string };
+  const [users, self] = await Promise.all([listUsers(), runCommand(["ACL", "WHOAMI"])]);
+  return { users, self: self as string };
 }
 
 export function UsersPage() {
@@ -37,7 +20,7 @@ export function UsersPage() {
     <section aria-labelledby="users">
       <header class="bar">
         <h1 id="users">Users</h1>
-        <button type="button" onClick={() => ask(edit(undefined))}>
+        <button type="button" onClick={() => ask(edit(undefined, again))}>
           New…
         </button>
       </header>
@@ -53,7 +36,7 @@ export function UsersPage() {
               <code>{user.rights}</code>
             </td>
             <td class="buttons">
-              <button type="button" onClick={() => ask(edit(user))}>
+              <button type="button" onClick={() => ask(edit(user, again))}>
                 Change…
               </button>
               {user.name !== "default" && (
@@ -70,7 +53,8 @@ export function UsersPage() {
   );
 }
 
-const edit = (user: User | undefined): Question => ({
+/** After a refusal `onRefused` lets the table show what is there now. */
+const edit = (user: User | undefined, onRefused: () => Promise<void>): Question => ({
   title: user === undefined ? "New user" : `Change ${user.name}`,
   text: (
     <p>
@@ -98,14 +82,13 @@ const edit = (user: User | undefined): Question => ({
   ),
   action: user === undefined ? "Make it" : "Change it",
   run: async (field) => {
-    const password = field("password");
-    const rules = field("rules").split(/\s+/).filter(Boolean);
-    const login = password === "" ? [] : ["resetpass", `>${password}`];
-    const name = user?.name ?? field("name");
-    // Rules add to what there was: the rights are set anew.
-    const start = user === undefined ? ["on"] : [];
-    const anew = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
-    await runCommand(["ACL", "SETUSER", name, ...start, ...login, ...anew, ...rules]);
+    try {
+      if (user === undefined) await createUser(field("name"), field("rules"), field("password"));
+      else await changeUser(user, field("rules"), field("password"));
+    } catch (error) {
+      begin(onRefused());
+      throw error;
+    }
   },
 });
 
