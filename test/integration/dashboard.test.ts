@@ -319,6 +319,22 @@ test("a user's pattern that is not UTF-8 is shown, and outlives a change of the 
   });
 });
 
+test("a key keeps its time left, whatever the browser's clock says", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    await client.call("SET", "a/../b", "before", "EX", "5000");
+    const { page, finish, goTo, save, sees } = await visit(cluster, "#console");
+    await page.evaluate("{ const now = Date.now; Date.now = () => now() + 86_400_000; }");
+    await goTo("#keys?key=ta/../b");
+    await page.getByLabel("Value").fill("after");
+    await save();
+    await sees("Saved.");
+    const ttlSeconds = Number(await client.call("TTL", "a/../b"));
+    assert.ok(ttlSeconds > 4000 && ttlSeconds <= 5000, `${ttlSeconds} s are left`);
+    await finish();
+  });
+});
+
 test("a login is asked for; when it has ended, that is said, and what was typed stays", {
   skip,
 }, async () => {

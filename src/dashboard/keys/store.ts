@@ -20,7 +20,26 @@ export const isSameValue = (a: NewValue, b: NewValue): boolean =>
 
 const OCTETS = "application/octet-stream";
 
-/** Undefined for a key that is not there. */
+/** What `PTTL` answers in place of a time. */
+const NO_EXPIRY = -1;
+const NO_KEY = -2;
+
+/** The key holds neither a string nor a document. Saved as one, its bytes would take the place of its items. */
+export class OtherType extends Error {
+  readonly type: string;
+
+  constructor(type: string) {
+    super(`This key holds a ${type}.`);
+    this.type = type;
+  }
+}
+
+function checkType(type: string): Stored["type"] {
+  if (type === "string" || type === "json") return type;
+  throw new OtherType(type);
+}
+
+/** Undefined for a key that is not there. Throws `OtherType` for a collection. */
 export async function readKey(keyspace: string, key: KeyName): Promise<Stored | undefined> {
   const path = pathOf(keyspace, key);
   if (path === undefined) return await readByCommand(keyspace, key);
@@ -85,12 +104,15 @@ function pathOf(keyspace: string, key: KeyName): string | undefined {
 async function readByCommand(keyspace: string, key: KeyName): Promise<Stored | undefined> {
   const reply = await runCommand(["KV.GET", key], keyspace);
   if (reply === null) return undefined;
-  const [type, version, expiresAtMs, value] = reply as [Stored["type"], number, number, KeyName];
+  const [type, version, expiresAtMs, value] = reply as [string, number, number, KeyName];
+  // Only the node can say how far off that moment is: the browser's clock may differ from its own.
+  const ttlMs = expiresAtMs === 0 ? NO_EXPIRY : Number(await runCommand(["PTTL", key], keyspace));
+  if (ttlMs === NO_KEY) return undefined;
   return {
     type,
     version,
     bytes: isText(value) ? encode(value) : fromBase64(value.base64),
-    ttlSeconds: expiresAtMs === 0 ? undefined : Math.max(0, (expiresAtMs - Date.now()) / 1000),
+    ttlSeconds: ttlMs === NO_EXPIRY ? undefined : ttlMs / 1000,
   };
 }
 
@@ -141,7 +163,7 @@ export async function describeKeys(keyspace: string, keys: readonly KeyName[]): 
   const replies = await runCommands(commands, keyspace);
   return keys.flatMap((key, i) => {
     const [type, sizeBytes, ttlMs] = replies.slice(3 * i) as [string, number | null, number];
-    if (sizeBytes === null || ttlMs === -2) return [];
+    if (sizeBytes === null || ttlMs === NO_KEY) return [];
     return [{ key, type, sizeBytes, ttlSeconds: ttlMs < 0 ? undefined : ttlMs / 1000 }];
   });
 }
