@@ -335,6 +335,26 @@ test("a key keeps its time left, whatever the browser's clock says", { skip }, a
   });
 });
 
+test("a collection's time left is shown, and changes only when it is edited", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    await client.call("SADD", "brief", "a");
+    const { finish, click, confirm, dialog, sees } = await visit(cluster, "#keys?key=tbrief");
+    await sees("A set of 1 member.");
+    await client.call("EXPIRE", "brief", "5000");
+    const expiresAtMs = await client.call("PEXPIRETIME", "brief");
+    await click("Time left…");
+    assert.ok(Number(await dialog.getByLabel("Seconds").inputValue()) > 4000);
+    await confirm("Save");
+    assert.equal(await client.call("PEXPIRETIME", "brief"), expiresAtMs);
+    await click("Time left…");
+    await dialog.getByLabel("Seconds").clear();
+    await confirm("Save");
+    assert.equal(await client.call("TTL", "brief"), -1);
+    await finish();
+  });
+});
+
 test("a login is asked for; when it has ended, that is said, and what was typed stays", {
   skip,
 }, async () => {

@@ -1,6 +1,6 @@
 /** One hash, list, set, sorted set or stream: its items page by page, each to be changed by itself. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { explain, tryCommand } from "../../parts/api.js";
+import { explain } from "../../parts/api.js";
 import { useDialog } from "../../parts/dialog.js";
 import { Table } from "../../parts/table.js";
 import { begin, type Fields, fieldsOf } from "../../parts/task.js";
@@ -12,6 +12,7 @@ import { isSeen } from "../value-kinds.js";
 import type { CollectionKind, ItemField, Row, Words } from "./collection-kind.js";
 import { ChangedMeanwhile, changeItem, readPage, type ShownPage } from "./collection-pages.js";
 import { StreamGroups } from "./stream-groups.js";
+import { timeLeftQuestion } from "./time-left.js";
 
 const CELL_LENGTH_MAX = 300;
 
@@ -97,23 +98,7 @@ export function CollectionEditor({
         if (page?.size === 1) onListed();
       },
     });
-  const askForTime = () =>
-    ask({
-      title: "Time left",
-      fields: (
-        <label>
-          Seconds (empty: it stays)
-          <input name="seconds" inputMode="decimal" autocomplete="off" />
-        </label>
-      ),
-      action: "Save",
-      run: async (field) => {
-        const text = field("seconds").trim();
-        if (text !== "" && !(Number(text) > 0)) throw new Error("This is a number of seconds, or nothing.");
-        const ttlMs = Math.ceil(Number(text) * 1000);
-        await tryCommand(text === "" ? ["PERSIST", name] : ["PEXPIRE", name, ttlMs], keyspace);
-      },
-    });
+  const askForTime = () => timeLeftQuestion(keyspace, name).then(ask, (error) => setProblem(explain(error)));
   const askToDelete = () =>
     ask({
       title: `Delete ${labelOf(name)}?`,
@@ -165,7 +150,7 @@ export function CollectionEditor({
             <button type="button" onClick={askToDelete}>
               Delete…
             </button>
-            <button type="button" onClick={askForTime}>
+            <button type="button" onClick={() => begin(askForTime())}>
               Time left…
             </button>
           </>
