@@ -355,6 +355,26 @@ test("a collection's time left is shown, and changes only when it is edited", { 
   });
 });
 
+test("a text that somebody else has made a hash is not saved, and theirs is a table", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    const { page, finish, click, goTo, row, save, sees } = await visit(cluster, "#keys");
+    // The first is read by its path, the second by a command.
+    for (const key of ["turned", "./turned"]) {
+      await command(cluster, "SET", key, "text");
+      await goTo(`#keys?key=t${key}`);
+      await sees("A string of 4 bytes");
+      await page.getByLabel("Value").fill("mine");
+      await command(cluster, "DEL", key);
+      await command(cluster, "HSET", key, "f", "theirs");
+      await save();
+      await sees("somebody else has made this key a hash");
+      await click("Take theirs");
+      await row(/^f theirs/).waitFor();
+    }
+    await finish(/status of 412/);
+  });
+});
+
 test("a login is asked for; when it has ended, that is said, and what was typed stays", {
   skip,
 }, async () => {

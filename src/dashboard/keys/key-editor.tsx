@@ -5,10 +5,19 @@ import { useDialog } from "../parts/dialog.js";
 import { begin } from "../parts/task.js";
 import { bytes, duration } from "../parts/units.js";
 import { Changes } from "./changes.js";
+import { Conflict } from "./conflict.js";
 import { type Draft, draftOf, fromFile, isChanged, rebase, showAs, ttlOf } from "./draft.js";
 import { idOf, type KeyName, labelOf } from "./key-name.js";
 import { isLong, LongValue } from "./long-value.js";
-import { deleteKeys, isSameValue, type NewValue, readKey, type Stored, writeKey } from "./store.js";
+import {
+  deleteKeys,
+  isSameValue,
+  type NewValue,
+  OtherType,
+  readKey,
+  type Stored,
+  writeKey,
+} from "./store.js";
 import { VALUE_KINDS } from "./value-kinds.js";
 
 const CONFLICTS: ReadonlySet<number> = new Set([409, 412]);
@@ -28,7 +37,12 @@ const unsaved = new Map<string, Draft>();
 /** Of any key, shown or not. */
 export const hasUnsavedDrafts = (): boolean => [...unsaved.values()].some(isChanged);
 
-export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: EditorProps) {
+interface KeyEditorProps extends EditorProps {
+  /** The key has become what this editor cannot show. */
+  readonly onOtherType: (type: string) => void;
+}
+
+export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted, onOtherType }: KeyEditorProps) {
   const id = `${keyspace} ${idOf(name)}`;
   const [draft, setDraft] = useState<Draft | undefined>(() => unsaved.get(id));
   const [problem, setProblem] = useState<string>();
@@ -38,7 +52,7 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
   /** Of what a file held, which a text area may not take. */
   const [fileBytes, setFileBytes] = useState(() => unsaved.get(id)?.text.length ?? 0);
   const [said, setSaid] = useState("");
-  const [theirs, setTheirs] = useState<Draft>();
+  const [theirs, setTheirs] = useState<Draft | OtherType>();
   /** What was sent to be saved and not confirmed: it may be there, under a version that this page does not know. */
   const unconfirmed = useRef<NewValue | undefined>(undefined);
   const { ask, dialog } = useDialog();
@@ -52,7 +66,8 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
     try {
       setDraft(draftOf(await readKey(keyspace, name)));
     } catch (error) {
-      setProblem(explain(error));
+      if (error instanceof OtherType) onOtherType(error.type);
+      else setProblem(explain(error));
     }
   };
   useEffect(() => {
@@ -113,7 +128,8 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
         if (!(error instanceof RequestError && CONFLICTS.has(error.status))) throw error;
         setTheirs(draftOf(await readKey(keyspace, name)));
       } catch (reason) {
-        setProblem(explain(reason));
+        if (reason instanceof OtherType) setTheirs(reason);
+        else setProblem(explain(reason));
       }
     }
     setBusy(false);
@@ -194,30 +210,13 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted }: E
       )}
       {isReviewed && <Changes before={before} after={text} />}
       {theirs !== undefined && (
-        <div class="conflict" role="alert">
-          <p>
-            <b>
-              Not saved: somebody else has {theirs.stored === undefined ? "deleted" : "saved"} this key
-              meanwhile.
-            </b>{" "}
-            Your text against what is there now:
-          </p>
-          <Changes before={theirs.before} after={text} />
-          <div class="buttons">
-            <button type="button" onClick={() => begin(load())}>
-              Take theirs
-            </button>
-            <button
-              type="button"
-              onClick={() => {
-                change(rebase(draft, theirs));
-                setTheirs(undefined);
-              }}
-            >
-              Keep mine, to save over it
-            </button>
-          </div>
-        </div>
+        <Conflict
+          {...{ theirs, text, onTake: () => begin(load()) }}
+          onKeep={(base) => {
+            change(rebase(draft, base));
+            setTheirs(undefined);
+          }}
+        />
       )}
       {problem !== undefined && (
         <p class="problem" role="alert">

@@ -30,5 +30,9 @@ export function KeyView({ newType, ...props }: EditorProps & { readonly newType:
   if (kind === undefined && type !== newType && !TEXT_TYPES.has(type)) {
     return <p class="quiet">This key holds a {type}, which only the console shows.</p>;
   }
-  return kind === undefined ? <KeyEditor {...props} /> : <CollectionEditor {...props} kind={kind} />;
+  return kind === undefined ? (
+    <KeyEditor {...props} onOtherType={setType} />
+  ) : (
+    <CollectionEditor {...props} kind={kind} />
+  );
 }

@@ -49,7 +49,7 @@ export async function readKey(keyspace: string, key: KeyName): Promise<Stored | 
   const { headers } = response;
   const ttl = headers.get("minikey-ttl");
   return {
-    type: headers.get("minikey-type") === "json" ? "json" : "string",
+    type: checkType(headers.get("minikey-type") ?? "string"),
     bytes: new Uint8Array(await response.arrayBuffer()),
     version: Number(headers.get("etag")?.replaceAll('"', "")),
     ttlSeconds: ttl === null ? undefined : Number(ttl),
@@ -109,7 +109,7 @@ async function readByCommand(keyspace: string, key: KeyName): Promise<Stored | u
   const ttlMs = expiresAtMs === 0 ? NO_EXPIRY : Number(await runCommand(["PTTL", key], keyspace));
   if (ttlMs === NO_KEY) return undefined;
   return {
-    type,
+    type: checkType(type),
     version,
     bytes: isText(value) ? encode(value) : fromBase64(value.base64),
     ttlSeconds: ttlMs === NO_EXPIRY ? undefined : ttlMs / 1000,
