@@ -355,6 +355,22 @@ test("a collection's time left is shown, and changes only when it is edited", { 
   });
 });
 
+test("a key that was left unchanged is read anew when it is opened again", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    await command(cluster, "SET", "seen", "old");
+    const { page, finish, goTo } = await visit(cluster, "#keys?key=tseen");
+    const value = page.getByLabel("Value");
+    await value.fill("typed");
+    await value.fill("old");
+    await goTo("#keys");
+    await value.waitFor({ state: "detached" });
+    await command(cluster, "SET", "seen", "new");
+    await goTo("#keys?key=tseen");
+    assert.equal(await value.inputValue(), "new");
+    await finish();
+  });
+});
+
 test("a text that somebody else has made a hash is not saved, and theirs is a table", { skip }, async () => {
   await onCluster(async (cluster) => {
     const { page, finish, click, goTo, row, save, sees } = await visit(cluster, "#keys");

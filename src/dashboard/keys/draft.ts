@@ -50,8 +50,10 @@ export const rebase = (draft: Draft, { stored, readMs }: Draft): Draft => ({
 const beforeOf = (stored: Stored | undefined, kind: ValueKind): string =>
   stored === undefined ? "" : kind.toText(stored.bytes);
 
-export const isChanged = ({ stored, kind, before, text, ttl }: Draft): boolean =>
-  text !== before || ttl !== undefined || (stored !== undefined && kind.storedAs !== stored.type);
+export function isChanged({ stored, kind, before, text, ttl }: Draft): boolean {
+  const isTtlChanged = ttl !== undefined && (ttl.trim() !== "" || stored?.ttlSeconds !== undefined);
+  return text !== before || isTtlChanged || (stored !== undefined && kind.storedAs !== stored.type);
+}
 
 /** In seconds, when it is saved now. Throws for what is no time. */
 export function ttlOf({ stored, ttl, readMs }: Draft): number | undefined {

@@ -37,6 +37,12 @@ const unsaved = new Map<string, Draft>();
 /** Of any key, shown or not. */
 export const hasUnsavedDrafts = (): boolean => [...unsaved.values()].some(isChanged);
 
+/** A draft without a change is not taken up again: the key may have another value by now. */
+function changedDraft(id: string): Draft | undefined {
+  const draft = unsaved.get(id);
+  return draft !== undefined && isChanged(draft) ? draft : undefined;
+}
+
 interface KeyEditorProps extends EditorProps {
   /** The key has become what this editor cannot show. */
   readonly onOtherType: (type: string) => void;
@@ -44,13 +50,13 @@ interface KeyEditorProps extends EditorProps {
 
 export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted, onOtherType }: KeyEditorProps) {
   const id = `${keyspace} ${idOf(name)}`;
-  const [draft, setDraft] = useState<Draft | undefined>(() => unsaved.get(id));
+  const [draft, setDraft] = useState<Draft | undefined>(() => changedDraft(id));
   const [problem, setProblem] = useState<string>();
   const [isBusy, setBusy] = useState(false);
   const [isReviewed, setReviewed] = useState(false);
   const [isLongShown, setLongShown] = useState(false);
   /** Of what a file held, which a text area may not take. */
-  const [fileBytes, setFileBytes] = useState(() => unsaved.get(id)?.text.length ?? 0);
+  const [fileBytes, setFileBytes] = useState(() => changedDraft(id)?.text.length ?? 0);
   const [said, setSaid] = useState("");
   const [theirs, setTheirs] = useState<Draft | OtherType>();
   /** What was sent to be saved and not confirmed: it may be there, under a version that this page does not know. */
@@ -71,7 +77,7 @@ export function KeyEditor({ keyspace, isEventual, name, onListed, onDeleted, onO
     }
   };
   useEffect(() => {
-    if (!unsaved.has(id)) begin(load());
+    if (draft === undefined) begin(load());
   }, [id]);
 
   if (draft === undefined) return <p class={problem === undefined ? "quiet" : "problem"}>{problem ?? "…"}</p>;

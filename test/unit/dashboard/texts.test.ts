@@ -58,6 +58,12 @@ describe("a value that is changed", () => {
     assert.deepEqual(json.toBytes(document.text), encode('{"a":1.0}'));
   });
 
+  it("is unchanged when a time was typed and taken out again, unless the key had one", () => {
+    assert.equal(isChanged({ ...stored("string", encode("a")), ttl: "" }), false);
+    const brief = draftOf({ type: "string", bytes: encode("a"), version: 1, ttlSeconds: 5 });
+    assert.equal(isChanged({ ...brief, ttl: "" }), true);
+  });
+
   it("goes on from what somebody else has saved, with the time that this has left", () => {
     const mine = { ...stored("string", encode("a")), text: "mine", readMs: performance.now() - 600_000 };
     const theirs = draftOf({ type: "string", bytes: encode("b"), version: 2, ttlSeconds: 300 });
