@@ -391,6 +391,18 @@ test("a text that somebody else has made a hash is not saved, and theirs is a ta
   });
 });
 
+test("a keyspace that does not answer keeps no other from being counted", { skip }, async () => {
+  await onCluster(async (cluster) => {
+    await command(cluster, "KEYSPACE", "CREATE", "away", "PARTITIONS", "1");
+    const { page, finish, goTo, row } = await visit(cluster, "#console");
+    await page.route("**/keyspaces/away/command", (route) => route.abort("connectionreset"));
+    await goTo("#keyspaces");
+    await row(/^default \d+ strong \w+ \d+ \d+ [\d,]+ /).waitFor();
+    await row(/^away .* unknown /).waitFor();
+    await finish(/ERR_CONNECTION_RESET/);
+  });
+});
+
 test("a login is asked for; when it has ended, that is said, and what was typed stays", {
   skip,
 }, async () => {

@@ -1,7 +1,7 @@
 /** The keyspaces: what there is, made, changed and dropped. */
 import { useCallback } from "preact/hooks";
 import type { ClusterAnswer } from "../../server/http/routes/cluster-answer.js";
-import { runCommand, sendJson } from "../parts/api.js";
+import { explain, runCommand, sendJson } from "../parts/api.js";
 import { type Question, useDialog } from "../parts/dialog.js";
 import { type Polled, usePolled } from "../parts/poll.js";
 import { linkTo } from "../parts/route.js";
@@ -14,13 +14,6 @@ const SIZES_MS = 5_000;
 
 export function KeyspacesPage({ cluster: { value: cluster, again } }: { cluster: Polled<ClusterAnswer> }) {
   const keyspaces = cluster?.keyspaces ?? [];
-  const names = keyspaces.map(({ name }) => name).join("\n");
-  const askSizes = useCallback(async () => {
-    const asked = names === "" ? [] : names.split("\n");
-    const sizes = await Promise.all(asked.map(async (name) => await runCommand(["DBSIZE"], name)));
-    return new Map(asked.map((name, i) => [name, Number(sizes[i])]));
-  }, [names]);
-  const { value: sizes } = usePolled(askSizes, SIZES_MS);
   const { ask, dialog } = useDialog(again);
   return (
     <section aria-labelledby="keyspaces">
@@ -44,7 +37,9 @@ export function KeyspacesPage({ cluster: { value: cluster, again } }: { cluster:
               {keyspace.partitions}
               {keyspace.splittingInto !== undefined && `, becoming ${keyspace.splittingInto}`}
             </td>
-            <td>{sizes?.has(keyspace.name) ? count(sizes.get(keyspace.name)!) : "…"}</td>
+            <td>
+              <KeyCount keyspace={keyspace.name} />
+            </td>
             <td class="buttons">
               <button type="button" onClick={() => ask(alter(keyspace))}>
                 Copies…
@@ -62,6 +57,19 @@ export function KeyspacesPage({ cluster: { value: cluster, again } }: { cluster:
       {dialog}
     </section>
   );
+}
+
+/** Each keyspace is asked by itself: one that does not answer holds up no other. */
+function KeyCount({ keyspace }: { keyspace: string }) {
+  const askSize = useCallback(async () => Number(await runCommand(["DBSIZE"], keyspace)), [keyspace]);
+  const { value: size, error } = usePolled(askSize, SIZES_MS);
+  if (error !== undefined)
+    return (
+      <span class="problem" title={explain(error)}>
+        unknown
+      </span>
+    );
+  return <>{size === undefined ? "…" : count(size)}</>;
 }
 
 const CREATE: Question = {
