@@ -43,7 +43,7 @@ const PIECES = /\\x([\da-fA-F]{2})|\\(.)|[^\\]+/gsu;
 function doubleQuoted(text: string): Word {
   const bytes = [...text.matchAll(PIECES)].flatMap(([plain, hex, escaped]) => {
     if (hex !== undefined) return [Number.parseInt(hex, 16)];
-    return [...encode(escaped === undefined ? plain : (ESCAPES[escaped] ?? escaped))];
+    return Array.from(encode(escaped === undefined ? plain : (ESCAPES[escaped] ?? escaped)));
   });
   return toWord(Uint8Array.from(bytes));
 }
