@@ -257,149 +257,146 @@ test("the console carries out commands, and remembers them", { skip }, async () 
   });
 });
 
-test("a new user takes no other's place, and a change undoes nobody else's", { skip }, async () => {
-  await onCluster(async (cluster) => {
-    const setUser = (...rules: string[]) => command(cluster, "ACL", "SETUSER", "bob", ...rules);
-    const bob = () => command(cluster, "ACL", "GETUSER", "bob") as Promise<Record<string, unknown> | null>;
-    await setUser("on", ">first", "~app:*", "db=0", "+get", "+set", "+del");
-    const first = await bob();
-    const { finish, click, confirm, dialog, row, sees } = await visit(cluster, "#users");
-    await click("New…");
-    await dialog.getByLabel("Name").fill("bob");
-    await dialog.getByLabel("Password").fill("other");
-    await click("Make it");
-    await sees("There is a user bob already.");
-    assert.deepEqual(await bob(), first);
-    await confirm("Cancel");
-
-    await click("Change…", row(/^bob /));
-    await setUser("-del");
-    await dialog.getByLabel("New password").fill("second");
-    await confirm("Change it");
-    assert.equal((await bob())?.commands, "-@all +get +set -del");
-    assert.notDeepEqual((await bob())?.passwords, first?.passwords);
-
-    await click("Change…", row(/^bob /));
-    await setUser("-set");
-    await dialog.getByLabel("Rules").fill("~shop:* +get +set");
-    await click("Change it");
-    await sees("Somebody else has changed these rules meanwhile");
-    await confirm("Cancel");
-    await click("Change…", row(/^bob .* -set/));
-    await dialog.getByLabel("Rules").fill("~shop:* +get");
-    await confirm("Change it");
-    assert.deepEqual([(await bob())?.keys, (await bob())?.databases], ["~shop:*", undefined]);
-
-    await click("Change…", row(/^bob /));
-    await command(cluster, "ACL", "DELUSER", "bob");
-    await click("Change it");
-    await sees("Somebody else has deleted bob meanwhile");
-    assert.equal(await bob(), null);
-    await finish();
-  });
-});
-
-test("a user's pattern that is not UTF-8 is shown, and outlives a change of the rules", {
-  skip,
-}, async () => {
-  await onCluster(async (cluster) => {
-    const pattern = { base64: btoa('~\xff"\\*') };
-    await command(cluster, "ACL", "SETUSER", "zoë", pattern, "&né\u00a0e");
-    const user = async () => (await command(cluster, "ACL", "GETUSER", "zoë")) as Record<string, unknown>;
-    const { finish, click, confirm, dialog, row } = await visit(cluster, "#users");
-    await click("Change…", row(/^zoë /));
-    const rules = dialog.getByLabel("Rules");
-    const shown = await rules.inputValue();
-    assert.equal(shown, '"~\\xff\\"\\\\*" resetchannels &né\u00a0e -@all');
-    await rules.fill(`${shown} +get`);
-    await confirm("Change it");
-    const { keys, channels, commands } = await user();
-    assert.deepEqual([keys, channels, commands], [pattern, "&né\u00a0e", "-@all +get"]);
-    await finish();
-  });
-});
-
-test("a key keeps its time left, whatever the browser's clock says", { skip }, async () => {
-  await onCluster(async (cluster) => {
-    const client = await cluster.resp("n1");
-    await client.call("SET", "a/../b", "before", "EX", "5000");
-    const { page, finish, goTo, save, sees } = await visit(cluster, "#console");
-    await page.evaluate("{ const now = Date.now; Date.now = () => now() + 86_400_000; }");
-    await goTo("#keys?key=ta/../b");
-    await page.getByLabel("Value").fill("after");
-    await save();
-    await sees("Saved.");
-    const ttlSeconds = Number(await client.call("TTL", "a/../b"));
-    assert.ok(ttlSeconds > 4000 && ttlSeconds <= 5000, `${ttlSeconds} s are left`);
-    await finish();
-  });
-});
-
-test("a collection's time left is shown, and changes only when it is edited", { skip }, async () => {
-  await onCluster(async (cluster) => {
-    const client = await cluster.resp("n1");
-    await client.call("SADD", "brief", "a");
-    const { finish, click, confirm, dialog, sees } = await visit(cluster, "#keys?key=tbrief");
-    await sees("A set of 1 member.");
-    await client.call("EXPIRE", "brief", "5000");
-    const expiresAtMs = await client.call("PEXPIRETIME", "brief");
-    await click("Time left…");
-    assert.ok(Number(await dialog.getByLabel("Seconds").inputValue()) > 4000);
-    await confirm("Save");
-    assert.equal(await client.call("PEXPIRETIME", "brief"), expiresAtMs);
-    await click("Time left…");
-    await dialog.getByLabel("Seconds").clear();
-    await confirm("Save");
-    assert.equal(await client.call("TTL", "brief"), -1);
-    await finish();
-  });
-});
-
-test("a key that was left unchanged is read anew when it is opened again", { skip }, async () => {
-  await onCluster(async (cluster) => {
-    await command(cluster, "SET", "seen", "old");
-    const { page, finish, goTo } = await visit(cluster, "#keys?key=tseen");
-    const value = page.getByLabel("Value");
-    await value.fill("typed");
-    await value.fill("old");
-    await goTo("#keys");
-    await value.waitFor({ state: "detached" });
-    await command(cluster, "SET", "seen", "new");
-    await goTo("#keys?key=tseen");
-    assert.equal(await value.inputValue(), "new");
-    await finish();
-  });
-});
-
-test("a text that somebody else has made a hash is not saved, and theirs is a table", { skip }, async () => {
-  await onCluster(async (cluster) => {
-    const { page, finish, click, goTo, row, save, sees } = await visit(cluster, "#keys");
-    // The first is read by its path, the second by a command.
-    for (const key of ["turned", "./turned"]) {
-      await command(cluster, "SET", key, "text");
-      await goTo(`#keys?key=t${key}`);
-      await sees("A string of 4 bytes");
-      await page.getByLabel("Value").fill("mine");
-      await command(cluster, "DEL", key);
-      await command(cluster, "HSET", key, "f", "theirs");
-      await save();
-      await sees("somebody else has made this key a hash");
-      await click("Take theirs");
-      await row(/^f theirs/).waitFor();
-    }
-    await finish(/status of 412/);
-  });
-});
-
-test("a keyspace that does not answer keeps no other from being counted", { skip }, async () => {
+test("users and keyspaces beside other administrators, and beside faults", { skip }, async (t) => {
   await onCluster(async (cluster) => {
     await command(cluster, "KEYSPACE", "CREATE", "away", "PARTITIONS", "1");
-    const { page, finish, goTo, row } = await visit(cluster, "#console");
-    await page.route("**/keyspaces/away/command", (route) => route.abort("connectionreset"));
-    await goTo("#keyspaces");
-    await row(/^default \d+ strong \w+ \d+ \d+ [\d,]+ /).waitFor();
-    await row(/^away .* unknown /).waitFor();
+    const { page, finish, click, confirm, dialog, goTo, row, sees } = await visit(cluster, "#console");
+
+    await t.test("a keyspace that does not answer keeps no other from being counted", async () => {
+      await page.route("**/keyspaces/away/command", (route) => route.abort("connectionreset"));
+      await goTo("#keyspaces");
+      await row(/^default \d+ strong \w+ \d+ \d+ [\d,]+ /).waitFor();
+      await row(/^away .* unknown /).waitFor();
+    });
+
+    await t.test("a new user takes no other's place, and a change undoes nobody else's", async () => {
+      const setUser = (...rules: string[]) => command(cluster, "ACL", "SETUSER", "bob", ...rules);
+      const bob = () => command(cluster, "ACL", "GETUSER", "bob") as Promise<Record<string, unknown> | null>;
+      await setUser("on", ">first", "~app:*", "db=0", "+get", "+set", "+del");
+      const first = await bob();
+      await goTo("#users");
+      await row(/^bob /).waitFor();
+      await click("New…");
+      await dialog.getByLabel("Name").fill("bob");
+      await dialog.getByLabel("Password").fill("other");
+      await click("Make it");
+      await sees("There is a user bob already.");
+      assert.deepEqual(await bob(), first);
+      await confirm("Cancel");
+
+      await click("Change…", row(/^bob /));
+      await setUser("-del");
+      await dialog.getByLabel("New password").fill("second");
+      await confirm("Change it");
+      assert.equal((await bob())?.commands, "-@all +get +set -del");
+      assert.notDeepEqual((await bob())?.passwords, first?.passwords);
+
+      await click("Change…", row(/^bob /));
+      await setUser("-set");
+      await dialog.getByLabel("Rules").fill("~shop:* +get +set");
+      await click("Change it");
+      await sees("Somebody else has changed these rules meanwhile");
+      await confirm("Cancel");
+      await click("Change…", row(/^bob .* -set/));
+      await dialog.getByLabel("Rules").fill("~shop:* +get");
+      await confirm("Change it");
+      assert.deepEqual([(await bob())?.keys, (await bob())?.databases], ["~shop:*", undefined]);
+
+      await click("Change…", row(/^bob /));
+      await command(cluster, "ACL", "DELUSER", "bob");
+      await click("Change it");
+      await sees("Somebody else has deleted bob meanwhile");
+      assert.equal(await bob(), null);
+    });
+
+    await t.test(
+      "a user's pattern that is not UTF-8 is shown, and outlives a change of the rules",
+      async () => {
+        const pattern = { base64: btoa('~\xff"\\*') };
+        await command(cluster, "ACL", "SETUSER", "zoë", pattern, "&né\u00a0e");
+        const user = async () => (await command(cluster, "ACL", "GETUSER", "zoë")) as Record<string, unknown>;
+        await goTo("#console");
+        await page.getByRole("heading", { name: "Console" }).waitFor();
+        await goTo("#users");
+        await click("Change…", row(/^zoë /));
+        const rules = dialog.getByLabel("Rules");
+        const shown = await rules.inputValue();
+        assert.equal(shown, '"~\\xff\\"\\\\*" resetchannels &né\u00a0e -@all');
+        await rules.fill(`${shown} +get`);
+        await confirm("Change it");
+        const { keys, channels, commands } = await user();
+        assert.deepEqual([keys, channels, commands], [pattern, "&né\u00a0e", "-@all +get"]);
+      },
+    );
     await finish(/ERR_CONNECTION_RESET/);
+  });
+});
+
+test("keys are changed as the node has them now", { skip }, async (t) => {
+  await onCluster(async (cluster) => {
+    const client = await cluster.resp("n1");
+    const { page, finish, click, confirm, dialog, goTo, row, save, sees } = await visit(cluster, "#console");
+
+    await t.test("a key keeps its time left, whatever the browser's clock says", async () => {
+      await client.call("SET", "a/../b", "before", "EX", "5000");
+      await page.evaluate("{ const now = Date.now; Date.now = () => now() + 86_400_000; }");
+      await goTo("#keys?key=ta/../b");
+      await page.getByLabel("Value").fill("after");
+      await save();
+      await sees("Saved.");
+      const ttlSeconds = Number(await client.call("TTL", "a/../b"));
+      assert.ok(ttlSeconds > 4000 && ttlSeconds <= 5000, `${ttlSeconds} s are left`);
+    });
+
+    await t.test("a collection's time left is shown, and changes only when it is edited", async () => {
+      await client.call("SADD", "brief", "a");
+      await goTo("#keys?key=tbrief");
+      await sees("A set of 1 member.");
+      await client.call("EXPIRE", "brief", "5000");
+      const expiresAtMs = await client.call("PEXPIRETIME", "brief");
+      await click("Time left…");
+      assert.ok(Number(await dialog.getByLabel("Seconds").inputValue()) > 4000);
+      await confirm("Save");
+      assert.equal(await client.call("PEXPIRETIME", "brief"), expiresAtMs);
+      await click("Time left…");
+      await dialog.getByLabel("Seconds").clear();
+      await confirm("Save");
+      assert.equal(await client.call("TTL", "brief"), -1);
+    });
+
+    await t.test("a key that was left unchanged is read anew when it is opened again", async () => {
+      await command(cluster, "SET", "seen", "old");
+      await goTo("#keys?key=tseen");
+      await sees("A string of 3 bytes");
+      const value = page.getByLabel("Value");
+      await value.fill("typed");
+      await value.fill("old");
+      await goTo("#keys");
+      await value.waitFor({ state: "detached" });
+      await command(cluster, "SET", "seen", "new");
+      await goTo("#keys?key=tseen");
+      assert.equal(await value.inputValue(), "new");
+    });
+
+    await t.test(
+      "a text that somebody else has made a hash is not saved, and theirs is a table",
+      async () => {
+        // The first is read by its path, the second by a command.
+        for (const key of ["turned", "./turned"]) {
+          await command(cluster, "SET", key, "text");
+          await goTo(`#keys?key=t${key}`);
+          await sees("A string of 4 bytes");
+          await page.getByLabel("Value").fill("mine");
+          await command(cluster, "DEL", key);
+          await command(cluster, "HSET", key, "f", "theirs");
+          await save();
+          await sees("somebody else has made this key a hash");
+          await click("Take theirs");
+          await row(/^f theirs/).waitFor();
+        }
+      },
+    );
+    await finish(/status of 412/);
   });
 });
 
