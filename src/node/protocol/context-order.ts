@@ -88,6 +88,8 @@ const STARTED_KEPT_MAX = 1024;
 const MANY_READS = 8;
 /** Of the values that a context writes anew at a time, in eventual keyspaces. */
 export const REWRITTEN_BYTES_MAX = 2 * 1024 * 1024;
+/** Of the documents that a context's reads go through, before its next write waits for them. Some 10 ms. */
+const WALKED_BYTES_MAX = 4 * 1024 * 1024;
 
 export class ContextOrder {
   /** Of the node's commits (requests/ending-keys.ts), the latest that may be one of the context's. */
@@ -134,6 +136,8 @@ export class ContextOrder {
   /** Since no write was under way. */
   #rewrittenBytes = 0;
   #countsRewrites = true;
+  /** Since no read was under way. */
+  #walkedBytes = 0;
   #lastTransaction: TransactionPlace | undefined;
   #inLanes: EarlierRequests | undefined;
 
@@ -186,6 +190,11 @@ export class ContextOrder {
    */
   noteRewritten(sizeBytes: number): void {
     if (this.#countsRewrites) this.#rewrittenBytes += sizeBytes;
+  }
+
+  /** A read that has started goes through so much of a document. Beyond the bound no write starts until all reads are answered. */
+  noteWalked(sizeBytes: number): void {
+    this.#walkedBytes += sizeBytes;
   }
 
   /** A write has run out of time. Those that wait start together: else they would, too, a few at a time. */
@@ -325,6 +334,7 @@ export class ContextOrder {
   finish(kind: CommandKind): void {
     this.#count(kind, -1);
     if (this.#writes + this.#wideWrites === 0) this.#rewrittenBytes = 0;
+    if (this.#reads === 0) this.#walkedBytes = 0;
     const behindReads = this.#behindReads;
     if (behindReads !== undefined && this.#reads + this.#slotsReads === 0) {
       this.#behindReads = undefined;
@@ -366,6 +376,7 @@ export class ContextOrder {
       case "read":
         return wide + this.#slotsWrites === 0 && !this.#isTaken(slots);
       case "write":
+        if (this.#walkedBytes >= WALKED_BYTES_MAX) return false;
         return this.#wideReads + this.#holdingWrites === 0 && !this.#isTaken(slots);
       case "slots-read":
         return this.#wideWrites + this.#slotsWrites === 0 && !this.#isTaken(slots);

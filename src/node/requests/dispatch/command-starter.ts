@@ -30,6 +30,7 @@ import { readBehindOthers } from "./read-behind-others.js";
 import type { ReadBreaks } from "./read-breaks.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ABSENT } from "./shown-versions.js";
+import { WalkedDocuments } from "./walked-documents.js";
 import type { WriteWindow } from "./write-window.js";
 
 export interface CommandStarterParts {
@@ -51,6 +52,7 @@ export class CommandStarter implements ReadStarter {
   readonly #requests: Requests;
   readonly #coordinator: Coordinator;
   readonly #takeovers: ReplacedKeyspaces;
+  readonly #walked: WalkedDocuments;
 
   constructor(parts: CommandStarterParts) {
     this.window = parts.window;
@@ -58,6 +60,7 @@ export class CommandStarter implements ReadStarter {
     this.#requests = parts.requests;
     this.#coordinator = parts.coordinator;
     this.#takeovers = parts.takeovers;
+    this.#walked = new WalkedDocuments(parts.requests);
   }
 
   start(command: PlacedCommand): void {
@@ -85,7 +88,9 @@ export class CommandStarter implements ReadStarter {
     else if (spec.access === "write") {
       this.#requests.write(groupIn(route.keyspace, partition), spec.opcode, args, route.level, sink, context);
     } else if (kind === "read") {
-      this.#requests.read(groupIn(route.keyspace, partition), spec, args, route.guarantee, sink, context);
+      const group = groupIn(route.keyspace, partition);
+      this.#walked.note(command, group);
+      this.#requests.read(group, spec, args, route.guarantee, sink, context);
     } else this.#startWithoutPlace(command);
   }
 
