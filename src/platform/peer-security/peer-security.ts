@@ -200,7 +200,9 @@ export class PeerSecurity implements PeerTrust {
     }
     if (bound?.key === proof.key) return undefined;
     const hasLeft = this.#trusted.removed?.some(({ keys = [] }) => keys.some(({ key }) => key === proof.key));
-    if (hasLeft === true) return `${nodeId} was removed from the cluster: start it with an empty directory`;
+    if (hasLeft === true) {
+      return `${nodeId} was removed from the cluster: it can join with an empty directory; the old one may hold the last copy of some keys`;
+    }
     // It may have entered since this node has heard of the map.
     if (member === undefined) return undefined;
     if (bound !== undefined) {

@@ -34,7 +34,8 @@ async function expectRefused(cluster: SimCluster, nodes: readonly SimNode[]): Pr
   await cluster.world.run(30_000, () => cluster.fatal.length === nodes.length);
   assert.equal(cluster.fatal.length, nodes.length);
   for (const { id } of nodes) {
-    assert(cluster.fatal.some((reason) => reason.includes(`${id} was removed from the cluster`)));
+    const reason = cluster.fatal.find((one) => one.includes(`${id} was removed from the cluster`));
+    assert.match(String(reason), /may hold the last copy of some keys/);
   }
   cluster.fatal.length = 0;
   for (const sim of nodes) cluster.crash(sim);

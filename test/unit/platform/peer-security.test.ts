@@ -105,7 +105,7 @@ describe("a node that was removed from the cluster", () => {
     security.refusalOf(greetingOf(node), { key, secretId: idOf(NEW) }, "c1");
 
   it("is refused by its key, also where another has its name", () => {
-    assert.match(String(refusalOf("b", "old b")), /b was removed from the cluster/);
+    assert.match(String(refusalOf("b", "old b")), /b was removed from the cluster.*the last copy/);
     assert.match(String(refusalOf("c", "c")), /c was removed from the cluster/);
     assert.equal(refusalOf("b", "new b"), undefined);
   });

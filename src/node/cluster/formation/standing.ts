@@ -155,9 +155,11 @@ export async function isSaidToBeMissing(
   });
 }
 
+/** The node cannot tell whether its replicas were moved before it was removed. */
 export const hasLeftError = (id: string): MinikeyError =>
   new MinikeyError(
     "WRONG_CLUSTER",
-    `${id} was removed from the cluster: what is in its data directory is on the other nodes; ` +
+    `${id} was removed from the cluster: if that was by \`minikey node recover\` or with --force, its data directory may ` +
+      "hold the last copy of some keys, so keep it until you know that none is missing; " +
       "with an empty directory it can join again",
   );
