@@ -47,7 +47,7 @@ test("the node that is left of two takes writes again, the other one is refused,
   const keys = keysApart(2, 2);
   for (const key of keys) assert.equal(await ask(cluster, first, ["SET", key, "before"]), "OK");
   await pass(cluster, SILENT_MS);
-  assert.match(String(await recover(cluster, first, [second])), /nothing is lost/);
+  assert.match(String(await recover(cluster, first, [second])), /no member is lost/);
   cluster.crash(second);
   await pass(cluster, SILENT_MS);
   assert.match(String(await recover(cluster, first, [first, second])), /n1 is there/);
@@ -68,7 +68,7 @@ test("the node that is left of two takes writes again, the other one is refused,
     first.node?.clusterMap.members.map(({ id }) => id),
   );
   await expectRefused(cluster, [second]);
-  assert.match(String(await recover(cluster, first, [second])), /no member n2|nothing is lost/);
+  assert.match(String(await recover(cluster, first, [second])), /no member n2 .* nothing is left to do/);
 
   cluster.crash(first);
   await cluster.start(first);
@@ -271,7 +271,7 @@ for (const [moment, hasCome] of [
       for (const sim of lost) cluster.crash(sim);
       answer = await recover(cluster, first, lost);
     }
-    assert.match(String(answer), /undefined|nothing is lost|were given up already/);
+    assert.match(String(answer), /undefined|nothing is left to do|were given up already/);
     await cluster.world.run(30_000, isRecovered);
     for (const key of keys) assert.equal(await ask(cluster, second, ["SET", key, "after"]), "OK");
   });

@@ -75,7 +75,8 @@ export class Recovery implements RecoveryControl {
     this.#startedMs = parts.clock.monotonicMs();
   }
 
-  async plan(): Promise<RecoveryPlan> {
+  /** @param named who is to be given up, where that has been said */
+  async plan(named: readonly NodeId[] = []): Promise<RecoveryPlan> {
     const { clock, reconciler } = this.#parts;
     const { map } = reconciler;
     if (map.epoch === 0) throw notJoined();
@@ -87,7 +88,7 @@ export class Recovery implements RecoveryControl {
     const answering = await this.#peers.answering(map, unheard);
     const behind = await this.#behindOf(map, answering);
     const lost = unheard.filter((id) => !behind.includes(id));
-    if (lost.length === 0) throw (await this.#stoppedByEmptyDisks(map)) ?? nothingLost(map);
+    if (lost.length === 0) throw (await this.#stoppedByEmptyDisks(map)) ?? nobodyLost(map, named);
     const without = new Set(lost);
     const mapLogs = await this.#peers.logs(map, without, keyspaceOf(META_GROUP));
     const back = answering.find((id) => this.orders.isGivenUp(id));
@@ -152,7 +153,7 @@ export class Recovery implements RecoveryControl {
   async recover(ids: readonly NodeId[]): Promise<void> {
     const { logger, reconciler } = this.#parts;
     const { map } = reconciler;
-    const { lost, survivors, isMapLost } = await this.plan();
+    const { lost, survivors, isMapLost } = await this.plan(ids);
     requireSame(ids, lost, map);
     logger.warn("recovery: the cluster goes on without nodes that are lost for good", {
       lost: lost.join(", "),
@@ -348,12 +349,20 @@ function requireSame(ids: readonly NodeId[], lost: readonly NodeId[], map: Clust
   }
 }
 
-function nothingLost({ recovering }: ClusterMap): MinikeyError {
-  if (recovering === undefined)
-    return refusal("nothing is lost: all nodes of the cluster can be reached, or could a few seconds ago");
-  return new MinikeyError(
-    "CONFLICT",
-    `${recovering.join(", ")} were given up already, and the cluster is recovering: \`minikey status\` shows how far it is`,
+/** Says nothing of keys: an earlier recovery may have lost some. */
+function nobodyLost(map: ClusterMap, named: readonly NodeId[]): MinikeyError {
+  if (map.recovering !== undefined) {
+    return new MinikeyError(
+      "CONFLICT",
+      `${map.recovering.join(", ")} were given up already, and the cluster is recovering: \`minikey status\` shows how far it is`,
+    );
+  }
+  const strangers = named.filter((id) => memberNamed(map, id) === undefined);
+  const names = shorten(strangers.join(", "), NAME_LENGTH_MAX);
+  const finding =
+    strangers.length === 0 ? "no member is lost" : `the cluster has no member ${names} (any more)`;
+  return refusal(
+    `${finding}, and nothing is left to do: all members can be reached, or could a few seconds ago`,
   );
 }
 
