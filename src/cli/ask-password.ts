@@ -3,10 +3,7 @@ import { openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { ReadStream } from "node:tty";
-import { ExitError } from "./failure.js";
-
-/** As a shell has it after Ctrl-C. */
-const INTERRUPTED_STATUS = 130;
+import { ExitError, INTERRUPTED_STATUS } from "./failure.js";
 
 /** Undefined where there is nobody to ask. */
 export async function askPassword(question: string): Promise<string | undefined> {

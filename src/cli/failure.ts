@@ -4,6 +4,9 @@
  */
 import { ERROR_CLASSES, MinikeyError } from "../core/errors.js";
 
+/** As a shell has it after Ctrl-C. */
+export const INTERRUPTED_STATUS = 130;
+
 /** A failure whose message is complete, or was printed already (`message` empty). */
 export class ExitError extends Error {
   override readonly name = "ExitError";

@@ -63,6 +63,9 @@ test("lost nodes that come back together serve nothing, also in a cluster withou
   });
 });
 
+const CTRL_C = "\u0003";
+const CTRL_D = "\u0004";
+
 /** Has lost two of its nodes. */
 class LostDatabase extends MemoryDatabase {
   readonly givenUp: NodeId[] = [];
@@ -93,17 +96,19 @@ test("nodes are given up when their names have been typed, and not before", {
   assert.match(err, /default +│ 12 +│ 12 +│ 9 +│ 3 /);
   assert.match(err, /nothing was changed; without asking: minikey node recover n2 n3 --force/);
   assert.equal((await runMinikey([...words, "--force"])).status, 2);
-  for (const [typed, shown] of [
-    ["n2", "nothing was changed"],
-    ["yes", "nothing was changed"],
-    ["n3, n2", "gave up n2, n3"],
+  for (const [typed, shown, exitStatus] of [
+    ["n2\r", "nothing was changed", 1],
+    ["yes\r", "nothing was changed", 1],
+    [`n2 n3${CTRL_C}`, "nothing was changed", 130],
+    [CTRL_D, "nothing was changed", 130],
+    ["n3, n2\r", "gave up n2, n3", 0],
   ] as const) {
     assert.deepEqual(database.givenUp, []);
     const terminal = new TerminalCommand(t, words);
     await terminal.sees("type their names (n2 n3): ");
-    terminal.type(`${typed}\r`);
+    terminal.type(typed);
     await terminal.sees(shown);
-    await terminal.ended;
+    assert.equal(await terminal.ended, exitStatus);
   }
   assert.deepEqual(database.givenUp, ["n2", "n3"]);
 });

@@ -3,13 +3,13 @@
  * nothing before somebody has typed the names of the lost nodes: a script cannot by chance, and nobody gives up a node that
  * is only restarting.
  */
-import { createInterface } from "node:readline/promises";
+import { createInterface } from "node:readline";
 import Table from "cli-table3";
 import { requestOf } from "../../client/request.js";
 import { type PlainReply, toPlain } from "../../client/values.js";
 import type { Channel } from "../../client/wire.js";
 import { readEndpoints } from "../endpoints.js";
-import { ExitError, usageError } from "../failure.js";
+import { ExitError, INTERRUPTED_STATUS, usageError } from "../failure.js";
 import type { NodeFlags } from "./node-command.js";
 
 export interface RecoverFlags extends NodeFlags {
@@ -75,14 +75,28 @@ async function confirm(plan: Plan): Promise<readonly string[]> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new ExitError(`nothing was changed; without asking: minikey node recover ${names} --force`);
   }
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const typed = await terminal.question(`To give them up for good, type their names (${names}): `);
-  terminal.close();
+  const typed = await askLine(`To give them up for good, type their names (${names}): `);
+  if (typed === undefined) {
+    note("");
+    throw new ExitError("nothing was changed", INTERRUPTED_STATUS);
+  }
   const typedNames = typed.split(/[\s,]+/).filter((name) => name !== "");
   if (typedNames.toSorted().join(" ") !== plan.lost.toSorted().join(" ")) {
     throw new ExitError("nothing was changed");
   }
   return plan.lost;
+}
+
+/** Undefined after Ctrl-C or Ctrl-D. */
+function askLine(question: string): Promise<string | undefined> {
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  return new Promise((resolve) => {
+    terminal.on("close", () => resolve(undefined));
+    terminal.question(question, (answer) => {
+      resolve(answer);
+      terminal.close();
+    });
+  });
 }
 
 function describe({ lost, left, keyspaces }: Plan): void {
