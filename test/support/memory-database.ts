@@ -276,6 +276,7 @@ export class MemoryDatabase implements Database {
   readonly backups: BackupControl = {
     schedule: new MemoryDocument(),
     isKeeper: false,
+    requireKnown: () => undefined,
     take: async (): Promise<never> => await hasNoMembers(),
     restore: async (): Promise<never> => await hasNoMembers(),
   };

@@ -117,6 +117,8 @@ export function mergeViews(
     eventual.has(partition.keyspace) ? togetherPartition(partition, views) : bestPartition(partition, views),
   );
   const byId = new Map(views.map((view) => [view.nodeId, view]));
+  // Version 0.1.0, which tells no formats, knows no backups either.
+  const { backups } = newest.formats === undefined ? (views.find((view) => view.backups) ?? newest) : newest;
   return {
     clusterId: newest.clusterId,
     epoch: newest.epoch,
@@ -145,7 +147,7 @@ export function mergeViews(
       return splittingInto === undefined ? status : Object.assign(status, { splittingInto });
     }),
     partitions,
-    ...(newest.backups === undefined ? {} : { backups: newest.backups }),
+    ...(backups === undefined ? {} : { backups }),
     ...(newest.moves === undefined ? {} : { moves: newest.moves }),
   };
 }

@@ -91,7 +91,7 @@ export class Backups implements BackupControl {
 
   async take(keyspace: string | undefined): Promise<BackupSource> {
     const { version, bootstrap } = this.#parts;
-    this.#requireKnown();
+    this.requireKnown();
     const moment = await takeMoment(this.#momentHost, keyspace);
     const { clusterId } = bootstrap.identity;
     return new BackupSource(this.#momentHost, moment, {
@@ -102,7 +102,7 @@ export class Backups implements BackupControl {
   }
 
   /** Nodes of earlier versions do not answer. A held upgrade is no hindrance: a backup writes nothing to the logs. */
-  #requireKnown(): void {
+  requireKnown(): void {
     const older = this.#parts.versions.unawareOf(BACKUPS);
     if (older.length === 0) return;
     throw new MinikeyError(

@@ -30,6 +30,8 @@ export interface BackupControl {
   readonly schedule: SharedDocument;
   /** This node is the one to take them. */
   readonly isKeeper: boolean;
+  /** Throws while nodes run a version that knows no backups. */
+  requireKnown(): void;
   /** Everything as of one moment, or one keyspace. */
   take(keyspace: string | undefined): Promise<BackupReading>;
   /** `keyspaces`: with the names that they are to get here. */

@@ -5,7 +5,7 @@
 import { readdir, stat, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
-import type { BackupReading } from "../../node/protocol/backup-control.js";
+import type { BackupControl, BackupReading } from "../../node/protocol/backup-control.js";
 import type { Database } from "../../node/protocol/database.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
@@ -14,7 +14,9 @@ import { NewFile } from "./new-file.js";
 import { type BackupSchedule, isRetryWanted, noteResult, scheduleIn } from "./schedule.js";
 
 export interface ScheduledBackupsParts {
-  readonly database: Pick<Database, "backups" | "nowMs" | "status">;
+  readonly database: Pick<Database, "nowMs" | "status"> & {
+    readonly backups: Pick<BackupControl, "schedule" | "isKeeper" | "take">;
+  };
   readonly clock: Clock;
   readonly logger: Logger;
 }

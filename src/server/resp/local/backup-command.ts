@@ -100,6 +100,8 @@ export const backupCommand = container("BACKUP", {
       if (!isOff && args.count !== 5) throw syntaxError();
       const [everySeconds, keep] = isOff ? [0, 0] : [integerArg(args, 3), integerArg(args, 4)].map(Number);
       const wanted = { directory: args.text(2), everySeconds, keep };
+      // An earlier node that leads the cluster map would take none, and report no failure either.
+      if (!isOff) database.backups.requireKnown();
       await setSchedule(database.backups.schedule, isOff ? undefined : wanted);
       return OK;
     },

@@ -225,3 +225,12 @@ test("a time is told in its two largest units", () => {
     assert.equal(describeSeconds(seconds), text);
   }
 });
+
+test("backups are shown also when the first to answer is a node that knows none", () => {
+  const backups = { directory: "/b", everySeconds: 60, keep: 1 };
+  const formats = { inUse: 1, known: 14, held: false, older: ["n1"] };
+  const scheduled = view("n2", [], { formats, backups });
+  assert.deepEqual(mergeViews([view("n1", []), scheduled]).backups, backups);
+  // This one knows that they were ended.
+  assert.equal(mergeViews([view("n3", [], { formats, epoch: 2 }), scheduled]).backups, undefined);
+});

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { BackupControl, BackupReading } from "../../../../src/node/protocol/backup-control.js";
+import { MinikeyError } from "../../../../src/core/errors.js";
+import type { BackupReading } from "../../../../src/node/protocol/backup-control.js";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../src/platform/logger.js";
 import {
@@ -15,6 +16,8 @@ import { dueMs, ScheduledBackups } from "../../../../src/server/backup/scheduled
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { MemoryDocument } from "../../../support/memory-document.js";
+import { startMemoryServer } from "../../../support/memory-server.js";
+import { runMinikey } from "../../../support/run-minikey.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 import { waitFor } from "../../../support/wait.js";
 
@@ -27,7 +30,7 @@ test("the node whose turn it is takes a backup, keeps the newest, and says what 
   for (const name of [...old, ...ofWrongClock, "notes"]) writeFileSync(join(directory, name), "");
   const schedule = new MemoryDocument();
   let isKeeper = false;
-  const backups: BackupControl = {
+  const backups = {
     schedule,
     get isKeeper() {
       return isKeeper;
@@ -37,7 +40,6 @@ test("the node whose turn it is takes a backup, keeps the newest, and says what 
       next: async () => undefined,
       close: () => undefined,
     }),
-    restore: async () => assert.fail("nothing is restored"),
   };
   const database = new MemoryDatabase({ clock: systemClock() });
   const parts = { backups, nowMs: () => Date.now(), status: () => database.status() };
@@ -80,10 +82,9 @@ test("a node that stops does not wait for a backup that waits for others", async
     isAsked = true;
     return await taking;
   };
-  const restore = async () => assert.fail("nothing is restored");
   const clock = new HandClock();
   const status = () => new MemoryDatabase({ clock }).status();
-  const parts = { backups: { schedule, isKeeper: true, take, restore }, nowMs: () => Date.now(), status };
+  const parts = { backups: { schedule, isKeeper: true, take }, nowMs: () => Date.now(), status };
   const runner = new ScheduledBackups({ database: parts, clock, logger: silentLogger });
   runner.start();
   clock.advance(1_000);
@@ -118,6 +119,19 @@ test("a schedule that cannot be is refused", async () => {
   assert.deepEqual(scheduleIn(document), wanted);
   await setSchedule(document, undefined);
   assert.equal(scheduleIn(document), undefined);
+});
+
+test("a schedule is refused while a node knows no backups, but can be ended", async (t) => {
+  const { database, address, stop } = await startMemoryServer();
+  t.after(stop);
+  t.mock.method(database.backups, "requireKnown", () => {
+    throw new MinikeyError("UNSUPPORTED", "upgrade n1 first");
+  });
+  const every = async (interval: string) =>
+    await runMinikey(["backup", "/b", "--every", interval, "--connect", address]);
+  const [refused, ended] = await Promise.all([every("1h"), every("off")]);
+  assert.match(refused.err, /upgrade n1 first/);
+  assert.deepEqual([refused.out, ended.status], ["", 0]);
 });
 
 const HOURLY = { directory: "/b", everySeconds: 3_600, keep: 24 };
@@ -178,10 +192,9 @@ for (const [what, change, filesLeft] of [
       const manifest = { ...EMPTY, takenAtMs: Date.UTC(2026, 0, 1) };
       return { manifest, next: async () => undefined, close: () => undefined };
     };
-    const restore = async () => assert.fail("nothing is restored");
     const clock = new HandClock();
     const status = () => new MemoryDatabase({ clock }).status();
-    const database = { backups: { schedule, isKeeper: true, take, restore }, nowMs: () => 1, status };
+    const database = { backups: { schedule, isKeeper: true, take }, nowMs: () => 1, status };
     let isTaken = false;
     const info = (): void => {
       isTaken = true;

@@ -35,6 +35,7 @@ function newTransfers(control: Partial<BackupControl>) {
   const unasked = async (): Promise<never> => assert.fail("not asked for");
   const backups = {
     ...{ schedule: new MemoryDocument(), isKeeper: false, take: unasked, restore: unasked },
+    requireKnown: () => undefined,
     ...control,
   };
   const users = new MemoryDocument();
