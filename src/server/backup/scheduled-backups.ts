@@ -28,7 +28,8 @@ const RETRY_MS_MIN = 30_000;
 const NAME = /^minikey-\d{8}T\d{6}Z\.backup$/;
 /** What a process left behind that died while it wrote. */
 const PART_NAME = /^\.minikey-\d{8}T\d{6}Z\.backup\.[0-9a-f]+\.part$/;
-const PART_OLD_MS = 86_400_000;
+/** Another node may still write one: it waits under three minutes for a piece. The rest is for clocks that differ. */
+const PART_OLD_MS = 15 * 60_000;
 
 export class ScheduledBackups {
   readonly #parts: ScheduledBackupsParts;
@@ -70,10 +71,12 @@ export class ScheduledBackups {
     const node = database.status().nodeId;
     const { directory } = schedule;
     try {
+      // First: this backup may need their room.
+      await this.#removeParts(directory);
       const last = { ...(await this.#write(directory)), node };
       // A backup takes long: what is to be kept may have changed since it began.
       const current = await noteResult(database.backups.schedule, schedule, { last });
-      if (current !== undefined) await removeOld(last.file, current.keep, Date.now());
+      if (current !== undefined) await removeOld(last.file, current.keep);
       logger.info("a backup is taken", last);
     } catch (error) {
       if (this.#isStopped) return;
@@ -82,6 +85,19 @@ export class ScheduledBackups {
       const failure = { atMs: database.nowMs(), node, message };
       // Without a majority nobody can be told: the next try will say it.
       await noteResult(database.backups.schedule, schedule, { failure }).catch(() => undefined);
+    }
+  }
+
+  /** Never rejects: the write says what is wrong with the directory. */
+  async #removeParts(directory: string): Promise<void> {
+    const names = await readdir(directory).catch(() => []);
+    const parts = names.filter((name) => PART_NAME.test(name)).map((name) => join(directory, name));
+    for (const file of parts) {
+      try {
+        if (Date.now() - (await stat(file)).mtimeMs > PART_OLD_MS) await unlink(file);
+      } catch (error) {
+        this.#parts.logger.warn("cannot remove an unfinished backup", { file, error: String(error) });
+      }
     }
   }
 
@@ -133,7 +149,7 @@ export function dueMs({ everySeconds, last, failure }: BackupSchedule): number {
 }
 
 /** All but `keep`, up to the file `newest`. Their names tell their age: one that a wrong clock has named later counts for nothing. */
-async function removeOld(newest: string, keep: number, nowMs: number): Promise<void> {
+async function removeOld(newest: string, keep: number): Promise<void> {
   const directory = dirname(newest);
   const names = await readdir(directory);
   const old = names
@@ -141,8 +157,4 @@ async function removeOld(newest: string, keep: number, nowMs: number): Promise<v
     .toSorted()
     .slice(0, -keep);
   for (const name of old) await unlink(join(directory, name));
-  for (const name of names.filter((one) => PART_NAME.test(one))) {
-    const path = join(directory, name);
-    if (nowMs - (await stat(path)).mtimeMs > PART_OLD_MS) await unlink(path);
-  }
 }

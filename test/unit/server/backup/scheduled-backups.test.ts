@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import type { BackupReading } from "../../../../src/node/protocol/backup-control.js";
 import { systemClock } from "../../../../src/platform/clock.js";
@@ -88,7 +88,7 @@ test("a node that stops does not wait for a backup that waits for others", async
   const runner = new ScheduledBackups({ database: parts, clock, logger: silentLogger });
   runner.start();
   clock.advance(1_000);
-  assert(isAsked);
+  await waitFor("the backup has begun", () => isAsked);
   await runner.stop();
   giveReading({
     manifest: { ...EMPTY, takenAtMs: 1 },
@@ -174,6 +174,44 @@ test("a backup counts when the interval has changed meanwhile, but not for anoth
   assert.deepEqual(scheduleIn(document)?.last, LAST);
 });
 
+const nameOf = (year: number): string => `minikey-${year}0101T000000Z.backup`;
+
+/** It keeps two, and its directory has a backup of each of these years. */
+async function scheduleWith(t: TestContext, years: readonly number[]) {
+  const directory = makeTempDir(t);
+  for (const year of years) writeFileSync(join(directory, nameOf(year)), "");
+  const schedule = new MemoryDocument();
+  const wanted = { directory, everySeconds: 60, keep: 2 };
+  await setSchedule(schedule, wanted);
+  return { directory, schedule, wanted };
+}
+
+/** Has a node take one backup, of 2026, to its end. `meanwhile` runs before anything is written. */
+async function runBackup(
+  t: TestContext,
+  schedule: MemoryDocument,
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
+  const takenAtMs = Date.UTC(2026, 0, 1);
+  const take = async (): Promise<BackupReading> => {
+    await meanwhile?.();
+    return { manifest: { ...EMPTY, takenAtMs }, next: async () => undefined, close: () => undefined };
+  };
+  const clock = new HandClock();
+  const status = () => new MemoryDatabase({ clock }).status();
+  const database = { backups: { schedule, isKeeper: true, take }, nowMs: () => takenAtMs, status };
+  const onEnd = t.mock.fn();
+  const runner = new ScheduledBackups({
+    database,
+    clock,
+    logger: { ...silentLogger, info: onEnd, error: onEnd },
+  });
+  runner.start();
+  clock.advance(1_000);
+  await waitFor("the backup is over", () => onEnd.mock.callCount() > 0);
+  await runner.stop();
+}
+
 for (const [what, change, filesLeft] of [
   ["is told to keep more", { keep: 3 }, 3],
   ["is told to keep fewer", { keep: 1 }, 1],
@@ -181,29 +219,29 @@ for (const [what, change, filesLeft] of [
   ["is turned off", undefined, 4],
 ] as const) {
   test(`a schedule that ${what} during a backup leaves ${filesLeft} of 4 files`, async (t) => {
-    const directory = makeTempDir(t);
-    for (const year of [2020, 2021, 2022])
-      writeFileSync(join(directory, `minikey-${year}0101T000000Z.backup`), "");
-    const schedule = new MemoryDocument();
-    const wanted = { directory, everySeconds: 60, keep: 2 };
-    await setSchedule(schedule, wanted);
-    const take = async (): Promise<BackupReading> => {
-      await setSchedule(schedule, change && { ...wanted, ...change });
-      const manifest = { ...EMPTY, takenAtMs: Date.UTC(2026, 0, 1) };
-      return { manifest, next: async () => undefined, close: () => undefined };
-    };
-    const clock = new HandClock();
-    const status = () => new MemoryDatabase({ clock }).status();
-    const database = { backups: { schedule, isKeeper: true, take }, nowMs: () => 1, status };
-    let isTaken = false;
-    const info = (): void => {
-      isTaken = true;
-    };
-    const runner = new ScheduledBackups({ database, clock, logger: { ...silentLogger, info } });
-    runner.start();
-    t.after(async () => await runner.stop());
-    clock.advance(1_000);
-    await waitFor("the backup is taken", () => isTaken);
+    const { directory, schedule, wanted } = await scheduleWith(t, [2020, 2021, 2022]);
+    await runBackup(t, schedule, async () => await setSchedule(schedule, change && { ...wanted, ...change }));
     assert.equal(readdirSync(directory).length, filesLeft);
   });
 }
+
+test("what a killed writer has left goes before the next backup, but not what another may still write", async (t) => {
+  const { directory, schedule } = await scheduleWith(t, []);
+  const [stuck, dead, live] = [2020, 2021, 2022].map((year) => `.${nameOf(year)}.0a1b2c3d.part`);
+  mkdirSync(join(directory, stuck));
+  for (const name of [dead, live]) writeFileSync(join(directory, name), "");
+  for (const [name, minutes] of [
+    [stuck, 20],
+    [dead, 20],
+    [live, 5],
+  ] as const) {
+    const written = new Date(Date.now() - minutes * 60_000);
+    utimesSync(join(directory, name), written, written);
+  }
+  let before: string[] = [];
+  await runBackup(t, schedule, async () => {
+    before = readdirSync(directory).toSorted();
+  });
+  assert.deepEqual(before, [stuck, live]);
+  assert.equal(scheduleIn(schedule)?.last?.file, join(directory, nameOf(2026)));
+});
