@@ -3,6 +3,14 @@ import { isAbsolute, resolve } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
 
+export interface LastBackup {
+  readonly takenAtMs: number;
+  readonly node: string;
+  readonly file: string;
+  readonly sizeBytes: number;
+  readonly keys: number;
+}
+
 export interface BackupSchedule {
   /** On each node's machine: the one that takes a backup writes it there. */
   readonly directory: string;
@@ -10,13 +18,7 @@ export interface BackupSchedule {
   /** So many are kept. */
   readonly keep: number;
   /** The latest that is whole. */
-  readonly last?: {
-    readonly takenAtMs: number;
-    readonly node: string;
-    readonly file: string;
-    readonly sizeBytes: number;
-    readonly keys: number;
-  };
+  readonly last?: LastBackup;
   /** Since then; absent when all went well. */
   readonly failure?: { readonly atMs: number; readonly node: string; readonly message: string };
 }
@@ -78,19 +80,33 @@ function problemOf({ directory, everySeconds, keep }: BackupSchedule): string | 
 /**
  * Notes what became of a backup, and returns the schedule as it is by now. Undefined: it has ended meanwhile, or has another
  * directory, and nothing is noted.
+ * @param begun the schedule as it was when the backup began
  */
 export async function noteResult(
   document: SharedDocument,
-  { directory }: Pick<BackupSchedule, "directory">,
+  begun: Pick<BackupSchedule, "directory" | "last">,
   result: Pick<BackupSchedule, "last" | "failure">,
 ): Promise<BackupSchedule | undefined> {
   let now: BackupSchedule | undefined;
   await document.update(async (text) => {
-    now = scheduleFor(directory, text);
-    if (now === undefined) return undefined;
+    now = scheduleFor(begun.directory, text);
+    if (now === undefined || isOvertaken(result.last, begun.last, now.last)) return undefined;
     const { failure: _, ...rest } = now;
     now = { ...rest, ...result };
     return JSON.stringify({ schedule: now } satisfies Stored);
   });
   return now;
+}
+
+/**
+ * Whether another node has noted a backup since this one began, and this one (undefined: it failed) is no later. Times count
+ * only then: a backup that was there `before` is the older one, whatever a wrong clock has said of it.
+ */
+function isOvertaken(
+  own: LastBackup | undefined,
+  before: LastBackup | undefined,
+  now: LastBackup | undefined,
+): boolean {
+  if (now === undefined || now.file === before?.file) return false;
+  return own === undefined || own.takenAtMs <= now.takenAtMs;
 }

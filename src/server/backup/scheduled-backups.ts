@@ -11,7 +11,7 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { BackupFileWriter } from "./file-blocks.js";
 import { NewFile } from "./new-file.js";
-import { type BackupSchedule, isRetryWanted, noteResult, scheduleIn } from "./schedule.js";
+import { type BackupSchedule, isRetryWanted, type LastBackup, noteResult, scheduleIn } from "./schedule.js";
 
 export interface ScheduledBackupsParts {
   readonly database: Pick<Database, "nowMs" | "status"> & {
@@ -60,7 +60,7 @@ export class ScheduledBackups {
     if (this.#running !== undefined || this.#isStopped || !backups.isKeeper) return;
     const schedule = scheduleIn(backups.schedule);
     if (schedule === undefined) return;
-    if (nowMs() < dueMs(schedule) && !isRetryWanted(backups.schedule)) return;
+    if (nowMs() < dueMs(schedule, nowMs()) && !isRetryWanted(backups.schedule)) return;
     this.#running = this.#run(schedule).finally(() => {
       this.#running = undefined;
     });
@@ -74,9 +74,9 @@ export class ScheduledBackups {
       // First: this backup may need their room.
       await this.#removeParts(directory);
       const last = { ...(await this.#write(directory)), node };
-      // A backup takes long: what is to be kept may have changed since it began.
+      // A backup takes long: what is to be kept, and which is the last, may have changed since it began.
       const current = await noteResult(database.backups.schedule, schedule, { last });
-      if (current !== undefined) await removeOld(last.file, current.keep);
+      if (current?.last !== undefined) await removeOld(current.last.file, current.keep);
       logger.info("a backup is taken", last);
     } catch (error) {
       if (this.#isStopped) return;
@@ -110,7 +110,7 @@ export class ScheduledBackups {
     });
   }
 
-  async #write(directory: string): Promise<Omit<NonNullable<BackupSchedule["last"]>, "node">> {
+  async #write(directory: string): Promise<Omit<LastBackup, "node">> {
     const taking = this.#parts.database.backups.take(undefined);
     const closeLate = (late: BackupReading) => (this.#isStopped ? late.close() : undefined);
     taking.then(closeLate, () => undefined);
@@ -139,13 +139,13 @@ export class ScheduledBackups {
   }
 }
 
-/** When the next one is to be taken. */
-export function dueMs({ everySeconds, last, failure }: BackupSchedule): number {
+/** When the next one is to be taken. A time more than an interval ahead is that of a wrong clock, and is not waited for. */
+export function dueMs({ everySeconds, last, failure }: BackupSchedule, nowMs: number): number {
   const everyMs = 1_000 * everySeconds;
-  const next = last === undefined ? 0 : last.takenAtMs + everyMs;
-  return failure === undefined
-    ? next
-    : Math.max(next, failure.atMs + Math.max(RETRY_MS_MIN, RETRY_PART * everyMs));
+  const retryMs = Math.max(RETRY_MS_MIN, RETRY_PART * everyMs);
+  const after = (thenMs: number | undefined, waitMs: number): number =>
+    thenMs === undefined || thenMs > nowMs + everyMs ? 0 : thenMs + waitMs;
+  return Math.max(after(last?.takenAtMs, everyMs), after(failure?.atMs, retryMs));
 }
 
 /** All but `keep`, up to the file `newest`. Their names tell their age: one that a wrong clock has named later counts for nothing. */

@@ -103,10 +103,13 @@ test("a node that stops does not wait for a backup that waits for others", async
 test("the next backup is due one interval after the last, and sooner after a failure", () => {
   const wanted = { directory: "/b", everySeconds: 3_600, keep: 1 };
   const last = { takenAtMs: 1_000, node: "n1", file: "f", sizeBytes: 1, keys: 1 };
-  assert.equal(dueMs(wanted), 0);
-  assert.equal(dueMs({ ...wanted, last }), 3_601_000);
+  assert.equal(dueMs(wanted, 0), 0);
+  assert.equal(dueMs({ ...wanted, last }, 0), 3_601_000);
   const failure = { atMs: 3_601_000, node: "n1", message: "" };
-  assert.equal(dueMs({ ...wanted, last, failure }), 3_601_000 + 360_000);
+  assert.equal(dueMs({ ...wanted, last, failure }, 3_601_000), 3_601_000 + 360_000);
+  const ofWrongClock = { ...last, takenAtMs: Date.UTC(2038, 0, 1) };
+  assert.equal(dueMs({ ...wanted, last: ofWrongClock }, 3_601_000), 0);
+  assert.equal(dueMs({ ...wanted, last: ofWrongClock, failure }, 3_601_000), 3_601_000 + 360_000);
 });
 
 test("a schedule that cannot be is refused", async () => {
@@ -155,12 +158,12 @@ test("a schedule that is given again after a failure still shows it, and gets on
   const failure = { atMs: 3_601_000, node: "n1", message: "the disk is full" };
   await setSchedule(document, HOURLY);
   await noteResult(document, HOURLY, { last: LAST });
-  await noteResult(document, HOURLY, { failure });
+  await noteResult(document, { ...HOURLY, last: LAST }, { failure });
   assert(!isRetryWanted(document));
   await setSchedule(document, HOURLY);
   assert.deepEqual(scheduleIn(document), { ...HOURLY, last: LAST, failure });
   assert(isRetryWanted(document));
-  await noteResult(document, HOURLY, { failure });
+  await noteResult(document, { ...HOURLY, last: LAST }, { failure });
   assert(!isRetryWanted(document));
 });
 
@@ -244,4 +247,28 @@ test("what a killed writer has left goes before the next backup, but not what an
   });
   assert.deepEqual(before, [stuck, live]);
   assert.equal(scheduleIn(schedule)?.last?.file, join(directory, nameOf(2026)));
+});
+
+test("a result that comes late does not replace a newer one, but any replaces what was there before it began", async () => {
+  const document = new MemoryDocument();
+  const at = (takenAtMs: number) => ({ last: { ...LAST, takenAtMs, file: `f${takenAtMs}` } });
+  await setSchedule(document, HOURLY);
+  await noteResult(document, HOURLY, at(5));
+  for (const late of [at(4), { failure: { atMs: 9, node: "n2", message: "it was frozen" } }]) {
+    await noteResult(document, HOURLY, late);
+    assert.deepEqual(scheduleIn(document), { ...HOURLY, ...at(5) });
+  }
+  await noteResult(document, HOURLY, at(6));
+  assert.deepEqual(scheduleIn(document), { ...HOURLY, ...at(6) });
+  // The clock has been set back since.
+  await noteResult(document, { ...HOURLY, ...at(6) }, at(1));
+  assert.deepEqual(scheduleIn(document), { ...HOURLY, ...at(1) });
+});
+
+test("a former leader that ends its backup late leaves no more files than are to be kept", async (t) => {
+  const { directory, schedule, wanted } = await scheduleWith(t, [2020, 2027]);
+  const last = { ...LAST, takenAtMs: Date.UTC(2027, 0, 1), file: join(directory, nameOf(2027)) };
+  await runBackup(t, schedule, async () => await noteResult(schedule, wanted, { last }));
+  assert.deepEqual(scheduleIn(schedule)?.last, last);
+  assert.deepEqual(readdirSync(directory).toSorted(), [2026, 2027].map(nameOf));
 });
