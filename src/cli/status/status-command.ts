@@ -153,8 +153,10 @@ export function describeBackups(schedule: BackupSchedule, nowMs: number): string
     last === undefined
       ? "none yet"
       : `the last ${ago(last.takenAtMs)} on ${last.node}: ${last.file}, ${last.keys.toLocaleString("en")} keys`;
+  const unpruned =
+    last?.pruneFailure && `\nold backups cannot be removed on ${last.node}: ${last.pruneFailure}`;
   const failed = failure && `\nBACKUP FAILED ${ago(failure.atMs)} on ${failure.node}: ${failure.message}`;
-  return `backups every ${describeSeconds(everySeconds)} in ${directory} · ${latest}${failed ?? ""}`;
+  return `backups every ${describeSeconds(everySeconds)} in ${directory} · ${latest}${unpruned ?? ""}${failed ?? ""}`;
 }
 
 const newTable = (head: string[]): Table.Table => new Table({ head, style: { head: [], border: [] } });

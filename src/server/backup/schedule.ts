@@ -9,6 +9,8 @@ export interface LastBackup {
   readonly file: string;
   readonly sizeBytes: number;
   readonly keys: number;
+  /** Why older ones are still there that were to go after it. */
+  readonly pruneFailure?: string;
 }
 
 export interface BackupSchedule {

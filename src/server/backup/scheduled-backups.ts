@@ -76,7 +76,7 @@ export class ScheduledBackups {
       const last = { ...(await this.#write(directory)), node };
       // A backup takes long: what is to be kept, and which is the last, may have changed since it began.
       const current = await noteResult(database.backups.schedule, schedule, { last });
-      if (current?.last !== undefined) await removeOld(current.last.file, current.keep);
+      if (current !== undefined) await this.#prune(current, last);
       logger.info("a backup is taken", last);
     } catch (error) {
       if (this.#isStopped) return;
@@ -86,6 +86,19 @@ export class ScheduledBackups {
       // Without a majority nobody can be told: the next try will say it.
       await noteResult(database.backups.schedule, schedule, { failure }).catch(() => undefined);
     }
+  }
+
+  /** Never rejects: the backup `own` is whole, whatever becomes of the old ones. */
+  async #prune(current: BackupSchedule, own: LastBackup): Promise<void> {
+    const { database, logger } = this.#parts;
+    const { directory, keep, last = own } = current;
+    const pruneFailure = await removeOld(last.file, keep);
+    if (pruneFailure === undefined) return;
+    logger.warn("cannot remove old backups", { directory, error: pruneFailure });
+    if (last.file !== own.file) return;
+    await noteResult(database.backups.schedule, current, { last: { ...own, pruneFailure } }).catch(
+      () => undefined,
+    );
   }
 
   /** Never rejects: the write says what is wrong with the directory. */
@@ -148,13 +161,22 @@ export function dueMs({ everySeconds, last, failure }: BackupSchedule, nowMs: nu
   return Math.max(after(last?.takenAtMs, everyMs), after(failure?.atMs, retryMs));
 }
 
-/** All but `keep`, up to the file `newest`. Their names tell their age: one that a wrong clock has named later counts for nothing. */
-async function removeOld(newest: string, keep: number): Promise<void> {
+/**
+ * All but `keep`, up to the file `newest`. Their names tell their age: one that a wrong clock has named later counts for nothing.
+ * Returns what went wrong, if anything did; a file that stays does not keep the others.
+ */
+async function removeOld(newest: string, keep: number): Promise<string | undefined> {
   const directory = dirname(newest);
-  const names = await readdir(directory);
+  const problems: string[] = [];
+  const onError = ({ code, message }: NodeJS.ErrnoException): void => {
+    // Somebody else was faster.
+    if (code !== "ENOENT") problems.push(message);
+  };
+  const names = (await readdir(directory).catch(onError)) ?? [];
   const old = names
     .filter((name) => NAME.test(name) && name <= basename(newest))
     .toSorted()
     .slice(0, -keep);
-  for (const name of old) await unlink(join(directory, name));
+  for (const name of old) await unlink(join(directory, name)).catch(onError);
+  return problems.length > 1 ? `${problems[0]}, and ${problems.length - 1} more` : problems[0];
 }

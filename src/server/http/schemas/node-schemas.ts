@@ -96,13 +96,20 @@ const backups = {
       everySeconds: integer,
       keep: integer,
       last: {
-        ...object({
-          takenAtMs: counted("Milliseconds since 1970"),
-          node: text,
-          file: text,
-          sizeBytes: integer,
-          keys: integer,
-        }),
+        ...object(
+          {
+            takenAtMs: counted("Milliseconds since 1970"),
+            node: text,
+            file: text,
+            sizeBytes: integer,
+            keys: integer,
+            pruneFailure: {
+              ...text,
+              description: "Why older ones could not be removed; absent when they were",
+            },
+          },
+          ["takenAtMs", "node", "file", "sizeBytes", "keys"],
+        ),
         description: "The latest that is whole; absent before the first",
       },
       failure: {

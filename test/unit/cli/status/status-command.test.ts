@@ -130,4 +130,8 @@ test("a backup that failed has a line of its own, behind the last that is whole"
   assert.equal(describeBackups({ ...schedule, last }, nowMs), whole);
   assert.equal(describeBackups({ ...schedule, last, failure }, nowMs), `${whole}\n${failed}`);
   assert.match(describeBackups({ ...schedule, failure }, nowMs), /· none yet\nBACKUP FAILED /);
+  assert.equal(
+    describeBackups({ ...schedule, last: { ...last, pruneFailure: "EPERM" } }, nowMs),
+    `${whole}\nold backups cannot be removed on n2: EPERM`,
+  );
 });

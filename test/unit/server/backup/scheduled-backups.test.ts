@@ -125,8 +125,9 @@ test("a schedule that cannot be is refused", async () => {
 });
 
 test("a schedule is refused while a node knows no backups, but can be ended", async (t) => {
-  const { database, address, stop } = await startMemoryServer();
-  t.after(stop);
+  const server = await startMemoryServer();
+  t.after(async () => await server.stop());
+  const { database, address } = server;
   t.mock.method(database.backups, "requireKnown", () => {
     throw new MinikeyError("UNSUPPORTED", "upgrade n1 first");
   });
@@ -271,4 +272,14 @@ test("a former leader that ends its backup late leaves no more files than are to
   await runBackup(t, schedule, async () => await noteResult(schedule, wanted, { last }));
   assert.deepEqual(scheduleIn(schedule)?.last, last);
   assert.deepEqual(readdirSync(directory).toSorted(), [2026, 2027].map(nameOf));
+});
+
+test("an old backup that cannot be removed is named, keeps no other, and fails no backup", async (t) => {
+  const { directory, schedule } = await scheduleWith(t, [2021, 2022, 2023]);
+  mkdirSync(join(directory, nameOf(2020)));
+  await runBackup(t, schedule);
+  assert.deepEqual(readdirSync(directory).toSorted(), [2020, 2023, 2026].map(nameOf));
+  const { last, failure } = scheduleIn(schedule) ?? assert.fail();
+  assert.equal(failure, undefined);
+  assert.match(String(last?.pruneFailure), /unlink .*minikey-2020/);
 });
